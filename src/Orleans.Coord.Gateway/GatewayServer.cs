@@ -1,32 +1,26 @@
 using System.Net;
 using System.Net.Sockets;
-using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Options;
 using Orleans.Coord.Replication;
 
 namespace Orleans.Coord.Gateway;
 
 /// <summary>
-/// Listens for clients on Kestrel's socket transport and connects them to the replica. It binds nothing before
+/// Listens for clients and connects them to the replica. It binds nothing before
 /// <see cref="StartAsync"/>. The host calls that when the replica can serve, so no client is accepted too early.
 /// </summary>
 public sealed class GatewayServer : IAsyncDisposable
 {
     private static readonly TimeSpan _acceptRetryDelay = TimeSpan.FromMilliseconds(100);
 
-    // How much a paused client may send ahead into our memory. The rest waits in the kernels.
-    private const int ReadBufferBytes = 128 * 1024;
-
     private readonly GatewayContext _context;
     private readonly ClientConnectionHandler _handler;
     private readonly ILogger _logger;
     private readonly AdminServer? _admin;
-    private readonly ILoggerFactory _loggers;
     private readonly IServerReport? _report;
     private readonly CancellationTokenSource _stopping = new();
-    private readonly List<IConnectionListener> _listeners = [];
+    private readonly List<Socket> _listeners = [];
     private Task _accepting = Task.CompletedTask;
     private Task? _adminStarted;
     private Task _sweeping = Task.CompletedTask;
@@ -48,7 +42,6 @@ public sealed class GatewayServer : IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(options);
         EndPoint = options.EndPoint;
-        _loggers = loggers;
         _report = report;
         _logger = loggers.CreateLogger("Orleans.Coord.Gateway");
         var counters = new GatewayCounters();
@@ -125,11 +118,10 @@ public sealed class GatewayServer : IAsyncDisposable
     public async Task StartAsync(CancellationToken cancellationToken = default)
     {
         Invariant.Check(_listeners.Count == 0);
-        EndPoint = await ListenAsync(
-            _context.Options.EndPoint, tls: _context.Options.Tls is { Only: true }, cancellationToken);
+        EndPoint = Listen(_context.Options.EndPoint, tls: _context.Options.Tls is { Only: true });
         if (_context.Options.Tls?.EndPoint is { } endPoint)
         {
-            TlsEndPoint = await ListenAsync(endPoint, tls: true, cancellationToken);
+            TlsEndPoint = Listen(endPoint, tls: true);
         }
 
         await StartAdminAsync(cancellationToken);
@@ -145,12 +137,8 @@ public sealed class GatewayServer : IAsyncDisposable
         }
 
         await _stopping.CancelAsync();
-        foreach (IConnectionListener listener in _listeners)
-        {
-            await listener.UnbindAsync();
-        }
-
         await _accepting;
+        _listeners.ForEach(static listener => listener.Dispose());
         int open = Connections;
         while (Connections > 0)
         {
@@ -164,11 +152,6 @@ public sealed class GatewayServer : IAsyncDisposable
         }
 
         await _sweeping;
-        foreach (IConnectionListener listener in _listeners)
-        {
-            await listener.DisposeAsync();
-        }
-
         GatewayLog.Stopped(_logger, EndPoint, open);
     }
 
@@ -198,27 +181,25 @@ public sealed class GatewayServer : IAsyncDisposable
         _stopping.Dispose();
     }
 
-    private async Task<IPEndPoint> ListenAsync(IPEndPoint endPoint, bool tls, CancellationToken cancellationToken)
+    private IPEndPoint Listen(IPEndPoint endPoint, bool tls)
     {
-        IConnectionListener listener;
+        IPEndPoint bound;
         try
         {
-            listener = await CreateTransport().BindAsync(endPoint, cancellationToken);
+            bound = Accept(endPoint, tls);
         }
-        catch (Exception exception) when (exception is SocketException or IOException or AddressInUseException)
+        catch (SocketException exception)
         {
             throw GatewayBindException.For(endPoint, exception);
         }
 
-        GatewayLog.Listening(_logger, listener.EndPoint);
-        Accept(listener, tls);
-        var bound = (IPEndPoint)listener.EndPoint;
-        await ListenOnSecondLoopbackAsync(bound.Port, tls, cancellationToken);
+        GatewayLog.Listening(_logger, bound);
+        ListenOnSecondLoopback(bound.Port, tls);
         return bound;
     }
 
     // Clients that connect to "localhost" may try ::1 first, and some pause before they try the other address.
-    private async Task ListenOnSecondLoopbackAsync(int port, bool tls, CancellationToken cancellationToken)
+    private void ListenOnSecondLoopback(int port, bool tls)
     {
         if (!_context.Options.AlsoOnIPv6Loopback || !Socket.OSSupportsIPv6)
         {
@@ -228,71 +209,51 @@ public sealed class GatewayServer : IAsyncDisposable
         var endPoint = new IPEndPoint(IPAddress.IPv6Loopback, port);
         try
         {
-            Accept(await CreateTransport().BindAsync(endPoint, cancellationToken), tls);
+            Accept(endPoint, tls);
         }
-        catch (Exception exception) when (exception is SocketException or IOException or AddressInUseException)
+        catch (SocketException exception)
         {
             // This machine does not have the address, or another program uses it. The first address serves.
             GatewayLog.NoSecondLoopback(_logger, endPoint, exception.Message);
         }
     }
 
-    private void Accept(IConnectionListener listener, bool tls)
+    private IPEndPoint Accept(IPEndPoint endPoint, bool tls)
     {
+        Socket listener = SocketTransportOptions.CreateDefaultBoundListenSocket(endPoint);
         _listeners.Add(listener);
+        listener.Listen(_context.Options.Backlog);
         _accepting = Task.WhenAll(
             _accepting, Task.Run(() => AcceptAsync(listener, tls), CancellationToken.None));
+        return (IPEndPoint)listener.LocalEndPoint!;
     }
 
-    private SocketTransportFactory CreateTransport() => new(
-        Options.Create(new SocketTransportOptions
-        {
-            Backlog = _context.Options.Backlog,
-
-            // Our read loop only copies and posts, so it may run where the data arrive. Measured: that saves a third of
-            // the CPU time when requests come one at a time.
-            UnsafePreferInlineScheduling = true,
-
-            // Saves a tenth of the CPU time for 2.5 KB more per idle connection (11 KB in all).
-            WaitForDataBeforeAllocatingBuffer = false,
-            MaxReadBufferSize = ReadBufferBytes,
-        }),
-        _loggers);
-
-    private async Task AcceptAsync(IConnectionListener listener, bool tls)
+    private async Task AcceptAsync(Socket listener, bool tls)
     {
         while (!_stopping.IsCancellationRequested)
         {
             try
             {
-                ConnectionContext? connection = await listener.AcceptAsync(_stopping.Token);
-                if (connection is null)
-                {
-                    return;
-                }
+                _ = _handler.ServeAsync(await listener.AcceptAsync(_stopping.Token), tls, _stopping.Token);
 
-                _ = ServeAsync(connection, tls);
+                // A flood of connections must not keep the thread that polls other clients' sockets.
+                await Task.Yield();
             }
             catch (OperationCanceledException)
             {
                 return;
             }
-            catch (Exception exception) when (exception is SocketException or IOException)
+            catch (SocketException exception) when (
+                exception.SocketErrorCode is SocketError.ConnectionAborted or SocketError.ConnectionReset)
+            {
+                // The client left before it was accepted.
+            }
+            catch (SocketException exception)
             {
                 // Most likely this process has no file descriptors left. That passes when clients leave.
-                GatewayLog.AcceptFailed(_logger, exception, listener.EndPoint);
+                GatewayLog.AcceptFailed(_logger, exception, listener.LocalEndPoint!);
                 await Task.Delay(_acceptRetryDelay);
             }
-        }
-    }
-
-    private async Task ServeAsync(ConnectionContext connection, bool tls)
-    {
-        // Frees the accept loop at once, whatever the client's first bytes are.
-        await Task.Yield();
-        await using (connection)
-        {
-            await _handler.ServeAsync(connection, tls, _stopping.Token);
         }
     }
 

@@ -61,7 +61,8 @@ public sealed class TlsTests : IDisposable
         using var turns = new SemaphoreSlim(1);
         using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         Pipe[] pipes = [new(), new()];
-        TransportStream[] streams = [.. pipes.Select(pipe => new TransportStream(pipe.Reader, socket, turns))];
+        TransportStream[] streams =
+            [.. pipes.Select(pipe => new TransportStream(pipe.Reader.AsStream(), socket, turns))];
         byte[] buffer = new byte[1];
         foreach (Pipe pipe in pipes)
         {

@@ -62,7 +62,10 @@ internal sealed class AdminWire(GatewayOptions options, ConnectionLog log, Actio
             deadline.CancelAfter(options.HandshakeTimeout);
             try
             {
-                FirstByte first = await TlsAcceptor.LookAsync(connection, deadline.Token);
+                PipeReader input = connection.Transport.Input;
+                ReadResult read = await input.ReadAsync(deadline.Token);
+                FirstByte first = TlsAcceptor.Classify(read.Buffer.FirstSpan);
+                input.AdvanceTo(read.Buffer.Start);
                 if (first == FirstByte.None || (_tls is not null && first == FirstByte.Other))
                 {
                     await RefuseAsync(connection, caller, first);
@@ -70,7 +73,8 @@ internal sealed class AdminWire(GatewayOptions options, ConnectionLog log, Actio
                 }
 
                 wire = _tls is null ? null : await _tls.AcceptAsync(
-                    connection, connection.Features.Get<IConnectionSocketFeature>()!.Socket, deadline.Token);
+                    input.AsStream(leaveOpen: true), connection.Features.Get<IConnectionSocketFeature>()!.Socket,
+                    deadline.Token);
                 if (_tls is null && first == FirstByte.Hello)
                 {
                     log.AdminWithTls(caller);
@@ -104,8 +108,9 @@ internal sealed class AdminWire(GatewayOptions options, ConnectionLog log, Actio
     {
         IDuplexPipe beneath = connection.Transport;
         using TlsWire ended = wire;
+        var input = PipeReader.Create(wire.Stream, new StreamPipeReaderOptions(leaveOpen: true));
         var output = PipeWriter.Create(wire.Stream, new StreamPipeWriterOptions(leaveOpen: true));
-        connection.Transport = new Transport(wire.Input, output);
+        connection.Transport = new Transport(input, output);
         // This tells the HTTP server that the scheme is https.
         connection.Features.Set<ITlsConnectionFeature>(new NoClientCertificate());
         try

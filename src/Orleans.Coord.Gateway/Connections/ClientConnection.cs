@@ -1,8 +1,7 @@
-using System.Buffers;
 using System.Buffers.Binary;
 using System.Diagnostics;
-using System.IO.Pipelines;
 using System.Net;
+using System.Net.Sockets;
 using System.Text;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Replication;
@@ -25,15 +24,24 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
     // The same while too many requests of all connections wait. Modest connections are still read then.
     private const int SmallBatchBytes = 4 * 1024;
 
+    // What a connection keeps for its next request. With TLS, it cannot take the rest of a burst without waiting.
+    private const int IdleBytes = 256;
+    private const int IdleTlsBytes = 4 * 1024;
+
+    private const int BurstBytes = 16 * 1024;
+    private const int ReadsInARow = 16;
+    private const int LongCopyBytes = 1024 * 1024;
+
     private readonly GatewayContext _gateway;
     private readonly ClientWire _wire;
     private readonly Admission _admission;
     private readonly IntakeGate _gate;
+    private readonly InputBuffer _input;
     private readonly OutputChannel _output;
 
     private readonly TaskCompletionSource _lastByteSent = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    // What has arrived of a request that is not there as a whole.
+    // The memory that a request takes while it arrives.
     private long _part;
 
     // When the sweep must end the connection, by Environment.TickCount64. Never, once the client has sent its connect
@@ -45,6 +53,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
         _gateway = gateway;
         _admission = admission;
         _wire = wire;
+        _input = new InputBuffer(IsSecure ? IdleTlsBytes : IdleBytes);
         RemoteEndPoint = client;
         _gate = new IntakeGate(
             gateway.Options.MaxOutstandingBytes, gateway.Options.MaxOutstandingRequestsOfConnection, gateway.Intake);
@@ -92,7 +101,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
                 await _lastByteSent.Task;
             }
         }
-        catch (Exception exception) when (exception is IOException or ObjectDisposedException
+        catch (Exception exception) when (exception is IOException or SocketException or ObjectDisposedException
             or OperationCanceledException)
         {
             _gateway.Log.Ended(RemoteEndPoint, exception.Message);
@@ -166,54 +175,49 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
 
     private async ValueTask<bool> ReadHandshakeAsync()
     {
-        PipeReader input = _wire.Input;
-        while (true)
+        const int Prefix = FrameDecoder.PrefixBytes;
+        if (await FillAsync(Prefix))
         {
-            ReadResult result = await input.ReadAsync();
-            ReadOnlySequence<byte> buffer = result.Buffer;
-            int length = 0;
-            if (buffer.Length >= FrameDecoder.PrefixBytes)
+            int length = BinaryPrimitives.ReadInt32BigEndian(_input.Bytes);
+            if (FourLetterWord.Find(length) is { } word)
             {
-                length = ReadLength(buffer);
-                if (FourLetterWord.Find(length) is { } word)
-                {
-                    int more = FourLetterWord.ArgumentBytes(word);
-                    if (buffer.Length >= FrameDecoder.PrefixBytes + more || result.IsCompleted)
-                    {
-                        long argument = ReadArgument(buffer.Slice(FrameDecoder.PrefixBytes), more);
-                        input.AdvanceTo(buffer.End);
-                        await AnswerAsync(word, argument);
-                        return false;
-                    }
-
-                    length = more;
-                }
-                else if (!FrameDecoder.IsAllowed(length, MinHandshakeBytes, MaxHandshakeBytes))
-                {
-                    NoConnectRequest(length);
-                    return false;
-                }
-            }
-
-            int needed = FrameDecoder.PrefixBytes + length;
-            if (length > 0 && buffer.Length >= needed)
-            {
-                byte[] body = buffer.Slice(FrameDecoder.PrefixBytes, length).ToArray();
-                input.AdvanceTo(buffer.GetPosition(needed));
-                return Connect(body);
-            }
-
-            input.AdvanceTo(buffer.Start, buffer.End);
-            if (result.IsCompleted)
-            {
-                if (buffer.Length > 0)
-                {
-                    Malformed("it ended within its first frame");
-                }
-
+                int more = FourLetterWord.ArgumentBytes(word);
+                await FillAsync(Prefix + more);
+                await AnswerAsync(word, ReadArgument(_input.Bytes[Prefix..], more));
                 return false;
             }
+
+            if (!FrameDecoder.IsAllowed(length, MinHandshakeBytes, MaxHandshakeBytes))
+            {
+                NoConnectRequest(length);
+                return false;
+            }
+
+            if (await FillAsync(Prefix + length))
+            {
+                byte[] body = _input.Bytes.Slice(Prefix, length).ToArray();
+                _input.Skip(Prefix + length);
+                return Connect(body);
+            }
         }
+
+        if (_input.Length > 0)
+        {
+            Malformed("it ended within its first frame");
+        }
+
+        return false;
+    }
+
+    // Returns false if the input ends before it has so many bytes.
+    private async ValueTask<bool> FillAsync(int length)
+    {
+        while (_input.Length < length && await _wire.ReceiveAsync(_input.Room()) is > 0 and int count)
+        {
+            _input.Add(count);
+        }
+
+        return _input.Length >= length;
     }
 
     // There is no session and no turn, so the output belongs to this loop.
@@ -258,51 +262,76 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
 
     private async ValueTask ReadFramesAsync()
     {
-        PipeReader input = _wire.Input;
-        while (true)
+        for (int reads = 0; ;)
         {
-            ReadResult result = await input.ReadAsync();
-            ReadOnlySequence<byte> buffer = result.Buffer;
-            bool more = false;
-            long consumed = _isClosing ? buffer.Length : Post(buffer, out more);
-            if (consumed < 0)
+            int posted;
+            while ((posted = Post()) > 0)
+            {
+                _input.Shrink();
+                await _gate.WaitAsync();
+            }
+
+            if (posted < 0)
             {
                 return;
             }
 
-            // The next read may wait for more bytes only after everything that can be accepted was accepted.
-            SequencePosition end = buffer.GetPosition(consumed);
-            input.AdvanceTo(end, more ? end : buffer.End);
-            if (result.IsCompleted && !more)
+            // This thread may poll other clients' sockets too. They wait neither for a flood nor for a long copy.
+            if (reads >= ReadsInARow || (_input.IsFull && _input.Length >= LongCopyBytes))
             {
-                EndOfInput(buffer.Length - consumed);
+                reads = 0;
+                await Task.Yield();
+            }
+
+            ValueTask<int> read = _wire.ReceiveAsync(_input.Room());
+            reads = read.IsCompleted ? reads + 1 : 0;
+            int count = await read;
+            if (count == 0)
+            {
+                EndOfInput();
                 return;
             }
 
-            await _gate.WaitAsync();
+            _input.Add(count);
+            if (_input.IsFull && _input.Length < BurstBytes && _wire is SocketWire plain)
+            {
+                // Requests that were sent together share a turn, and a sync of the log.
+                _input.Add(plain.ReceiveArrived(_input.Room(BurstBytes).Span));
+            }
         }
     }
 
-    // Posts the whole frames at the start of the buffer as one batch, as many as there is room for. Returns their
-    // bytes, or -1 to close.
-    private long Post(ReadOnlySequence<byte> buffer, out bool more)
+    // Posts the whole frames at the start of the input as one batch, as many as there is room for. Returns their bytes,
+    // or -1 to close.
+    private int Post()
     {
-        more = false;
-        if (buffer.Length < FrameDecoder.PrefixBytes)
+        if (_isClosing)
         {
+            _input.Skip(_input.Length);
+        }
+
+        if (_input.Length < FrameDecoder.PrefixBytes)
+        {
+            _input.Shrink();
             return 0;
         }
 
         int max = _gateway.Options.MaxFrameBytes;
-        int length = ReadLength(buffer);
+        int length = BinaryPrimitives.ReadInt32BigEndian(_input.Bytes);
         if (!FrameDecoder.IsAllowed(length, FrameDecoder.MinRequestBytes, max))
         {
             return BadLength(length);
         }
 
         int needed = FrameDecoder.PrefixBytes + length;
-        bool isWhole = buffer.Length >= needed;
-        long part = isWhole ? 0 : buffer.Length;
+        bool isWhole = _input.Length >= needed;
+        if (!isWhole)
+        {
+            _input.Shrink();
+        }
+
+        // The buffer doubles as the request arrives.
+        long part = isWhole ? 0 : Math.Min(needed, 2L * _input.Length);
         int connections = _gateway.Connections.Count;
         SharedIntake intake = _gateway.Intake;
         bool hasRoom = part == _part || intake.TryKeepPart(_part, part, connections);
@@ -320,12 +349,10 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
             return 0;
         }
 
-        ReadOnlySequence<byte> taken = buffer.Slice(0, Math.Min(
-            buffer.Length, Math.Max(needed, _gateway.Intake.IsFull ? SmallBatchBytes : MaxBatchBytes)));
+        int most = Math.Min(_input.Length, Math.Max(needed, intake.IsFull ? SmallBatchBytes : MaxBatchBytes));
+        FrameScan scan = FrameDecoder.Scan(_input.Bytes[..most], FrameDecoder.MinRequestBytes, max, _gate.Room);
         FrameBatch batch = _gateway.Pools.RentBatch();
-        int room = _gate.Room;
-        FrameScan scan = batch.Load(taken, max, room);
-        more = scan.Frames == room || taken.Length < buffer.Length;
+        batch.Load(_input, scan);
         _gateway.Counters.AddReceived(scan.Frames, scan.Bytes);
         Statistics.NoteReceived(scan.Frames, batch.FrameAt(scan.LastFrame));
         _gate.Enter(scan.Bytes, scan.Frames);
@@ -334,7 +361,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
         return scan.BadLength is { } bad ? BadLength(bad) : scan.Bytes;
     }
 
-    private long BadLength(int length)
+    private int BadLength(int length)
     {
         Malformed(
             $"it sent a frame of length {length}; " +
@@ -356,11 +383,11 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
         Malformed($"its first frame has a length of {length}, so it is not a connect request");
     }
 
-    private void EndOfInput(long unread)
+    private void EndOfInput()
     {
-        if (unread > 0)
+        if (_input.Length > 0)
         {
-            Malformed($"it ended within a frame, after {unread} bytes of it");
+            Malformed($"it ended within a frame, after {_input.Length} bytes of it");
         }
         else
         {
@@ -374,24 +401,11 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
         _gateway.Log.Malformed(RemoteEndPoint, reason);
     }
 
-    private static long ReadArgument(ReadOnlySequence<byte> buffer, int length)
+    private static long ReadArgument(ReadOnlySpan<byte> buffer, int length)
     {
         Span<byte> bytes = stackalloc byte[sizeof(long)];
         bytes.Clear();
-        ReadOnlySequence<byte> taken = buffer.Slice(0, Math.Min(buffer.Length, length));
-        taken.CopyTo(bytes);
+        buffer[..Math.Min(buffer.Length, length)].CopyTo(bytes);
         return BinaryPrimitives.ReadInt64BigEndian(bytes);
-    }
-
-    private static int ReadLength(ReadOnlySequence<byte> buffer)
-    {
-        if (buffer.FirstSpan.Length >= sizeof(int))
-        {
-            return BinaryPrimitives.ReadInt32BigEndian(buffer.FirstSpan);
-        }
-
-        Span<byte> bytes = stackalloc byte[sizeof(int)];
-        buffer.Slice(0, sizeof(int)).CopyTo(bytes);
-        return BinaryPrimitives.ReadInt32BigEndian(bytes);
     }
 }

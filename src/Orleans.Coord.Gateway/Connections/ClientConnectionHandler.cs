@@ -1,90 +1,118 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Authentication;
-using Microsoft.AspNetCore.Connections;
-using Microsoft.AspNetCore.Connections.Features;
 
 namespace Orleans.Coord.Gateway;
 
-/// <summary>Takes connections from Kestrel's socket transport and serves each until it ends.</summary>
+/// <summary>Takes accepted sockets, and serves each until it ends.</summary>
 internal sealed class ClientConnectionHandler(GatewayContext gateway)
 {
-    /// <summary>Serves a client until either side ends the connection.</summary>
-    /// <param name="connection">Its connection.</param>
+    /// <summary>Serves a client until either side ends the connection, and closes the socket.</summary>
+    /// <param name="socket">Its connection.</param>
     /// <param name="tls">Whether it came to the port for TLS.</param>
     /// <param name="stopping">Cancelled when the gateway stops.</param>
-    public async Task ServeAsync(ConnectionContext connection, bool tls, CancellationToken stopping)
+    public async Task ServeAsync(Socket socket, bool tls, CancellationToken stopping)
     {
-        var client = (IPEndPoint)connection.RemoteEndPoint!;
+        var client = (IPEndPoint)socket.RemoteEndPoint!;
         if (client.Address.IsIPv4MappedToIPv6)
         {
             client = new IPEndPoint(client.Address.MapToIPv4(), client.Port);
         }
 
-        Admission? admission = gateway.Connections.TryAdmit(
-            client.Address, () => Evict(connection, client), out string refusal);
-        if (admission is null)
+        // Counted before the next one is accepted, so that a flood cannot use up the descriptors.
+        if (TryAdmit(socket, client) is not { } admission)
         {
-            gateway.Counters.AddRefused();
-            gateway.Log.Refused(client, refusal);
+            Close(socket);
             return;
         }
 
         try
         {
-            using ClientWire? wire = await OpenWireAsync(connection, client, tls, stopping);
+            // Frees the accept loop, whatever the client's first bytes are.
+            await Task.Yield();
+            socket.NoDelay = true;
+            using ClientWire? wire = await OpenWireAsync(socket, client, tls, stopping);
             if (wire is not null)
             {
-                await ServeAsync(wire, client, admission);
+                var served = new ClientConnection(gateway, wire, client, admission);
+                gateway.Connections.Add(served);
+                await served.RunAsync();
+                gateway.Connections.Remove(served);
             }
+        }
+        catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
+        {
+            gateway.Log.Ended(client, exception.Message);
         }
         finally
         {
             gateway.Connections.Leave(admission);
+            Close(socket);
         }
     }
 
-    private void Evict(ConnectionContext connection, IPEndPoint client)
+    // Without the shutdown, a client whose bytes were not all read would see a reset instead of the end.
+    private static void Close(Socket socket)
     {
-        gateway.Counters.AddRefused();
-        gateway.Log.Refused(client, "it has sent nothing yet, and others want to connect");
-        connection.Abort();
-    }
-
-    private async Task ServeAsync(ClientWire wire, IPEndPoint client, Admission admission)
-    {
-        var served = new ClientConnection(gateway, wire, client, admission);
-        gateway.Connections.Add(served);
         try
         {
-            await served.RunAsync();
+            if (socket.Connected)
+            {
+                socket.Shutdown(SocketShutdown.Both);
+            }
         }
-        finally
+        catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
         {
-            gateway.Connections.Remove(served);
+            // The connection is over already.
+        }
+
+        socket.Dispose();
+    }
+
+    private Admission? TryAdmit(Socket socket, IPEndPoint client)
+    {
+        Admission? admission = gateway.Connections.TryAdmit(client.Address, Evict, out string refusal);
+        if (admission is null)
+        {
+            Refused(refusal);
+        }
+
+        return admission;
+
+        void Evict()
+        {
+            Refused("it has sent nothing yet, and others want to connect");
+            socket.Close(timeout: 0);
+        }
+
+        void Refused(string reason)
+        {
+            gateway.Counters.AddRefused();
+            gateway.Log.Refused(client, reason);
         }
     }
 
     private async Task<ClientWire?> OpenWireAsync(
-        ConnectionContext connection, IPEndPoint client, bool tls, CancellationToken stopping)
+        Socket socket, IPEndPoint client, bool tls, CancellationToken stopping)
     {
-        Socket socket = connection.Features.Get<IConnectionSocketFeature>()!.Socket;
         if (gateway.Tls is not { } acceptor || !(tls || acceptor.OnPlainPort))
         {
-            return WithoutTls(connection, socket, client);
+            return WithoutTls(socket, client);
         }
 
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(stopping);
         deadline.CancelAfter(gateway.Options.HandshakeTimeout);
         try
         {
-            switch (await TlsAcceptor.LookAsync(connection, deadline.Token))
+            byte[] first = new byte[1];
+            int count = await socket.ReceiveAsync(first, SocketFlags.Peek, deadline.Token);
+            switch (TlsAcceptor.Classify(first.AsSpan(0, count)))
             {
                 case FirstByte.Hello:
                     gateway.Counters.BeginHandshake();
                     try
                     {
-                        return await acceptor.AcceptAsync(connection, socket, deadline.Token);
+                        return await acceptor.AcceptAsync(new NetworkStream(socket), socket, deadline.Token);
                     }
                     finally
                     {
@@ -99,7 +127,7 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway)
                     gateway.Log.Ended(client, "closed by the client before it sent anything");
                     return null;
                 default:
-                    return WithoutTls(connection, socket, client);
+                    return WithoutTls(socket, client);
             }
         }
         catch (Exception exception) when (exception is AuthenticationException or IOException or SocketException
@@ -111,9 +139,9 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway)
         }
     }
 
-    private SocketWire WithoutTls(ConnectionContext connection, Socket socket, IPEndPoint client)
+    private SocketWire WithoutTls(Socket socket, IPEndPoint client)
     {
         gateway.Counters.AddPlain(isLocal: IPAddress.IsLoopback(client.Address));
-        return new SocketWire(connection, socket);
+        return new SocketWire(socket);
     }
 }

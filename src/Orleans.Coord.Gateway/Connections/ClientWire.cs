@@ -1,17 +1,16 @@
-using System.IO.Pipelines;
 using System.Net.Sockets;
-using Microsoft.AspNetCore.Connections;
 
 namespace Orleans.Coord.Gateway;
 
 /// <summary>What a connection reads from and writes to: a plain socket, or TLS on one.</summary>
 internal abstract class ClientWire : IDisposable
 {
-    /// <summary>What the client sends.</summary>
-    public abstract PipeReader Input { get; }
-
     /// <summary>What the connection proves about the client.</summary>
     public virtual IReadOnlyList<(string Scheme, string Id)> Identities => [];
+
+    /// <summary>Waits for bytes from the client. It fails as <see cref="SendAsync"/> does.</summary>
+    /// <returns>How many have come; 0 if the client has closed its half.</returns>
+    public abstract ValueTask<int> ReceiveAsync(Memory<byte> room);
 
     /// <summary>Sends all of the bytes. One caller at a time.</summary>
     /// <exception cref="IOException">The connection is broken.</exception>
@@ -32,38 +31,51 @@ internal abstract class ClientWire : IDisposable
     public abstract void Dispose();
 }
 
-/// <summary>The plain socket. Sends bypass Kestrel's pipe, so a whole turn's output is one call.</summary>
-internal sealed class SocketWire(ConnectionContext connection, Socket socket) : ClientWire
+/// <summary>
+/// The plain socket. It tries each send without waiting, because .NET keeps hundreds of bytes for a socket that has
+/// ever sent asynchronously.
+/// </summary>
+internal sealed class SocketWire : ClientWire
 {
+    private readonly Socket _socket;
+
+    public SocketWire(Socket socket)
+    {
+        _socket = socket;
+        socket.Blocking = false;
+    }
+
     /// <inheritdoc/>
-    public override PipeReader Input => connection.Transport.Input;
+    public override ValueTask<int> ReceiveAsync(Memory<byte> room) => _socket.ReceiveAsync(room, SocketFlags.None);
+
+    /// <summary>Takes the bytes that have arrived, without waiting. Returns their number, which may be 0.</summary>
+    /// <exception cref="SocketException">The connection is broken.</exception>
+    public int ReceiveArrived(Span<byte> room) =>
+        Checked(_socket.Receive(room, SocketFlags.None, out SocketError error), error);
 
     /// <inheritdoc/>
     public override ValueTask SendAsync(ReadOnlyMemory<byte> bytes)
     {
-        ValueTask<int> send = socket.SendAsync(bytes, SocketFlags.None);
-        if (!send.IsCompletedSuccessfully)
-        {
-            return FinishAsync(send, bytes.Length);
-        }
-
-        // On a stream socket, a send completes with everything or with an error.
-        Invariant.Check(send.Result == bytes.Length);
-        return ValueTask.CompletedTask;
+        int sent = Checked(_socket.Send(bytes.Span, SocketFlags.None, out SocketError error), error);
+        return sent == bytes.Length ? ValueTask.CompletedTask : SendRestAsync(bytes[sent..]);
     }
 
     /// <inheritdoc/>
-    public override void EndSending() => socket.Shutdown(SocketShutdown.Send);
+    public override void EndSending() => _socket.Shutdown(SocketShutdown.Send);
 
     /// <inheritdoc/>
-    public override void Abort() => connection.Abort();
+    public override void Abort() => _socket.Close(timeout: 0);
 
     /// <inheritdoc/>
     public override void Dispose()
     {
-        // The socket belongs to Kestrel.
+        // The handler closes the socket.
     }
 
-    private static async ValueTask FinishAsync(ValueTask<int> send, int length) =>
-        Invariant.Check(await send == length);
+    private static int Checked(int count, SocketError error) =>
+        error is SocketError.Success or SocketError.WouldBlock ? count : throw new SocketException((int)error);
+
+    // On a stream socket, a send completes with everything or with an error.
+    private async ValueTask SendRestAsync(ReadOnlyMemory<byte> rest) =>
+        Invariant.Check(await _socket.SendAsync(rest, SocketFlags.None) == rest.Length);
 }

@@ -22,8 +22,8 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerAddress)
     /// <summary>Silent connections that were replaced by new ones.</summary>
     public long Evicted => Volatile.Read(ref _evicted);
 
-    /// <summary>The open connections, in no order.</summary>
-    public IEnumerable<ClientConnection> All => _connections.Keys;
+    /// <summary>The open connections, in no order. The sweep asks each second, so this makes no copy.</summary>
+    public IEnumerable<ClientConnection> All => _connections.Select(static pair => pair.Key);
 
     /// <summary>Requests of all connections that are not executed yet.</summary>
     public int Outstanding => All.Sum(static connection => connection.Outstanding);
@@ -46,7 +46,7 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerAddress)
     /// </returns>
     public Admission? TryAdmit(IPAddress address, Action abort, out string refusal)
     {
-        Admission? evicted;
+        Action? evict;
         var admission = new Admission(address, abort);
         lock (_lock)
         {
@@ -58,7 +58,7 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerAddress)
 
             bool isFull = maxConnections > 0 && _count >= maxConnections;
             bool isOwnFull = maxPerAddress > 0 && own.Count >= maxPerAddress;
-            evicted = isOwnFull ? own.Silent.First?.Value : isFull ? _silent.First?.Value : null;
+            Admission? evicted = isOwnFull ? own.Silent.First?.Value : isFull ? _silent.First?.Value : null;
             if (evicted is null && (isFull || isOwnFull))
             {
                 refusal = isOwnFull
@@ -69,6 +69,7 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerAddress)
                 return null;
             }
 
+            evict = evicted?.Abort;
             if (evicted is not null)
             {
                 CountOut(evicted);
@@ -84,7 +85,7 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerAddress)
         }
 
         refusal = "";
-        evicted?.Abort();
+        evict?.Invoke();
         return admission;
     }
 
@@ -133,6 +134,7 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerAddress)
             _perAddress[admission.Address].Silent.Remove(admission.InOwn!);
             admission.InAll = null;
             admission.InOwn = null;
+            admission.Abort = null;
         }
     }
 
@@ -167,6 +169,6 @@ internal sealed class Admission(IPAddress address, Action abort)
     /// <summary>Its place among the silent connections of its address. Only the table uses it.</summary>
     public LinkedListNode<Admission>? InOwn { get; set; }
 
-    /// <summary>Ends the connection.</summary>
-    public void Abort() => abort();
+    /// <summary>Ends the connection; null once it is no longer silent. Only the table uses it.</summary>
+    public Action? Abort { get; set; } = abort;
 }

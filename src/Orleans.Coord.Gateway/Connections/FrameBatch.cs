@@ -5,7 +5,7 @@ using Orleans.Coord.Replication;
 
 namespace Orleans.Coord.Gateway;
 
-/// <summary>Whole frames that arrived together, copied once into a pooled buffer. The object is pooled too.</summary>
+/// <summary>Whole frames that arrived together, in a pooled buffer. The object is pooled too.</summary>
 internal sealed class FrameBatch(BufferPools pools) : ClientFrames
 {
     private byte[] _buffer = [];
@@ -26,16 +26,8 @@ internal sealed class FrameBatch(BufferPools pools) : ClientFrames
     public ReadOnlySpan<byte> FrameAt(int position) =>
         _buffer.AsSpan((position + FrameDecoder.PrefixBytes).._scan.Bytes);
 
-    /// <summary>Copies <paramref name="bytes"/> and finds the whole frames at their start.</summary>
-    public FrameScan Load(ReadOnlySequence<byte> bytes, int maxFrameBytes, int maxFrames)
-    {
-        int length = checked((int)bytes.Length);
-        _buffer = ArrayPool<byte>.Shared.Rent(length);
-        bytes.CopyTo(_buffer);
-        _scan = FrameDecoder.Scan(
-            _buffer.AsSpan(0, length), FrameDecoder.MinRequestBytes, maxFrameBytes, maxFrames);
-        return _scan;
-    }
+    /// <summary>Takes the frames that <paramref name="scan"/> has found at the start of the input.</summary>
+    public void Load(InputBuffer input, FrameScan scan) => (_buffer, _scan) = (input.Take(scan.Bytes), scan);
 
     /// <summary>Marks the frames as being on their way through the replica.</summary>
     public void Post(ClientConnection connection)

@@ -1,9 +1,7 @@
-using System.IO.Pipelines;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
-using Microsoft.AspNetCore.Connections;
 
 namespace Orleans.Coord.Gateway;
 
@@ -22,27 +20,19 @@ internal sealed class TlsAcceptor(ClientTlsOptions options, Action<string> compl
     /// <summary>Whether the plain port accepts TLS too.</summary>
     public bool OnPlainPort => options.OnPlainPort;
 
-    /// <summary>Looks at a client's first byte without consuming it.</summary>
-    public static async Task<FirstByte> LookAsync(ConnectionContext connection, CancellationToken deadline)
-    {
-        ReadResult result = await connection.Transport.Input.ReadAsync(deadline);
-        FirstByte first = result.Buffer.IsEmpty ? FirstByte.None
-            : result.Buffer.FirstSpan[0] == HelloByte ? FirstByte.Hello
-            : FirstByte.Other;
-        connection.Transport.Input.AdvanceTo(result.Buffer.Start);
-        return first;
-    }
+    /// <summary>What a client's first bytes are.</summary>
+    public static FirstByte Classify(ReadOnlySpan<byte> first) =>
+        first.IsEmpty ? FirstByte.None : first[0] == HelloByte ? FirstByte.Hello : FirstByte.Other;
 
     /// <summary>Does the handshake.</summary>
     /// <exception cref="AuthenticationException">The client is not trusted, or speaks something else.</exception>
     /// <exception cref="IOException">The client hung up.</exception>
     /// <exception cref="OperationCanceledException">The client took too long.</exception>
-    public async Task<TlsWire> AcceptAsync(ConnectionContext connection, Socket socket, CancellationToken deadline)
+    public async Task<TlsWire> AcceptAsync(Stream input, Socket socket, CancellationToken deadline)
     {
         TlsMaterial.State material = _material.Current;
         // A check for revocation waits for another server, and must not hold up other handshakes.
-        var transport = new TransportStream(
-            connection.Transport.Input, socket, options.CheckRevocation ? null : _turns);
+        var transport = new TransportStream(input, socket, options.CheckRevocation ? null : _turns);
         var stream = new SslStream(transport, leaveInnerStreamOpen: true);
         string? refusal = null;
         try
@@ -67,7 +57,7 @@ internal sealed class TlsAcceptor(ClientTlsOptions options, Action<string> compl
             transport.EndHandshake();
         }
 
-        return new TlsWire(connection, socket, stream, IdentitiesOf(stream));
+        return new TlsWire(socket, stream, IdentitiesOf(stream));
     }
 
     // Why a client is not trusted; null if it is.

@@ -1,57 +1,46 @@
-using System.IO.Pipelines;
 using System.Net.Security;
 using System.Net.Sockets;
-using Microsoft.AspNetCore.Connections;
+using System.Runtime.CompilerServices;
 
 namespace Orleans.Coord.Gateway;
 
 /// <summary>TLS on a client's socket.</summary>
-internal sealed class TlsWire : ClientWire
+internal sealed class TlsWire(Socket socket, SslStream stream, IReadOnlyList<(string Scheme, string Id)> identities)
+    : ClientWire
 {
-    private readonly ConnectionContext _connection;
-    private readonly Socket _socket;
-    private readonly SslStream _stream;
+    /// <summary>What is spoken over TLS, as a stream.</summary>
+    public SslStream Stream => stream;
 
-    public TlsWire(
-        ConnectionContext connection,
-        Socket socket,
-        SslStream stream,
-        IReadOnlyList<(string Scheme, string Id)> identities)
+    /// <inheritdoc/>
+    public override IReadOnlyList<(string Scheme, string Id)> Identities => identities;
+
+    /// <inheritdoc/>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public override async ValueTask<int> ReceiveAsync(Memory<byte> room)
     {
-        _connection = connection;
-        _socket = socket;
-        _stream = stream;
-        Identities = identities;
-        Input = PipeReader.Create(stream, new StreamPipeReaderOptions(leaveOpen: true, useZeroByteReads: true));
+        // While it waits for no bytes, TLS keeps no buffer.
+        _ = await stream.ReadAsync(Memory<byte>.Empty);
+        return await stream.ReadAsync(room);
     }
 
-    /// <summary>What is spoken over TLS, as a stream.</summary>
-    public SslStream Stream => _stream;
-
     /// <inheritdoc/>
-    public override PipeReader Input { get; }
-
-    /// <inheritdoc/>
-    public override IReadOnlyList<(string Scheme, string Id)> Identities { get; }
-
-    /// <inheritdoc/>
-    public override ValueTask SendAsync(ReadOnlyMemory<byte> bytes) => _stream.WriteAsync(bytes);
+    public override ValueTask SendAsync(ReadOnlyMemory<byte> bytes) => stream.WriteAsync(bytes);
 
     /// <inheritdoc/>
     public override void EndSending() => _ = EndSendingAsync();
 
     /// <inheritdoc/>
-    public override void Abort() => _connection.Abort();
+    public override void Abort() => socket.Close(timeout: 0);
 
     /// <inheritdoc/>
-    public override void Dispose() => _stream.Dispose();
+    public override void Dispose() => stream.Dispose();
 
     private async Task EndSendingAsync()
     {
         try
         {
-            await _stream.ShutdownAsync();
-            _socket.Shutdown(SocketShutdown.Send);
+            await stream.ShutdownAsync();
+            socket.Shutdown(SocketShutdown.Send);
         }
         catch (Exception exception) when (exception is IOException or SocketException or ObjectDisposedException
             or InvalidOperationException)

@@ -1,18 +1,16 @@
-using System.IO.Pipelines;
 using System.Net.Sockets;
 
 namespace Orleans.Coord.Gateway;
 
-/// <summary>What TLS runs on: reads come from Kestrel's pipe, writes go to the socket.</summary>
-/// <param name="input">Kestrel's pipe.</param>
-/// <param name="socket">The socket.</param>
+/// <summary>What TLS runs on.</summary>
+/// <param name="input">What the client sends.</param>
+/// <param name="socket">Takes what is written.</param>
 /// <param name="turns">
 /// Limits how many handshakes compute at the same time. TLS does so between a read and the next read or write. Null
 /// for no limit.
 /// </param>
-internal sealed class TransportStream(PipeReader input, Socket socket, SemaphoreSlim? turns) : Stream
+internal sealed class TransportStream(Stream input, Socket socket, SemaphoreSlim? turns) : Stream
 {
-    private readonly Stream _input = input.AsStream(leaveOpen: true);
     private SemaphoreSlim? _turns = turns;
     private bool _hasTurn;
 
@@ -38,7 +36,7 @@ internal sealed class TransportStream(PipeReader input, Socket socket, Semaphore
     /// <inheritdoc/>
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
         _turns is { } limit ? ReadInTurnAsync(limit, buffer, cancellationToken)
-        : _input.ReadAsync(buffer, cancellationToken);
+        : input.ReadAsync(buffer, cancellationToken);
 
     /// <inheritdoc/>
     public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
@@ -91,7 +89,7 @@ internal sealed class TransportStream(PipeReader input, Socket socket, Semaphore
         SemaphoreSlim limit, Memory<byte> buffer, CancellationToken cancellationToken)
     {
         EndTurn();
-        int count = await _input.ReadAsync(buffer, cancellationToken);
+        int count = await input.ReadAsync(buffer, cancellationToken);
         await limit.WaitAsync(cancellationToken);
         _hasTurn = true;
         return count;

@@ -14,8 +14,8 @@ internal sealed class GrainConnection : IDisposable
     private const int BatchBytes = 64 * 1024;
     private const int Attempts = 3;
 
-    // The silo sends a few times as much before it waits for a confirmation.
-    private const int ConfirmBytes = 1 << 20;
+    // The silo keeps outputs until they are confirmed. If it lacks memory, it disconnects clients with many.
+    private const int ConfirmBytes = 256 << 10;
     private static readonly TimeSpan _retryDelay = TimeSpan.FromMilliseconds(100);
 
     private readonly Socket _socket;

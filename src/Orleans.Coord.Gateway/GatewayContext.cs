@@ -13,5 +13,6 @@ internal sealed record GatewayContext(
     FourLetterAnswers Words,
     TlsAcceptor? Tls,
     SharedIntake Intake,
-    SharedOutput Output,
+    SharedMemory<IOutputOwner> Output,
+    SharedMemory<ClientConnection> Unfinished,
     TokenBucket NewSessions);

@@ -66,7 +66,8 @@ public sealed class GatewayServer : IAsyncDisposable
             new FourLetterAnswers(reports),
             options.Tls is null ? null : new TlsAcceptor(options.Tls, why => GatewayLog.OldCertificates(_logger, why)),
             intake,
-            new SharedOutput(options.UnsentBytesOfAll),
+            new SharedMemory<IOutputOwner>(options.UnsentBytesOfAll),
+            new SharedMemory<ClientConnection>(options.MaxLargeRequestsBytes),
             new TokenBucket(options.MaxConnectsPerSecond, static () => Environment.TickCount64));
         if (options.AdminEndPoint is { } admin)
         {

@@ -1,16 +1,15 @@
 using System.Runtime.CompilerServices;
-using Orleans.Coord.Grains.Sessions;
 using Orleans.Serialization.Invocation;
 
 namespace Orleans.Coord.Grains;
 
 /// <summary>
-/// Gives each Orleans client an equal share of the silo's reads. Beyond it, a client's calls wait, and those of others
-/// pass. An answer counts until Orleans has written it to the client's connection. So a client that does not read soon
-/// gets no more.
+/// Gives each Orleans client an equal share of the silo's reads and large writes. Beyond it, a client's calls wait, and
+/// those of others pass. An answer counts until Orleans has written it to the client's connection. So a client that
+/// does not read soon gets no more.
 /// </summary>
 /// <param name="calls">What the silo keeps for calls that wait.</param>
-internal sealed class ClientShares(UnreadOutput calls)
+internal sealed class ClientShares(CallMemory calls)
 {
     // A larger answer needs the whole share.
     private const int ShareBytes = 1 << 20;
@@ -18,18 +17,26 @@ internal sealed class ClientShares(UnreadOutput calls)
     // What a call takes at least. So a client can have 256 small reads under way.
     private const int CallBytes = 4 << 10;
 
+    // What an item of a batch or of a list takes, besides its texts and data.
+    private const int ItemBytes = 64;
+
     // How large the first answer to a client is, as far as anybody knows.
     private const int FirstBytes = 128 << 10;
-
-    // If the silo keeps many calls, clients with more than this must not add to them.
-    private const int MaxWaiting = 1_000;
 
     // Orleans does not send answers to calls that are older.
     private const int MaxAgeMs = 30_000;
 
     private readonly Lock _lock = new();
-    private readonly Dictionary<(GrainId Client, bool IsLong), Share> _shares = [];
+    private readonly Dictionary<(GrainId Client, Lane Lane), Share> _shares = [];
     private readonly ConditionalWeakTable<object, Unwritten> _unwritten = [];
+
+    // A client has a share of each.
+    private enum Lane
+    {
+        ShortReads,
+        LongReads,
+        Writes,
+    }
 
     /// <summary>Runs a read as soon as its client's share has room for the answer.</summary>
     /// <param name="call">The call of a grain's method.</param>
@@ -39,11 +46,9 @@ internal sealed class ClientShares(UnreadOutput calls)
     public async Task<int> ServeAsync(IIncomingGrainCallContext call, bool isLong, int expected)
     {
         GrainId client = call.SourceId ?? default;
-        if (await EnterAsync((client, isLong), expected) is not { } turn)
+        if (await EnterAsync((client, isLong ? Lane.LongReads : Lane.ShortReads), expected) is not { } turn)
         {
-            // Not thrown, because thousands of exceptions would take much time.
-            call.Response = Response.FromException(
-                new ZnodeException(CoordErrorCode.ThrottledOp, call.TargetId.Key.ToString()!));
+            Refuse(call);
             return expected;
         }
 
@@ -68,6 +73,13 @@ internal sealed class ClientShares(UnreadOutput calls)
         return Expect(expected, size);
     }
 
+    /// <summary>Runs any other call. One with much data waits until its client's share has room for them.</summary>
+    public Task ServeAsync(IIncomingGrainCallContext call)
+    {
+        int bytes = call.Request.GetArgumentCount() > 0 ? SizeOf(call.Request.GetArgument(0)) : 0;
+        return bytes > CallBytes ? WriteAsync(call, bytes) : call.Invoke();
+    }
+
     /// <summary>Orleans has written an answer to its client's connection.</summary>
     public void Written(object answer)
     {
@@ -78,7 +90,29 @@ internal sealed class ClientShares(UnreadOutput calls)
         }
     }
 
-    private async ValueTask<Turn?> EnterAsync((GrainId Client, bool IsLong) key, int expected)
+    private async Task WriteAsync(IIncomingGrainCallContext call, int bytes)
+    {
+        if (await EnterAsync((call.SourceId ?? default, Lane.Writes), bytes) is not { } turn)
+        {
+            Refuse(call);
+            return;
+        }
+
+        try
+        {
+            await call.Invoke();
+        }
+        finally
+        {
+            Leave(turn.Share, turn.Bytes);
+        }
+    }
+
+    // Not thrown, because thousands of exceptions would take much time.
+    private static void Refuse(IIncomingGrainCallContext call) => call.Response =
+        Response.FromException(new ZnodeException(CoordErrorCode.ThrottledOp, call.TargetId.Key.ToString()!));
+
+    private async ValueTask<Turn?> EnterAsync((GrainId Client, Lane Lane) key, int expected)
     {
         Turn turn;
         lock (_lock)
@@ -97,17 +131,18 @@ internal sealed class ClientShares(UnreadOutput calls)
                 return turn;
             }
 
-            if (calls.IsOver || (calls.IsHigh && share.Waiting.Count >= MaxWaiting))
+            if (!calls.MayWait(share.WaitingBytes))
             {
                 return null;
             }
 
             share.Waiting.Enqueue(turn);
+            share.WaitingBytes += turn.WaitingBytes;
         }
 
-        calls.Add(CallBytes);
+        calls.Add(turn.WaitingBytes);
         bool isServed = await turn.Task;
-        calls.Add(-CallBytes);
+        calls.Add(-turn.WaitingBytes);
         return isServed ? turn : null;
     }
 
@@ -127,6 +162,7 @@ internal sealed class ClientShares(UnreadOutput calls)
                 }
 
                 share.Waiting.Dequeue();
+                share.WaitingBytes -= next.WaitingBytes;
                 share.Bytes += isLate ? 0 : next.Bytes;
                 next.SetResult(!isLate);
             }
@@ -146,8 +182,12 @@ internal sealed class ClientShares(UnreadOutput calls)
     private static bool IsRemote(GrainId caller) =>
         caller.IsClient() && !caller.Key.AsSpan().StartsWith("hosted-"u8);
 
-    private static int SizeOf(object? answer) => answer switch
+    private static int SizeOf(object? content) => content switch
     {
+        byte[] data => data.Length,
+        Acl[] acl => (int)Math.Min(acl.Sum(static entry => ItemBytes + (entry.Id?.Length ?? 0L)), int.MaxValue),
+        ZnodeWrite?[] writes => (int)Math.Min(
+            writes.Sum(static write => ItemBytes + (write?.Path?.Length ?? 0L) + SizeOf(write?.Data)), int.MaxValue),
         ZnodeValue value => value.Data.Length,
         ZnodeNames names => SizeOf(names.Names),
         string[] names => (int)Math.Min(names.Sum(static name => (long)name.Length), int.MaxValue),
@@ -156,9 +196,9 @@ internal sealed class ClientShares(UnreadOutput calls)
         _ => 0,
     };
 
-    private sealed class Share((GrainId Client, bool IsLong) key)
+    private sealed class Share((GrainId Client, Lane Lane) key)
     {
-        public (GrainId Client, bool IsLong) Key => key;
+        public (GrainId Client, Lane Lane) Key => key;
 
         public long Bytes { get; set; }
 
@@ -167,6 +207,8 @@ internal sealed class ClientShares(UnreadOutput calls)
         public long ProgressMs { get; set; }
 
         public Queue<Turn> Waiting { get; } = [];
+
+        public long WaitingBytes { get; set; }
 
         public bool HasRoom(int bytes) => Bytes == 0 || Bytes + bytes <= ShareBytes;
     }
@@ -177,6 +219,9 @@ internal sealed class ClientShares(UnreadOutput calls)
         public Share Share => share;
 
         public int Bytes => bytes;
+
+        // The data of a write are in memory already.
+        public int WaitingBytes => share.Key.Lane == Lane.Writes ? bytes : CallBytes;
 
         public long SinceMs => sinceMs;
     }

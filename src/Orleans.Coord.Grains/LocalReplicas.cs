@@ -26,12 +26,12 @@ public sealed class LocalReplicas(ReplicaId own)
     /// </summary>
     public long MaxUnreadBytes
     {
-        get => Unread.MaxBytes;
+        get => Calls.MaxBytes;
         init
         {
-            Unread = new UnreadOutput(value);
+            Unread = new SharedMemory<OutputLog>(value);
             Unsent = new UnsentAnswers(value / 2);
-            Calls = new UnreadOutput(value);
+            Calls = new CallMemory(value);
             Shares = new ClientShares(Calls);
         }
     }
@@ -44,14 +44,14 @@ public sealed class LocalReplicas(ReplicaId own)
     /// </summary>
     public bool HasManyUnsentAnswers => Unsent.IsHigh;
 
-    internal UnreadOutput Unread { get; private init; } = new(512L << 20);
+    internal SharedMemory<OutputLog> Unread { get; private init; } = new(512L << 20);
 
     internal UnsentAnswers Unsent { get; private init; } = new(256L << 20);
 
     /// <summary>Grain calls in progress. Sessions with unread output must not keep them out.</summary>
-    internal UnreadOutput Calls { get; private init; } = new(512L << 20);
+    internal CallMemory Calls { get; private init; } = new(512L << 20);
 
-    internal ClientShares Shares { get; private init; } = new(new UnreadOutput(512L << 20));
+    internal ClientShares Shares { get; private init; } = new(new CallMemory(512L << 20));
 
     internal GrainPlaces Sessions { get; } = new();
 

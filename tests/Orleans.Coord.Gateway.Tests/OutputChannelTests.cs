@@ -13,7 +13,7 @@ public sealed class OutputChannelTests : IDisposable
     private readonly Owner _owner = new();
     private readonly IntakeGate _gate = new(maxBytes: 1000, maxFrames: 10, new SharedIntake(0, 0, 0));
     private readonly BufferPools _pools = new();
-    private readonly SharedOutput _shared = new(0);
+    private readonly SharedMemory<IOutputOwner> _shared = new(0);
     private readonly OutputChannel _channel;
 
     public OutputChannelTests()
@@ -253,6 +253,8 @@ public sealed class OutputChannelTests : IDisposable
         public int Failures => Volatile.Read(ref _failures);
 
         public void Sent() => Interlocked.Increment(ref _writes);
+
+        public void Evict() => throw new NotSupportedException();
 
         public void Drained() => Interlocked.Increment(ref _drained);
 

@@ -128,22 +128,6 @@ public sealed class PartsTests
     public void Connections_leave_descriptors_for_all_else(int wanted, long limit, long open, int expected) =>
         Assert.Equal(expected, DescriptorLimits.MaxConnections(wanted, limit, open));
 
-    [Fact]
-    public void All_clients_together_may_leave_so_much_unread()
-    {
-        var shared = new SharedOutput(1000);
-        shared.Add(500);
-        Assert.False(shared.IsHigh);
-        shared.Add(400);
-        Assert.True(shared.IsHigh);
-        Assert.False(shared.IsTooMuch(900, connections: 2));
-        shared.Add(200);
-        Assert.True(shared.IsTooMuch(600, connections: 2));
-        Assert.False(shared.IsTooMuch(500, connections: 2));
-        shared.Add(-1100);
-        Assert.False(shared.IsHigh || new SharedOutput(0).IsHigh);
-    }
-
     private static Admission Admit(ConnectionTable table, IPAddress address)
     {
         Admission? admission = table.TryAdmit(address, () => { }, out string refusal);

@@ -37,14 +37,16 @@ public sealed class CallerTests(TestGrid grid)
     [Fact]
     public async Task Sessions_whose_clients_do_not_read_keep_no_calls_out()
     {
-        Array.ForEach([.. grid.Members], member => member.Replicas.Unread.Add(member.Replicas.MaxUnreadBytes + 1));
+        const long TooMuch = 1L << 40;
+        var log = new Sessions.OutputLog(new(0), () => { });
+        Array.ForEach([.. grid.Members], member => member.Replicas.Unread.Change(log, 0, TooMuch));
         try
         {
             await Znode("/").GetAsync();
         }
         finally
         {
-            Array.ForEach([.. grid.Members], member => member.Replicas.Unread.Add(-member.Replicas.MaxUnreadBytes - 1));
+            Array.ForEach([.. grid.Members], member => member.Replicas.Unread.Change(log, TooMuch, 0));
         }
     }
 

@@ -1,6 +1,6 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
-using Orleans.Coord.Grains.Sessions;
+using Orleans.Serialization.Invocation;
 
 namespace Orleans.Coord.Grains.Tests;
 
@@ -8,7 +8,7 @@ namespace Orleans.Coord.Grains.Tests;
 public sealed class ClientSharesTests
 {
     private static readonly GrainId _deaf = GrainId.Create("sys.client", "deaf");
-    private readonly ClientShares _shares = new(new UnreadOutput(1 << 20));
+    private readonly ClientShares _shares = new(new CallMemory(1 << 20));
 
     [Fact]
     public async Task A_client_that_does_not_read_gets_no_more_and_others_pass()
@@ -62,6 +62,28 @@ public sealed class ClientSharesTests
         Assert.Equal(CoordErrorCode.ThrottledOp, Assert.IsType<ZnodeException>(last.Response!.Exception).Code);
     }
 
+    [Fact]
+    public async Task Large_writes_of_one_client_neither_delay_nor_keep_out_those_of_another()
+    {
+        var memory = new CallMemory(20 << 20);
+        var shares = new ClientShares(memory);
+        var done = new TaskCompletionSource();
+        IIncomingGrainCallContext[] flood = [.. Enumerable.Range(0, 30).Select(_ => Call(_deaf, Large()))];
+        Array.ForEach(flood, call => ((FakeCall)call).Work = done.Task);
+        Task[] served = [.. flood.Select(shares.ServeAsync)];
+
+        IIncomingGrainCallContext other = Call(GrainId.Create("sys.client", "other"), Large());
+        await shares.ServeAsync(other);
+
+        Assert.True(((FakeCall)other).HasRun);
+        Assert.Single(flood, call => ((FakeCall)call).HasRun);
+        Assert.False(memory.IsOver);
+        Assert.Equal(CoordErrorCode.ThrottledOp, Assert.IsType<ZnodeException>(flood[^1].Response!.Exception).Code);
+        done.SetResult();
+        await Task.WhenAll(served);
+        Assert.All(flood, call => Assert.Equal(call.Response is null, ((FakeCall)call).HasRun));
+    }
+
     // A method of its own, so that no register still refers to the answer.
     [MethodImpl(MethodImplOptions.NoInlining)]
     private void ServeAndForget() =>
@@ -86,6 +108,10 @@ public sealed class ClientSharesTests
 
         public ZnodeValue? Answer { get; set; }
 
+        public Task Work { get; set; } = Task.CompletedTask;
+
+        public bool HasRun { get; private set; }
+
         protected override object? Invoke(MethodInfo? targetMethod, object?[]? args)
         {
             switch (targetMethod!.Name)
@@ -101,8 +127,17 @@ public sealed class ClientSharesTests
                 case "set_Response":
                     _response = args![0];
                     return null;
+                case "get_Request":
+                    IInvokable request = Create<IInvokable, FakeCall>();
+                    ((FakeCall)request).Answer = Answer;
+                    return request;
+                case nameof(IInvokable.GetArgumentCount):
+                    return 1;
+                case nameof(IInvokable.GetArgument):
+                    return Answer!.Data;
                 default:
-                    return Task.CompletedTask;
+                    HasRun = true;
+                    return Work;
             }
         }
     }

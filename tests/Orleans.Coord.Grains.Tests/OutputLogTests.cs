@@ -5,10 +5,11 @@ namespace Orleans.Coord.Grains.Tests;
 /// <summary>The numbered outputs of a connection.</summary>
 public sealed class OutputLogTests
 {
-    private readonly UnreadOutput _all = new(16 * OutputLog.PauseBytes);
+    private readonly SharedMemory<OutputLog> _all = new(16 * OutputLog.PauseBytes);
     private readonly OutputLog _log;
+    private int _evicted;
 
-    public OutputLogTests() => _log = new OutputLog(_all);
+    public OutputLogTests() => _log = new OutputLog(_all, Evicted);
 
     [Fact]
     public void Outputs_are_numbered_from_one_and_read_after_any_number()
@@ -51,7 +52,7 @@ public sealed class OutputLogTests
     [Fact]
     public void Too_much_unread_is_refused_until_it_is_confirmed()
     {
-        var log = new OutputLog(new UnreadOutput(0));
+        var log = new OutputLog(new SharedMemory<OutputLog>(0), Evicted);
         byte[] large = new byte[49 << 20];
         Assert.True(log.TryAdd(large));
         Assert.False(log.TryAdd(large));
@@ -77,15 +78,32 @@ public sealed class OutputLogTests
     [Fact]
     public void All_clients_share_a_limit()
     {
-        var greedy = new OutputLog(_all);
+        var greedy = new OutputLog(_all, Evicted);
         Assert.True(greedy.TryAdd(new byte[9 * OutputLog.PauseBytes]));
         Assert.False(_log.IsFull);
         Assert.True(_log.TryAdd([1]));
         Assert.True(_log.IsFull);
-        Assert.True(greedy.TryAdd(new byte[8 * OutputLog.PauseBytes]));
+        greedy.TryAdd(new byte[8 * OutputLog.PauseBytes]);
         Assert.False(greedy.TryAdd([1]));
         Assert.True(_log.TryAdd([1]));
+        Assert.Equal((1, 2L), (_evicted, _all.Bytes));
     }
+
+    [Fact]
+    public void Many_sessions_with_one_unread_reply_each_stay_within_the_limit_and_keep_nobody_out()
+    {
+        byte[] reply = new byte[1 << 20];
+        for (int i = 0; i < 1000; i++)
+        {
+            new OutputLog(_all, Evicted).TryAdd(reply);
+        }
+
+        Assert.True(_log.TryAdd(reply));
+        Assert.Equal([1L], Numbers(0));
+        Assert.Equal((1001 - 64, 16 * OutputLog.PauseBytes), (_evicted, _all.Bytes));
+    }
+
+    private void Evicted() => _evicted++;
 
     private void Add(int count)
     {

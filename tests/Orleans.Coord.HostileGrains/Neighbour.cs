@@ -20,6 +20,10 @@ internal sealed class Neighbour(IGrainFactory grains, TimeSpan time)
             await tally.CountAsync(() => znode.GetAsync());
             await tally.CountAsync(() => znode.GetAsync(0));
             await tally.CountAsync(() => znode.GetChildrenAsync(0));
+            await tally.CountAsync(() => znode.SetAsync(new byte[50_000]));
+
+            // The flood uses this znode too.
+            await tally.CountAsync(() => grains.GetGrain<IZnodeGrain>("/hf").EnsureAsync([]));
             await Task.Delay(_pause);
         }
 

@@ -86,11 +86,6 @@ internal sealed partial class ClientConnection
         {
             _overflown = $"it left more than {_gateway.Options.UnsentBytesToClose} bytes of replies unread";
         }
-        else if (_gateway.Output.IsTooMuch(unsent, _gateway.Connections.Count))
-        {
-            _overflown = $"it left {unsent} bytes of replies unread, and all clients together more than "
-                + $"{_gateway.Options.UnsentBytesOfAll} (Coord:MaxUnsentBytes)";
-        }
     }
 
     /// <inheritdoc/>
@@ -104,6 +99,13 @@ internal sealed partial class ClientConnection
         }
 
         _output.Flush();
+    }
+
+    void IOutputOwner.Evict()
+    {
+        _gateway.Counters.AddUnread();
+        Abort("it left replies unread, and all clients together left more than "
+            + $"{_gateway.Options.UnsentBytesOfAll} bytes (Coord:MaxUnsentBytes)");
     }
 
     void IOutputOwner.Sent() => _gateway.Counters.AddSocketWrite();

@@ -42,7 +42,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
     private readonly TaskCompletionSource _lastByteSent = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     // The memory that a request takes while it arrives.
-    private long _part;
+    private int _part;
 
     // When the sweep must end the connection, by Environment.TickCount64. Never, once the client has sent its connect
     // request.
@@ -115,7 +115,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
 
         _gate.Stop();
         _output.Kill();
-        _gateway.Intake.TryKeepPart(_part, 0, 1);
+        KeepPart(0);
         if (connected)
         {
             _gateway.Frontend.Disconnected(this);
@@ -324,29 +324,32 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
         }
 
         int needed = FrameDecoder.PrefixBytes + length;
-        bool isWhole = _input.Length >= needed;
-        if (!isWhole)
+        if (_input.Length < needed)
         {
+            // The buffer doubles as the request arrives.
             _input.Shrink();
+            KeepPart(Math.Min(needed, 2 * _input.Length));
+            while (_gateway.Unfinished.TryEvict(out ClientConnection? other))
+            {
+                other.KeepPart(0);
+                other.Abort("it left a request unfinished, and others need the memory (Coord:MaxLargeRequestsBytes)");
+            }
+
+            return 0;
         }
 
-        // The buffer doubles as the request arrives.
-        long part = isWhole ? 0 : Math.Min(needed, 2L * _input.Length);
-        int connections = _gateway.Connections.Count;
+        if (_part > 0)
+        {
+            KeepPart(0);
+        }
+
         SharedIntake intake = _gateway.Intake;
-        bool hasRoom = part == _part || intake.TryKeepPart(_part, part, connections);
-        _part = part;
-        if (!hasRoom || (isWhole && intake.IsLarge(length) && !intake.TryEnterLarge(length, connections)))
+        if (intake.IsLarge(length) && !intake.TryEnterLarge(length, _gateway.Connections.Count))
         {
             Malformed(
                 $"its request of {length} bytes exceeds the limit on large requests in progress "
                 + "(Coord:MaxLargeRequestsBytes)");
             return -1;
-        }
-
-        if (!isWhole)
-        {
-            return 0;
         }
 
         int most = Math.Min(_input.Length, Math.Max(needed, intake.IsFull ? SmallBatchBytes : MaxBatchBytes));
@@ -359,6 +362,15 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
         batch.Post(this);
         _gateway.Frontend.Receive(this, batch);
         return scan.BadLength is { } bad ? BadLength(bad) : scan.Bytes;
+    }
+
+    private void KeepPart(int bytes)
+    {
+        lock (_input)
+        {
+            _gateway.Unfinished.Change(this, _part, bytes);
+            _part = bytes;
+        }
     }
 
     private int BadLength(int length)

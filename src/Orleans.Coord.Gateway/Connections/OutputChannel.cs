@@ -9,7 +9,7 @@ namespace Orleans.Coord.Gateway;
 /// turns continue. Output that collects during a send leaves with the next one.
 /// </summary>
 internal sealed class OutputChannel(
-    IOutputOwner owner, ClientWire wire, BufferPools pools, IntakeGate gate, SharedOutput shared,
+    IOutputOwner owner, ClientWire wire, BufferPools pools, IntakeGate gate, SharedMemory<IOutputOwner> shared,
     int unsentBytesToPause)
 {
     private readonly Lock _lock = new();
@@ -56,6 +56,7 @@ internal sealed class OutputChannel(
     public long EndTurn(bool last)
     {
         JuteWriter? turn = _turn;
+        _turn = null;
         lock (_lock)
         {
             _last |= last;
@@ -66,12 +67,10 @@ internal sealed class OutputChannel(
 
             if (_dead || turn.Length == 0)
             {
-                _turn = null;
                 pools.Return(turn);
             }
             else if (_pending is null)
             {
-                _turn = null;
                 _pending = turn;
                 Add(turn.Length);
             }
@@ -79,7 +78,7 @@ internal sealed class OutputChannel(
             {
                 Add(turn.Length);
                 _pending.WriteRaw(turn.Written);
-                turn.Clear();
+                pools.Return(turn);
             }
 
             UpdateGate();
@@ -90,6 +89,11 @@ internal sealed class OutputChannel(
     /// <summary>Sends what is pending. If a send is under way, that one continues with it. Never throws.</summary>
     public void Flush()
     {
+        while (shared.TryEvict(out IOutputOwner? other))
+        {
+            other.Evict();
+        }
+
         JuteWriter? buffer;
         lock (_lock)
         {
@@ -186,8 +190,8 @@ internal sealed class OutputChannel(
 
     private void Add(long bytes)
     {
+        shared.Change(owner, _unsent, _unsent + bytes);
         _unsent += bytes;
-        shared.Add(bytes);
     }
 
     private void Fail(Exception exception)
@@ -246,6 +250,9 @@ internal interface IOutputOwner
 
     /// <summary>The last byte of the connection is on its way.</summary>
     void LastByteSent();
+
+    /// <summary>All clients have left too much unread, and this one must go.</summary>
+    void Evict();
 
     /// <summary>The socket refused to send, so the connection is over.</summary>
     void SendFailed(Exception exception);

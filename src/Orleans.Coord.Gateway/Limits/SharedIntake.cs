@@ -2,8 +2,7 @@ namespace Orleans.Coord.Gateway;
 
 /// <summary>
 /// Back-pressure for all connections together: while too many requests are unexecuted, nothing more is read from those
-/// that have several of them. It also limits large requests, because a few of them could fill the memory, and requests
-/// that have not arrived as a whole, because they may never do.
+/// that have several of them. It also limits large requests, because a few of them could fill the memory.
 /// </summary>
 internal sealed class SharedIntake(int maxRequests, int largeRequestBytes, long maxLargeBytes)
 {
@@ -15,7 +14,6 @@ internal sealed class SharedIntake(int maxRequests, int largeRequestBytes, long 
     private int _requests;
     private int _waiters;
     private long _smallBytes;
-    private long _partialBytes;
     private long _largeBytes;
     private long _waits;
     private long _rejectedLarge;
@@ -90,17 +88,6 @@ internal sealed class SharedIntake(int maxRequests, int largeRequestBytes, long 
             return false;
         }
     }
-
-    /// <summary>
-    /// Notes how much of an unfinished request has arrived. Returns false if that is more than an equal share, and all
-    /// have sent too much.
-    /// </summary>
-    /// <param name="from">What had arrived before.</param>
-    /// <param name="to">What has arrived now.</param>
-    /// <param name="connections">How many connections share the limit.</param>
-    public bool TryKeepPart(long from, long to, int connections) =>
-        Interlocked.Add(ref _partialBytes, to - from) <= maxLargeBytes
-        || to <= maxLargeBytes / Math.Max(1, connections);
 
     /// <summary>Whether a request of this length is a large one.</summary>
     public bool IsLarge(int length) => largeRequestBytes > 0 && length > largeRequestBytes;

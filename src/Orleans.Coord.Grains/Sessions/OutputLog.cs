@@ -5,17 +5,18 @@ namespace Orleans.Coord.Grains.Sessions;
 /// grain's stream reads from it.
 /// </summary>
 /// <param name="all">What all clients over grains have not confirmed.</param>
-internal sealed class OutputLog(UnreadOutput all) : IOutputSink
+/// <param name="evicted">Ends the connection, because others need the memory. It runs in the replica's turn.</param>
+internal sealed class OutputLog(SharedMemory<OutputLog> all, Action evicted) : IOutputSink
 {
     /// <summary>Above this, nothing more is produced until the client has confirmed half of it.</summary>
     public const long PauseBytes = 4L << 20;
 
     // Room for the largest reply, and for what a turn may add. A client that leaves more than this unread is
-    // disconnected, as at the gateway. If all clients together leave too much unread, a client may have only twice
-    // PauseBytes.
+    // disconnected, as at the gateway.
     private const long MaxBytes = 96L << 20;
 
     private readonly Lock _lock = new();
+    private readonly Action _evicted = evicted;
     private readonly Queue<SessionOutput> _kept = [];
     private TaskCompletionSource _changed = NewSource();
     private long _last;
@@ -42,17 +43,23 @@ internal sealed class OutputLog(UnreadOutput all) : IOutputSink
         lock (_lock)
         {
             long bytes = _bytes + frames.Length;
-            if (_ended || bytes > MaxBytes || (all.IsOver && bytes > 2 * PauseBytes))
+            if (_ended || bytes > MaxBytes)
             {
                 return false;
             }
 
             _kept.Enqueue(new SessionOutput(++_last, frames));
-            _bytes = bytes;
-            all.Add(frames.Length);
+            Hold(bytes);
             Signal();
-            return true;
         }
+
+        while (all.TryEvict(out OutputLog? other))
+        {
+            other.Drop();
+            other._evicted();
+        }
+
+        return true;
     }
 
     public void End()
@@ -62,6 +69,13 @@ internal sealed class OutputLog(UnreadOutput all) : IOutputSink
             _ended = true;
             Signal();
         }
+    }
+
+    /// <summary>Ends the log, and drops even the outputs that the client has not received.</summary>
+    public void Drop()
+    {
+        End();
+        Forget(long.MaxValue);
     }
 
     /// <summary>
@@ -75,8 +89,7 @@ internal sealed class OutputLog(UnreadOutput all) : IOutputSink
             while (_kept.TryPeek(out SessionOutput oldest) && oldest.Number <= upTo)
             {
                 _kept.Dequeue();
-                _bytes -= oldest.Frames.Length;
-                all.Add(-oldest.Frames.Length);
+                Hold(_bytes - oldest.Frames.Length);
             }
 
             bool isDrained = _toldFull && !MustWait(PauseBytes / 2);
@@ -103,6 +116,12 @@ internal sealed class OutputLog(UnreadOutput all) : IOutputSink
     }
 
     private bool MustWait(long most) => _bytes > most || (_bytes > 0 && all.IsHigh);
+
+    private void Hold(long bytes)
+    {
+        all.Change(this, _bytes, bytes);
+        _bytes = bytes;
+    }
 
     private void Signal()
     {

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Net;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Replication;
@@ -10,11 +11,11 @@ namespace Orleans.Coord.Grains.Sessions;
 /// </summary>
 internal sealed class ReplicaConnection(LocalReplica replica, IOutputSink output) : IClientConnection, ITurnOutput
 {
-    private const int KeptBufferBytes = 64 << 10;
+    private const int KeptBufferBytes = 1 << 10;
     private const int MaxOutstandingBytes = 4 << 20;
 
     private readonly Lock _lock = new();
-    private readonly JuteWriter _turn = new();
+    private readonly JuteWriter _turn = new() { LargeBuffers = ArrayPool<byte>.Shared };
     private TaskCompletionSource? _room;
     private long _outstanding;
     private bool _flushAsked;
@@ -64,6 +65,14 @@ internal sealed class ReplicaConnection(LocalReplica replica, IOutputSink output
     /// <summary>Tells the replica that the client is gone.</summary>
     public void Disconnect() => OffGrain.Run(() => replica.Frontend.Disconnected(this));
 
+    /// <summary>Ends the connection because its client does not read. Called in the replica's turn.</summary>
+    public void Abort()
+    {
+        Volatile.Write(ref _closed, true);
+        replica.Frontend.Disconnected(this);
+        Release(0);
+    }
+
     public void FlushAfterTurn()
     {
         if (!_flushAsked)
@@ -86,8 +95,7 @@ internal sealed class ReplicaConnection(LocalReplica replica, IOutputSink output
         _turn.Clear(KeptBufferBytes);
         if (!kept)
         {
-            Volatile.Write(ref _closed, true);
-            replica.Frontend.Disconnected(this);
+            Abort();
         }
 
         if (IsClosed)

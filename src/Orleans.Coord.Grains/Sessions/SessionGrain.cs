@@ -33,7 +33,7 @@ internal sealed class SessionGrain : IGrainBase, ISessionGrain, IDisposable
         _places = replicas.Sessions;
         _hasPlace = _places.TryEnter();
         _maxFrameBytes = replicas.MaxFrameBytes;
-        _output = new OutputLog(replicas.Unread);
+        _output = new OutputLog(replicas.Unread, () => _connection!.Abort());
         _connection = new ReplicaConnection(replicas.Own, _output);
     }
 
@@ -114,8 +114,7 @@ internal sealed class SessionGrain : IGrainBase, ISessionGrain, IDisposable
     public Task OnDeactivateAsync(DeactivationReason reason, CancellationToken token)
     {
         _connection.Disconnect();
-        _output.End();
-        _output.Forget(long.MaxValue);
+        _output.Drop();
         return Task.CompletedTask;
     }
 

@@ -15,7 +15,7 @@ internal sealed class SiloConnection : IOutputSink
     private readonly WatchSignals _signals = new();
     private readonly Lock _watching = new();
     private readonly ReplicaConnection _connection;
-    private readonly UnreadOutput _calls;
+    private readonly CallMemory _calls;
     private readonly UnsentAnswers _unsent;
     private CoordErrorCode _endCode = CoordErrorCode.ConnectionLoss;
     private uint _asks;
@@ -23,7 +23,7 @@ internal sealed class SiloConnection : IOutputSink
     /// <param name="replica">The silo's replica.</param>
     /// <param name="calls">What all grain calls in progress take.</param>
     /// <param name="unsent">The answers that Orleans has not sent yet.</param>
-    public SiloConnection(LocalReplica replica, UnreadOutput calls, UnsentAnswers unsent)
+    public SiloConnection(LocalReplica replica, CallMemory calls, UnsentAnswers unsent)
     {
         _connection = new ReplicaConnection(replica, this);
         _calls = calls;

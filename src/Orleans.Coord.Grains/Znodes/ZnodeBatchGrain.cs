@@ -29,7 +29,7 @@ internal sealed class ZnodeBatchGrain(IGrainContext context, CallerSessions call
         }
         else
         {
-            await context.Invoke();
+            await replicas.Shares.ServeAsync(context);
         }
     }
 

@@ -55,7 +55,7 @@ internal sealed class ZnodeGrain : IGrainBase, IZnodeGrain, IIncomingGrainCallFi
                 _listBytes = await _shares.ServeAsync(context, isLong: true, _listBytes);
                 break;
             default:
-                await context.Invoke();
+                await _shares.ServeAsync(context);
                 break;
         }
     }

@@ -1,0 +1,73 @@
+using System.Diagnostics.CodeAnalysis;
+
+namespace Orleans.Coord;
+
+/// <summary>
+/// Memory that a silo keeps for all its clients together, for as long as each of them likes: output that they do not
+/// read, or requests that they do not finish. Beyond the limit, clients that have held much for long must go. The
+/// client that happens to come last is rarely the cause.
+/// </summary>
+/// <typeparam name="T">What stands for a client.</typeparam>
+/// <param name="maxBytes">The limit; 0 for none.</param>
+internal sealed class SharedMemory<T>(long maxBytes)
+    where T : class
+{
+    /// <summary>A client that holds at most this much never has to go.</summary>
+    public const int LittleBytes = 8 * 1024;
+
+    private readonly Lock _lock = new();
+    private readonly Dictionary<T, (long Bytes, long Since)> _holders = [];
+    private long _bytes;
+
+    // Counts how often any client has begun to hold memory, or has given some back.
+    private long _time;
+
+    /// <summary>What all clients hold.</summary>
+    public long Bytes => Volatile.Read(ref _bytes);
+
+    /// <summary>Whether they hold more than half of the limit.</summary>
+    public bool IsHigh => maxBytes > 0 && Bytes > maxBytes / 2;
+
+    /// <summary>Notes what a client holds now. Calls for the same client must not overlap.</summary>
+    public void Change(T client, long from, long to)
+    {
+        Invariant.Check(Interlocked.Add(ref _bytes, to - from) >= 0);
+        if (Math.Max(from, to) <= LittleBytes)
+        {
+            return;
+        }
+
+        lock (_lock)
+        {
+            bool hasGrown = _holders.Remove(client, out (long Bytes, long Since) before) && to >= from;
+            if (to > LittleBytes)
+            {
+                _holders.Add(client, (to, hasGrown ? before.Since : _time++));
+            }
+        }
+    }
+
+    /// <summary>
+    /// Beyond the limit, names the client with the largest product of bytes and time. The caller ends it, reports that
+    /// it holds nothing, and asks again.
+    /// </summary>
+    public bool TryEvict([NotNullWhen(true)] out T? client)
+    {
+        client = null;
+        if (maxBytes == 0 || Bytes <= maxBytes)
+        {
+            return false;
+        }
+
+        lock (_lock)
+        {
+            if (_holders.Count > 0)
+            {
+                client = _holders.MaxBy(holder => (double)holder.Value.Bytes * (_time - holder.Value.Since)).Key;
+                _holders.Remove(client);
+            }
+
+            return client is not null;
+        }
+    }
+}

@@ -271,10 +271,11 @@ internal sealed class CoordSettings
 
     [Setting(
         "Watches of all clients of this silo. Further ones get `THROTTLEDOP`. If a client sets its old watches again "
-        + "after a reconnect, it is disconnected instead",
+        + "after a reconnect, it is disconnected instead. The last eighth is for sessions with few watches: at most "
+        + "1/32 of the number that is left",
         Min = 0, Max = 100_000_000)]
     [Limit(LimitTopic.Clients, "", "`THROTTLEDOP`, or the connection is closed")]
-    public int MaxWatches { get; set; } = 1_000_000;
+    public int MaxWatches { get; set; } = 1_200_000;
 
     [Setting(
         "Watches of one session. Beyond this limit, the same happens as for `MaxWatches`",
@@ -291,10 +292,10 @@ internal sealed class CoordSettings
 
     [Setting(
         "Replies and events that the clients of this silo have not read yet, in total. Above half of this limit, the "
-        + "silo does not serve clients that do not read. Above the limit, it disconnects those that have more than an "
-        + "equal share. Answers to grain calls may take as much again. 0 means no limit",
+        + "silo does not serve clients that do not read. Above the limit, it disconnects those that have left much "
+        + "unread for long. Answers to grain calls may take as much again. 0 means no limit",
         Min = 0, Max = 1L << 40, Unit = "bytes")]
-    [Limit(LimitTopic.Clients, "bytes", "The connections with more than their share are closed")]
+    [Limit(LimitTopic.Clients, "bytes", "Connections that have left much unread for long are closed")]
     public long MaxUnsentBytes { get; set; } = 512L << 20;
 
     [Setting(
@@ -315,7 +316,8 @@ internal sealed class CoordSettings
         Min = 1, Unit = "bytes", ZooKeeper = "largeRequestMaxBytes")]
     [Limit(
         LimitTopic.Requests, "bytes",
-        "Connections that send more than an equal share are closed. Small requests are read more slowly")]
+        "Connections that send more than an equal share, or leave a request unfinished for long, are closed. Small "
+        + "requests are read more slowly")]
     public long MaxLargeRequestsBytes { get; set; } = 256 << 20;
 
     [Setting("New connections per second. 0 means no limit", Min = 0, Max = 1000000, ZooKeeper = "connectionMaxTokens")]

@@ -15,7 +15,7 @@ public sealed class CallerIdentities
     /// </summary>
     internal const string ProviderScheme = "provider";
 
-    private readonly List<(string Scheme, string Id)> _all = [];
+    private readonly List<(string Scheme, string Id)> _all = new(1);
     private readonly IReadOnlyList<string> _schemes;
 
     /// <summary>Creates the identities of a new connection.</summary>

@@ -29,6 +29,7 @@ internal sealed class KeptResults
     public const int MaxBytes = 4 << 20;
 
     private const int BytesPerResult = 64;
+    private const int FewResults = 16;
 
     private readonly Queue<KeptResult> _results;
     private ulong _sum;
@@ -72,6 +73,12 @@ internal sealed class KeptResults
             _results.Dequeue();
             _sum -= HashOf(oldest);
             _bytes -= oldest.Body.Length;
+        }
+
+        // Clients with a few writes under way empty it all the time.
+        if (Sparse.Is(_results.Count + FewResults, _results.EnsureCapacity(0)))
+        {
+            _results.TrimExcess();
         }
     }
 

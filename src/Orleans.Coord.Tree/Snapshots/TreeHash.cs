@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Numerics;
+using System.Runtime.CompilerServices;
 
 namespace Orleans.Coord.Tree;
 
@@ -14,7 +15,11 @@ internal static class TreeHash
     private const ulong K1 = 0xD6E8_FEB8_6659_FD93;
     private const ulong K2 = 0xA076_3D65_1C9B_42EF;
 
-    /// <summary>Hashes bytes. The seed distinguishes equal bytes in different roles or places.</summary>
+    /// <summary>
+    /// Hashes bytes. The seed distinguishes equal bytes in different roles or places. It is optimized from the first
+    /// call on, because all clients wait while one call hashes megabytes.
+    /// </summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static ulong Bytes(ReadOnlySpan<byte> bytes, ulong seed)
     {
         ulong h = seed ^ K0;
@@ -41,12 +46,14 @@ internal static class TreeHash
     }
 
     /// <summary>Mixes one more value into a hash.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static ulong Pair(ulong h, ulong value) => Fold(h ^ K1, value ^ K2) ^ h;
 
     /// <summary>Mixes one more value into a hash.</summary>
     public static ulong Pair(ulong h, long value) => Pair(h, (ulong)value);
 
     /// <summary>Mixes two more values into a hash.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static ulong Step(ulong h, ulong a, ulong b) =>
         Fold(a ^ h, b ^ K1) ^ BitOperations.RotateLeft(h, 29) ^ (a + (b * K2));
 
@@ -61,6 +68,7 @@ internal static class TreeHash
         return bytes[0] | ((ulong)bytes[bytes.Length / 2] << 8) | ((ulong)bytes[^1] << 16);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static ulong Fold(ulong a, ulong b)
     {
         ulong high = Math.BigMul(a, b, out ulong low);

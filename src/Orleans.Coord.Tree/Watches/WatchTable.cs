@@ -19,7 +19,7 @@ public sealed class WatchTable
     private const int CostOfJudging = 4;
     private const int ManyJudged = 1024;
 
-    private readonly Dictionary<byte[], IndexedSet<Watcher>> _byPath = new(BytesComparer.Instance);
+    private readonly Dictionary<byte[], List<Watcher>> _byPath = new(BytesComparer.Instance);
     private readonly Dictionary<long, Watcher> _bySession = [];
     private readonly Queue<Watcher> _leaving = [];
 
@@ -71,24 +71,24 @@ public sealed class WatchTable
     /// <summary>The watched paths. Do not keep the list across a change.</summary>
     public IReadOnlyCollection<byte[]> Paths => _byPath.Keys;
 
-    /// <summary>A session's paths and the kinds set there. Do not keep the list across a change.</summary>
-    public IReadOnlyDictionary<byte[], WatchKinds> PathsOf(long sessionId) =>
-        _bySession.TryGetValue(sessionId, out Watcher? watcher) ? watcher.Paths : new Dictionary<byte[], WatchKinds>();
+    /// <summary>A session's paths. Do not keep the list across a change.</summary>
+    public IReadOnlyCollection<byte[]> PathsOf(long sessionId) =>
+        _bySession.TryGetValue(sessionId, out Watcher? watcher) ? watcher.Paths.Keys : [];
 
     /// <summary>The sessions that watch a path, and with which kinds.</summary>
     public List<KeyValuePair<long, WatchKinds>> SessionsOf(byte[] path)
     {
         var sessions = new List<KeyValuePair<long, WatchKinds>>();
-        if (_byPath.TryGetValue(path, out IndexedSet<Watcher>? watchers))
+        if (_byPath.TryGetValue(path, out List<Watcher>? watchers))
         {
-            foreach (Watcher watcher in watchers.Items)
+            foreach (Watcher watcher in watchers)
             {
                 if (watcher.HasLeft)
                 {
                     continue;
                 }
 
-                sessions.Add(new(watcher.SessionId, watcher.Paths[path]));
+                sessions.Add(new(watcher.SessionId, watcher.Paths[path].Kinds));
             }
         }
 
@@ -98,8 +98,8 @@ public sealed class WatchTable
     /// <summary>What a session has set at a path.</summary>
     public WatchKinds KindsOf(long sessionId, ReadOnlySpan<byte> path) =>
         _bySession.TryGetValue(sessionId, out Watcher? watcher)
-        && watcher.Paths.BySpan().TryGetValue(path, out WatchKinds kinds)
-            ? kinds
+        && watcher.Paths.BySpan().TryGetValue(path, out (WatchKinds Kinds, int) watch)
+            ? watch.Kinds
             : WatchKinds.None;
 
     /// <summary>
@@ -131,15 +131,15 @@ public sealed class WatchTable
     }
 
     private int CountAt(ReadOnlySpan<byte> path) =>
-        _byPath.BySpan().TryGetValue(path, out IndexedSet<Watcher>? watchers) ? watchers.Count : 0;
+        _byPath.BySpan().TryGetValue(path, out List<Watcher>? watchers) ? watchers.Count : 0;
 
     /// <summary>Whether a session may watch a path, which it may already do.</summary>
     public bool HasRoom(long sessionId, ReadOnlySpan<byte> path)
     {
-        // Far from every limit, nothing more needs to be checked.
         _bySession.TryGetValue(sessionId, out Watcher? watcher);
-        bool hasRoom = Count < Limits.Max && _bytes + WatchBytes(path) <= Limits.MaxBytes
-            && (watcher is null || watcher.Paths.Count < Limits.MaxOfSession);
+        int own = watcher?.Paths.Count ?? 0;
+        bool hasRoom = own < Limits.MaxOfSession && WatchLimits.Allows(Limits.Max, Count + 1, own)
+            && WatchLimits.Allows(Limits.MaxBytes, _bytes + WatchBytes(path), watcher?.Bytes ?? 0);
         return hasRoom || KindsOf(sessionId, path) != WatchKinds.None;
     }
 
@@ -150,25 +150,26 @@ public sealed class WatchTable
         watcher ??= new Watcher(sessionId) { Who = who };
         watcher.Who = who;
         var paths = watcher.Paths.BySpan();
-        if (paths.TryGetValue(path, out byte[]? key, out WatchKinds before))
+        if (paths.TryGetValue(path, out byte[]? key, out (WatchKinds Kinds, int Position) before))
         {
-            watcher.Paths[key] = before | kinds;
+            watcher.Paths[key] = (before.Kinds | kinds, before.Position);
         }
         else
         {
             var byPath = _byPath.BySpan();
-            if (!byPath.TryGetValue(path, out key, out IndexedSet<Watcher>? watchers))
+            if (!byPath.TryGetValue(path, out key, out List<Watcher>? watchers))
             {
                 key = path.ToArray();
-                _byPath.Add(key, watchers = new IndexedSet<Watcher>());
+                _byPath.Add(key, watchers = new List<Watcher>(1));
             }
 
+            watcher.Paths.Add(key, (kinds, watchers.Count));
             watchers.Add(watcher);
-            watcher.Paths.Add(key, kinds);
+            watcher.Bytes += WatchBytes(key);
             _bytes += WatchBytes(key);
         }
 
-        CountChange(path, before, before | kinds);
+        CountChange(path, before.Kinds, before.Kinds | kinds);
     }
 
     /// <summary>Removes kinds. Returns false if none of them was set.</summary>
@@ -223,7 +224,7 @@ public sealed class WatchTable
         int removed = 0;
         // A dictionary may lose entries while it is enumerated. Each call starts from the beginning: skipping the
         // removed entries costs next to nothing beside the removals.
-        foreach ((byte[] path, WatchKinds kinds) in watcher.Paths)
+        foreach ((byte[] path, (WatchKinds kinds, _)) in watcher.Paths)
         {
             if (removed == most)
             {
@@ -281,7 +282,7 @@ public sealed class WatchTable
 
         _trigger++;
         byte[]? shared = null;
-        bool isWatched = _byPath.BySpan().TryGetValue(path, out byte[]? key, out IndexedSet<Watcher>? watchers);
+        bool isWatched = _byPath.BySpan().TryGetValue(path, out byte[]? key, out List<Watcher>? watchers);
         if (type != WatchEventType.NodeChildrenChanged)
         {
             if (isWatched)
@@ -320,14 +321,14 @@ public sealed class WatchTable
     private void FindRecursive(ReadOnlySpan<byte> folder, ulong hash, List<Watcher> found)
     {
         if (!_recursive.ContainsKey(hash)
-            || !_byPath.BySpan().TryGetValue(folder, out byte[]? key, out IndexedSet<Watcher>? watchers))
+            || !_byPath.BySpan().TryGetValue(folder, out byte[]? key, out List<Watcher>? watchers))
         {
             return;
         }
 
-        foreach (Watcher watcher in watchers.Items)
+        foreach (Watcher watcher in watchers)
         {
-            if (!watcher.HasLeft && (watcher.Paths[key] & WatchKinds.PersistentRecursive) != 0)
+            if (!watcher.HasLeft && (watcher.Paths[key].Kinds & WatchKinds.PersistentRecursive) != 0)
             {
                 found.Add(watcher);
             }
@@ -337,7 +338,7 @@ public sealed class WatchTable
     private void FireAt(
         WatchEventType type,
         byte[] path,
-        IndexedSet<Watcher> watchers,
+        List<Watcher> watchers,
         WatchKinds kinds,
         WatchKinds spent,
         AclList acl,
@@ -348,7 +349,7 @@ public sealed class WatchTable
         for (int i = watchers.Count - 1; i >= 0; i--)
         {
             Watcher watcher = watchers[i];
-            WatchKinds set = watcher.Paths[path];
+            WatchKinds set = watcher.Paths[path].Kinds;
             if (watcher.HasLeft || (set & kinds) == 0)
             {
                 continue;
@@ -433,27 +434,45 @@ public sealed class WatchTable
         CountChange(path, before, after);
         if (after != WatchKinds.None)
         {
-            watcher.Paths[path] = after;
+            WatchOf(watcher, path).Kinds = after;
             return;
         }
 
-        watcher.Paths.Remove(path);
+        watcher.Paths.Remove(path, out (WatchKinds, int Position) removed);
+        watcher.Bytes -= WatchBytes(path);
         _bytes -= WatchBytes(path);
         if (watcher.Paths.Count == 0 && !watcher.HasLeft)
         {
             _bySession.Remove(watcher.SessionId);
         }
+        else if (!watcher.HasLeft && Sparse.Is(watcher.Paths.Count, watcher.Paths.EnsureCapacity(0)))
+        {
+            watcher.Paths.TrimExcess();
+        }
 
-        IndexedSet<Watcher> watchers = _byPath[path];
-        bool removed = watchers.Remove(watcher);
-        Invariant.Check(removed);
+        List<Watcher> watchers = _byPath[path];
+        Invariant.Check(watchers[removed.Position] == watcher);
+        if (watchers[^1] != watcher)
+        {
+            watchers[removed.Position] = watchers[^1];
+            WatchOf(watchers[^1], path).Position = removed.Position;
+        }
+
+        watchers.RemoveAt(watchers.Count - 1);
         if (watchers.Count == 0)
         {
             _byPath.Remove(path);
         }
+        else if (Sparse.Is(watchers.Count, watchers.Capacity))
+        {
+            watchers.TrimExcess();
+        }
     }
 
-    // Two table entries, a set of watchers, and the path, which all its watchers share.
+    private static ref (WatchKinds Kinds, int Position) WatchOf(Watcher watcher, byte[] path) =>
+        ref CollectionsMarshal.GetValueRefOrNullRef(watcher.Paths, path);
+
+    // Two table entries, a list of watchers, and the path, which all its watchers share.
     private static long WatchBytes(ReadOnlySpan<byte> path) => 250 + path.Length;
 
     private void CountChange(ReadOnlySpan<byte> path, WatchKinds before, WatchKinds after)

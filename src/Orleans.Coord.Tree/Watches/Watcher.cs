@@ -8,8 +8,11 @@ internal sealed class Watcher(long sessionId)
     /// <summary>Its connection's identities. It gets no events of znodes that it may not read.</summary>
     public required CallerIdentities Who { get; set; }
 
-    /// <summary>The paths, and the kinds set there.</summary>
-    public Dictionary<byte[], WatchKinds> Paths { get; } = new(BytesComparer.Instance);
+    /// <summary>The paths. Each has the kinds set there, and this session's position among its watchers.</summary>
+    public Dictionary<byte[], (WatchKinds Kinds, int Position)> Paths { get; } = new(BytesComparer.Instance);
+
+    /// <summary>Bytes that its watches take, estimated.</summary>
+    public long Bytes { get; set; }
 
     /// <summary>Whether its connection is gone, so that none of its watches fires any more.</summary>
     public bool HasLeft { get; set; }

@@ -64,6 +64,12 @@ internal sealed class IndexedSet<T>
         }
 
         _items[Count] = default!;
+        if (Sparse.Is(Count, _items.Length))
+        {
+            Array.Resize(ref _items, _items.Length / 2);
+            _positions?.TrimExcess(_items.Length);
+        }
+
         return true;
     }
 

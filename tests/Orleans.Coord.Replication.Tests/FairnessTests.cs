@@ -62,6 +62,41 @@ public sealed class FairnessTests
     }
 
     [Fact]
+    public void A_client_that_asks_for_little_does_not_wait_in_the_line_of_a_crowd()
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 200_000 });
+        TestClient other = silo.Join();
+        other.AddCreate("/large", new string('x', 50_000));
+        other.Send();
+        other.Next();
+        other.AddGet("/");
+        other.Send();
+        other.Next();
+        TestClient[] crowd = [.. Enumerable.Range(0, 100).Select(_ => silo.Join())];
+        silo.AutoSync = false;
+        foreach (TestClient client in crowd)
+        {
+            Enumerable.Range(0, 30).ToList().ForEach(_ => client.AddGet("/large"));
+            client.Send();
+        }
+
+        for (int round = 0; round < 4; round++)
+        {
+            other.AddSync("/");
+            other.Send();
+            for (int turns = 0; !other.HasFrame || turns < round; turns++)
+            {
+                Assert.InRange(turns, 0, 3);
+                silo.RawTurn(_ => { });
+            }
+
+            Assert.Equal(CoordErrorCode.Ok, other.Next().Code);
+        }
+
+        Assert.True(silo.Replica.WantsTurn, "the crowd is done too early");
+    }
+
+    [Fact]
     public void Requests_behind_a_long_read_stay_in_order_writes_too()
     {
         var silo = new TestSilo(Small with { MaxReplyBytes = 1 << 20 });

@@ -142,7 +142,9 @@ class Neighbour:
         data, _ = zkwire.read_data(client.must(zkwire.get(self.path)))
         assert data == str(value).encode(), data
         client.must(zkwire.exists(self.path + "-here"))
-        self._worst.value = max(self._worst.value, time.monotonic() - started)
+        synced = time.monotonic()
+        client.must(zkwire.sync(self.path))
+        self._worst.value = max(self._worst.value, synced - started, time.monotonic() - synced)
 
     def check(self):
         assert self._failure.empty(), f"the well-behaved client was harmed: {self._failure.get()}"
@@ -500,8 +502,8 @@ def attacks():
     return sorted(found, key=lambda attack: attack.__code__.co_firstlineno)
 
 
-def run_group(report, match, group):
-    chosen = [attack for attack in attacks() if match.lower() in f"{group.name}: {attack.__doc__}".lower()]
+def run_group(report, match, group, among=None):
+    chosen = [attack for attack in among or attacks() if match.lower() in f"{group.name}: {attack.__doc__}".lower()]
     if not chosen:
         return
     with group.running():

@@ -152,25 +152,25 @@ class Connection:
     """A TCP connection that sends and receives frames."""
 
     def __init__(self, port, deadline=DEADLINE, address=HOST):
-        self._socket = socket.create_connection((HOST, port), timeout=deadline, source_address=(address, 0))
-        self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        self.socket = socket.create_connection((HOST, port), timeout=deadline, source_address=(address, 0))
+        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self._received = bytearray()
         self._at = 0
 
     def send_bytes(self, data):
         try:
-            self._socket.sendall(data)
+            self.socket.sendall(data)
         except ConnectionError as reason:
             raise Disconnected(reason) from None
 
     def set_deadline(self, seconds):
         """How long to wait for what comes next."""
-        self._socket.settimeout(seconds)
+        self.socket.settimeout(seconds)
 
     def finish_sending(self):
         """Tells the server that nothing more will come."""
         try:
-            self._socket.shutdown(socket.SHUT_WR)
+            self.socket.shutdown(socket.SHUT_WR)
         except OSError:
             pass  # the server was quicker to close
 
@@ -179,7 +179,7 @@ class Connection:
 
     def abort(self):
         """Breaks the connection as a network failure would: the session stays."""
-        self._socket.close()
+        self.socket.close()
 
     def _take(self, count):
         while len(self._received) - self._at < count:
@@ -187,7 +187,7 @@ class Connection:
             del self._received[:self._at]
             self._at = 0
             try:
-                chunk = self._socket.recv(1 << 18)
+                chunk = self.socket.recv(1 << 18)
             except ConnectionError as reason:
                 raise Disconnected(reason) from None
             if not chunk:

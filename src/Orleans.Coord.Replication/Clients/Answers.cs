@@ -49,6 +49,11 @@ internal sealed class Answers(
         }
 
         budget.Spend(ReadBudget.CostOf(frame.Length, output.Length - start) + machine.ExtraWork - before);
+        if (session.PendingWrites == 0)
+        {
+            // Reads between two writes cannot wait. Counting more for them would close connections, not shorten turns.
+            budget.Spend(ReadBudget.CostOfMemory(output.Length - start));
+        }
     }
 
     /// <summary>

@@ -3,14 +3,15 @@ namespace Orleans.Coord.Replication;
 /// <summary>Frames of one client that are not read yet, or only in part.</summary>
 internal sealed class Backlog
 {
-    private readonly Queue<ClientFrames> _waiting = [];
+    // Null while it is empty, so that a session keeps no memory for a burst that is over.
+    private Queue<ClientFrames>? _waiting;
     private (ClientFrames? Frames, int Offset) _interrupted;
 
     /// <summary>Whether no frames wait to be read.</summary>
-    public bool IsEmpty => _interrupted.Frames is null && _waiting.Count == 0;
+    public bool IsEmpty => _interrupted.Frames is null && _waiting is null;
 
     /// <summary>Keeps frames for later, after all that wait already.</summary>
-    public void Add(ClientFrames frames) => _waiting.Enqueue(frames);
+    public void Add(ClientFrames frames) => (_waiting ??= []).Enqueue(frames);
 
     /// <summary>
     /// Keeps the frames that were being served, from an offset on. They come first when it continues.
@@ -30,6 +31,8 @@ internal sealed class Backlog
             return (frames, offset);
         }
 
-        return (_waiting.Dequeue(), 0);
+        ClientFrames oldest = _waiting!.Dequeue();
+        _waiting = _waiting.Count > 0 ? _waiting : null;
+        return (oldest, 0);
     }
 }

@@ -71,6 +71,9 @@ internal sealed class ClientSession(IClientConnection connection, ConnectRequest
     /// <summary>Whether it is on the replica's list of sessions that continue in the next turn.</summary>
     public bool IsReady { get; set; }
 
+    /// <summary>Whether its last slice took little work. If so, it does not wait behind those that ask much.</summary>
+    public bool IsModest { get; set; }
+
     /// <summary>Whether it continues once its client has read the unsent output.</summary>
     public bool WaitsForOutput { get; set; }
 

@@ -1,3 +1,4 @@
+using System.Buffers;
 using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Replication;
@@ -44,7 +45,10 @@ internal struct PendingRequest
         Offset + WireFrames.RequestHeaderBytes, Length - WireFrames.RequestHeaderBytes);
 }
 
-/// <summary>A session's requests in the order in which they came: a ring buffer that grows and is reused.</summary>
+/// <summary>
+/// A session's requests in the order in which they came. It borrows a ring buffer while there are any, so a session
+/// keeps no memory for a burst that is over.
+/// </summary>
 internal struct PendingQueue
 {
     private PendingRequest[]? _ring;
@@ -61,6 +65,9 @@ internal struct PendingQueue
     /// <summary>The oldest request. Only valid if <see cref="Count"/> is above 0.</summary>
     public readonly ref PendingRequest Head => ref this[0];
 
+    // Their lengths are powers of two.
+    private static ArrayPool<PendingRequest> Rings => ArrayPool<PendingRequest>.Shared;
+
     /// <summary>The requests by age; 0 is the oldest.</summary>
     public readonly ref PendingRequest this[int i]
     {
@@ -74,7 +81,7 @@ internal struct PendingQueue
     /// <summary>Adds a request at the end.</summary>
     public void Enqueue(in PendingRequest request)
     {
-        _ring ??= new PendingRequest[4];
+        _ring ??= Rings.Rent(1);
         if (Count == _ring.Length)
         {
             Grow();
@@ -91,7 +98,12 @@ internal struct PendingQueue
         _ring![_head] = default;
         _head = (_head + 1) & (_ring.Length - 1);
         _taken++;
-        Count--;
+        if (--Count == 0)
+        {
+            Rings.Return(_ring);
+            (_ring, _head) = (null, 0);
+        }
+
         return request;
     }
 
@@ -123,12 +135,13 @@ internal struct PendingQueue
 
     private void Grow()
     {
-        var larger = new PendingRequest[_ring!.Length * 2];
+        PendingRequest[] larger = Rings.Rent(_ring!.Length * 2);
         for (int i = 0; i < Count; i++)
         {
             larger[i] = _ring[(_head + i) & (_ring.Length - 1)];
         }
 
+        Rings.Return(_ring, clearArray: true);
         _ring = larger;
         _head = 0;
     }

@@ -26,9 +26,15 @@ internal sealed class ReadBudget(long turnWork)
     private const int MustTurns = 3;
     private const int FairPart = 8;
 
+    private const int LargeReplyBytes = 64 << 10;
+
+    private readonly long _freshWork = turnWork / FreshPart;
+    private ClientSession? _served;
     private long _spent;
     private long _sliceEnd;
+    private long _sliceStart;
     private long _must;
+    private long _modestEnd;
     private long _readyEnd;
     private long _resumedEnd;
 
@@ -53,6 +59,9 @@ internal sealed class ReadBudget(long turnWork)
     /// </summary>
     public bool HasTimeForReady => HasTime(ref _readyEnd, ReadyPart);
 
+    /// <summary>The same for those of them that ask for little.</summary>
+    public bool HasTimeForModest => HasTime(ref _modestEnd, ResumedPart);
+
     /// <summary>Whether this turn has time for sessions that waited for something else.</summary>
     public bool HasTimeToResume => HasTime(ref _resumedEnd, ResumedPart);
 
@@ -64,16 +73,23 @@ internal sealed class ReadBudget(long turnWork)
     {
         _spent = 0;
         _sliceEnd = 0;
+        _served = null;
         _must = 0;
+        _modestEnd = 0;
         _readyEnd = 0;
         _resumedEnd = 0;
     }
 
     /// <summary>Starts serving a session.</summary>
-    public void BeginSlice() => _sliceEnd = Math.Max(turnWork, _spent + (turnWork / FreshPart));
+    public void BeginSlice(ClientSession session) =>
+        (_served, _sliceStart, _sliceEnd) = (session, _spent, Math.Max(turnWork, _spent + _freshWork));
 
-    /// <summary>Something was done.</summary>
-    public void Spend(long work) => _spent += work;
+    /// <summary>Something was done for the session being served.</summary>
+    public void Spend(long work)
+    {
+        _spent += work;
+        _served?.IsModest = _spent - _sliceStart < _freshWork;
+    }
 
     /// <summary>Records work that could not wait.</summary>
     /// <param name="work">How much.</param>
@@ -88,6 +104,9 @@ internal sealed class ReadBudget(long turnWork)
 
     /// <summary>What a single read costs. Every other byte of its path may name a znode somewhere in memory.</summary>
     public static long CostOf(int requestBytes, int replyBytes) => 600 + (8L * requestBytes) + replyBytes;
+
+    /// <summary>What a large reply costs in addition, because the kernel must provide new memory for it.</summary>
+    public static long CostOfMemory(int replyBytes) => replyBytes > LargeReplyBytes ? 3L * replyBytes : 0;
 
     /// <summary>What receiving a write costs.</summary>
     public static long CostOfWrite(int bytes) => 1500 + bytes;

@@ -23,10 +23,12 @@ internal sealed class RequestServer(
     private readonly List<ClientSession> _stalled = [];
     private readonly List<ClientSession> _resuming = [];
     private readonly Queue<ClientSession> _ready = [];
+    private readonly Queue<ClientSession> _modest = [];
     private readonly bool _refusesEphemerals =
         core.Options is { LocalSessions: true, LocalSessionsUpgrading: false };
 
     private long _turn;
+    private bool _wasLong;
 
     // Whether some of the stalled sessions have waited only because a turn was used up.
     private bool _resumesLater;
@@ -44,7 +46,7 @@ internal sealed class RequestServer(
     }
 
     /// <summary>Whether sessions continue in the next turn.</summary>
-    public bool HasReady => _ready.Count > 0 || _resumesLater;
+    public bool HasReady => _ready.Count > 0 || _modest.Count > 0 || _resumesLater;
 
     /// <summary>Whether this turn has done something for clients.</summary>
     public bool HasAnswered => budget.Spent > 0;
@@ -87,7 +89,7 @@ internal sealed class RequestServer(
             return;
         }
 
-        budget.BeginSlice();
+        budget.BeginSlice(session);
         ServeFrames(session, frames, 0);
     }
 
@@ -109,21 +111,24 @@ internal sealed class RequestServer(
 
     /// <summary>
     /// Serves the sessions that had used up their share of an earlier turn, in the order in which they waited and as
-    /// far as this turn allows.
+    /// far as this turn allows. Sessions that ask for little have a line of their own.
     /// </summary>
     public void ServeReady()
     {
-        for (int left = _ready.Count; left > 0 && budget.HasTimeForReady; left--)
+        // A short turn follows a long one. So clients that asked during the long one do not wait for a second.
+        int others = _wasLong ? 0 : _ready.Count;
+        bool servesOthers = others > 0;
+        for (int left = _modest.Count; left > 0 && budget.HasTimeForModest; left--)
         {
-            ClientSession session = _ready.Dequeue();
-            session.IsReady = false;
-            if (session is { State: SessionState.Live, WaitsForOutput: false })
-            {
-                budget.BeginSlice();
-                ServePending(session);
-                ServeBacklog(session);
-            }
+            ServeReady(_modest.Dequeue());
         }
+
+        for (; others > 0 && budget.HasTimeForReady; others--)
+        {
+            ServeReady(_ready.Dequeue());
+        }
+
+        _wasLong = servesOthers && budget.IsTurnSpent;
     }
 
     /// <summary>
@@ -204,7 +209,7 @@ internal sealed class RequestServer(
     /// <summary>A session's request was answered, so the next ones may follow.</summary>
     public void Continue(ClientSession session)
     {
-        budget.BeginSlice();
+        budget.BeginSlice(session);
         ServePending(session);
     }
 
@@ -241,8 +246,18 @@ internal sealed class RequestServer(
     /// <summary>Continues with what a session had to postpone while it was stalled.</summary>
     public void ContinueWithBacklog(ClientSession session)
     {
-        budget.BeginSlice();
+        budget.BeginSlice(session);
         ServeBacklog(session);
+    }
+
+    private void ServeReady(ClientSession session)
+    {
+        session.IsReady = false;
+        if (session is { State: SessionState.Live, WaitsForOutput: false })
+        {
+            Continue(session);
+            ServeBacklog(session);
+        }
     }
 
     private void ServeBacklog(ClientSession session)
@@ -515,7 +530,7 @@ internal sealed class RequestServer(
         if (!session.IsReady)
         {
             session.IsReady = true;
-            _ready.Enqueue(session);
+            (session.IsModest ? _modest : _ready).Enqueue(session);
         }
     }
 

@@ -31,7 +31,7 @@ internal sealed class ReplicaHost : IAsyncDisposable
     private const int SecretBytes = 32;
 
     // A database takes long for a megabyte. Small writes pass what is larger than this.
-    private const int StoredEntryBytes = 640 << 10;
+    private const int StoredEntryBytes = 320 << 10;
     private static readonly TimeSpan _handOver = TimeSpan.FromSeconds(1);
 
     private readonly TimeProvider _time;

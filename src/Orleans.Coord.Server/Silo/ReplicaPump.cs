@@ -43,6 +43,7 @@ internal sealed partial class ReplicaPump(
     private List<Letter> _inbox = [];
     private List<Letter> _reading = [];
     private readonly TurnOutputs _outputs = new();
+    private readonly StandbyThread _standby = new("coord replica", TimeSpan.FromSeconds(5));
     private Replica? _replica;
     private ReplicaClock? _clock;
     private long _firstLetterAt;
@@ -288,12 +289,12 @@ internal sealed partial class ReplicaPump(
         }
     }
 
-    // This thread has helped long enough. The rest continues in the thread pool.
+    // This thread has helped long enough. The replica's own thread does the rest.
     private bool Resign()
     {
         if (HasMore())
         {
-            ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+            _standby.Post(this);
         }
 
         return true;

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Orleans.Coord.Tcp;
 
 /// <summary>Receives what a <see cref="FrameReader"/> reads.</summary>
@@ -17,10 +19,12 @@ internal sealed class FrameReader(
     Stream stream, int bufferBytes, int maxEnvelopeBytes, IFrameSink sink, PeerCounters counters)
 {
     private const int FirstLargeBytes = 1024 * 1024;
+    private const int MostReadsInARow = 16;
 
     private readonly byte[] _buffer = GC.AllocateUninitializedArray<byte>(bufferBytes);
     private int _start;
     private int _end;
+    private int _readsInARow;
 
     /// <summary>Reads until the other side ends the stream.</summary>
     /// <exception cref="InvalidDataException">The bytes are not a frame, or the frame is too large or
@@ -119,9 +123,19 @@ internal sealed class FrameReader(
         sink.Received(envelope);
     }
 
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<int> ReadAsync(Memory<byte> destination)
     {
-        int count = await stream.ReadAsync(destination);
+        // This thread may poll clients' sockets too. They must not wait until a member stops sending.
+        if (_readsInARow == MostReadsInARow)
+        {
+            _readsInARow = 0;
+            await Task.Yield();
+        }
+
+        ValueTask<int> read = stream.ReadAsync(destination);
+        _readsInARow = read.IsCompleted ? _readsInARow + 1 : 0;
+        int count = await read;
         if (count > 0)
         {
             sink.Heard();

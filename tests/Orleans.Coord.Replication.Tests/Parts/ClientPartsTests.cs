@@ -221,12 +221,14 @@ public sealed class ClientPartsTests
     [Fact]
     public void A_session_that_comes_into_a_turn_that_is_used_up_gets_a_little()
     {
+        PartsOfOne parts = PartsOfOne.Follower();
+        (ClientSession session, _) = parts.Join();
         var budget = new ReadBudget(4_000);
         budget.BeginTurn();
-        budget.BeginSlice();
+        budget.BeginSlice(session);
         budget.Spend(4_000);
         Assert.True(budget.IsSliceSpent && budget.IsTurnSpent);
-        budget.BeginSlice();
+        budget.BeginSlice(session);
         Assert.Equal(100, budget.Left);
         Assert.False(budget.IsTooMuch(work: 12_000, ofSession: 12_000));
         Assert.True(budget.IsTooMuch(work: 1, ofSession: 12_001));

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Diagnostics;
 using System.IO.Pipelines;
 
 namespace Orleans.Coord.SiloHost.Clustered;
@@ -20,25 +21,38 @@ internal sealed class PacedReader(PipeReader inner, PacedWriter answers, Func<bo
     // About twenty calls. Each lets the thread pool do several things.
     private const int PortionBytes = 4 << 10;
 
+    // A portion usually takes a fraction of a millisecond.
+    private const int SlowPortionMs = 3;
+
     private ReadOnlySequence<byte> _given;
+    private long _givenAt;
 
     // What was given before and not taken, because it is a part of a larger call.
     private long _left;
 
-    // Whether more calls wait than were given.
+    // Whether more calls wait than were given. The rest of a single large call does not count.
     private bool _hasMore;
 
     public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
+        long asked = Stopwatch.GetTimestamp();
         for (int delay = 0; _hasMore && isBusy() && delay < LongestDelayMs; delay++)
         {
             await Task.Delay(1, CancellationToken.None);
         }
 
         await answers.Written.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        TimeSpan waited = Stopwatch.GetElapsedTime(asked);
         if (_left < PortionBytes && ThreadPool.PendingWorkItemCount > 0)
         {
             await Task.Yield();
+        }
+
+        // The last portion was slow: it made new grains, or the processors are busy. Others get twice that time.
+        double tookMs = (Stopwatch.GetElapsedTime(_givenAt) - waited).TotalMilliseconds;
+        if (_hasMore && tookMs > SlowPortionMs)
+        {
+            await Task.Delay((int)Math.Min(2 * tookMs, LongestDelayMs), CancellationToken.None);
         }
 
         return Portion(await inner.ReadAsync(cancellationToken));
@@ -56,6 +70,7 @@ internal sealed class PacedReader(PipeReader inner, PacedWriter answers, Func<bo
     public override void AdvanceTo(SequencePosition consumed, SequencePosition examined)
     {
         _left = _given.Slice(consumed).Length;
+        _hasMore &= _left < _given.Length;
         inner.AdvanceTo(consumed, examined);
     }
 
@@ -68,6 +83,7 @@ internal sealed class PacedReader(PipeReader inner, PacedWriter answers, Func<bo
         long most = _left + Math.Max(_left, PortionBytes);
         bool isAll = read.Buffer.Length <= most;
         _hasMore = !isAll;
+        _givenAt = Stopwatch.GetTimestamp();
         _given = isAll ? read.Buffer : read.Buffer.Slice(0, most);
         return new ReadResult(_given, read.IsCanceled, read.IsCompleted && isAll);
     }

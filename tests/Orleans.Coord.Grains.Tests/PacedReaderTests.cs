@@ -60,6 +60,22 @@ public sealed class PacedReaderTests
     }
 
     [Fact]
+    public async Task A_single_large_call_does_not_wait_for_a_busy_replica()
+    {
+        var calls = new Pipe();
+        int asked = 0;
+        var reader = new PacedReader(
+            calls.Reader, new PacedWriter(new Pipe().Writer, _ => Task.CompletedTask), () => asked++ > 1_000);
+        await calls.Writer.WriteAsync(new byte[50_000]);
+        for (ReadResult read; (read = await reader.ReadAsync()).Buffer.Length < 50_000;)
+        {
+            reader.AdvanceTo(read.Buffer.Start, read.Buffer.End);
+        }
+
+        Assert.Equal(0, asked);
+    }
+
+    [Fact]
     public async Task Only_clients_with_many_calls_wait_for_a_busy_replica()
     {
         var calls = new Pipe();

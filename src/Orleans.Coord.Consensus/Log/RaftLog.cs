@@ -10,6 +10,7 @@ public sealed class RaftLog
 {
     private const int EntryOverheadBytes = 40;
     private const int RestoreBatchBytes = 1024 * 1024;
+    private const int RestoredEntries = 10_000;
 
     private readonly TermRuns _terms = new();
     private readonly EntryReader _reader;
@@ -115,7 +116,8 @@ public sealed class RaftLog
                 }
             }
 
-            TrimWindow(LastIndex, maxWindowBytes);
+            // The garbage collector would copy each entry that stays for a while.
+            TrimWindow(LastIndex, start.LastIndex - LastIndex < RestoredEntries ? maxWindowBytes : 0);
         }
 
         Stable = HandedOut = LastIndex;

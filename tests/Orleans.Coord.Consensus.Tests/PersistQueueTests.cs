@@ -8,6 +8,24 @@ public sealed class PersistQueueTests
     private readonly List<Message> _released = [];
 
     [Fact]
+    public void One_sync_releases_only_the_highest_of_the_acknowledgements_that_it_covers()
+    {
+        var writes = new PersistQueue();
+        List<Message> released = [];
+        foreach (LogIndex index in new LogIndex[] { new(1), new(2), new(3) })
+        {
+            writes.Hold(new AppendResponse(Group.Id(2), Group.Id(1), new Term(1), true, index, default, default));
+            writes.Issue(index);
+            writes.Seal(released);
+        }
+
+        writes.Complete(2, released);
+
+        Assert.Equal(2, Assert.IsType<AppendResponse>(Assert.Single(released)).Index.Value);
+        Assert.Equal(1, writes.Held);
+    }
+
+    [Fact]
     public void APromiseWaitsForTheWriteOfItsTurn()
     {
         Message promise = Vote(1);

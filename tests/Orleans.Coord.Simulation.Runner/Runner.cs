@@ -66,7 +66,8 @@ internal static class Runner
     private static int Hunt(Options options)
     {
         int missed = 0;
-        foreach (PlantedBug bug in Enum.GetValues<PlantedBug>().Where(b => b != PlantedBug.None))
+        PlantedBug[] bugs = options.Bug == PlantedBug.None ? Enum.GetValues<PlantedBug>() : [options.Bug];
+        foreach (PlantedBug bug in bugs.Where(b => b != PlantedBug.None))
         {
             SimOutcome? found = null;
             ForEachSeed(options with { Bug = bug }, options.Seeds, outcome =>

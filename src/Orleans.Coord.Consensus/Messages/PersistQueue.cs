@@ -20,13 +20,7 @@ internal sealed class PersistQueue
     {
         Invariant.Check(message.From != ReplicaId.None);
         Invariant.Check(message.To != ReplicaId.None);
-        if (_unsealed.Count > 0 && Covers(message, _unsealed[^1]))
-        {
-            _unsealed[^1] = message;
-            return;
-        }
-
-        _unsealed.Add(message);
+        Add(_unsealed, message);
     }
 
     /// <summary>
@@ -105,13 +99,23 @@ internal sealed class PersistQueue
         _writes.RemoveRange(0, done);
         while (_held.TryPeek(out (long Token, Message Message) next) && next.Token <= token)
         {
-            released.Add(_held.Dequeue().Message);
+            Add(released, _held.Dequeue().Message);
         }
 
         return durable;
     }
 
-    /// <summary>If there are two acknowledgements in one turn, the higher one is enough.</summary>
+    private static void Add(List<Message> messages, Message message)
+    {
+        if (messages.Count > 0 && Covers(message, messages[^1]))
+        {
+            messages.RemoveAt(messages.Count - 1);
+        }
+
+        messages.Add(message);
+    }
+
+    /// <summary>If two acknowledgements would leave together, the higher one is enough.</summary>
     private static bool Covers(Message message, Message earlier) =>
         message is AppendResponse { Success: true } a && earlier is AppendResponse { Success: true } b
         && a.To == b.To && a.Term == b.Term && a.Index >= b.Index;

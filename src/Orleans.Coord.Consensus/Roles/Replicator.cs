@@ -95,7 +95,7 @@ internal sealed class Replicator(RaftCore core, Outbox outbox, SnapshotSender sn
         bool paused = peer.State switch
         {
             ProgressState.Probe => peer.IsProbeOut,
-            ProgressState.Replicate => peer.IsFull(core.Options),
+            ProgressState.Replicate => peer.IsFull(core.Options) || Gathers(peer),
             _ => true,
         };
         if (paused)
@@ -136,6 +136,15 @@ internal sealed class Replicator(RaftCore core, Outbox outbox, SnapshotSender sn
         SendAppend(peer, entries, bytes);
         return peer.State == ProgressState.Replicate;
     }
+
+    /// <summary>
+    /// Whether new entries wait, to share one Append. While this member still syncs the entries that it sent last, the
+    /// follower most likely does too, and could not write more. The first of the two syncs ends the wait, so neither a
+    /// slow link nor a slow disk makes it longer. The news of a commit never waits.
+    /// </summary>
+    private bool Gathers(Progress peer) =>
+        peer.InflightMessages > 0 && core.Log.Stable < peer.Next - 1 && peer.CommitSent >= core.Log.Commit
+        && peer.InflightBytes < core.Options.MaxAppendBytes;
 
     /// <summary>
     /// Asks whether the logs match. This names no commit, because a follower does not answer the mere news of one.

@@ -7,17 +7,17 @@ namespace Orleans.Coord.Consensus.Tests.Sim;
 public sealed class PlantedBugTests
 {
     [Theory]
-    [InlineData((int)RaftFaults.CommitOldTerm, 478)]
+    [InlineData((int)RaftFaults.CommitOldTerm, 328)]
     [InlineData((int)RaftFaults.VoteTwice, 10)]
     [InlineData((int)RaftFaults.PromiseEarly, 9)]
-    [InlineData((int)RaftFaults.VoteForStaleLog, 1)]
-    [InlineData((int)RaftFaults.CountLearners, 1)]
-    [InlineData((int)RaftFaults.KeepConflict, 0)]
+    [InlineData((int)RaftFaults.VoteForStaleLog, 0)]
+    [InlineData((int)RaftFaults.CountLearners, 7)]
+    [InlineData((int)RaftFaults.KeepConflict, 1)]
     [InlineData((int)RaftFaults.StaleRead, 290)]
-    [InlineData((int)RaftFaults.SkipJoint, 0)]
+    [InlineData((int)RaftFaults.SkipJoint, 8)]
     [InlineData((int)RaftFaults.IgnoreOutgoing, 136)]
-    [InlineData((int)RaftFaults.CommitUnmatched, 6)]
-    [InlineData((int)RaftFaults.CountTruncatedWrite, 2)]
+    [InlineData((int)RaftFaults.CommitUnmatched, 10)]
+    [InlineData((int)RaftFaults.CountTruncatedWrite, 9)]
     [InlineData((int)RaftFaults.ReadBeforeNoOp, 6)]
     public void IsCaught_AndTheSameSeedIsCleanWithoutIt(int fault, int seed)
     {

@@ -104,6 +104,6 @@ public sealed class FuzzTests
         {
         }
 
-        public void Received(byte[] envelope) => Assert.InRange(envelope.Length, 1, 4096);
+        public void Received(byte[] envelope, bool hasMore) => Assert.InRange(envelope.Length, 1, 4096);
     }
 }

@@ -44,6 +44,9 @@ public interface IPeerObserver
     /// </summary>
     void Received(ReplicaId from, ReadOnlyMemory<byte> envelope);
 
+    /// <summary>The same. If <paramref name="hasMore"/>, another follows at once, and may share its turn.</summary>
+    void Received(ReplicaId from, ReadOnlyMemory<byte> envelope, bool hasMore) => Received(from, envelope);
+
     /// <summary>The link to a member broke, or could not be made. What was queued for it is lost.</summary>
     void Unreachable(ReplicaId peer);
 }

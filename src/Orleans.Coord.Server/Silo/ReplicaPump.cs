@@ -208,11 +208,13 @@ internal sealed partial class ReplicaPump(
     /// <summary>Envelopes from other members that were dropped, because too many waited for the replica.</summary>
     public long PeerEnvelopesDropped => _peers.Dropped;
 
-    public void Received(ReplicaId from, ReadOnlyMemory<byte> envelope)
+    public void Received(ReplicaId from, ReadOnlyMemory<byte> envelope) => Received(from, envelope, hasMore: false);
+
+    public void Received(ReplicaId from, ReadOnlyMemory<byte> envelope, bool hasMore)
     {
         if (_peers.TryEnter(from, envelope.Length))
         {
-            Post(new Letter(LetterKind.PeerMessage, Number: from.Value, Bytes: envelope));
+            Post(new Letter(LetterKind.PeerMessage, Number: from.Value, Bytes: envelope), hasMore);
         }
     }
 
@@ -220,14 +222,14 @@ internal sealed partial class ReplicaPump(
 
     void IThreadPoolWorkItem.Execute() => Run();
 
-    private void Post(in Letter letter)
+    private void Post(in Letter letter, bool hasMore = false)
     {
         lock (_gate)
         {
             _inbox.Add(letter);
-            if (_busy || _frozen)
+            if (_busy || _frozen || hasMore)
             {
-                // It has to wait for the running turn.
+                // It has to wait for the running turn, or for the next letter.
                 _firstLetterAt = _firstLetterAt == 0 ? Stopwatch.GetTimestamp() : _firstLetterAt;
                 return;
             }

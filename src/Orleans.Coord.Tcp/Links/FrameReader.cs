@@ -8,8 +8,8 @@ internal interface IFrameSink
     /// <summary>Called when bytes arrive, even for a part of a frame.</summary>
     void Heard();
 
-    /// <summary>Takes an envelope. Nobody else uses its array.</summary>
-    void Received(byte[] envelope);
+    /// <summary>Takes an envelope. Nobody else uses its array. <c>hasMore</c>: another follows at once.</summary>
+    void Received(byte[] envelope, bool hasMore);
 }
 
 /// <summary>
@@ -81,7 +81,9 @@ internal sealed class FrameReader(
     {
         byte[] copy = GC.AllocateUninitializedArray<byte>(envelope.Length);
         envelope.CopyTo(copy);
-        sink.Received(copy);
+        int rest = _end - _start - PeerFrame.HeaderBytes;
+        (int next, _) = rest > 0 ? PeerFrame.ReadHeader(_buffer.AsSpan(_start)) : default;
+        sink.Received(copy, hasMore: next > 0 && next <= rest);
     }
 
     private void Compact()
@@ -120,7 +122,7 @@ internal sealed class FrameReader(
 
         PeerFrame.Verify(envelope, checksum);
         counters.AddReceived(1);
-        sink.Received(envelope);
+        sink.Received(envelope, hasMore: false);
     }
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]

@@ -122,7 +122,7 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
                     stream,
                     context.Options,
                     context.Counters,
-                    envelope => observer.Received(peer, envelope));
+                    (envelope, hasMore) => observer.Received(peer, envelope, hasMore));
                 await ReadAsync(new NumberedLink(newcomer.Number, connection), hello, newcomer.Remote);
             }
         }

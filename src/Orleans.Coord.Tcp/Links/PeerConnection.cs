@@ -7,7 +7,7 @@ internal sealed class PeerConnection : IFrameSink
 {
     private readonly Socket _socket;
     private readonly FrameReader _reader;
-    private readonly Action<byte[]> _received;
+    private readonly Action<byte[], bool> _received;
     private readonly int _maxSilentTicks;
     private string? _reason;
     private int _silentTicks;
@@ -22,13 +22,13 @@ internal sealed class PeerConnection : IFrameSink
         Stream stream,
         PeerTransportOptions options,
         PeerCounters counters,
-        Action<byte[]>? received)
+        Action<byte[], bool>? received)
     {
         const int HeartbeatBufferBytes = 256;
         const int EnvelopeBufferBytes = 64 * 1024;
         _socket = socket;
         _maxSilentTicks = options.SilentTicks;
-        _received = received ?? (_ => { });
+        _received = received ?? ((_, _) => { });
         _reader = received is null
             ? new FrameReader(stream, HeartbeatBufferBytes, 0, this, counters)
             : new FrameReader(stream, EnvelopeBufferBytes, options.MaxEnvelopeBytes, this, counters);
@@ -92,7 +92,7 @@ internal sealed class PeerConnection : IFrameSink
     }
 
     /// <inheritdoc/>
-    public void Received(byte[] envelope) => _received(envelope);
+    public void Received(byte[] envelope, bool hasMore) => _received(envelope, hasMore);
 
     // The other side reads what is under way, then the end, and closes.
     private void ShutDown()

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 
 namespace Orleans.Coord.Tcp;
@@ -56,6 +57,7 @@ internal sealed class SealedStream(Stream inner, byte[] readKey, byte[] writeKey
 
     /// <summary>Reads what the other side wrote.</summary>
     /// <exception cref="InvalidDataException">The other side did not seal these bytes.</exception>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
         while (_text.IsEmpty && !TryOpen())
@@ -69,9 +71,17 @@ internal sealed class SealedStream(Stream inner, byte[] readKey, byte[] writeKey
             _end += count;
         }
 
-        int taken = Math.Min(buffer.Length, _text.Length);
-        _text[..taken].CopyTo(buffer);
-        _text = _text[taken..];
+        // Takes all records that have arrived, so that their messages share one turn of the replica.
+        int taken = 0;
+        do
+        {
+            int count = Math.Min(buffer.Length - taken, _text.Length);
+            _text[..count].CopyTo(buffer[taken..]);
+            _text = _text[count..];
+            taken += count;
+        }
+        while (taken < buffer.Length && TryOpen());
+
         return taken;
     }
 

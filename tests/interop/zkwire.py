@@ -152,7 +152,9 @@ class Connection:
     """A TCP connection that sends and receives frames."""
 
     def __init__(self, port, deadline=DEADLINE, address=HOST):
-        self.socket = socket.create_connection((HOST, port), timeout=deadline, source_address=(address, 0))
+        # With thousands of connections, the kernel takes long to find a port for a given address.
+        source = None if address == HOST else (address, 0)
+        self.socket = socket.create_connection((HOST, port), timeout=deadline, source_address=source)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self._received = bytearray()
         self._at = 0

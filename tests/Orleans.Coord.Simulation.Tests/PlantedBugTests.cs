@@ -13,7 +13,7 @@ public sealed class PlantedBugTests
         { PlantedBug.VoteForStaleLog, 15 },
         { PlantedBug.KeepConflict, 5 },
         { PlantedBug.CommitUnmatched, 54 },
-        { PlantedBug.CountLearners, 1838 },
+        { PlantedBug.CountLearners, 1910 },
         { PlantedBug.SkipJoint, 62 },
         { PlantedBug.ReadEarly, 1 },
         { PlantedBug.SyncAtOnce, 24 },

@@ -76,6 +76,9 @@ public sealed class SeedTests(ITestOutputHelper output)
     }
 
     [Fact]
+    public void Healing_frees_a_full_disk_that_an_old_copy_had_replaced() => Assert.Null(SimRun.Once(1838).Failure);
+
+    [Fact]
     public void Different_seeds_run_differently() =>
         Assert.NotEqual(Hash(1), Hash(2));
 

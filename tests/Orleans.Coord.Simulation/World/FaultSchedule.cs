@@ -30,6 +30,8 @@ internal sealed class FaultSchedule(SimWorld world)
         {
             Repair(member);
             PutBack(member);
+            // The disk that is back may have been full when it was taken away.
+            GiveRoom(member);
             member.Disk.CrashAfter(int.MaxValue);
             member.Wake();
             member.Start();

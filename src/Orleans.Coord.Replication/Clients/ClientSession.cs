@@ -16,6 +16,19 @@ internal enum SessionState : byte
     Dead,
 }
 
+/// <summary>What a session waits for between two slices.</summary>
+internal enum SessionPause : byte
+{
+    /// <summary>Nothing.</summary>
+    None,
+
+    /// <summary>It is in one of the replica's lines for the next turns.</summary>
+    Turn,
+
+    /// <summary>It continues once its client has read the unsent output.</summary>
+    Output,
+}
+
 /// <summary>
 /// One client's session, as seen by the replica that has its connection. It owns the order of the client's requests and
 /// the stream of output. Everything that outlives the connection (password, time-out, ephemerals) is in the replicated
@@ -68,17 +81,14 @@ internal sealed class ClientSession(IClientConnection connection, ConnectRequest
     /// <summary>Whether it is on the replica's list of sessions to serve again after the next entries.</summary>
     public bool Stalled { get; set; }
 
-    /// <summary>Whether it is on the replica's list of sessions that continue in the next turn.</summary>
-    public bool IsReady { get; set; }
-
     /// <summary>Whether its last slice took little work. If so, it does not wait behind those that ask much.</summary>
     public bool IsModest { get; set; }
 
-    /// <summary>Whether it continues once its client has read the unsent output.</summary>
-    public bool WaitsForOutput { get; set; }
+    /// <summary>What it waits for after its last slice.</summary>
+    public SessionPause Pause { get; set; }
 
     /// <summary>Whether none of its requests can be served just now.</summary>
-    public bool IsPaused => IsReady || WaitsForOutput;
+    public bool IsPaused => Pause != SessionPause.None;
 
     /// <summary>The number of writes among the pending requests. Each is in the log or on its way there.</summary>
     public int PendingWrites { get; set; }

@@ -97,9 +97,9 @@ internal sealed class RequestServer(
     public void Drained(IClientConnection connection)
     {
         ArgumentNullException.ThrowIfNull(connection);
-        if (connection.Attachment is ClientSession { WaitsForOutput: true } session)
+        if (connection.Attachment is ClientSession { Pause: SessionPause.Output } session)
         {
-            session.WaitsForOutput = false;
+            session.Pause = SessionPause.None;
             if (session.State == SessionState.Live)
             {
                 // The client reads, so it is alive.
@@ -252,8 +252,8 @@ internal sealed class RequestServer(
 
     private void ServeReady(ClientSession session)
     {
-        session.IsReady = false;
-        if (session is { State: SessionState.Live, WaitsForOutput: false })
+        session.Pause = SessionPause.None;
+        if (session.State == SessionState.Live)
         {
             Continue(session);
             ServeBacklog(session);
@@ -527,11 +527,8 @@ internal sealed class RequestServer(
 
     private void MakeReady(ClientSession session)
     {
-        if (!session.IsReady)
-        {
-            session.IsReady = true;
-            (session.IsModest ? _modest : _ready).Enqueue(session);
-        }
+        session.Pause = SessionPause.Turn;
+        (session.IsModest ? _modest : _ready).Enqueue(session);
     }
 
     private bool MustPause(ClientSession session) =>
@@ -547,7 +544,7 @@ internal sealed class RequestServer(
         core.Counters.Pauses++;
         if (session.Connection.IsOutputFull)
         {
-            session.WaitsForOutput = true;
+            session.Pause = SessionPause.Output;
         }
         else
         {

@@ -128,6 +128,7 @@ internal sealed class OrleansHost : ISiloHost
         _replicas.Add(new LocalReplica(
             _settings.Replica, replica.Pump, replica.Pump, (peer, data) => admission?.Admit(peer, data) == true)
         {
+            LargeBuffers = LargeBuffers.Shared,
             Describe = Describe,
         });
         if (_host is null)

@@ -12,6 +12,7 @@ namespace Orleans.Coord.Gateway;
 /// </summary>
 public sealed class GatewayServer : IAsyncDisposable
 {
+    private const int AcceptsInARow = 32;
     private static readonly TimeSpan _acceptRetryDelay = TimeSpan.FromMilliseconds(100);
 
     private readonly GatewayContext _context;
@@ -231,14 +232,16 @@ public sealed class GatewayServer : IAsyncDisposable
 
     private async Task AcceptAsync(Socket listener, bool tls)
     {
-        while (!_stopping.IsCancellationRequested)
+        for (uint accepted = 1; !_stopping.IsCancellationRequested; accepted++)
         {
             try
             {
                 _ = _handler.ServeAsync(await listener.AcceptAsync(_stopping.Token), tls, _stopping.Token);
-
-                // A flood of connections must not keep the thread that polls other clients' sockets.
-                await Task.Yield();
+                if (accepted % AcceptsInARow == 0)
+                {
+                    // A flood of connections must not keep the thread that polls other clients' sockets.
+                    await Task.Yield();
+                }
             }
             catch (OperationCanceledException)
             {

@@ -1,3 +1,4 @@
+using System.Buffers;
 using Orleans.Coord.Replication;
 
 namespace Orleans.Coord.Grains;
@@ -14,6 +15,9 @@ public sealed record LocalReplica(
     /// What <see cref="IReplicaGrain.DescribeAsync"/> says about it. Empty if this silo runs it for another one.
     /// </summary>
     public Func<string> Describe { get; init; } = () => "";
+
+    /// <summary>Its <see cref="ReplicaOptions.LargeBuffers"/>. Connections exchange buffers with it.</summary>
+    public ArrayPool<byte>? LargeBuffers { get; init; }
 }
 
 /// <summary>Distinguishes one member's data from another's.</summary>

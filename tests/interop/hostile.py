@@ -630,8 +630,8 @@ def through_orleans():
         return f"{group.neighbour.take_worst()}; {group.peak_mib()} MiB at most"
 
 
-def orleans_clients_that_do_not_read():
-    """Orleans clients ask for gigabytes and do not read: their answers take little memory, and others pass"""
+def beside_orleans_attacks(seconds, *names):
+    """Runs attacks beside an Orleans client whose calls must all succeed. Returns the peak in MiB, and a note."""
     program = servers.program_of("tests/Orleans.Coord.HostileGrains")
     servers.build(program)
     group = Group("one silo", servers.silos(1), long=True)
@@ -640,13 +640,25 @@ def orleans_clients_that_do_not_read():
             return subprocess.Popen(
                 ["dotnet", program, group.members[0].folder / "cluster", *words], stdin=subprocess.DEVNULL,
                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-        others = start("60", "WellBehaved")
-        for attacker in (start("1", "NotReading", "NotReadingSmall"), others):
+        others = start(str(seconds), "WellBehaved")
+        for attacker in (start("3", *names), others):
             output = attacker.communicate()[0]
             assert attacker.returncode == 0, output[-3000:]
+        assert re.match(r"WellBehaved: \d+ ok, the slowest", output), output
         peak = group.peak_mib()
-        assert peak < stated_mib("the program") + stated_mib("answers to grain calls"), f"{peak} MiB"
-        return f"{group.neighbour.take_worst()}; {output.strip()}; {peak} MiB at most"
+        return peak, f"{group.neighbour.take_worst()}; {output.strip()}; {peak} MiB at most"
+
+
+def orleans_clients_that_do_not_read():
+    """Orleans clients ask for gigabytes and do not read: their answers take little memory, and others pass"""
+    peak, note = beside_orleans_attacks(60, "NotReading", "NotReadingSmall")
+    assert peak < stated_mib("the program") + stated_mib("answers to grain calls"), f"{peak} MiB"
+    return note
+
+
+def orleans_floods():
+    """an Orleans client floods a silo with calls, large writes and sessions: no call of another client is refused"""
+    return beside_orleans_attacks(20, "Flood", "LargeWrites", "Sessions")[1]
 
 
 def test_words_for_strangers():
@@ -747,7 +759,8 @@ def main():
     run_group(report, options.match, Group("three Orleans silos", servers.silos(3, extra), options.long))
     if options.long:
         run_in_database(report, options.match, extra)
-        suite.run_tests(report, options.match, [through_orleans, orleans_clients_that_do_not_read, large_writes])
+        suite.run_tests(report, options.match,
+                        [through_orleans, orleans_clients_that_do_not_read, orleans_floods, large_writes])
     suite.run_tests(report, options.match, suite.tests_of(sys.modules[__name__]))
     sys.exit(report.finish())
 

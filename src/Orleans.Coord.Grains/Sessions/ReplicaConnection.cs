@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Net;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Replication;
@@ -15,7 +14,7 @@ internal sealed class ReplicaConnection(LocalReplica replica, IOutputSink output
     private const int MaxOutstandingBytes = 4 << 20;
 
     private readonly Lock _lock = new();
-    private readonly JuteWriter _turn = new() { LargeBuffers = ArrayPool<byte>.Shared };
+    private readonly JuteWriter _turn = new() { LargeBuffers = replica.LargeBuffers };
     private TaskCompletionSource? _room;
     private long _outstanding;
     private bool _flushAsked;

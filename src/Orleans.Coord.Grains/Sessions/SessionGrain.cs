@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Microsoft.Extensions.Logging;
 using Orleans.Concurrency;
 using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Jute;
@@ -15,7 +16,7 @@ namespace Orleans.Coord.Grains.Sessions;
 [PreferLocalPlacement]
 [GrainDirectory(EchoDirectory.Name)]
 [CollectionAgeLimit(Minutes = 2)]
-internal sealed class SessionGrain : IGrainBase, ISessionGrain, IDisposable
+internal sealed partial class SessionGrain : IGrainBase, ISessionGrain, IDisposable
 {
     // Shows the reader that the stream is alive. Orleans drops a stream that nobody has read for half a minute.
     private static readonly TimeSpan _keepAlive = TimeSpan.FromSeconds(10);
@@ -27,13 +28,17 @@ internal sealed class SessionGrain : IGrainBase, ISessionGrain, IDisposable
     private readonly ReplicaConnection _connection;
     private long _taken;
 
-    public SessionGrain(IGrainContext context, LocalReplicas replicas)
+    public SessionGrain(IGrainContext context, LocalReplicas replicas, ILoggerFactory loggers)
     {
         GrainContext = context;
         _places = replicas.Sessions;
         _hasPlace = _places.TryEnter();
         _maxFrameBytes = replicas.MaxFrameBytes;
-        _output = new OutputLog(replicas.Unread, () => _connection!.Abort());
+        _output = new OutputLog(replicas.Unread, () =>
+        {
+            Evicted(loggers.CreateLogger("Orleans.Coord.Silo"), replicas.MaxUnreadBytes);
+            _connection!.Abort();
+        });
         _connection = new ReplicaConnection(replicas.Own, _output);
     }
 
@@ -140,4 +145,10 @@ internal sealed class SessionGrain : IGrainBase, ISessionGrain, IDisposable
         _connection.Connect(request);
         return frames.AsMemory(FrameDecoder.PrefixBytes + length);
     }
+
+    [LoggerMessage(
+        417, LogLevel.Warning,
+        "Disconnected a session over Orleans. It left replies unread, and all such sessions together left more than "
+        + "{Limit} bytes. Check whether a client hangs, or raise Coord:MaxUnsentBytes")]
+    private static partial void Evicted(ILogger logger, long limit);
 }

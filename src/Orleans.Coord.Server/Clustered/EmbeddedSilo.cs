@@ -120,6 +120,7 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
             new LocalReplica(_settings.Replica, replica.Pump, replica.Pump, static (_, _) => false)
             {
                 Describe = Describe,
+                LargeBuffers = Gateway.LargeBuffers.Shared,
             });
         _links?.Follow(_services.GetRequiredService<ReplicaSilos>());
         foreach (string note in _silo.Notes)

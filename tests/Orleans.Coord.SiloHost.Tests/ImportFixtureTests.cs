@@ -1,3 +1,6 @@
+using System.Buffers.Binary;
+using Orleans.Coord.SiloHost.Import;
+
 namespace Orleans.Coord.SiloHost.Tests;
 
 /// <summary>Files that others wrote, see ZooKeeperFiles/README.md.</summary>
@@ -53,5 +56,48 @@ public sealed class ImportFixtureTests
     {
         using DataFolder folder = DataFolder.Copy("zxid-in-the-name");
         Assert.Equal(0x100, folder.Read().Machine.LastApplied);
+    }
+
+    [Theory]
+    [InlineData("gz")]
+    [InlineData("list-in-the-log")]
+    [InlineData("negative-versions")]
+    public void Damaged_files_are_imported_or_refused_with_a_sentence(string fixture)
+    {
+        var random = new SplitMix64(13);
+        using DataFolder folder = DataFolder.Copy(fixture);
+        string[] names = [.. Directory.GetFiles(folder.Inner).Select(static file => Path.GetFileName(file)).Order()];
+        int refused = 0;
+        for (int round = 0; round < 1_000; round++)
+        {
+            string name = names[random.Below(names.Length)];
+            byte[] whole = File.ReadAllBytes(folder.FileOf(name));
+            bool isLog = name.StartsWith("log.", StringComparison.Ordinal);
+            folder.With(name, isLog && round % 4 > 0 ? Forge(random, whole) : Corpus.Damage(random, whole));
+            try
+            {
+                folder.Read();
+            }
+            catch (StartupException)
+            {
+                refused++;
+            }
+
+            folder.With(name, whole);
+        }
+
+        Assert.InRange(refused, 100, 1_000);
+    }
+
+    // Damages a log's first transaction, and gives it the right checksum.
+    private static byte[] Forge(SplitMix64 random, byte[] log)
+    {
+        const int Checksum = 20;
+        const int Length = 24;
+        byte[] copy = [.. log];
+        Span<byte> record = copy.AsSpan(Length + sizeof(int), BinaryPrimitives.ReadInt32BigEndian(log.AsSpan(Length)));
+        Corpus.Damage(random, record);
+        BinaryPrimitives.WriteUInt32BigEndian(copy.AsSpan(Checksum), Adler32.Of(record));
+        return copy;
     }
 }

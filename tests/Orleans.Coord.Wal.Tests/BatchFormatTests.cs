@@ -155,7 +155,7 @@ public sealed class BatchFormatTests
     private List<Entry> Entries(BatchHeader header, long from, long to, long budget = long.MaxValue)
     {
         List<Entry> entries = [];
-        _reader.CopyEntries(header, new LogIndex(from), new LogIndex(to), ref budget, entries);
+        Assert.True(_reader.TryCopyEntries(header, new LogIndex(from), new LogIndex(to), ref budget, entries));
         return entries;
     }
 }

@@ -17,6 +17,8 @@ internal readonly record struct BatchHeader(
 {
     internal const int Bytes = 72;
     private const uint Magic = 0x48435442; // "BTCH"
+    private const int MaxBodyBytes = 1 << 30;
+    private const long MaxIndex = long.MaxValue - int.MaxValue;
     private const int HasHardState = 1;
     private const int IsReset = 2;
 
@@ -48,7 +50,9 @@ internal readonly record struct BatchHeader(
         header = default;
         int bodyBytes = BinaryPrimitives.ReadInt32LittleEndian(bytes[16..]);
         int count = BinaryPrimitives.ReadInt32LittleEndian(bytes[20..]);
-        if (BinaryPrimitives.ReadUInt32LittleEndian(bytes) != Magic || bodyBytes < 0 || count < 0)
+        long first = BinaryPrimitives.ReadInt64LittleEndian(bytes[24..]);
+        if (BinaryPrimitives.ReadUInt32LittleEndian(bytes) != Magic || bodyBytes is < 0 or > MaxBodyBytes
+            || (uint)count > bodyBytes / BatchEncoder.EntryHeaderBytes || first is < 1 or > MaxIndex)
         {
             return false;
         }
@@ -61,7 +65,7 @@ internal readonly record struct BatchHeader(
         header = new BatchHeader(
             BinaryPrimitives.ReadInt64LittleEndian(bytes[8..]),
             bodyBytes,
-            new LogIndex(BinaryPrimitives.ReadInt64LittleEndian(bytes[24..])),
+            new LogIndex(first),
             count,
             (flags & HasHardState) != 0 ? state : null,
             (flags & IsReset) != 0 ? new Term(BinaryPrimitives.ReadInt64LittleEndian(bytes[56..])) : null,

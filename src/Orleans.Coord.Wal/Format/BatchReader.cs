@@ -38,6 +38,7 @@ internal sealed class BatchReader
     internal bool TryRead(long offset, out BatchHeader header)
     {
         if (!TryReadHeader(offset, out header)
+            || (header.FramedBytes > WindowBytes && offset + header.FramedBytes > _file!.Length)
             || Window(offset, header.FramedBytes).Length < header.FramedBytes)
         {
             return false;
@@ -84,16 +85,22 @@ internal sealed class BatchReader
 
     /// <summary>
     /// Adds the entries in this range of indexes from the last batch read, until <paramref name="budget"/> is spent. It
-    /// always adds the first one, whatever its size.
+    /// always adds the first one, whatever its size. Returns false if the batch does not hold what its header says.
     /// </summary>
-    internal void CopyEntries(in BatchHeader header, LogIndex from, LogIndex to, ref long budget, List<Entry> entries)
+    internal bool TryCopyEntries(
+        in BatchHeader header, LogIndex from, LogIndex to, ref long budget, List<Entry> entries)
     {
         ReadOnlySpan<byte> body = Unframe(header);
         Memory<byte> room = default;
         for (int i = 0; i < header.Count && budget > 0; i++)
         {
             LogIndex index = header.FirstIndex + i;
-            int length = BinaryPrimitives.ReadInt32LittleEndian(body);
+            if (!BinaryPrimitives.TryReadInt32LittleEndian(body, out int length)
+                || length < 0 || length > body.Length - BatchEncoder.EntryHeaderBytes)
+            {
+                return false;
+            }
+
             if (index >= from && index <= to)
             {
                 EntryKind kind = (EntryKind)body[4];
@@ -113,6 +120,8 @@ internal sealed class BatchReader
 
             body = body[(BatchEncoder.EntryHeaderBytes + length)..];
         }
+
+        return true;
     }
 
     private ReadOnlySpan<byte> Unframe(in BatchHeader header)

@@ -78,14 +78,14 @@ internal sealed class LogRecovery(string directory, Manifest manifest, IDisk dis
         (Segment segment, long offset, _) = Map.Find(index);
         List<Entry> entries = [];
         _reader.Open(segment.File, segment.Seed);
-        while (entries.Count == 0 && _reader.TryRead(offset, out BatchHeader header))
+        for (long budget = 1; entries.Count == 0;)
         {
-            long budget = 1;
-            _reader.CopyEntries(header, index, index, ref budget, entries);
-            offset += header.FramedBytes;
+            offset += _reader.TryRead(offset, out BatchHeader header)
+                && _reader.TryCopyEntries(header, index, index, ref budget, entries)
+                ? header.FramedBytes
+                : throw Refusal.Damaged(segment.Path, offset, $"entry {index} cannot be read");
         }
 
-        Invariant.Check(entries.Count == 1);
         return entries[0].Term;
     }
 

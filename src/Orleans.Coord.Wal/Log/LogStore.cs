@@ -124,7 +124,11 @@ internal sealed class LogStore(
                 if (header.Count > 0 && header.LastIndex >= next)
                 {
                     int before = entries.Count;
-                    _reader.CopyEntries(header, next, end, ref budget, entries);
+                    if (!_reader.TryCopyEntries(header, next, end, ref budget, entries))
+                    {
+                        throw Refusal.Damaged(segment.Path, offset, "the entries there do not fit into their batch");
+                    }
+
                     next += entries.Count - before;
                 }
 

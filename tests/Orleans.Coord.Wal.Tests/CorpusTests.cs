@@ -1,0 +1,113 @@
+using Orleans.Coord.Replication;
+using Orleans.Coord.Simulation;
+
+namespace Orleans.Coord.Wal.Tests;
+
+/// <summary>
+/// The files of a data directory from the <see cref="Corpus"/>, as they are and damaged many times. Most damage gets a
+/// right checksum, because otherwise it would never reach the code that reads the fields.
+/// </summary>
+public sealed class CorpusTests
+{
+    private const int Entries = 14;
+
+    [Fact]
+    public void The_directory_of_the_corpus_is_read()
+    {
+        Rig rig = Fill([.. Corpus.All]).Open();
+        rig.AssertHolds(1, Entries);
+        Assert.Equal(2, rig.Directory.Snapshots.ReadChunks(rig.Directory.Snapshots.Latest!).Count());
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void A_damaged_directory_can_be_used_or_is_refused_with_a_sentence(ulong seed)
+    {
+        const int Rounds = 4_000;
+        var random = new SplitMix64(seed);
+        (string Name, byte[] Bytes)[] whole = [.. Corpus.All];
+        ulong incarnation = Fill(whole).Open().Directory.Incarnation;
+        int refused = 0;
+        for (int round = 0; round < Rounds; round++)
+        {
+            (string Name, byte[] Bytes)[] files = [.. whole];
+            ref (string Name, byte[] Bytes) file = ref files[random.Below(files.Length)];
+            file.Bytes = FileNames.IsSegment(file.Name, out long number) && random.Below(4) > 0
+                ? Forge(random, file.Bytes, Sector.Seed(incarnation, number))
+                : Corpus.Damage(random, file.Bytes);
+            Rig rig = Fill(files);
+            rig.Options = rig.Options with { AcceptTailLoss = random.Below(2) == 0 };
+            try
+            {
+                Use(rig.Open());
+            }
+            catch (StorageException e)
+            {
+                Assert.Contains(Rig.Folder, e.Message, StringComparison.Ordinal);
+                refused++;
+            }
+        }
+
+        Assert.InRange(refused, Rounds / 10, Rounds * 9 / 10);
+    }
+
+    [Fact]
+    public void The_corpus_of_healthy_runs_can_be_written_anew()
+    {
+        Rig rig = new Rig { Options = Make.SmallOptions with { SegmentBytes = 4 << 10, QuickSegmentBytes = 4 << 10 } };
+        rig.Open().Append(Make.Entries(1, 6), Make.HardState(1));
+        rig.Settle().AppendEach(7, Entries).Snapshot(5, chunks: 2);
+        (string, byte[])[] files =
+        [
+            .. rig.Disk.Files.Where(static path => !path.EndsWith(FileNames.Temporary, StringComparison.Ordinal))
+                .Select(path => (Path.GetFileName(path), Read(rig.Disk, path))),
+        ];
+        Corpus.Update(files);
+        Assert.True(rig.Segments.Length > 1);
+    }
+
+    private static void Use(Rig rig)
+    {
+        Make.ReadAll(rig.Log);
+        if (rig.Directory.Snapshots.Latest is { } snapshot)
+        {
+            Assert.All(rig.Directory.Snapshots.ReadChunks(snapshot), static chunk => Assert.False(chunk.IsEmpty));
+        }
+    }
+
+    // Headers are at the beginning of a sector.
+    private static byte[] Forge(SplitMix64 random, byte[] segment, uint seed)
+    {
+        const int HeaderBytes = 96;
+        byte[] copy = [.. segment];
+        int offset = random.Below(copy.Length / Sector.Bytes) * Sector.Bytes;
+        Span<byte> sector = copy.AsSpan(offset, Sector.Bytes);
+        Sector.Check(sector, seed, offset, out uint tag);
+        Corpus.Damage(random, sector[..(random.Below(4) > 0 ? HeaderBytes : Sector.DataBytes)]);
+        Sector.Seal(sector, seed, offset, tag);
+        return copy;
+    }
+
+    private static Rig Fill((string Name, byte[] Bytes)[] files)
+    {
+        var rig = new Rig();
+        rig.Disk.CapacityBytes = 1 << 20;
+        rig.Disk.CreateDirectory(Rig.Folder);
+        foreach ((string name, byte[] bytes) in files)
+        {
+            using IDiskFile file = rig.Disk.Create(Path.Combine(Rig.Folder, name));
+            file.Write(0, bytes);
+        }
+
+        return rig;
+    }
+
+    private static byte[] Read(SimDisk disk, string path)
+    {
+        using IDiskFile file = disk.Open(path);
+        byte[] bytes = new byte[file.Length];
+        file.Read(0, bytes);
+        return bytes;
+    }
+}

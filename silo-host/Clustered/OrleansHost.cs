@@ -55,7 +55,7 @@ internal sealed class OrleansHost : ISiloHost
     {
         _settings = settings;
         _cancelled = cancelled;
-        _security = PeerSecurity.OfSilos(settings);
+        _security = PeerSecurity.OfSilos(settings, "the ports for other silos and Orleans clients");
         if (_security.Tls is { } tls)
         {
             tls.Logger = loggers.CreateLogger("Orleans.Coord.Tcp");
@@ -234,6 +234,9 @@ internal sealed class OrleansHost : ISiloHost
         builder.Services.AddSingleton<IHostLifetime, NoLifetime>();
         builder.Services.AddSingleton<IFatalErrorHandler>(new OrleansEnd(_loggers));
         ReplicaHomes homes = _settings.IsInGrainStorage ? ReplicaHomes.AnySilo : ReplicaHomes.OwnSilo;
+        var ports = new OrleansPorts(
+            DescriptorLimits.MaxOthers(_settings.UsableConnections), _replicas,
+            _loggers.CreateLogger("Orleans.Coord.Silo"));
         builder.UseOrleans(silo => silo
             .Configure<ClusterOptions>(options =>
             {
@@ -241,11 +244,7 @@ internal sealed class OrleansHost : ISiloHost
                 options.ServiceId = _settings.ClusterId;
             })
             .Configure<EndpointOptions>(ConfigureEndpoints)
-            .Configure<SiloConnectionOptions>(
-                new OrleansPorts(
-                    DescriptorLimits.MaxOthers(_settings.UsableConnections),
-                    _replicas,
-                    _loggers.CreateLogger("Orleans.Coord.Silo")).Limit)
+            .Configure<SiloConnectionOptions>(ports.Limit)
             .Configure<SiloMessagingOptions>(options =>
             {
                 // Orleans keeps the answers to a disconnected client for this long.
@@ -265,6 +264,7 @@ internal sealed class OrleansHost : ISiloHost
             .AddCoordGrains(_replicas, homes));
         builder.UseOrleans(UseClustering);
         builder.UseOrleans(UseTls);
+        builder.Services.Configure<SiloConnectionOptions>(ports.Recognise);
         if (_settings.IsInGrainStorage)
         {
             builder.UseOrleans(silo => ReplicaStore.Configure(silo, _settings));

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.IO.Pipelines;
 using System.Net;
 using Microsoft.AspNetCore.Connections;
@@ -9,8 +10,9 @@ namespace Orleans.Coord.SiloHost.Clustered;
 
 /// <summary>
 /// Limits the connections at the ports for other silos and for Orleans clients, because Orleans has no limit. Without
-/// one, silent connections used up the process's descriptors, and the process ended. New connections replace the oldest
-/// ones that have not sent anything yet. Clients that do not read their answers are disconnected.
+/// one, silent connections used up the process's descriptors, and the process ended. New connections replace those
+/// that have not identified themselves yet, and clients leave room for silos. Clients that do not read their answers
+/// are disconnected.
 /// </summary>
 /// <param name="most">The most connections at both ports together.</param>
 /// <param name="replicas">Knows how much is under way for Orleans clients.</param>
@@ -20,11 +22,16 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
     // Each client that does not read also occupies a buffer for its output.
     private const int MaxNotReading = 1_000;
 
+    // Many clients may connect at once, after a restart.
+    private const int MaxStrangers = 1_000;
+    private const int KeptForSilos = 256;
+    private const int MaxGreetingBytes = 2048;
+
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(5);
 
-    private readonly Lock _lock = new();
-    private readonly LinkedList<ConnectionContext> _silent = [];
+    private readonly Strangers<ConnectionContext> _strangers = new(MaxStrangers);
     private int _count;
+    private int _clients;
     private int _notReading;
 
     /// <summary>Adds the limit. Must come before TLS, which waits for the first bytes too.</summary>
@@ -41,80 +48,95 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
         }));
     }
 
-    private void Guard(IConnectionBuilder builder) => builder.Use(next => connection => ServeAsync(connection, next));
-
-    private async Task ServeAsync(ConnectionContext connection, ConnectionDelegate next)
+    /// <summary>Notes which connections belong to silos and clients. Must come after TLS.</summary>
+    public void Recognise(SiloConnectionOptions options)
     {
-        if (!TryEnter(connection, out LinkedListNode<ConnectionContext> place))
+        options.ConfigureSiloInboundConnection(
+            builder => builder.Use(next => connection => ServeSiloAsync(connection, next)));
+        options.ConfigureGatewayInboundConnection(
+            builder => builder.Use(next => connection => ServeClientAsync(connection, next)));
+    }
+
+    private void Guard(IConnectionBuilder builder) => builder.Use(next => async connection =>
+    {
+        try
         {
-            connection.Abort();
+            _strangers.Add(connection, connection.RemoteEndPoint, Interlocked.Increment(ref _count) > most)?.Abort();
+            await next(connection);
+        }
+        finally
+        {
+            _strangers.Remove(connection);
+            Interlocked.Decrement(ref _count);
+        }
+    });
+
+    private async Task ServeSiloAsync(ConnectionContext connection, ConnectionDelegate next)
+    {
+        if (await GreetsAsync(connection))
+        {
+            await next(connection);
+        }
+    }
+
+    private async Task ServeClientAsync(ConnectionContext connection, ConnectionDelegate next)
+    {
+        if (!await GreetsAsync(connection))
+        {
             return;
         }
 
         try
         {
-            if (await SpeaksAsync(connection, place))
+            if (Interlocked.Increment(ref _clients) <= most - Math.Min(most / 4, KeptForSilos))
             {
                 await next(connection);
             }
+            else
+            {
+                TooManyClients(logger, connection.RemoteEndPoint);
+                connection.Abort();
+            }
         }
         finally
         {
-            lock (_lock)
-            {
-                _count--;
-            }
+            Interlocked.Decrement(ref _clients);
         }
     }
 
-    private bool TryEnter(ConnectionContext connection, out LinkedListNode<ConnectionContext> place)
+    // Waits for Orleans' greeting, and leaves it for Orleans. It comes after its length in four bytes.
+    private async Task<bool> GreetsAsync(ConnectionContext connection)
     {
-        ConnectionContext? evicted = null;
-        place = new LinkedListNode<ConnectionContext>(connection);
-        lock (_lock)
-        {
-            if (_count >= most)
-            {
-                if (_silent.First is not { } oldest)
-                {
-                    return false;
-                }
-
-                evicted = oldest.Value;
-                _silent.RemoveFirst();
-            }
-
-            _silent.AddLast(place);
-            _count++;
-        }
-
-        evicted?.Abort();
-        return true;
-    }
-
-    // Waits for the first bytes, and leaves them for the next reader.
-    private async Task<bool> SpeaksAsync(ConnectionContext connection, LinkedListNode<ConnectionContext> place)
-    {
+        PipeReader input = connection.Transport.Input;
         using var patience = new CancellationTokenSource(_patience);
         try
         {
-            ReadResult first = await connection.Transport.Input.ReadAsync(patience.Token);
-            connection.Transport.Input.AdvanceTo(first.Buffer.Start);
-            return !first.Buffer.IsEmpty;
+            for (bool mayGreet = true; mayGreet;)
+            {
+                ReadResult read = await input.ReadAsync(patience.Token);
+                if (HasGreeting(read.Buffer))
+                {
+                    input.AdvanceTo(read.Buffer.Start);
+                    return _strangers.Remove(connection);
+                }
+
+                mayGreet = !read.IsCompleted && read.Buffer.Length < MaxGreetingBytes;
+                input.AdvanceTo(read.Buffer.Start, read.Buffer.End);
+            }
         }
         catch (Exception e) when (e is OperationCanceledException or IOException)
         {
-            connection.Abort();
-            return false;
+            // It is too slow, or gone.
         }
-        finally
-        {
-            lock (_lock)
-            {
-                // It is no longer in the list if a new connection has replaced it.
-                place.List?.Remove(place);
-            }
-        }
+
+        connection.Abort();
+        return false;
+    }
+
+    private static bool HasGreeting(ReadOnlySequence<byte> bytes)
+    {
+        var reader = new SequenceReader<byte>(bytes);
+        return reader.TryReadLittleEndian(out int length) && length <= reader.Remaining;
     }
 
     // Ends the connection if a flush of the client's answers waits for too long.
@@ -148,6 +170,12 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
         "Disconnected the Orleans client {Client}, because it has read none of its answers for {Seconds} s. "
         + "Check whether that program hangs")]
     private static partial void NotReading(ILogger logger, EndPoint? client, int seconds);
+
+    [LoggerMessage(
+        419, LogLevel.Warning,
+        "Refused the Orleans client {Client}, because this process has too few open files left for it. Raise its limit "
+        + "(ulimit -n), or lower Coord:MaxConnections")]
+    private static partial void TooManyClients(ILogger logger, EndPoint? client);
 
     private sealed record Paced(PipeReader Input, PipeWriter Output) : IDuplexPipe;
 }

@@ -76,6 +76,13 @@ public sealed class CoordSiloOptions
             .. Settings,
         ]);
         Hosts.Choose(settings);
+        if (!settings.IsGrouped && settings.PeerTls.CertificateFile.Length > 0)
+        {
+            throw new StartupException(
+                "Setting PeerTls protects the links between replicas, and this replica has no Voters. To protect "
+                + "Orleans' own ports, call UseTls on the silo.");
+        }
+
         if (settings.IsGrouped && settings.LinkPort == 0)
         {
             // The silo's name contains this port, so the port must be known before anything listens.

@@ -80,6 +80,7 @@ public sealed partial class TcpPeerTransport
             if (_linkOf[value] is null && guests >= _context.Options.MaxGuests)
             {
                 PeerLog.TooManyGuests(_context.Logger, guests, hello.From);
+                _incoming!.Drop(hello.From);
                 return;
             }
 

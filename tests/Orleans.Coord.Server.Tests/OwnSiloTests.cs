@@ -3,6 +3,8 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Orleans.Configuration;
 using Orleans.Coord.Grains;
 using Orleans.Hosting;
 using Orleans.TestingHost;
@@ -42,17 +44,30 @@ public sealed class OwnSiloTests
         Assert.NotNull(await client.ExistsAsync("/a/b", ReadMode.Linearizable));
     }
 
-    [Fact]
-    public void Settings_that_are_the_application_s_are_refused()
+    [Theory]
+    [InlineData("Database", "Setting Database belongs to the silo program")]
+    [InlineData("PeerTls:CertificateFile", "call UseTls")]
+    public void Settings_that_are_the_application_s_are_refused(string setting, string reason)
     {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
+        CoordServerException refused = Assert.Throws<CoordServerException>(
+            () => builder.UseOrleans(silo => silo.AddCoord(options => options.Settings[setting] = "x")));
+        Assert.Contains(reason, refused.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_silo_that_other_machines_can_reach_says_who_has_to_protect_its_ports()
+    {
+        var log = new TestLog();
         var builder = new InProcessTestClusterBuilder(1);
-        builder.ConfigureSilo((_, silo) =>
-        {
-            CoordServerException refused = Assert.Throws<CoordServerException>(
-                () => silo.AddCoord(static options => options.Settings["Database"] = "x"));
-            Assert.Contains("Database", refused.Message, StringComparison.Ordinal);
-        });
-        using InProcessTestCluster cluster = builder.Build();
+        builder.ConfigureSilo((_, silo) => silo
+            .AddCoord()
+            .ConfigureServices(services => services.AddSingleton<ILoggerFactory>(log))
+            // The test cluster connects its silos in memory, so nothing listens there.
+            .Configure<EndpointOptions>(static own => own.SiloListeningEndpoint = new(IPAddress.Any, 1)));
+        await using InProcessTestCluster cluster = builder.Build();
+        await cluster.DeployAsync();
+        Assert.True(log.Has(434, "PeerTls does not protect them"));
     }
 
     [Fact]

@@ -195,7 +195,7 @@ public sealed class HandshakeTests
     [Fact]
     public void Of_strangers_the_address_with_most_of_them_gives_way()
     {
-        var strangers = new Strangers(3);
+        var strangers = new Strangers<Socket>(3);
         using var member = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         using var one = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         using var two = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);

@@ -7,6 +7,7 @@ using Orleans.Configuration;
 using Orleans.Coord.Grains;
 using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Replication;
+using Orleans.Coord.Server.Figures;
 using Orleans.Coord.Server.Silo;
 using Orleans.Coord.Tcp;
 using Orleans.Coord.Tree;
@@ -43,7 +44,9 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
         (_services, _settings, _dataDirectory, _hasGateway) = (services, settings, dataDirectory, hasGateway);
         _loggers = services.GetRequiredService<ILoggerFactory>();
         _logger = _loggers.CreateLogger("Orleans.Coord.Silo");
-        _security = settings.IsGrouped ? PeerSecurity.OfSilos(settings) : new PeerSecurity(null, null, null);
+        _security = settings.IsGrouped
+            ? PeerSecurity.OfSilos(settings, "the port for the other replicas")
+            : new PeerSecurity(null, null, null);
     }
 
     public string Description => "a replica in an application's silo";
@@ -130,7 +133,15 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
 
         if (Warning is { } warning)
         {
-            Note(_logger, warning);
+            SiloLog.OpenPort(_logger, warning);
+        }
+
+        EndpointOptions own = _services.GetRequiredService<IOptions<EndpointOptions>>().Value;
+        IPAddress?[] addresses =
+            [own.AdvertisedIPAddress, own.SiloListeningEndpoint?.Address, own.GatewayListeningEndpoint?.Address];
+        if (_security.Tls is not null || addresses.Any(static one => one is not null && !IPAddress.IsLoopback(one)))
+        {
+            OwnPorts(_logger, own.SiloPort, own.GatewayPort);
         }
 
         return Task.CompletedTask;
@@ -211,4 +222,11 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
         "The replica of this silo had to stop, and the silo continues without it. Stop the silo, fix the cause, and "
         + "start it again")]
     private static partial void Failed(ILogger logger, Exception error);
+
+    [LoggerMessage(
+        434, LogLevel.Warning,
+        "Anybody who can connect to Orleans' ports {SiloPort} and {ClientPort} can use the znodes through grains. "
+        + "These ports belong to the application, and PeerTls does not protect them. Call UseTls on the silo, or "
+        + "use a firewall")]
+    private static partial void OwnPorts(ILogger logger, int siloPort, int clientPort);
 }

@@ -17,6 +17,8 @@ namespace Orleans.Coord.Server.Clustered;
 /// </summary>
 internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
 {
+    private static readonly TimeSpan _guestTimeout = TimeSpan.FromMinutes(1);
+
     private readonly CoordSettings _settings;
     private readonly TcpPeerTransport _sockets;
     private readonly ILogger _logger;
@@ -157,10 +159,38 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
     {
         lock (_gate)
         {
+            if (!_addresses.ContainsKey(id))
+            {
+                _ = ForgetWhenGoneAsync(id);
+            }
+
             if (!address.Equals(_addresses.GetValueOrDefault(id)))
             {
                 _addresses[id] = address;
                 Link();
+            }
+        }
+    }
+
+    // This silo does not try for ever to reach somebody who has greeted it, but never joined the cluster.
+    private async Task ForgetWhenGoneAsync(ReplicaId id)
+    {
+        while (true)
+        {
+            await Task.Delay(_guestTimeout);
+            lock (_gate)
+            {
+                if (_stop.IsCancellationRequested || _announced.ContainsKey(id))
+                {
+                    return;
+                }
+
+                if (!_sockets.IsLinkedTo(id))
+                {
+                    _addresses.Remove(id);
+                    Link();
+                    return;
+                }
             }
         }
     }

@@ -44,13 +44,14 @@ internal sealed record PeerSecurity(PeerCertificates? Tls, EnsembleKey? Key, str
 
     /// <summary>The settings for a silo of an Orleans cluster.</summary>
     /// <param name="settings">Checked settings.</param>
+    /// <param name="ports">The ports that these settings protect, in words.</param>
     /// <exception cref="StartupException">A certificate cannot be used, or the ports would be open to all.</exception>
-    public static PeerSecurity OfSilos(CoordSettings settings)
+    public static PeerSecurity OfSilos(CoordSettings settings, string ports)
     {
         PeerCertificates? tls = PeerTlsFiles.Open(settings.PeerTls);
         return new PeerSecurity(tls, null, tls is not null ? null : WarnOrRefuse(
-            settings, IsLoopback(settings.SiloAddress), "the ports for other silos and Orleans clients",
-            settings.SiloAddress, "Set Coord:PeerTls, on all silos."));
+            settings, IsLoopback(settings.SiloAddress), ports, settings.SiloAddress,
+            "Set Coord:PeerTls, on all silos."));
     }
 
     /// <summary>Whether a host name or address means this machine only.</summary>

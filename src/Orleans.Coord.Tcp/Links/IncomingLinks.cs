@@ -16,7 +16,7 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
     private readonly ConcurrentDictionary<ReplicaId, NumberedLink> _links = new();
     private readonly ConcurrentDictionary<Socket, Task> _serving = new();
     private readonly Lock _registering = new();
-    private readonly Strangers _strangers = new(context.Options.MaxStrangers);
+    private readonly Strangers<Socket> _strangers = new(context.Options.MaxStrangers);
     private readonly Dictionary<ReplicaId, string> _blamed = [];
     private long _accepted;
 

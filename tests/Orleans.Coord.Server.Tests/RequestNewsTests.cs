@@ -63,6 +63,39 @@ public sealed class RequestNewsTests : IDisposable
     }
 
     [Fact]
+    public async Task A_long_user_name_does_not_swell_the_lines_of_a_failed_multi()
+    {
+        await using (CoordTestServer server = await CoordTestServer.StartAsync(
+            options => options.Settings["AuditLog"] = Audit))
+        {
+            await using CoordClient client = await server.ConnectAsync(options =>
+            {
+                PatientClient.Configure(options);
+                options.Auth.Add(new("digest", Encoding.UTF8.GetBytes(new string('u', 16_000) + ":secret")));
+            });
+            CoordTransaction deletes = client.CreateTransaction();
+            for (int i = 0; i < 100; i++)
+            {
+                deletes.Delete("/none");
+            }
+
+            await Assert.ThrowsAsync<TransactionFailedException>(() => deletes.CommitAsync());
+        }
+
+        string[] lines = await File.ReadAllLinesAsync(Audit);
+        Assert.Equal(100, lines.Count(static line => line.Contains("znode=/none", StringComparison.Ordinal)));
+        Assert.All(lines, line => Assert.InRange(line.Length, 1, 500));
+    }
+
+    [Fact]
+    public void A_path_in_the_log_is_short_and_on_one_line()
+    {
+        var request = new Jute.JuteWriter();
+        request.WriteString("/a\nb" + new string('c', 1_000_000));
+        Assert.Equal("/a?b" + new string('c', 508) + "...", RequestText.PathOf(Jute.OpCode.Exists, request.Written));
+    }
+
+    [Fact]
     public async Task The_same_change_to_several_znodes_at_once_shares_lines_of_bounded_length()
     {
         string[] paths = [.. Enumerable.Range(0, 300).Select(static i => $"/{i:d3}-{new string('x', 40)}")];

@@ -13,6 +13,7 @@ internal sealed partial class CalmLoggers(ILoggerFactory inner, TimeProvider tim
     private const int MostKept = 1000;
     private const int WarningsAtOnce = 3;
     private const int NewsAtOnce = 20;
+    private const int MostComparedChars = 1000;
     private const int LinesOfEventAtOnce = 30;
     private const long MsBetweenLines = 10_000;
     private const long MsBetweenLinesOfEvent = 2_000;
@@ -31,7 +32,7 @@ internal sealed partial class CalmLoggers(ILoggerFactory inner, TimeProvider tim
     // How many similar lines were left out before this one is written; null if this one is left out too.
     private long? Judge(string category, int id, string text, bool isNews, out long seconds)
     {
-        string key = Port().Replace(text, ":*");
+        string key = Port().Replace(text[..Math.Min(text.Length, MostComparedChars)], ":*");
         long now = time.GetUtcNow().ToUnixTimeMilliseconds();
         lock (_gate)
         {

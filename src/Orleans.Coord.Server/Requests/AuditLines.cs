@@ -21,6 +21,9 @@ internal sealed class AuditLines
     // A multi may have thousands of operations.
     private const int MostOperations = 1000;
 
+    // Each line repeats the users' names, which a client chooses.
+    private const int MostUserChars = 256;
+
     // Many tools cut longer lines. A line exceeds this by one znode at most.
     private const int MostLineBytes = 4096;
 
@@ -97,7 +100,8 @@ internal sealed class AuditLines
         }
 
         OpCode op = RequestText.Unwrap(request.Op, ref reader);
-        if (op == OpCode.Multi)
+        // If a multi is refused as a whole, none of its operations was tried.
+        if (op == OpCode.Multi && request.Code == CoordErrorCode.Ok)
         {
             AddMulti(request, reader.Rest);
         }
@@ -123,7 +127,7 @@ internal sealed class AuditLines
 
     private void AddMulti(in AnsweredRequest request, ReadOnlySpan<byte> body)
     {
-        CoordErrorCode code = request.Code == CoordErrorCode.Ok ? OutcomeOfMulti(request.Reply) : request.Code;
+        CoordErrorCode code = OutcomeOfMulti(request.Reply);
         var reader = new JuteReader(body);
         for (int i = 0; i < MostOperations; i++)
         {
@@ -263,7 +267,11 @@ internal sealed class AuditLines
     {
         if (!_operations.TryGetValue(op, out byte[]? name))
         {
-            _operations[op] = name = Encoding.UTF8.GetBytes("\toperation=" + RequestText.NameOf(op));
+            name = Encoding.UTF8.GetBytes("\toperation=" + RequestText.NameOf(op));
+            if (Enum.IsDefined(op))
+            {
+                _operations[op] = name;
+            }
         }
 
         return name;
@@ -284,7 +292,7 @@ internal sealed class AuditLines
             users = users.Length == 0 ? address : users;
             string fields = string.Create(
                 CultureInfo.InvariantCulture,
-                $"\tsession=0x{request.SessionId:x}\tuser={Clean(users)}\tip={Clean(address)}");
+                $"\tsession=0x{request.SessionId:x}\tuser={RequestText.Clean(users, MostUserChars)}\tip={address}");
             caller = new Caller(encoded, Encoding.UTF8.GetBytes(fields));
             if (_callers.Count >= MostCallers)
             {
@@ -323,18 +331,16 @@ internal sealed class AuditLines
     }
 
     private void Field(string name, string value) =>
-        _text.WriteRaw(Encoding.UTF8.GetBytes($"\t{name}={Clean(value)}"));
+        _text.WriteRaw(Encoding.UTF8.GetBytes($"\t{name}={RequestText.Clean(value, MostLineBytes)}"));
 
     private void Write(ReadOnlySpan<byte> path)
     {
         // Nearly all paths pass the first test, which is the faster one.
         bool isClean = !path.ContainsAnyExceptInRange((byte)' ', (byte)'~') || !path.ContainsAny(_suspicious);
-        _text.WriteRaw(isClean ? path : Encoding.UTF8.GetBytes(Clean(Encoding.UTF8.GetString(path))));
+        _text.WriteRaw(isClean && path.Length <= CoordLimits.MaxPathBytes
+            ? path
+            : Encoding.UTF8.GetBytes(RequestText.Clean(path, CoordLimits.MaxPathBytes)));
     }
-
-    // A certificate's subject may contain anything, even a line break.
-    private static string Clean(string value) =>
-        value.Any(char.IsControl) ? string.Concat(value.Select(static c => char.IsControl(c) ? '?' : c)) : value;
 
     /// <summary>The fields that all lines of one caller share.</summary>
     private sealed record Caller(byte[] Encoded, byte[] Fields);

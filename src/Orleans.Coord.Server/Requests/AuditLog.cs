@@ -95,9 +95,19 @@ internal sealed partial class AuditLog : IAsyncDisposable
     /// <summary>Notes an answered request. Call it in the replica's turn.</summary>
     public void Note(in AnsweredRequest request)
     {
-        if (AuditLines.Concerns(request))
+        if (!AuditLines.Concerns(request))
         {
-            _turns.Add(request);
+            return;
+        }
+
+        _turns.Add(request);
+        if (_turns.Length >= KeptBytes)
+        {
+            // One turn may answer many thousands of requests.
+            lock (_gate)
+            {
+                HandOver(_turns);
+            }
         }
     }
 

@@ -6,6 +6,9 @@ namespace Orleans.Coord.Server.Requests;
 /// <summary>Describes requests for people.</summary>
 internal static class RequestText
 {
+    private const int MostPathBytes = 512;
+    private const string Cut = "...";
+
     /// <summary>Removes what only says how to treat a request: its number, or that it must be new.</summary>
     public static OpCode Unwrap(OpCode op, ref JuteReader reader)
     {
@@ -25,13 +28,27 @@ internal static class RequestText
         _ => char.ToLowerInvariant(op.ToString()[0]) + op.ToString()[1..],
     };
 
-    /// <summary>The path that a request names first; empty if it has none.</summary>
+    /// <summary>The path that a request names first, fit for a log; empty if it has none.</summary>
     /// <param name="op">The operation, unwrapped.</param>
     /// <param name="record">Its record.</param>
-    public static string PathOf(OpCode op, ReadOnlySpan<byte> record) =>
-        Encoding.UTF8.GetString(BytesOfPath(op, record));
+    public static string PathOf(OpCode op, ReadOnlySpan<byte> record) => Clean(BytesOfPath(op, record), MostPathBytes);
 
-    /// <summary>The same path as bytes.</summary>
+    /// <summary>Makes a client's text fit for a log: cuts it, and replaces line breaks and the like.</summary>
+    public static string Clean(string text, int mostChars) => string.Create(
+        Math.Min(text.Length, mostChars), text, static (clean, text) =>
+        {
+            for (int i = 0; i < clean.Length; i++)
+            {
+                clean[i] = char.IsControl(text[i]) ? '?' : text[i];
+            }
+        }) + (text.Length > mostChars ? Cut : "");
+
+    /// <summary>Does the same with UTF-8.</summary>
+    public static string Clean(ReadOnlySpan<byte> text, int mostBytes) =>
+        Clean(Encoding.UTF8.GetString(text[..Math.Min(text.Length, mostBytes)]), mostBytes)
+        + (text.Length > mostBytes ? Cut : "");
+
+    /// <summary>The path that a request names first, as the client has sent it.</summary>
     public static ReadOnlySpan<byte> BytesOfPath(OpCode op, ReadOnlySpan<byte> record)
     {
         if (!Operation.Of(op).BeginsWithPath)

@@ -8,8 +8,8 @@ using Orleans.Coord.Server.Silo;
 namespace Orleans.Coord.Server.Admin;
 
 /// <summary>
-/// Decides who may make changes through the admin server: the super user, users to whom the root's access control list
-/// gives all permissions by name, and callers with the token. Callers with the read-only token may only read.
+/// Decides who may make changes through the admin server: administrators, and callers with the token. Callers with the
+/// read-only token may only read.
 /// </summary>
 internal sealed class AdminAuthority(ReplicaPump pump, string? tokenFile, AuditLog? audit) : IAdminAuthority
 {
@@ -77,7 +77,7 @@ internal sealed class AdminAuthority(ReplicaPump pump, string? tokenFile, AuditL
         }
 
         string address = (client.IsIPv4MappedToIPv6 ? client.MapToIPv4() : client).ToString();
-        Task<CoordErrorCode> right = pump.AskAsync(r => r.RightToRestore(address, scheme, credentials));
+        Task<CoordErrorCode> right = pump.LookAsync(r => r.RightToRestore(address, scheme, credentials));
         return await right.WaitAsync(cancellationToken) switch
         {
             CoordErrorCode.Ok => AdminRight.Granted,

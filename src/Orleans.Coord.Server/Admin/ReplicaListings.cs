@@ -69,7 +69,7 @@ internal sealed class ReplicaListings(ReplicaPump pump)
     }
 
     private async Task<T> AskAsync<T>(Func<Replica, T> question, CancellationToken patience) =>
-        await pump.AskAsync(question).WaitAsync(patience);
+        await pump.LookAsync(question).WaitAsync(patience);
 
     private static List<byte[][]> Watched(Replica replica, ReadOnlySpan<long> ids)
     {

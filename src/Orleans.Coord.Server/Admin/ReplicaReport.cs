@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
 using System.Text;
@@ -22,10 +23,12 @@ internal sealed class ReplicaReport(ReplicaHost host, CoordSettings settings, Si
 
     private readonly ReplicaPump _pump = host.Pump;
 
+    // The descriptions that wait for a turn.
+    private readonly ConcurrentDictionary<ReportParts, Lazy<Task<ServerStatistics>>> _asked = new();
+
     public async ValueTask<ServerStatistics?> ReadAsync(ReportParts parts, CancellationToken cancellationToken)
     {
-        ServerStatistics server =
-            await _pump.AskAsync(replica => Describe(replica, parts)).WaitAsync(cancellationToken);
+        ServerStatistics server = await DescribeAsync(parts).WaitAsync(cancellationToken);
         var listings = new ReplicaListings(_pump);
         // Reads sizes on disk here, because the replica's turn must not touch files.
         SnapshotReport? snapshot = LastSnapshot();
@@ -50,6 +53,14 @@ internal sealed class ReplicaReport(ReplicaHost host, CoordSettings settings, Si
 
     public async ValueTask<bool> EndSessionAsync(long sessionId, CancellationToken cancellationToken) =>
         await _pump.AskAsync(replica => replica.EndSession(sessionId)).WaitAsync(cancellationToken);
+
+    // Anybody may ask, also thousands at once. All who ask before a turn share its answer.
+    private Task<ServerStatistics> DescribeAsync(ReportParts parts) => _asked.GetOrAdd(parts, _ => new(() =>
+        _pump.LookAsync(replica =>
+        {
+            _asked.TryRemove(parts, out Lazy<Task<ServerStatistics>>? _);
+            return Describe(replica, parts);
+        }))).Value;
 
     private ServerStatistics Describe(Replica replica, ReportParts parts)
     {

@@ -17,7 +17,7 @@ internal sealed class ReplicaTreeReader(ReplicaPump pump) : ITreeReader
     public async Task<IReadOnlyList<TreeReply>?> ReadAsync(
         TreeCaller caller, IReadOnlyList<(OpCode Operation, string Path)> reads,
         CancellationToken cancellationToken) =>
-        await pump.AskAsync(replica => Read(replica, caller, reads)).WaitAsync(cancellationToken);
+        await pump.LookAsync(replica => Read(replica, caller, reads)).WaitAsync(cancellationToken);
 
     private static TreeReply[]? Read(
         Replica replica, TreeCaller caller, IReadOnlyList<(OpCode Operation, string Path)> reads) =>

@@ -126,7 +126,8 @@ internal static class ReplicaFigures
     {
         foreach (IGrouping<string, QuotaReport> space in replica.Machine.Quotas.GroupBy(static one => one.Space))
         {
-            Figure Of(string key, string help, Func<QuotaReport, long> value) => new(
+            // Clients write these numbers, so their sum may be too large for a long.
+            Figure Of(string key, string help, Func<QuotaReport, double> value) => new(
                 key + "_per_namespace", Gauge, help, space.Sum(value))
             {
                 Label = ("key", space.Key),

@@ -178,6 +178,29 @@ internal sealed partial class ReplicaPump(
         return answer.Task;
     }
 
+    /// <summary>
+    /// Does the same for a question that changes nothing. If it throws, the asker gets the exception, and the replica
+    /// continues.
+    /// </summary>
+    public Task<T> LookAsync<T>(Func<Replica, T> question)
+    {
+        TaskCompletionSource<T> answer = NewSource<T>();
+        Inspect(replica =>
+        {
+            try
+            {
+                answer.SetResult(question(replica));
+            }
+#pragma warning disable CA1031 // Whatever went wrong, the replica's state is as it was.
+            catch (Exception e)
+#pragma warning restore CA1031
+            {
+                answer.SetException(e);
+            }
+        });
+        return answer.Task;
+    }
+
     public void Persisted(long token) => Post(new Letter(LetterKind.Persisted, Number: token));
 
     public void SnapshotPersisted(SnapshotMetadata metadata) =>

@@ -78,6 +78,27 @@ public sealed class ReplicaReportTests : IAsyncDisposable
         await Eventually.TrueAsync(async () => (await ReadAsync()).WhyNotReady is null, "writes to go through");
     }
 
+    [Fact]
+    public async Task A_look_that_fails_does_not_stop_the_replica()
+    {
+        await _host.Pump.Serving;
+        await Assert.ThrowsAsync<OverflowException>(
+            () => _host.Pump.LookAsync<int>(_ => throw new OverflowException()));
+        Assert.True((await ReadAsync()).IsServing);
+    }
+
+    [Fact]
+    public async Task All_who_ask_before_a_turn_share_one_description()
+    {
+        await _host.Pump.Serving;
+        _host.Pump.Freeze();
+        Task<ServerStatistics>[] asked = [.. Enumerable.Range(0, 100).Select(_ => ReadAsync())];
+        _host.Pump.Thaw();
+        ServerStatistics[] answers = await Task.WhenAll(asked);
+        Assert.All(answers, answer => Assert.Same(answers[0].Figures[0], answer.Figures[0]));
+        Assert.NotSame(answers[0].Figures[0], (await ReadAsync()).Figures[0]);
+    }
+
     public async ValueTask DisposeAsync()
     {
         _records.IsAway = false;

@@ -19,7 +19,9 @@ public interface IReplicaGrain : IGrainWithIntegerKey
     /// Rises each time the sender's data are opened. The member refuses messages of an earlier generation.
     /// </param>
     /// <param name="envelopes">Each one comes after its length in four bytes, big-endian.</param>
-    /// <exception cref="ReplicaRefusedException">The member is not here, or does not talk to this sender.</exception>
+    /// <exception cref="ReplicaRefusedException">
+    /// The member is not here, it does not talk to this sender, or the caller is not a silo.
+    /// </exception>
     [Alias("Receive")]
     [ResponseTimeout("00:00:02")]
     Task ReceiveAsync(byte from, ulong incarnation, long generation, [Immutable] byte[] envelopes);

@@ -22,7 +22,7 @@ public sealed class LocalReplicas(ReplicaId own)
 
     /// <summary>
     /// Bytes that the clients of all session grains may leave unread; 0 for no limit. All grain calls in progress may
-    /// take as many.
+    /// take as many, and the sessions' unanswered requests half as many.
     /// </summary>
     public long MaxUnreadBytes
     {
@@ -30,6 +30,7 @@ public sealed class LocalReplicas(ReplicaId own)
         init
         {
             Unread = new SharedMemory<OutputLog>(value);
+            Unanswered = new SharedMemory<ReplicaConnection>(value / 2);
             Unsent = new UnsentAnswers(value / 2);
             Calls = new CallMemory(value);
             Shares = new ClientShares(Calls);
@@ -45,6 +46,8 @@ public sealed class LocalReplicas(ReplicaId own)
     public bool HasManyUnsentAnswers => Unsent.IsHigh;
 
     internal SharedMemory<OutputLog> Unread { get; private init; } = new(512L << 20);
+
+    internal SharedMemory<ReplicaConnection> Unanswered { get; private init; } = new(256L << 20);
 
     internal UnsentAnswers Unsent { get; private init; } = new(256L << 20);
 

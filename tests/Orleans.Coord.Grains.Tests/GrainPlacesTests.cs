@@ -27,7 +27,8 @@ public sealed class GrainPlacesTests(TestGrid grid)
                     .ReadAsync("/", ZnodeScope.Znode, 0, CancellationToken.None).FirstAsync());
             Assert.Equal(CoordErrorCode.ThrottledOp, throttled.Code);
             Assert.Null(await znode.ExistsAsync());
-            await Eventually.TrueAsync(() => replicas.Znodes.Taken <= before, "the znode's grain ends");
+            await grains.GetGrain<IZnodeBatchGrain>(4711).ReadAsync([ZnodeRead.Stat("/")]);
+            await Eventually.TrueAsync(() => replicas.Znodes.Taken <= before, "the znode's and the batch's grain end");
         }
         finally
         {
@@ -35,5 +36,38 @@ public sealed class GrainPlacesTests(TestGrid grid)
         }
 
         Assert.Null(await grains.GetGrain<IZnodeGrain>("/without-a-place").ExistsAsync());
+    }
+
+    [Fact]
+    public async Task Grains_of_batches_take_places_and_those_of_long_paths_do_not_stay()
+    {
+        IGrainFactory grains = grid.Silo(1).GetRequiredService<IGrainFactory>();
+        await grains.GetGrain<IZnodeGrain>("/" + new string('k', 100_000)).ExistsAsync();
+        await Assert.ThrowsAsync<ZnodeException>(
+            () => grains.GetGrain<IZnodeGrain>(new string('k', 100_000)).SetAsync([]));
+        await Eventually.TrueAsync(
+            async () => !(await grains.GetGrain<IManagementGrain>(0).GetDetailedGrainStatistics())
+                .Any(static grain => grain.GrainId.Key.Value.Length > 50_000),
+            "the grains to end");
+        for (int key = 0; key < 500; key++)
+        {
+            await grains.GetGrain<IZnodeBatchGrain>(10_000 + key).ReadAsync([ZnodeRead.Stat("/")]);
+        }
+
+        Assert.InRange(grid.Silo(1).GetRequiredService<LocalReplicas>().Znodes.Taken, 500, int.MaxValue);
+    }
+
+    [Fact]
+    public async Task A_grain_carries_one_stream()
+    {
+        IGrainFactory grains = grid.Silo(1).GetRequiredService<IGrainFactory>();
+        long now = await grains.GetGrain<IZnodeGrain>("/").SyncAsync();
+        IZnodeWatchGrain grain = grains.GetGrain<IZnodeWatchGrain>(Guid.NewGuid());
+        using var end = new CancellationTokenSource();
+        Task<ZnodeChanges>[] streams = [.. Enumerable.Range(0, 2).Select(
+            _ => grain.ReadAsync("/never", ZnodeScope.Znode, now, end.Token).LastAsync(end.Token).AsTask())];
+        ZnodeException refused = await Assert.ThrowsAsync<ZnodeException>(() => Task.WhenAny(streams).Unwrap());
+        Assert.Contains("Use a new key", refused.Message, StringComparison.Ordinal);
+        await end.CancelAsync();
     }
 }

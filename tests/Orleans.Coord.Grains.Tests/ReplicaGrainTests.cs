@@ -8,6 +8,27 @@ namespace Orleans.Coord.Grains.Tests;
 [Collection(nameof(TestGrid))]
 public sealed class ReplicaGrainTests(TestGrid grid)
 {
+    private IGrainFactory Grains => (IGrainFactory)grid.Silo(1).GetService(typeof(IGrainFactory))!;
+
+    [Fact]
+    public async Task An_Orleans_client_cannot_speak_as_a_member()
+    {
+        var refusal = await Assert.ThrowsAsync<ReplicaRefusedException>(
+            () => grid.Client.GetGrain<IReplicaGrain>(1).ReceiveAsync(202, 1, 1, []));
+        Assert.StartsWith("Only silos", refusal.Message, StringComparison.Ordinal);
+        Assert.DoesNotContain(new ReplicaId(202), grid.Members[0].Admitted.Keys);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public async Task An_id_that_no_other_member_can_have_is_refused_and_not_remembered(byte from)
+    {
+        await Assert.ThrowsAsync<ReplicaRefusedException>(
+            () => Grains.GetGrain<IReplicaGrain>(1).ReceiveAsync(from, 1, 1, []));
+        Assert.DoesNotContain(new ReplicaId(from), grid.Members[0].Admitted.Keys);
+    }
+
     [Fact]
     public async Task What_is_written_at_one_silo_is_read_at_the_others_after_a_sync()
     {
@@ -46,7 +67,7 @@ public sealed class ReplicaGrainTests(TestGrid grid)
         foreach (TestMember member in grid.Members)
         {
             ulong mark = 1_000UL + member.Id.Value;
-            await grid.Client.GetGrain<IReplicaGrain>(member.Id.Value).ReceiveAsync(200, mark, 1, []);
+            await Grains.GetGrain<IReplicaGrain>(member.Id.Value).ReceiveAsync(200, mark, 1, []);
             Assert.Equal(mark, member.Admitted[new ReplicaId(200)]);
         }
     }
@@ -55,10 +76,10 @@ public sealed class ReplicaGrainTests(TestGrid grid)
     public async Task A_replica_whose_grain_is_made_to_live_twice_is_the_one_that_owns_its_data()
     {
         const long FirstAtThird = (3 << 8) | 1;
-        IReplicaGrain other = grid.Client.GetGrain<IReplicaGrain>(FirstAtThird);
+        IReplicaGrain other = Grains.GetGrain<IReplicaGrain>(FirstAtThird);
         var refusal = await Assert.ThrowsAsync<ReplicaRefusedException>(() => other.ReceiveAsync(201, 7, 1, []));
         Assert.Contains("Replica 1 does not run on this silo", refusal.Message, StringComparison.Ordinal);
-        await grid.Client.GetGrain<IReplicaGrain>(1).ReceiveAsync(201, 8, 1, []);
+        await Grains.GetGrain<IReplicaGrain>(1).ReceiveAsync(201, 8, 1, []);
         Assert.Equal(8UL, grid.Members[0].Admitted[new ReplicaId(201)]);
         Assert.DoesNotContain(new ReplicaId(201), grid.Members[2].Admitted.Keys);
     }
@@ -66,14 +87,14 @@ public sealed class ReplicaGrainTests(TestGrid grid)
     [Fact]
     public async Task A_call_to_a_replica_that_no_silo_owns_fails() =>
         await Assert.ThrowsAsync<SiloUnavailableException>(
-            () => grid.Client.GetGrain<IReplicaGrain>(77).ReceiveAsync(1, 1, 1, []));
+            () => Grains.GetGrain<IReplicaGrain>(77).ReceiveAsync(1, 1, 1, []));
 
     [Fact]
     public async Task Another_data_directory_under_a_known_id_is_refused()
     {
         grid.Members[0].Refused.Add(new ReplicaId(99));
         var refusal = await Assert.ThrowsAsync<ReplicaRefusedException>(
-            () => grid.Client.GetGrain<IReplicaGrain>(1).ReceiveAsync(99, 5, 1, []));
+            () => Grains.GetGrain<IReplicaGrain>(1).ReceiveAsync(99, 5, 1, []));
         Assert.Contains("replica 99", refusal.Message, StringComparison.Ordinal);
     }
 

@@ -57,6 +57,33 @@ public sealed class SessionGrainTests(TestGrid grid)
     }
 
     [Fact]
+    public async Task A_connect_request_cannot_make_the_silo_keep_a_long_password() =>
+        await Assert.ThrowsAsync<ReplicaRefusedException>(
+            () => NewGrain().SendAsync(1, 0, ConnectFrame(password: new byte[100_000])));
+
+    [Fact]
+    public async Task A_client_that_neither_reads_nor_waits_for_room_is_disconnected()
+    {
+        ISessionGrain grain = NewGrain();
+        await grain.SendAsync(1, 0, ConnectFrame());
+        // The replies to the first of these fill the output, so the others wait.
+        byte[] list = Frame(writer =>
+        {
+            writer.WriteInt(1);
+            writer.WriteInt((int)OpCode.GetChildren);
+            WatchedPathRequest.Write(writer, "/", watch: false);
+        });
+        byte[] batch = [.. Enumerable.Repeat(list, (4 << 20) / list.Length).SelectMany(static frame => frame)];
+        Task[] sent = [.. Enumerable.Range(2, 10).Select(number => grain.SendAsync(number, 0, batch))];
+        await Task.WhenAll(sent).ConfigureAwait(
+            ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        var refusal = await Assert.ThrowsAsync<ReplicaRefusedException>(() => grain.SendAsync(12, 0, batch));
+        Assert.Equal("The connection is closed.", refusal.Message);
+        Assert.InRange(grid.Members[0].Replicas.Unanswered.Bytes, 0, batch.Length);
+        await grain.CloseAsync();
+    }
+
+    [Fact]
     public async Task The_output_can_be_read_again_from_any_number_not_confirmed()
     {
         ISessionGrain grain = NewGrain();

@@ -8,14 +8,27 @@ namespace Orleans.Coord.Grains.Links;
 [PinnedPlacement]
 [GrainDirectory(EchoDirectory.Name)]
 [KeepAlive]
-internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas) : IGrainBase, IReplicaGrain
+internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas)
+    : IGrainBase, IReplicaGrain, IIncomingGrainCallFilter
 {
     public IGrainContext GrainContext { get; } = context;
+
+    /// <summary>Only silos speak for members. Their calls come from the client that each silo has inside.</summary>
+    public Task Invoke(IIncomingGrainCallContext context) =>
+        context.MethodName != nameof(ReceiveAsync) || context.SourceId?.Key.AsSpan().StartsWith("hosted-"u8) == true
+            ? context.Invoke()
+            : throw new ReplicaRefusedException(
+                "Only silos may send messages to a replica. Clients use IZnodeGrain or ISessionGrain.");
 
     public Task ReceiveAsync(byte from, ulong incarnation, long generation, byte[] envelopes)
     {
         LocalReplica local = Local();
         var sender = new ReplicaId(from);
+        if (sender == ReplicaId.None || sender == local.Id)
+        {
+            throw new ReplicaRefusedException($"No other member of replica {local.Id}'s group has the id {from}.");
+        }
+
         if (!local.Admit(sender, new ReplicaData(incarnation, generation)))
         {
             throw new ReplicaRefusedException(

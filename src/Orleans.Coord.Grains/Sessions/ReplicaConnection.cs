@@ -8,15 +8,24 @@ namespace Orleans.Coord.Grains.Sessions;
 /// A client's connection to the silo's replica, without a socket. Frames go in as the client sent them. What the
 /// replica's turns write goes to an <see cref="IOutputSink"/>.
 /// </summary>
-internal sealed class ReplicaConnection(LocalReplica replica, IOutputSink output) : IClientConnection, ITurnOutput
+/// <param name="replica">The replica.</param>
+/// <param name="output">Takes the replies and events.</param>
+/// <param name="unanswered">Counts the requests that wait; null if the caller does that itself.</param>
+internal sealed class ReplicaConnection(
+    LocalReplica replica, IOutputSink output, SharedMemory<ReplicaConnection>? unanswered = null)
+    : IClientConnection, ITurnOutput
 {
     private const int KeptBufferBytes = 1 << 10;
     private const int MaxOutstandingBytes = 4 << 20;
+
+    // What the replica needs for a request that waits, besides its frame.
+    private const int RequestBytes = 128;
 
     private readonly Lock _lock = new();
     private readonly JuteWriter _turn = new() { LargeBuffers = replica.LargeBuffers };
     private TaskCompletionSource? _room;
     private long _outstanding;
+    private long _counted;
     private bool _flushAsked;
     private bool _closed;
 
@@ -38,14 +47,17 @@ internal sealed class ReplicaConnection(LocalReplica replica, IOutputSink output
     public void Connect(ConnectRequest request) => OffGrain.Run(() => replica.Frontend.Connect(this, request));
 
     /// <summary>Posts whole frames. Completes when there is room for more.</summary>
-    public Task PostAsync(ReadOnlyMemory<byte> frames)
+    /// <param name="frames">The frames.</param>
+    /// <param name="count">How many they are.</param>
+    public Task PostAsync(ReadOnlyMemory<byte> frames, int count = 1)
     {
+        long bytes = frames.Length + ((long)count * RequestBytes);
         lock (_lock)
         {
-            _outstanding += frames.Length;
+            Count(bytes);
         }
 
-        OffGrain.Run(() => replica.Frontend.Receive(this, new Batch(this, frames)));
+        OffGrain.Run(() => replica.Frontend.Receive(this, new Batch(this, frames, bytes)));
         lock (_lock)
         {
             if (_outstanding <= MaxOutstandingBytes || IsClosed)
@@ -64,11 +76,12 @@ internal sealed class ReplicaConnection(LocalReplica replica, IOutputSink output
     /// <summary>Tells the replica that the client is gone.</summary>
     public void Disconnect() => OffGrain.Run(() => replica.Frontend.Disconnected(this));
 
-    /// <summary>Ends the connection because its client does not read. Called in the replica's turn.</summary>
+    /// <summary>Ends the connection, because its client takes too much memory.</summary>
     public void Abort()
     {
         Volatile.Write(ref _closed, true);
-        replica.Frontend.Disconnected(this);
+        Disconnect();
+        output.End();
         Release(0);
     }
 
@@ -109,11 +122,11 @@ internal sealed class ReplicaConnection(LocalReplica replica, IOutputSink output
     {
     }
 
-    private void Release(int bytes)
+    private void Release(long bytes)
     {
         lock (_lock)
         {
-            _outstanding -= bytes;
+            Count(-bytes);
             if (_outstanding <= MaxOutstandingBytes / 2 || IsClosed)
             {
                 _room?.TrySetResult();
@@ -122,10 +135,19 @@ internal sealed class ReplicaConnection(LocalReplica replica, IOutputSink output
         }
     }
 
-    private sealed class Batch(ReplicaConnection connection, ReadOnlyMemory<byte> frames) : ClientFrames
+    // The replica drops a closed connection's requests in its next turn, so nobody else must go for them.
+    private void Count(long bytes)
+    {
+        _outstanding += bytes;
+        long counted = IsClosed ? 0 : _outstanding;
+        unanswered?.Change(this, _counted, counted);
+        _counted = counted;
+    }
+
+    private sealed class Batch(ReplicaConnection connection, ReadOnlyMemory<byte> frames, long bytes) : ClientFrames
     {
         public override ReadOnlyMemory<byte> Bytes => frames;
 
-        public override void Release() => connection.Release(frames.Length);
+        public override void Release() => connection.Release(bytes);
     }
 }

@@ -18,31 +18,36 @@ namespace Orleans.Coord.Grains.Sessions;
 [CollectionAgeLimit(Minutes = 2)]
 internal sealed partial class SessionGrain : IGrainBase, ISessionGrain, IDisposable
 {
+    // Each stream takes memory until Orleans drops it.
+    private const int MaxStreams = 64;
+
     // Shows the reader that the stream is alive. Orleans drops a stream that nobody has read for half a minute.
     private static readonly TimeSpan _keepAlive = TimeSpan.FromSeconds(10);
 
-    private readonly GrainPlaces _places;
+    private readonly LocalReplicas _replicas;
+    private readonly ILoggerFactory _loggers;
     private readonly bool _hasPlace;
-    private readonly int _maxFrameBytes;
     private readonly OutputLog _output;
     private readonly ReplicaConnection _connection;
     private long _taken;
+    private long _streams;
 
     public SessionGrain(IGrainContext context, LocalReplicas replicas, ILoggerFactory loggers)
     {
         GrainContext = context;
-        _places = replicas.Sessions;
-        _hasPlace = _places.TryEnter();
-        _maxFrameBytes = replicas.MaxFrameBytes;
+        (_replicas, _loggers) = (replicas, loggers);
+        _hasPlace = replicas.Sessions.TryEnter();
         _output = new OutputLog(replicas.Unread, () =>
         {
-            Evicted(loggers.CreateLogger("Orleans.Coord.Silo"), replicas.MaxUnreadBytes);
+            Evicted(Logger, replicas.MaxUnreadBytes);
             _connection!.Abort();
         });
-        _connection = new ReplicaConnection(replicas.Own, _output);
+        _connection = new ReplicaConnection(replicas.Own, _output, replicas.Unanswered);
     }
 
     public IGrainContext GrainContext { get; }
+
+    private ILogger Logger => _loggers.CreateLogger("Orleans.Coord.Silo");
 
     public Task SendAsync(long number, long received, byte[] frames)
     {
@@ -66,23 +71,36 @@ internal sealed partial class SessionGrain : IGrainBase, ISessionGrain, IDisposa
         }
 
         // Anybody who reaches an Orleans gateway can send null.
-        FrameScan scan = FrameDecoder.Scan(frames, FrameDecoder.MinRequestBytes, _maxFrameBytes);
+        FrameScan scan = FrameDecoder.Scan(frames, FrameDecoder.MinRequestBytes, _replicas.MaxFrameBytes);
         if (scan.Frames == 0 || scan.Bytes != frames.Length)
         {
             throw new ReplicaRefusedException(
                 $"A batch of {frames?.Length ?? 0} bytes is not whole frames of {FrameDecoder.MinRequestBytes} to "
-                + $"{_maxFrameBytes - 1} bytes.");
+                + $"{_replicas.MaxFrameBytes - 1} bytes.");
         }
 
         ReadOnlyMemory<byte> requests = number == 1 ? Connect(frames) : frames;
         _taken = number;
-        return requests.IsEmpty ? Task.CompletedTask : _connection.PostAsync(requests);
+        Task room = requests.IsEmpty ? Task.CompletedTask : _connection.PostAsync(requests, scan.Frames);
+        // A client need not wait for room, and there may be thousands of clients.
+        while (_replicas.Unanswered.TryEvict(out ReplicaConnection? hoarder))
+        {
+            TooManyRequests(Logger, _replicas.MaxUnreadBytes / 2);
+            hoarder.Abort();
+        }
+
+        return room;
     }
 
     public async IAsyncEnumerable<SessionOutput> ReceiveAsync(
         long after, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         RequirePlace();
+        if (++_streams > MaxStreams)
+        {
+            throw new ReplicaRefusedException("This connection's stream has broken too often. Open another one.");
+        }
+
         while (true)
         {
             (SessionOutput[] outputs, bool ended, Task changed) = _output.ReadAfter(after)
@@ -124,7 +142,7 @@ internal sealed partial class SessionGrain : IGrainBase, ISessionGrain, IDisposa
     }
 
     /// <summary>Orleans does this at the end of every grain, even if it never became active.</summary>
-    public void Dispose() => _places.Leave();
+    public void Dispose() => _replicas.Sessions.Leave();
 
     private void RequirePlace()
     {
@@ -151,4 +169,10 @@ internal sealed partial class SessionGrain : IGrainBase, ISessionGrain, IDisposa
         "Disconnected a session over Orleans. It left replies unread, and all such sessions together left more than "
         + "{Limit} bytes. Check whether a client hangs, or raise Coord:MaxUnsentBytes")]
     private static partial void Evicted(ILogger logger, long limit);
+
+    [LoggerMessage(
+        418, LogLevel.Warning,
+        "Disconnected a session over Orleans. Its requests have waited for long, and those of all such sessions take "
+        + "more than {Limit} bytes. Check whether a client sends without waiting, or raise Coord:MaxUnsentBytes")]
+    private static partial void TooManyRequests(ILogger logger, long limit);
 }

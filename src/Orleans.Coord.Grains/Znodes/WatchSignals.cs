@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+
 namespace Orleans.Coord.Grains.Znodes;
 
 /// <summary>
@@ -13,6 +15,10 @@ internal sealed class WatchSignals
 {
     private readonly Lock _lock = new();
     private readonly Dictionary<(string Path, ZnodeScope Scope), HashSet<WatchSignal>> _waiting = [];
+
+    // Those without an event that they have not taken, by KeyOf. An event costs nothing for the others. If two keys are
+    // equal by chance, a stream only asks for changes in vain.
+    private readonly Dictionary<int, HashSet<WatchSignal>> _armed = [];
     private long _newest;
     private bool _ended;
 
@@ -38,6 +44,7 @@ internal sealed class WatchSignals
             }
 
             others.Add(signal);
+            Arm(signal);
             if (_ended)
             {
                 signal.Fire(_newest);
@@ -50,6 +57,12 @@ internal sealed class WatchSignals
     {
         lock (_lock)
         {
+            if (_armed.TryGetValue(signal.Key, out HashSet<WatchSignal>? armed) && armed.Remove(signal)
+                && armed.Count == 0)
+            {
+                _armed.Remove(signal.Key);
+            }
+
             return _waiting.TryGetValue((signal.Path, signal.Scope), out HashSet<WatchSignal>? others)
                 && others.Remove(signal)
                 && others.Count == 0
@@ -71,14 +84,14 @@ internal sealed class WatchSignals
     {
         lock (_lock)
         {
-            Fire(path, ZnodeScope.Znode);
-            Fire(path, ZnodeScope.Subtree);
-            for (int slash = path.Length; (slash = path.LastIndexOf('/', slash - 1)) > 0;)
+            int hash = 0;
+            foreach (Range name in path.AsSpan().Split('/'))
             {
-                Fire(path[..slash], ZnodeScope.Subtree);
+                hash = Below(hash, path.AsSpan(name));
+                Fire(HashCode.Combine(hash, ZnodeScope.Subtree));
             }
 
-            Fire("/", ZnodeScope.Subtree);
+            Fire(HashCode.Combine(hash, ZnodeScope.Znode));
         }
     }
 
@@ -103,13 +116,41 @@ internal sealed class WatchSignals
     {
         lock (_lock)
         {
-            return signal.Take() is { } before ? (before, true) : (_newest, false);
+            if (signal.Take() is not { } before)
+            {
+                return (_newest, false);
+            }
+
+            if (_waiting.GetValueOrDefault((signal.Path, signal.Scope))?.Contains(signal) == true)
+            {
+                Arm(signal);
+            }
+
+            return (before, true);
         }
     }
 
-    private void Fire(string path, ZnodeScope scope)
+    /// <summary>A hash of path and scope. One pass over a path yields those of all folders above it.</summary>
+    public static int KeyOf(string path, ZnodeScope scope)
     {
-        if (_waiting.TryGetValue((path, scope), out HashSet<WatchSignal>? signals))
+        int hash = 0;
+        foreach (Range name in path.AsSpan().Split('/'))
+        {
+            hash = Below(hash, path.AsSpan(name));
+        }
+
+        return HashCode.Combine(hash, scope);
+    }
+
+    private static int Below(int folder, ReadOnlySpan<char> name) =>
+        name.IsEmpty ? folder : HashCode.Combine(folder, string.GetHashCode(name, StringComparison.Ordinal));
+
+    private void Arm(WatchSignal signal) =>
+        (CollectionsMarshal.GetValueRefOrAddDefault(_armed, signal.Key, out _) ??= []).Add(signal);
+
+    private void Fire(int key)
+    {
+        if (_armed.Remove(key, out HashSet<WatchSignal>? signals))
         {
             foreach (WatchSignal signal in signals)
             {
@@ -128,6 +169,9 @@ internal sealed class WatchSignal(string path, ZnodeScope scope)
     public string Path => path;
 
     public ZnodeScope Scope => scope;
+
+    /// <summary>See <see cref="WatchSignals.KeyOf"/>.</summary>
+    public int Key { get; } = WatchSignals.KeyOf(path, scope);
 
     /// <summary>Completes when there is an event that was not taken yet.</summary>
     public Task Fired => Volatile.Read(ref _fired).Task;

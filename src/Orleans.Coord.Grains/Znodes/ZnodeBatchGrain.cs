@@ -13,15 +13,27 @@ internal sealed class ZnodeBatchGrain(IGrainContext context, CallerSessions call
     private const string Batch = "a batch";
 
     private readonly GrainBacklog _backlog = new(replicas);
+    private readonly bool _hasPlace = replicas.Znodes.TryEnter();
     private int _answerBytes;
 
     public IGrainContext GrainContext { get; } = context;
 
-    public void Dispose() => _backlog.Dispose();
+    /// <summary>Orleans does this at the end of every grain, even if it never became active.</summary>
+    public void Dispose()
+    {
+        replicas.Znodes.Leave();
+        _backlog.Dispose();
+    }
 
     /// <summary>Orleans calls this for each call of the methods below.</summary>
     public async Task Invoke(IIncomingGrainCallContext context)
     {
+        if (!_hasPlace)
+        {
+            // The grain serves its calls and ends.
+            this.DeactivateOnIdle();
+        }
+
         _backlog.Begin();
         if (context.MethodName == nameof(ReadAsync))
         {

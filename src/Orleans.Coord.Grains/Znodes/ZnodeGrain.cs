@@ -9,6 +9,9 @@ namespace Orleans.Coord.Grains.Znodes;
 [CollectionAgeLimit(Minutes = 2)]
 internal sealed class ZnodeGrain : IGrainBase, IZnodeGrain, IIncomingGrainCallFilter, IDisposable
 {
+    // A grain keeps its path twice, and any client may choose megabytes.
+    private const int MaxKeptPathChars = 1024;
+
     private readonly CallerSessions _callers;
     private readonly GrainPlaces _places;
     private readonly bool _hasPlace;
@@ -28,9 +31,9 @@ internal sealed class ZnodeGrain : IGrainBase, IZnodeGrain, IIncomingGrainCallFi
         _places = replicas.Znodes;
         _shares = replicas.Shares;
         _backlog = new GrainBacklog(replicas);
-        _hasPlace = _places.TryEnter();
         _maxFrameBytes = replicas.MaxFrameBytes;
         _path = this.GetPrimaryKeyString();
+        _hasPlace = _places.TryEnter() && _path.Length <= MaxKeptPathChars;
     }
 
     public IGrainContext GrainContext { get; }
@@ -45,6 +48,12 @@ internal sealed class ZnodeGrain : IGrainBase, IZnodeGrain, IIncomingGrainCallFi
     /// <summary>Orleans calls this for each call of the methods below.</summary>
     public async Task Invoke(IIncomingGrainCallContext context)
     {
+        if (!_hasPlace)
+        {
+            // The grain serves its calls and ends.
+            this.DeactivateOnIdle();
+        }
+
         _backlog.Begin();
         switch (context.MethodName)
         {
@@ -153,7 +162,6 @@ internal sealed class ZnodeGrain : IGrainBase, IZnodeGrain, IIncomingGrainCallFi
 
     public Task<IZnodeWatchGrain> GetWatchAsync(Guid stream)
     {
-        LeaveUnlessPlaced();
         ZnodeArguments.CheckPath(_path);
         return Task.FromResult(_grains.GetGrain<IZnodeWatchGrain>(stream));
     }
@@ -167,7 +175,6 @@ internal sealed class ZnodeGrain : IGrainBase, IZnodeGrain, IIncomingGrainCallFi
 
     private async Task<Answer> ReadAsync(ZnodeRequest request, long? atLeast)
     {
-        LeaveUnlessPlaced();
         ZnodeArguments.CheckPath(_path);
         ZnodeArguments.CheckZxid(_path, atLeast);
         ZnodeArguments.CheckSize(_path, ZnodeArguments.SizeOf(_path), _maxFrameBytes);
@@ -177,19 +184,9 @@ internal sealed class ZnodeGrain : IGrainBase, IZnodeGrain, IIncomingGrainCallFi
 
     private async Task<Answer> WriteAsync(ZnodeRequest request, long bytes)
     {
-        LeaveUnlessPlaced();
         ZnodeArguments.CheckSize(_path, bytes, _maxFrameBytes);
         using CallerLease caller = _callers.Lease();
         return Checked(await caller.WriteAsync(request));
-    }
-
-    // Without a place, the grain serves its calls and ends.
-    private void LeaveUnlessPlaced()
-    {
-        if (!_hasPlace)
-        {
-            this.DeactivateOnIdle();
-        }
     }
 
     private Answer Checked(Answer answer) =>

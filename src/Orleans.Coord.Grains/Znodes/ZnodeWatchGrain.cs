@@ -13,6 +13,7 @@ internal sealed class ZnodeWatchGrain(IGrainContext context, CallerSessions call
     : IGrainBase, IZnodeWatchGrain, IDisposable
 {
     private readonly bool _hasPlace = replicas.Streams.TryEnter();
+    private bool _isUsed;
 
     public IGrainContext GrainContext { get; } = context;
 
@@ -37,6 +38,13 @@ internal sealed class ZnodeWatchGrain(IGrainContext context, CallerSessions call
             throw ZnodeArguments.Refusal(path, $"there is no scope {(int)scope}");
         }
 
+        if (_isUsed || path.Length > CoordLimits.MaxPathBytes)
+        {
+            throw ZnodeArguments.Refusal(
+                path, _isUsed ? "this grain has had its stream. Use a new key" : "no znode can have so long a path");
+        }
+
+        _isUsed = true;
         // Read here, because the request context belongs to the call. Code that runs later may have another one.
         return ReadAsync(CallerSessions.Shown(), path, scope, since, cancellationToken);
     }

@@ -10,13 +10,6 @@ namespace Orleans.Coord.Consensus;
 /// </summary>
 public sealed class RaftNode
 {
-    /// <summary>
-    /// How far a message's term may be above this member's. Each election raises the term by one. With one election a
-    /// second, a member would have to be away for 136 years. A larger leap is an error or an attack, and would bring
-    /// the group closer to the highest possible term.
-    /// </summary>
-    public const long MaxTermLeap = CoordLimits.MaxTermLeap;
-
     private readonly RaftCore _core;
     private readonly PersistQueue _writes = new();
     private readonly List<Message> _released = [];
@@ -146,10 +139,11 @@ public sealed class RaftNode
     /// Says why a message cannot be true, in words for the operator; null if it may be true. Changes nothing.
     /// </summary>
     /// <param name="message">A message for this member.</param>
-    public string? WhyUntrue(Message message)
+    /// <param name="wallMs">Milliseconds since 1970; see <see cref="CoordLimits.MaxTerm"/>.</param>
+    public string? WhyUntrue(Message message, long wallMs = 0)
     {
         ArgumentNullException.ThrowIfNull(message);
-        return _judge.WhyUntrue(message);
+        return _judge.WhyUntrue(message, wallMs);
     }
 
     /// <summary>

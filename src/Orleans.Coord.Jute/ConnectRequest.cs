@@ -18,10 +18,10 @@ public sealed record ConnectRequest(
     bool CanBeReadOnly,
     bool HasReadOnlyByte)
 {
-    /// <summary>Reads the record from a frame's body; null when the bytes do not hold one.</summary>
+    /// <summary>Reads the record from a frame's body; null if the bytes hold none, or are too many.</summary>
     public static ConnectRequest? TryRead(ReadOnlySpan<byte> body)
     {
-        var reader = new JuteReader(body);
+        var reader = new JuteReader(body.Length < CoordLimits.MaxConnectBytes ? body : default);
         int version = reader.ReadInt();
         long zxid = reader.ReadLong();
         int timeout = reader.ReadInt();

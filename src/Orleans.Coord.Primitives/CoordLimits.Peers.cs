@@ -20,8 +20,9 @@ public static partial class CoordLimits
     public const int MaxGuests = 16;
 
     /// <summary>
-    /// The largest difference between a message's term and the member's own: one election a second for 136 years.
+    /// The highest term that a message may bring, plus one for each second since 1970. The limit is the same for all
+    /// members, and it grows. So even a group that was driven up to it can link and elect again.
     /// </summary>
     [Limit(LimitTopic.Members, "", "The link is closed; the message changes nothing")]
-    public const long MaxTermLeap = 1L << 32;
+    public const long MaxTerm = 2_200_000_000;
 }

@@ -50,6 +50,13 @@ public static partial class CoordLimits
     [Limit(LimitTopic.Writes, "", "`BADARGUMENTS`, and nothing changes")]
     public const int MaxWriteJudgements = 1_000_000;
 
+    /// <summary>
+    /// Memory for the access control lists that one write names, from feature level 9 on. A list counts twice with the
+    /// caller's identities in place of <c>auth</c>, plus 128 bytes for each entry. The same list in a row counts once.
+    /// </summary>
+    [Limit(LimitTopic.Writes, "bytes", "`BADARGUMENTS`, and nothing changes")]
+    public const int MaxWriteAclBytes = 8 << 20;
+
     /// <summary>Children of one znode.</summary>
     [Limit(LimitTopic.State, "", "`QUOTAEXCEEDED` for one more")]
     public const int MaxChildren = 4_000_000;

@@ -12,6 +12,10 @@ public static partial class CoordLimits
     [Limit(LimitTopic.Requests, "bytes", "The connection is closed. Setting `MaxFrameBytes` changes it")]
     public const int DefaultMaxFrameBytes = 1_048_576;
 
+    /// <summary>Size of a client's first frame, the connect request. It has 28 bytes and the password.</summary>
+    [Limit(LimitTopic.Requests, "bytes", "The connection is closed")]
+    public const int MaxConnectBytes = 1024;
+
     /// <summary>Length of a session's password.</summary>
     [Limit(LimitTopic.Requests, "bytes", "A password with another length is wrong")]
     public const int PasswordBytes = 16;

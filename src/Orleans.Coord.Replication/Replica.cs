@@ -398,7 +398,7 @@ public sealed class Replica
         ? _expiry.TryEnd(session)
         : _local.End(sessionId);
 
-    /// <summary>Whether a caller may take and restore snapshots, which requires all rights on the root.</summary>
+    /// <summary>Whether a caller is an administrator, who may take and restore snapshots.</summary>
     /// <param name="address">The caller's IP address.</param>
     /// <param name="scheme"><c>digest</c>, or <c>ip</c>.</param>
     /// <param name="credentials"><c>user:password</c>, or empty.</param>

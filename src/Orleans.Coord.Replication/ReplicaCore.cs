@@ -130,6 +130,10 @@ internal sealed class ReplicaCore
     /// <summary>A number that no question has had since this replica was opened.</summary>
     public ulong NextTicket() => ++_lastTicket;
 
+    /// <summary>See <see cref="CoordStateMachine.IsAdministrator"/>.</summary>
+    public bool IsAdministrator(CallerIdentities who) =>
+        Machine.IsAdministrator(who, Options.Authentication.RootAdmins);
+
     /// <summary>Whether a test has planted this bug.</summary>
     public bool Has(ReplicaFaults fault) => (Options.Faults & fault) != 0;
 }

@@ -34,4 +34,7 @@ internal enum ReplicaFaults
 
     /// <summary>Answers a linearizable read without asking the leader.</summary>
     ReadLocally = 1 << 8,
+
+    /// <summary>Applies all committed entries in one turn, however long they take.</summary>
+    ApplyAll = 1 << 9,
 }

@@ -98,8 +98,11 @@ public sealed partial class CoordStateMachine
     /// <summary>Sum of the lengths of all paths and data, bytes.</summary>
     public long ApproximateDataSize => Tree.DataSize;
 
-    /// <summary>Memory that the znodes take, roughly: their paths and data, and 200 bytes for each.</summary>
-    public long MemoryBytes => Tree.DataSize + (200L * Tree.Count);
+    /// <summary>
+    /// Memory that the znodes take, roughly: their paths, data and access control lists, and 200 bytes for each.
+    /// Deleted znodes count while an unfinished list of children contains them.
+    /// </summary>
+    public long MemoryBytes => Tree.MemoryBytes;
 
     /// <summary>Number of different access control lists.</summary>
     public int AclCount => Tree.Acls.Count;
@@ -113,7 +116,7 @@ public sealed partial class CoordStateMachine
     /// <summary>How many writes have exceeded a soft limit since this replica started.</summary>
     public long QuotaWarnings => _quotas.Warnings;
 
-    /// <summary>The first thousand quotas, with what is used. Do not keep the list across a change.</summary>
+    /// <summary>The first quotas, with what is used. Do not keep the list across a change.</summary>
     public IEnumerable<QuotaReport> Quotas => _quotas.Reports();
 
     /// <summary>
@@ -229,6 +232,7 @@ public sealed partial class CoordStateMachine
         }
 
         _sessions.EndWatches(result);
+        Budget.Visits += Watches.EndEntry();
         result.Work = ReadWork.OfEntry(Budget, result.Events.Count);
         _core.Triggers.Clear();
         Tree.EndEntry();
@@ -329,10 +333,11 @@ public sealed partial class CoordStateMachine
     /// <param name="nowMs">The leader's clock, in milliseconds since 1970.</param>
     /// <param name="max">The most paths to add.</param>
     /// <param name="paths">Receives the paths.</param>
-    public void CollectReapable(long nowMs, int max, List<byte[]> paths)
+    /// <returns>Whether more calls are needed to look at all of them once.</returns>
+    public bool CollectReapable(long nowMs, int max, List<byte[]> paths)
     {
         ArgumentNullException.ThrowIfNull(paths);
-        _reapable.Collect(nowMs, max, paths);
+        return _reapable.Collect(nowMs, max, paths);
     }
 
     /// <summary>Number of a session's ephemeral znodes.</summary>
@@ -357,16 +362,16 @@ public sealed partial class CoordStateMachine
         return paths;
     }
 
-    /// <summary>
-    /// Whether a caller has all rights on the root, as the super user or by a list that does not give them to
-    /// everybody.
-    /// </summary>
-    public bool OwnsRoot(CallerIdentities who)
+    /// <summary>Whether a caller may end sessions, move the leadership, and take and restore snapshots.</summary>
+    /// <param name="who">The caller. The super user may.</param>
+    /// <param name="byRootList">Whether it is enough that the root's list gives it all rights by name.</param>
+    public bool IsAdministrator(CallerIdentities who, bool byRootList)
     {
         ArgumentNullException.ThrowIfNull(who);
         AclList acl = Tree.Root.Acl;
-        return AclRules.IsSuper(who.Encoded) || Enumerable.Range(0, 5).Select(static bit => (Permissions)(1 << bit))
-            .All(right => AclRules.Allows(acl, right, who.Encoded) && !AclRules.Allows(acl, right, default));
+        return AclRules.IsSuper(who.Encoded) || (byRootList
+            && Enumerable.Range(0, 5).Select(static bit => (Permissions)(1 << bit))
+                .All(right => AclRules.Allows(acl, right, who.Encoded) && !AclRules.Allows(acl, right, default)));
     }
 
     /// <summary>

@@ -35,7 +35,7 @@ public sealed class JudgingTests
     }
 
     [Theory]
-    [InlineData(RaftNode.MaxTermLeap + 1)]
+    [InlineData(CoordLimits.MaxTerm)]
     [InlineData((1L << 62) - 2)]
     public void A_term_that_leaps_is_refused(long leap)
     {
@@ -49,8 +49,20 @@ public sealed class JudgingTests
             new AppendResponse(One, Two, term, false, default, default, default),
         ];
         Assert.All(messages, message => Assert.Contains("no group has had so many elections", node.WhyUntrue(message)));
-        Assert.Null(node.WhyUntrue(
-            new Heartbeat(One, Two, new Term(node.Term.Value + RaftNode.MaxTermLeap), default, 0)));
+    }
+
+    [Fact]
+    public void Leaps_do_not_add_up_and_the_highest_term_grows_with_time()
+    {
+        RaftNode node = Group.Led(3)[2];
+        var highest = new Heartbeat(One, Two, new Term(CoordLimits.MaxTerm + 5), default, 0);
+        Assert.Null(node.WhyUntrue(highest, wallMs: 5_000));
+        node.Step(highest);
+        Heartbeat next = highest with { Term = highest.Term.Next };
+        Assert.NotNull(node.WhyUntrue(next, wallMs: 5_000));
+        Assert.Null(node.WhyUntrue(next, wallMs: 6_000));
+        // A clock that goes back does not cut a member off from its own term.
+        Assert.Null(node.WhyUntrue(highest, wallMs: 0));
     }
 
     [Fact]

@@ -1,3 +1,5 @@
+using Orleans.Coord.Jute;
+
 namespace Orleans.Coord.Replication.Tests;
 
 /// <summary>What happens when many clients speak in the same turn.</summary>
@@ -61,6 +63,32 @@ public sealed class CrowdedTurnTests
         Assert.InRange(silo.Replica.Counters.Pauses - pauses, 50, 60);
         silo.Sync();
         Assert.All(clients, client => Assert.Equal(CoordErrorCode.Ok, client.Next().Code));
+    }
+
+    [Theory]
+    [InlineData(OpCode.Ping, 64)]
+    [InlineData(OpCode.Sync, 10_000)]
+    public void A_flood_of_questions_for_the_leader_takes_many_turns(OpCode op, int mostInTurn)
+    {
+        const int Questions = 20_000;
+        var group = new TestGroup(3);
+        TestMember leader = group.StartAll();
+        TestClient client = group.Join(leader);
+        for (int i = 0; i < Questions; i++)
+        {
+            client.Add(op, op == OpCode.Sync ? static w => w.WriteString("/") : null);
+        }
+
+        // Without its followers, the leader answers none of them.
+        group.Loses = static (_, _, _) => true;
+        client.Send();
+        var session = (ClientSession)client.Attachment!;
+        Assert.InRange(session.WaitingPings + session.Barriers, 1, mostInTurn);
+        group.Loses = null;
+        for (int i = 0; i < Questions; i++)
+        {
+            Assert.Equal(CoordErrorCode.Ok, group.Next(client).Code);
+        }
     }
 
     /// <summary>Lets many clients speak in one turn.</summary>

@@ -35,7 +35,14 @@ public sealed class LyingMemberTests
                 for (int i = 0; i < 200; i++)
                 {
                     _target = group.Members[_random.Below(2)];
-                    _target.Turn(replica => replica.PeerMessage(_liar.Id, Lie()));
+                    _target.Turn(replica =>
+                    {
+                        // Messages that arrive together share a turn.
+                        for (int lies = 1 + _random.Below(4); lies > 0; lies--)
+                        {
+                            replica.PeerMessage(_liar.Id, Lie());
+                        }
+                    });
                     group.Run(_random.Below(6));
                 }
             }

@@ -133,7 +133,7 @@ public sealed class PieceTests
     public void A_piece_that_announces_much_takes_no_memory_for_it()
     {
         Enqueue(Envelope(CoordLimits.MaxPeerMessageBytes));
-        Assert.NotNull(_receiver.Take(_sent[0].AsMemory(2), true, out _));
+        Assert.NotNull(_receiver.Take(_sent[0].AsMemory(2), int.MaxValue, out _));
         Assert.InRange(_receiver.HeldBytes, 1, 2 << 20);
     }
 
@@ -141,7 +141,7 @@ public sealed class PieceTests
     public void Without_room_nothing_begins()
     {
         Enqueue(Envelope(Large));
-        Assert.Equal(0, _receiver.Take(_sent[0].AsMemory(2), mayBegin: false, out _)!.Value.Received);
+        Assert.Equal(0, _receiver.Take(_sent[0].AsMemory(2), room: 0, out _)!.Value.Received);
         Assert.Equal(0, _receiver.HeldBytes);
     }
 
@@ -159,7 +159,7 @@ public sealed class PieceTests
                 bad[at] = random.Below(4) == 0 ? (byte)random.Below(256) : bad[at];
             }
 
-            _receiver.Take(bad, true, out LargeBytes? whole);
+            _receiver.Take(bad, int.MaxValue, out LargeBytes? whole);
             Assert.Null(whole);
             Assert.InRange(_receiver.HeldBytes, 0, 4 << 20);
         }
@@ -297,7 +297,7 @@ public sealed class PieceTests
             _sent.Remove(piece);
         }
 
-        (int message, int received) = _receiver.Take(piece.AsMemory(2), true, out LargeBytes? whole)!.Value;
+        (int message, int received) = _receiver.Take(piece.AsMemory(2), int.MaxValue, out LargeBytes? whole)!.Value;
         _sender.Acknowledged(message, received, _now);
         return whole?.ToArray();
     }

@@ -38,15 +38,71 @@ public sealed class UntrueMessageTests
         AssertWrites();
     }
 
-    [Fact]
-    public void An_entry_that_is_no_command_never_reaches_the_log()
+    [Theory]
+    [InlineData(0x3F)]
+    [InlineData(0xFF)]
+    public void An_entry_that_is_no_command_never_reaches_the_log(byte levelAndKind)
     {
         LogIndex last = _follower.Replica.Raft.Log.LastIndex;
-        Entry[] entries = [new Entry(last.Next, Term, EntryKind.Command, new byte[] { 0x3F, 1, 2 })];
+        Entry[] entries = [new Entry(last.Next, Term, EntryKind.Command, new byte[] { levelAndKind, 1, 2 })];
         Say(_leader, _follower, new Append(_leader.Id, _follower.Id, Term, last, Term, last.Next, entries));
         Assert.Contains("which is not a command", Assert.Single(_follower.Blamed).Reason);
         Assert.Equal(last, _follower.Replica.Raft.Log.LastIndex);
         AssertWrites();
+    }
+
+    [Fact]
+    public void A_member_that_is_too_old_for_an_entry_does_not_keep_it_and_starts_again()
+    {
+        Assert.Throws<FeatureLevelException>(() => SendEntryOfTheFuture(_leader.Id, Term));
+        _follower.Crash();
+        _follower.Start();
+        _group.RunUntil(() => _follower.Replica.CanServe, "the member to be back");
+        AssertWrites();
+    }
+
+    [Fact]
+    public void A_guest_stops_nobody_with_an_entry_of_the_future_or_another_past()
+    {
+        SendEntryOfTheFuture(_stranger, Term.Next);
+        LogIndex committed = _follower.Replica.Raft.Log.Commit;
+        Envelope(_follower, _stranger, EnvelopeKind.Raft, Bytes(
+            new Append(_stranger, _follower.Id, Term.Next, committed, Term.Next, committed, default)));
+        Assert.Equal(2, _follower.Blamed.Count(one => one.Reason.Contains("not a member", StringComparison.Ordinal)));
+        AssertWrites();
+    }
+
+    [Fact]
+    public void Two_leaders_may_begin_the_same_snapshot_in_one_turn()
+    {
+        var metadata = new SnapshotMetadata(
+            _follower.Replica.Raft.Log.LastIndex + 50, Term, _leader.Replica.Raft.Configuration.Encode());
+        var first = new InstallSnapshot(_leader.Id, _follower.Id, Term.Next, metadata, 0, default, Done: false);
+        InstallSnapshot second = first with { Term = first.Term.Next, Data = new byte[1] };
+        _follower.Turn(replica =>
+        {
+            replica.PeerMessage(_leader.Id, (byte[])[(byte)EnvelopeKind.Raft, FeatureLevels.Newest, .. Bytes(first)]);
+            replica.PeerMessage(_leader.Id, (byte[])[(byte)EnvelopeKind.Raft, FeatureLevels.Newest, .. Bytes(second)]);
+        });
+        Assert.Contains("not a valid snapshot", Assert.Single(_follower.Blamed).Reason);
+    }
+
+    [Fact]
+    public void Guests_share_room_for_one_large_envelope_and_take_none_from_members()
+    {
+        var acknowledged = new Dictionary<ReplicaId, int>();
+        var lanes = new PeerLanes(new Acknowledgements(acknowledged), FeatureLevels.Newest, static () => 1);
+        var piece = new JuteWriter();
+        piece.WriteInt(1);
+        piece.WriteInt(0);
+        piece.WriteInt(CoordLimits.MaxPeerMessageBytes);
+        piece.WriteRaw(new byte[PieceSender.PieceBytes]);
+        for (byte id = 250; id > 0; id--)
+        {
+            Assert.True(lanes.TakePiece(new ReplicaId(id), isMember: id <= 5, piece.WrittenMemory, out _));
+        }
+
+        Assert.Equal([250, 5, 4, 3], acknowledged.Where(one => one.Value > 0).Select(one => (int)one.Key.Value));
     }
 
     [Theory]
@@ -176,11 +232,24 @@ public sealed class UntrueMessageTests
         return body.Written.ToArray();
     }
 
-    private static void Say(TestMember from, TestMember to, Message message)
+    private static byte[] Bytes(Message message)
     {
         var bytes = new ArrayBufferWriter<byte>();
         MessageCodec.Write(message, bytes);
-        Envelope(to, from.Id, EnvelopeKind.Raft, bytes.WrittenSpan.ToArray());
+        return bytes.WrittenSpan.ToArray();
+    }
+
+    private static void Say(TestMember from, TestMember to, Message message) =>
+        Envelope(to, from.Id, EnvelopeKind.Raft, Bytes(message));
+
+    // The sender says that it knows the entry's level.
+    private void SendEntryOfTheFuture(ReplicaId from, Term term)
+    {
+        const byte Level = FeatureLevels.Newest + 1;
+        LogIndex last = _follower.Replica.Raft.Log.LastIndex;
+        Entry[] entries = [new Entry(last.Next, term, EntryKind.Command, new byte[] { (Level << 4) | 1, 1, 2 })];
+        byte[] append = Bytes(new Append(from, _follower.Id, term, last, Term, last.Next, entries));
+        _follower.Turn(replica => replica.PeerMessage(from, (byte[])[(byte)EnvelopeKind.Raft, Level, .. append]));
     }
 
     private static void Envelope(TestMember to, ReplicaId from, EnvelopeKind kind, byte[] body) =>
@@ -192,5 +261,16 @@ public sealed class UntrueMessageTests
         client.AddCreate("/still-" + _group.NowMs, "there");
         client.Send();
         Assert.Equal(CoordErrorCode.Ok, _group.Next(client).Code);
+    }
+
+    // Notes how many bytes of its envelope each sender is told to have arrived.
+    private sealed class Acknowledgements(Dictionary<ReplicaId, int> received) : IPeerTransport
+    {
+        public void Send(ReplicaId to, ReadOnlySpan<byte> envelope) =>
+            received[to] = new JuteReader(envelope[^sizeof(int)..]).ReadInt();
+
+        public void Flush()
+        {
+        }
     }
 }

@@ -97,6 +97,7 @@ public sealed partial class LimitsPageTests
             ("the program on the Orleans host", 128L << 20),
             ("output that clients have not read: `MaxUnsentBytes`", settings.MaxUnsentBytes),
             ("the same for sessions over Orleans", settings.MaxUnsentBytes),
+            ("their unanswered requests", settings.MaxUnsentBytes / 2),
             ("grain calls in progress", settings.MaxUnsentBytes),
             ("answers to grain calls that clients have not read", settings.MaxUnsentBytes),
             ("requests: 2.25 times `MaxLargeRequestsBytes`", settings.MaxLargeRequestsBytes * 9 / 4),

@@ -37,6 +37,7 @@ public sealed class PlantedBugTests
         { PlantedBug.DropUnseen, 1 },
         { PlantedBug.DivideWrite, 3 },
         { PlantedBug.HideLoss, 1 },
+        { PlantedBug.ApplyAll, 1 },
         { PlantedBug.IgnoreBudget, 1 },
         { PlantedBug.KeepAllResults, 3 },
         { PlantedBug.ReviveEnding, 3 },

@@ -195,6 +195,96 @@ public sealed class AmplifierTests
         Assert.Equal(isTooMuch ? [7, 8] : [], grid.Result.Overrun.Order());
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Sessions_that_wait_for_other_events_are_passed_once_in_an_entry(bool isRecursive)
+    {
+        const int Sessions = 1_000;
+        const int Changes = 1_000;
+        var grid = new Harness();
+        grid.Create("/p");
+        grid.Create("/q");
+        for (int session = 1; session <= Sessions; session++)
+        {
+            grid.GetData("/p", watch: true, session);
+        }
+
+        grid.AddWatch("/p", isRecursive ? 1 : 0, Sessions + 1);
+        grid.Multi([.. Enumerable.Range(0, 2 * Changes).Select(
+            i => (OpCode.Create, Body.Create($"/{"pq"[i % 2]}/{i}", null, 0)))]);
+        Assert.Equal(Changes, grid.Result.Events.Count);
+        Assert.InRange(grid.Machine.Budget.Visits, Sessions, 2 * (Sessions + 1));
+        grid.SetData("/p", "new");
+        Assert.Equal(Sessions + 1, grid.Result.Events.Count);
+    }
+
+    [Fact]
+    public void A_list_with_data_copies_little_in_one_slice_and_tells_what_it_holds()
+    {
+        const int Megabyte = 1_000_000;
+        var grid = new Harness();
+        grid.Create("/p");
+        for (int i = 0; i < 20; i++)
+        {
+            grid.Create($"/p/{i}", data: new string('x', Megabyte));
+        }
+
+        byte[] request = [.. Body.PathWatch("/p", watch: false), 0, 1, 1];
+        var read = new LongRead(OpCode.FilteredListWithStatsAndData, request, 0, grid.Who, grid.Reply, 64 * Megabyte);
+        for (int slices = 1; slices <= 20; slices++)
+        {
+            Assert.False(read.Run(grid.Machine, allowance: Megabyte / 2));
+            Assert.Equal(slices, read.HeldBytes / Megabyte);
+        }
+
+        Assert.True(read.Run(grid.Machine, long.MaxValue));
+        Assert.Equal(20, grid.Reply.Length / Megabyte);
+    }
+
+    [Fact]
+    public void Deleted_children_count_as_memory_while_an_unfinished_list_contains_them()
+    {
+        var grid = new Harness();
+        grid.Create("/p");
+        long empty = grid.Machine.MemoryBytes;
+        grid.Create("/p/a", data: new string('x', LongName));
+        grid.Create("/p/b", data: new string('x', LongName));
+        var read = new LongRead(OpCode.GetChildren, Body.PathWatch("/p", false), 0, grid.Who, grid.Reply, LongName);
+        Assert.False(read.Run(grid.Machine, allowance: 1));
+        Assert.InRange(AllocatedBy(() => grid.Delete("/p/a")), 0, LongName / 2);
+        grid.Delete("/p/b");
+        Assert.Equal(2, (grid.Machine.MemoryBytes - empty) / LongName);
+        read.Abandon();
+        Assert.Equal(empty, grid.Machine.MemoryBytes);
+    }
+
+    [Fact]
+    public void A_running_snapshot_does_not_copy_the_large_data_of_a_znode_that_gets_a_child()
+    {
+        var grid = new Harness();
+        grid.Create("/p", data: new string('x', LongName));
+        TreeSnapshot snapshot = grid.Machine.BeginSnapshot();
+        Assert.InRange(AllocatedBy(() => grid.Create("/p/child")), 0, LongName / 2);
+        grid.SetData("/p", "other");
+        Assert.Equal(snapshot.Digest, CoordStateMachine.Restore(Harness.Finish(snapshot)).Digest);
+    }
+
+    [Fact]
+    public void A_report_of_quotas_is_short_however_many_there_are_and_however_long_their_paths()
+    {
+        var grid = new Harness();
+        for (int i = 0; i < 100; i++)
+        {
+            string quota = $"/zookeeper/quota/{i}{new string('q', 16_000)}";
+            grid.Create(quota);
+            grid.Create(quota + "/zookeeper_limits", data: "count=1");
+        }
+
+        Assert.InRange(grid.Machine.Quotas.Count(), 10, 20);
+        Assert.Equal(7, grid.Machine.Tree.Root.SelfAndBelow(most: 7).Count());
+    }
+
     [Fact]
     public void A_session_is_attached_for_ever()
     {
@@ -228,6 +318,13 @@ public sealed class AmplifierTests
 
     private static Acl[] Digests(int count, string users) =>
         [.. Enumerable.Range(0, count).Select(i => new Acl(Permissions.All, "digest", $"{users}{i}:p")), Acl.Open];
+
+    private static long AllocatedBy(Action action)
+    {
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        action();
+        return GC.GetAllocatedBytesForCurrentThread() - before;
+    }
 
     private static string MakeLongFolder(Harness grid, int children)
     {

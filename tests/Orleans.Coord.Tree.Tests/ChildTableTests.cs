@@ -67,6 +67,28 @@ public sealed class ChildTableTests
     }
 
     [Fact]
+    public void A_few_names_whose_hashes_end_alike_are_kept_in_order_and_the_table_still_grows()
+    {
+        ChildTable table = NewTable();
+        IEnumerable<byte[]> names = Enumerable.Range(0, int.MaxValue).Select(Name);
+        byte[][] alike = [.. names.Where(name => (ushort)table.Names.HashOf(name) == 7).Take(8)];
+        foreach (byte[] name in alike)
+        {
+            table.Add(NewChild(name));
+        }
+
+        Assert.True(table.IsOrdered);
+        byte[][] others = [.. Enumerable.Range(0, 5_000).Select(i => Encoding.ASCII.GetBytes($"other-{i}"))];
+        foreach (byte[] name in others)
+        {
+            table.Add(NewChild(name));
+        }
+
+        Assert.All(Buckets(table), bucket => Assert.InRange(bucket.Held, 0, ChildBucket.MaxCount));
+        Assert.All(alike.Concat(others), name => Assert.Equal(name, _store.NameOf(table.Find(name))));
+    }
+
+    [Fact]
     public void However_many_children_there_are_no_step_moves_more_than_a_bucket()
     {
         const int Many = 1_000_000;

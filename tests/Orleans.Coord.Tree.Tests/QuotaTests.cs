@@ -44,6 +44,41 @@ public sealed class QuotaTests
         Assert.Equal("count=1,bytes=0", _grid.Data(Stats));
     }
 
+    [Theory]
+    [InlineData("a")]
+    [InlineData("b")]
+    [InlineData("c")]
+    [InlineData("d")]
+    [InlineData("e")]
+    [InlineData("f")]
+    public void Statistics_that_go_count_with_the_length_they_had_in_any_order_of_children(string name)
+    {
+        const string Outer = "/zookeeper/quota/zookeeper";
+        const string Root = Outer + "/quota";
+        _grid.Create(Outer);
+        _grid.Create(Outer + "/zookeeper_limits");
+        _grid.Create(Outer + "/zookeeper_stats");
+        string[] paths =
+        [
+            Root, $"{Root}/{name}", .. Enumerable.Range(0, 9).Select(i => $"{Root}/{name}/{i}"),
+            $"{Root}/zookeeper", $"{Root}/zookeeper/quota", $"{Root}/zookeeper/quota/{name}",
+        ];
+        foreach (string path in paths)
+        {
+            Assert.Equal(CoordErrorCode.Ok, _grid.Create(path, data: ""));
+        }
+
+        // This quota is on the quotas of a subtree. Its statistics become shorter as that subtree goes.
+        string inner = $"{Root}/zookeeper/quota/{name}";
+        _grid.Create(inner + "/zookeeper_limits", data: "");
+        _grid.Create(inner + "/zookeeper_stats", data: "");
+        Assert.Equal("count=10,bytes=0", _grid.Data(inner + "/zookeeper_stats"));
+        long before = QuotaFigures.Parse(Harness.Bytes(_grid.Data(Outer + "/zookeeper_stats")!)).Bytes;
+        Assert.Equal(CoordErrorCode.Ok, _grid.Write(OpCode.RemoveRecursive, Body.PathInt(Root, -1)));
+        long after = QuotaFigures.Parse(Harness.Bytes(_grid.Data(Outer + "/zookeeper_stats")!)).Bytes;
+        Assert.Equal("count=10,bytes=0".Length, before - after);
+    }
+
     [Fact]
     public void Quotas_that_go_with_what_they_count_go_alike_on_every_member()
     {

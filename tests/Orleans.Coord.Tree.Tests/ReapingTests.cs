@@ -97,6 +97,20 @@ public sealed class ReapingTests
         Assert.Equal(50, seen.Count);
     }
 
+    [Fact]
+    public void The_search_tells_whether_it_has_looked_at_all()
+    {
+        for (int i = 0; i < 40; i++)
+        {
+            _grid.Write(OpCode.CreateContainer, Body.Create($"/c{i}", null, 4));
+        }
+
+        // Each call looks at sixteen.
+        Assert.Equal(
+            [true, true, false, true, true, false],
+            Enumerable.Range(0, 6).Select(_ => _grid.Machine.CollectReapable(9_000, max: 1, [])));
+    }
+
     private CoordErrorCode Reap(string path) => _grid.Write(OpCode.DeleteContainer, Body.Path(path));
 
     private string[] Reapable(long now = 1_000)

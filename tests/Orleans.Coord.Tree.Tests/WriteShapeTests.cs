@@ -8,13 +8,35 @@ public sealed class WriteShapeTests
     private const int Persistent = 0;
     private const int Ephemeral = 1;
 
-    [Fact]
-    public void A_numbered_write_is_what_it_wraps()
+    [Theory]
+    [InlineData(true, OpCode.Delete)]
+    [InlineData(false, OpCode.SetData)]
+    [InlineData(true, OpCode.Delete, OpCode.Delete)]
+    [InlineData(true, OpCode.Check, OpCode.RemoveRecursive)]
+    [InlineData(false, OpCode.Check, OpCode.Check)]
+    [InlineData(false, OpCode.Delete, OpCode.Create)]
+    [InlineData(false, OpCode.Delete, OpCode.SetData)]
+    public void A_write_frees_room_if_it_deletes_and_adds_nothing(bool expected, params OpCode[] ops)
     {
-        byte[] delete = Body.PathInt("/a", -1);
-        Assert.Equal(OpCode.Delete, WriteShape.Unwrap(OpCode.Delete, delete));
-        Assert.Equal(
-            OpCode.Delete, WriteShape.Unwrap(OpCode.Numbered, NumberedWriteTests.Wrap(1, 1, OpCode.Delete, delete)));
+        (OpCode, byte[])[] parts = [.. ops.Select(static op => (op, op switch
+        {
+            OpCode.Create => Body.Create("/a", null, Persistent),
+            OpCode.SetData => Body.SetData("/a", null, -1),
+            _ => Body.PathInt("/a", -1),
+        }))];
+        (OpCode op, byte[] body) = parts is [var one] ? one : (OpCode.Multi, Body.Multi(parts));
+        Assert.Equal(expected, WriteShape.FreesRoom(op, body));
+        Assert.Equal(expected, WriteShape.FreesRoom(OpCode.Numbered, NumberedWriteTests.Wrap(1, 1, op, body)));
+    }
+
+    [Fact]
+    public void A_short_list_that_becomes_a_long_one_weighs_as_much()
+    {
+        var machine = new CoordStateMachine();
+        byte[] create = Body.Create("/a", null, Persistent, new Acl(Permissions.All, "auth", ""));
+        Assert.Equal(1, machine.WeightOf(OpCode.Create, create, identityBytes: 200));
+        Assert.InRange(machine.WeightOf(OpCode.Create, create, identityBytes: 3_000), 20, 40);
+        Assert.Equal(1, machine.WeightOf(OpCode.Create, Body.Create("/a", null, Persistent), identityBytes: 3_000));
     }
 
     [Theory]

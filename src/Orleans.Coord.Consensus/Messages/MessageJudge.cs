@@ -7,7 +7,7 @@ namespace Orleans.Coord.Consensus;
 internal sealed class MessageJudge(RaftCore core, ReadIndexQueue reads)
 {
     /// <summary>See <see cref="RaftNode.WhyUntrue"/>.</summary>
-    public string? WhyUntrue(Message message)
+    public string? WhyUntrue(Message message, long wallMs)
     {
         if (Plants.Built && core.Options.Faults != RaftFaults.None)
         {
@@ -17,7 +17,7 @@ internal sealed class MessageJudge(RaftCore core, ReadIndexQueue reads)
 
         return message.From == core.Id || message.From == ReplicaId.None || message.To != core.Id
                 ? $"member {core.Id} got a message from {message.From} to {message.To}"
-            : message.Term.Value - core.Term.Value > RaftNode.MaxTermLeap
+            : message.Term > core.Term && message.Term.Value > CoordLimits.MaxTerm + Math.Max(0, wallMs / 1000)
                 ? $"its term is {message.Term}, but this member's is {core.Term}: no group has had so many elections"
             : message.Term == core.Term ? WhyUntrueInTerm(message)
             : null;

@@ -16,6 +16,8 @@ internal sealed class SnapshotReceiver(RaftCore core, Outbox outbox)
         if (_inbound is null || !_inbound.IsFor(snapshot) || _inbound.Leader != install.From
             || _inbound.Term != core.Term)
         {
+            // The host must not report a piece of the earlier snapshot as one of this.
+            _received.Clear();
             _inbound = new Inbound(snapshot, install.From, core.Term);
         }
 

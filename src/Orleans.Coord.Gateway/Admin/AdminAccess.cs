@@ -63,8 +63,8 @@ internal sealed class AdminAccess(IAdminAuthority? authority, IReadOnlyList<stri
             AdminRight.NotAuthenticated => (StatusCodes.Status401Unauthorized, "Not authenticated"),
             AdminRight.NotAuthorized or AdminRight.ReadOnly => (
                 StatusCodes.Status403Forbidden,
-                "Not authorized. Use the token of Coord:AdminTokenFile, or log in as the super user or as a user with "
-                + "all permissions on the root"),
+                "Not authorized. Use the token of Coord:AdminTokenFile, or log in as the super user. Users with all "
+                + "permissions on the root count only with Coord:RootAdmins"),
             _ => (0, ""),
         };
         if (!Dashboard.Has(context.Request.Path.Value ?? ""))

@@ -16,7 +16,6 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
 {
     // A handshake is 28 bytes plus the password. A client that announces much more speaks another protocol.
     private const int MinHandshakeBytes = 28;
-    private const int MaxHandshakeBytes = 1024;
 
     // This is more than one read of small requests brings. A larger single frame is a batch of its own.
     private const int MaxBatchBytes = 64 * 1024;
@@ -187,7 +186,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
                 return false;
             }
 
-            if (!FrameDecoder.IsAllowed(length, MinHandshakeBytes, MaxHandshakeBytes))
+            if (!FrameDecoder.IsAllowed(length, MinHandshakeBytes, CoordLimits.MaxConnectBytes))
             {
                 NoConnectRequest(length);
                 return false;

@@ -6,6 +6,9 @@ public sealed record AuthenticationOptions
     /// <summary>The super user's digest identity, or null for none.</summary>
     public string? SuperDigest { get; init; }
 
+    /// <summary>Whether users to whom the root's list gives all rights by name are administrators, too.</summary>
+    public bool RootAdmins { get; init; }
+
     /// <summary>Passwords of the SASL users by name. Without any user, SASL is off.</summary>
     public IReadOnlyDictionary<string, string> SaslUsers { get; init; } = new Dictionary<string, string>();
 

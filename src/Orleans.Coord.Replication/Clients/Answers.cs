@@ -89,7 +89,7 @@ internal sealed class Answers(
         }
 
         budget.Spend(read.Work - before);
-        if (!events.KeepUnfinished(session, isDone ? 0 : read.Reply.Length))
+        if (!events.KeepUnfinished(session, isDone ? 0 : read.HeldBytes))
         {
             return true;
         }
@@ -254,7 +254,7 @@ internal sealed class Answers(
         var reader = new JuteReader(body);
         long id = reader.ReadLong();
         return reader.Failed ? CoordErrorCode.MarshallingError
-            : !core.Machine.OwnsRoot(session.Identities) ? CoordErrorCode.NoAuth
+            : !core.IsAdministrator(session.Identities) ? CoordErrorCode.NoAuth
             : core.Machine.Sessions.TryGet(id, out Session? known)
                 ? expiry.TryEnd(known) ? CoordErrorCode.Ok : CoordErrorCode.ThrottledOp
             : local.End(id) ? CoordErrorCode.Ok : CoordErrorCode.UnknownSession;
@@ -266,7 +266,7 @@ internal sealed class Answers(
         var reader = new JuteReader(body);
         int target = reader.ReadInt();
         CoordErrorCode code = reader.Failed ? CoordErrorCode.MarshallingError
-            : !core.Machine.OwnsRoot(session.Identities) ? CoordErrorCode.NoAuth
+            : !core.IsAdministrator(session.Identities) ? CoordErrorCode.NoAuth
             : CoordErrorCode.Ok;
         core.Body.Clear();
         if (code == CoordErrorCode.Ok)

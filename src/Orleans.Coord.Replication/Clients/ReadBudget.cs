@@ -10,6 +10,9 @@ internal sealed class ReadBudget(long turnWork)
     /// <summary>The length of one turn, about 8 ms.</summary>
     public const long DefaultTurnWork = 8_000_000;
 
+    /// <summary>What it costs to receive a request that waits for the leader, or for an earlier request.</summary>
+    public const long CostOfWaiting = 1_000;
+
     // What a session still gets in a turn that others have used up.
     private const int FreshPart = 40;
 

@@ -20,6 +20,10 @@ internal sealed class RequestServer(
     // delay the second write.
     private const int MaxReadsBeforeWrite = 2048;
 
+    // A session's further requests stay as they came, which takes less memory.
+    private const int MaxPending = 16_384;
+    private const int MaxWaitingPings = 64;
+
     private readonly List<ClientSession> _stalled = [];
     private readonly List<ClientSession> _resuming = [];
     private readonly Queue<ClientSession> _ready = [];
@@ -336,7 +340,7 @@ internal sealed class RequestServer(
                 break;
             }
 
-            if (!Serve(session, frames, offset + sizeof(int), frame))
+            if (session.Pending.Count >= MaxPending || !Serve(session, frames, offset + sizeof(int), frame))
             {
                 session.Backlog.Interrupt(frames, offset);
                 Stall(session);
@@ -435,6 +439,10 @@ internal sealed class RequestServer(
         {
             table.Writes.Begin(session, request);
         }
+        else
+        {
+            budget.Spend(ReadBudget.CostOfWaiting);
+        }
 
         session.LongReads += request.IsLong ? 1 : 0;
         frames.Unfinished++;
@@ -485,7 +493,9 @@ internal sealed class RequestServer(
                 break;
             case OperationKind.Ping when !core.IsAlone && !session.IsUnlogged:
                 // Answered once the leader confirms it, and out of order: clients expect no order for heartbeats.
-                return heartbeats.AskPing(session, 1) ? Step.Asked : Step.Wait;
+                budget.Spend(ReadBudget.CostOfWaiting);
+                return session.WaitingPings < MaxWaitingPings && heartbeats.AskPing(session, 1)
+                    ? Step.Asked : Step.Wait;
             case OperationKind.Auth or OperationKind.Sasl when session.Pending.Count > 0:
                 // Earlier requests must not gain rights by it, and later ones must not miss them. So it is handled
                 // alone.

@@ -176,6 +176,5 @@ internal sealed class SessionWrites(
 
     // Deletes and the ends of sessions free space. And a write that has already run must not be reported as refused.
     private bool MayPassFull(ClientSession session, OpCode op, ReadOnlySpan<byte> body) =>
-        Operation.Of(WriteShape.Unwrap(op, body)).FreesRoom
-        || (op == OpCode.Numbered && core.Machine.HasRun(session.Id, body));
+        WriteShape.FreesRoom(op, body) || (op == OpCode.Numbered && core.Machine.HasRun(session.Id, body));
 }

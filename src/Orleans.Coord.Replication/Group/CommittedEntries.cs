@@ -78,7 +78,7 @@ internal sealed class CommittedEntries(ReplicaCore core, Proposals proposals, Ac
     /// <summary>An entry was applied.</summary>
     public void Applied()
     {
-        _spent += core.Result.Work;
+        _spent += Plants.Built && core.Has(ReplicaFaults.ApplyAll) ? 0 : core.Result.Work;
         // A snapshot can begin only between two large commands, and not in the middle of a turn.
         _isPutOff |= !core.Machine.Joined.IsEmpty;
     }

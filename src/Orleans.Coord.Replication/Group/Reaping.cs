@@ -9,7 +9,7 @@ internal sealed class Reaping(ReplicaCore core, Proposals proposals)
     private const int ReapedPerCheck = 1024;
 
     // If there are more, the next check comes soon. Otherwise clients could create them faster than they are deleted.
-    private const int MoreAfterMs = 1000;
+    private const int MoreAfterMs = 250;
 
     private readonly List<byte[]> _reapable = [];
     private long _nextReapMs = core.Now.MonotonicMs + core.Options.ContainerCheckMs;
@@ -23,10 +23,10 @@ internal sealed class Reaping(ReplicaCore core, Proposals proposals)
         }
 
         _reapable.Clear();
-        core.Machine.CollectReapable(core.StampMs, ReapedPerCheck, _reapable);
-        _nextReapMs = core.Now.MonotonicMs + (_reapable.Count < ReapedPerCheck
-            ? core.Options.ContainerCheckMs
-            : Math.Min(core.Options.ContainerCheckMs, MoreAfterMs));
+        bool hasMore = core.Machine.CollectReapable(core.StampMs, ReapedPerCheck, _reapable)
+            || _reapable.Count == ReapedPerCheck;
+        _nextReapMs = core.Now.MonotonicMs
+            + (hasMore ? Math.Min(core.Options.ContainerCheckMs, MoreAfterMs) : core.Options.ContainerCheckMs);
         foreach (byte[] path in _reapable)
         {
             core.Body.Clear();

@@ -12,6 +12,7 @@ internal sealed class PeerInbox(
 {
     /// <summary>An envelope came from another member.</summary>
     /// <exception cref="DivergenceException">It shows that one of the members has lost writes.</exception>
+    /// <exception cref="FeatureLevelException">It shows that this member is too old for the group.</exception>
     public void Take(ReplicaId from, ReadOnlyMemory<byte> envelope)
     {
         bool isEnvelope = Envelope.TryRead(
@@ -27,7 +28,7 @@ internal sealed class PeerInbox(
         {
             TakeWhole(from, kind, body);
         }
-        else if (!lanes.TakePiece(from, body, out LargeBytes? whole))
+        else if (!lanes.TakePiece(from, core.Raft.Configuration.Contains(from), body, out LargeBytes? whole))
         {
             links.Blame(from, "it sent a piece that belongs to no envelope");
         }
@@ -103,15 +104,21 @@ internal sealed class PeerInbox(
             return;
         }
 
-        if ((core.Raft.WhyUntrue(message) ?? WhyUnreadable(message)) is { } reason)
+        if ((core.Raft.WhyUntrue(message, core.Now.WallMs) ?? WhyUnreadable(message)) is { } reason)
         {
             links.Blame(from, reason);
             return;
         }
 
-        if (message is Append append && core.Raft.Contradicts(append) is { } index)
+        if (message is Append append && WhyToStop(append) is { } stop)
         {
-            throw Contradiction(append, index);
+            if (links.MayStopThisMember(from))
+            {
+                throw stop;
+            }
+
+            links.Blame(from, "it is not a member, and its entries would stop this one");
+            return;
         }
 
         if (message is ReadIndexRequest && core.Leads && !core.Raft.Configuration.Contains(from))
@@ -134,9 +141,11 @@ internal sealed class PeerInbox(
 
         foreach (Entry entry in append.Entries.Span)
         {
-            bool isOurs = entry.Kind == EntryKind.Command
-                && Command.LevelOf(entry.Payload.Span) <= core.Options.FeatureLevel;
-            if (isOurs && !Command.TryRead(entry.Payload.Span, out _))
+            byte level = LevelOf(entry);
+            bool isReadable = level > core.Options.FeatureLevel
+                ? level <= links.FeatureLevelOf(append.From)
+                : entry.Kind != EntryKind.Command || Command.TryRead(entry.Payload.Span, out _);
+            if (!isReadable)
             {
                 return $"it sent entry {entry.Index}, which is not a command";
             }
@@ -144,6 +153,29 @@ internal sealed class PeerInbox(
 
         return null;
     }
+
+    // The member stops before it stores such entries, so it can start again.
+    private Exception? WhyToStop(Append append)
+    {
+        if (core.Raft.Contradicts(append) is { } index)
+        {
+            return Contradiction(append, index);
+        }
+
+        foreach (Entry entry in append.Term < core.Raft.Term ? default : append.Entries.Span)
+        {
+            if (LevelOf(entry) > core.Options.FeatureLevel)
+            {
+                return FeatureLevelException.Above(
+                    $"Entry {entry.Index} of the log", LevelOf(entry), core.Options.FeatureLevel);
+            }
+        }
+
+        return null;
+    }
+
+    private static byte LevelOf(in Entry entry) =>
+        entry.Kind == EntryKind.Command ? Command.LevelOf(entry.Payload.Span) : default;
 
     private DivergenceException Contradiction(Append append, LogIndex index)
     {

@@ -11,8 +11,10 @@ namespace Orleans.Coord.Replication;
 /// <param name="firstMessage">Gives numbers that no earlier run has used.</param>
 internal sealed class PeerLanes(IPeerTransport transport, byte level, Func<int> firstMessage)
 {
-    // For all members together, because only one leader at a time sends to members that are behind.
-    private const long MaxHeldBytes = 4L * CoordLimits.MaxPeerMessageBytes;
+    // For all members together, because only one leader at a time sends to members that are behind. Guests have room of
+    // their own, so they cannot keep members out.
+    private const long RoomOfMembers = 3L * CoordLimits.MaxPeerMessageBytes;
+    private const long RoomOfGuests = CoordLimits.MaxPeerMessageBytes;
 
     private readonly Dictionary<ReplicaId, PieceSender> _senders = [];
     private readonly Dictionary<ReplicaId, PieceReceiver> _receivers = [];
@@ -55,17 +57,18 @@ internal sealed class PeerLanes(IPeerTransport transport, byte level, Func<int> 
 
     /// <summary>Takes a piece. Returns false if it is not valid.</summary>
     /// <param name="from">The member that sent it.</param>
+    /// <param name="isMember">Whether the group knows the sender.</param>
     /// <param name="body">The piece after kind and level. Nobody will change it.</param>
     /// <param name="whole">The envelope, if it is now complete.</param>
-    public bool TakePiece(ReplicaId from, ReadOnlyMemory<byte> body, out LargeBytes? whole)
+    public bool TakePiece(ReplicaId from, bool isMember, ReadOnlyMemory<byte> body, out LargeBytes? whole)
     {
         if (!_receivers.TryGetValue(from, out PieceReceiver? receiver))
         {
             _receivers.Add(from, receiver = new PieceReceiver());
         }
 
-        bool mayBegin = receiver.HeldBytes > 0 || HeldBytes() < MaxHeldBytes;
-        if (receiver.Take(body, mayBegin, out whole) is not { } taken)
+        receiver.IsOfMember = isMember;
+        if (receiver.Take(body, RoomFor(receiver), out whole) is not { } taken)
         {
             return false;
         }
@@ -114,14 +117,15 @@ internal sealed class PeerLanes(IPeerTransport transport, byte level, Func<int> 
         }
     }
 
-    private long HeldBytes()
+    // An envelope that has begun counts with its whole length, so each can be finished.
+    private long RoomFor(PieceReceiver receiver)
     {
-        long held = 0;
-        foreach (PieceReceiver receiver in _receivers.Values)
+        long room = receiver.IsOfMember ? RoomOfMembers : RoomOfGuests;
+        foreach (PieceReceiver other in _receivers.Values)
         {
-            held += receiver.HeldBytes;
+            room -= other != receiver && other.IsOfMember == receiver.IsOfMember ? other.PromisedBytes : 0;
         }
 
-        return held;
+        return room;
     }
 }

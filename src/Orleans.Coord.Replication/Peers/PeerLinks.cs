@@ -66,6 +66,13 @@ internal sealed class PeerLinks
         _core.Peers?.Blame(from, reason);
     }
 
+    /// <summary>
+    /// Whether this member stops if the sender shows that it is too old, or that writes are lost. A guest cannot make
+    /// it stop, unless this member is new itself and knows nobody yet.
+    /// </summary>
+    public bool MayStopThisMember(ReplicaId sender) =>
+        _core.Raft.Configuration.Contains(sender) || !_core.Raft.Configuration.Contains(_core.Options.Id);
+
     /// <summary>A member has said in an envelope what it knows.</summary>
     public void Heard(ReplicaId member, byte level)
     {

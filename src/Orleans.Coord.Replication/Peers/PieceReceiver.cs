@@ -24,14 +24,20 @@ internal sealed class PieceReceiver
     /// <summary>Bytes that an incomplete envelope takes.</summary>
     public int HeldBytes { get; private set; }
 
+    /// <summary>Bytes that it will take when all of it has arrived; 0 if none is incomplete.</summary>
+    public int PromisedBytes => IsIncomplete ? _total : 0;
+
+    /// <summary>Whether the group knows the sender.</summary>
+    public bool IsOfMember { get; set; }
+
     private bool IsIncomplete => _received < _total;
 
     /// <summary>Takes a piece, and says how much of which message has arrived.</summary>
     /// <param name="body">The piece after kind and level. Nobody will change it.</param>
-    /// <param name="mayBegin">Whether there is room for another envelope.</param>
+    /// <param name="room">The most bytes that a new envelope may have.</param>
     /// <param name="whole">The envelope, if it is now complete.</param>
     /// <returns>Message and bytes to acknowledge; null if the piece is not valid.</returns>
-    public (int Message, int Received)? Take(ReadOnlyMemory<byte> body, bool mayBegin, out LargeBytes? whole)
+    public (int Message, int Received)? Take(ReadOnlyMemory<byte> body, long room, out LargeBytes? whole)
     {
         whole = null;
         if (body.Length <= HeadBytes)
@@ -56,7 +62,7 @@ internal sealed class PieceReceiver
         {
             // A late repetition must not replace a message that is arriving.
             bool isLate = IsIncomplete && unchecked(message - _message) < 0;
-            if (isLate || !mayBegin)
+            if (isLate || total > room)
             {
                 return (message, 0);
             }

@@ -20,7 +20,7 @@ internal sealed class RestoreDuty(
     /// <summary>Whether a caller may take and restore snapshots; see <see cref="Replica.RightToRestore"/>.</summary>
     public CoordErrorCode RightOf(string address, string scheme, string credentials) =>
         authenticator.Identify(address, scheme, credentials) is not { } who ? CoordErrorCode.AuthFailed
-        : core.Machine.OwnsRoot(who) ? CoordErrorCode.Ok
+        : core.IsAdministrator(who) ? CoordErrorCode.Ok
         : CoordErrorCode.NoAuth;
 
     /// <summary>The identities of a caller without a session; null if it does not prove them.</summary>

@@ -294,6 +294,11 @@ internal sealed class SnapshotDuty(
         {
             return e.Message.TrimEnd('.');
         }
+        catch (FeatureLevelException) when (
+            links.FeatureLevelOf(core.Leader) <= core.Options.FeatureLevel || !links.MayStopThisMember(core.Leader))
+        {
+            return "It has a feature level that no member is known to have";
+        }
     }
 
     // Gives up a snapshot that is no longer needed. Its leader may be gone, and another one may have sent the entries

@@ -10,6 +10,7 @@ internal static class Authentication
     public static AuthenticationOptions OptionsOf(CoordSettings settings) => new()
     {
         SuperDigest = string.IsNullOrEmpty(settings.SuperDigest) ? null : settings.SuperDigest,
+        RootAdmins = settings.RootAdmins,
         SaslUsers = settings.Sasl.Users,
         SaslSuperUser = string.IsNullOrEmpty(settings.Sasl.SuperUser) ? null : settings.Sasl.SuperUser,
         RequiredSchemes = Split(settings.RequireAuth),

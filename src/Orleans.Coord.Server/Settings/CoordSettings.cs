@@ -157,6 +157,11 @@ internal sealed class CoordSettings
         ZooKeeper = "DigestAuthenticationProvider.superDigest")]
     public string? SuperDigest { get; set; }
 
+    [Setting(
+        "Users to whom the root's access control list gives all permissions by name may use the admin server and end "
+        + "sessions, like the super user. Protect the root first: whoever may change its list can add a name")]
+    public bool RootAdmins { get; set; }
+
     /// <summary>TLS for clients.</summary>
     public ClientTlsSettings ClientTls { get; set; } = new();
 

@@ -12,8 +12,6 @@ internal sealed class AclList
     private const int BytesPerEntry = 128;
     private const int OrdinaryBytes = 1024;
 
-    private AclIndex? _index;
-
     public AclList(long id, byte[] encoded, int place = 0)
     {
         Id = id;
@@ -21,8 +19,7 @@ internal sealed class AclList
         Encoded = encoded;
         Entries = Parse(encoded);
         Hash = TreeHash.Bytes(encoded, HashSeed);
-        int bytes = encoded.Length + (Entries.Length * BytesPerEntry);
-        Weight = bytes <= OrdinaryBytes ? 0 : bytes;
+        Index = Entries.Length < AclIndex.From ? null : new AclIndex(Entries);
         IsOpen = Entries.Length == 1 && Entries[0].Permissions == Permissions.All && AclRules.IsAnyone(Entries[0]);
     }
 
@@ -48,11 +45,13 @@ internal sealed class AclList
     /// <summary>Number of znodes that have it.</summary>
     public int Users { get; set; }
 
+    /// <summary>The bytes that it takes in memory, roughly.</summary>
+    public long Bytes => BytesOf(Encoded);
+
     /// <summary>
-    /// The bytes that it takes in memory, roughly. Whatever keeps the list alive must count them. Ordinary lists are
-    /// too small to count.
+    /// What everything that keeps the list alive must count for it. Ordinary lists are too small to count.
     /// </summary>
-    public int Weight { get; }
+    public int Weight => Bytes <= OrdinaryBytes ? 0 : (int)Math.Min(Bytes, int.MaxValue / 2);
 
     /// <summary>The last log entry that judged the list, so that each log entry judges it only once.</summary>
     public long JudgedAt { get; set; }
@@ -60,8 +59,16 @@ internal sealed class AclList
     /// <summary>The rights that the list gives to that log entry's caller.</summary>
     public Permissions Judged { get; set; }
 
-    /// <summary>Only for lists of at least <see cref="AclIndex.From"/> entries. Made when it is first needed.</summary>
-    public AclIndex? Index => Entries.Length < AclIndex.From ? null : _index ??= new AclIndex(Entries);
+    /// <summary>
+    /// Only for lists of at least <see cref="AclIndex.From"/> entries. It is made with the list, because one write may
+    /// judge far more lists than it may create.
+    /// </summary>
+    public AclIndex? Index { get; }
+
+    /// <summary>The bytes that a list takes in memory, roughly.</summary>
+    /// <param name="encoded">The list as a jute vector.</param>
+    public static long BytesOf(ReadOnlySpan<byte> encoded) =>
+        (2L * encoded.Length) + ((long)new JuteReader(encoded).ReadInt() * BytesPerEntry);
 
     private static AclEntry[] Parse(byte[] encoded)
     {

@@ -19,6 +19,9 @@ internal sealed class AclTable
 
     public int Count => _byContent.Count;
 
+    /// <summary>The bytes that the lists take in memory, roughly.</summary>
+    public long Bytes { get; private set; }
+
     /// <summary>The list that znodes name by this number.</summary>
     public AclList this[int place] => place == 0 ? Open : _byPlace[place]!;
 
@@ -61,6 +64,7 @@ internal sealed class AclTable
             if (list.Users == 0 && !ReferenceEquals(list, Open) && _byContent.Remove(list.Encoded))
             {
                 _byPlace.Remove(list.Place);
+                Bytes -= list.Bytes;
             }
         }
 
@@ -95,6 +99,7 @@ internal sealed class AclTable
         _byPlace.Add(list);
         _byContent.Add(list.Encoded, list);
         _unused.Add(list);
+        Bytes += list.Bytes;
         return list;
     }
 }

@@ -61,6 +61,9 @@ public sealed record EntryLimits
     /// <inheritdoc cref="CoordLimits.MaxWriteJudgements"/>
     public long Judgements { get; init; } = CoordLimits.MaxWriteJudgements;
 
+    /// <inheritdoc cref="CoordLimits.MaxWriteAclBytes"/>
+    public int WriteAclBytes { get; init; } = CoordLimits.MaxWriteAclBytes;
+
     /// <inheritdoc cref="CoordLimits.MaxChildren"/>
     public int Children { get; init; } = CoordLimits.MaxChildren;
 
@@ -90,6 +93,7 @@ internal sealed class EntryBudget
     private long _znodes;
     private long _bytes;
     private long _judgements;
+    private long _mostAclBytes;
     private bool _weighs;
 
     /// <summary>The limits in force.</summary>
@@ -113,8 +117,13 @@ internal sealed class EntryBudget
     /// <summary>Comparisons that it has made.</summary>
     public long Judgements => _judgements;
 
-    /// <summary>Znodes that it has looked at and, if it was refused, not changed.</summary>
+    /// <summary>Bytes of the access control lists that it has named.</summary>
+    public long AclBytes { get; private set; }
+
+    /// <summary>Znodes and watches that it has looked at, and left as they were.</summary>
     public long Visits { get; set; }
+
+    private bool IsIgnored => Plants.Built && (Faults & TreeFaults.IgnoreBudget) != 0;
 
     /// <summary>A new entry begins.</summary>
     /// <param name="limits">Those of a test; null for the level's own.</param>
@@ -123,6 +132,8 @@ internal sealed class EntryBudget
     {
         Limits = level < FeatureLevels.Bounded ? EntryLimits.Unbounded : limits ?? EntryLimits.Of(level);
         _weighs = level >= FeatureLevels.Weighed;
+        _mostAclBytes = level >= FeatureLevels.Lists ? Limits.WriteAclBytes : long.MaxValue;
+        AclBytes = 0;
         _znodes = 0;
         _bytes = 0;
         _judgements = 0;
@@ -155,7 +166,7 @@ internal sealed class EntryBudget
     /// </summary>
     public bool TryChange(long znodes, long bytes)
     {
-        if ((znodes > ZnodesLeft || bytes > BytesLeft) && !(Plants.Built && (Faults & TreeFaults.IgnoreBudget) != 0))
+        if ((znodes > ZnodesLeft || bytes > BytesLeft) && !IsIgnored)
         {
             return false;
         }
@@ -170,12 +181,26 @@ internal sealed class EntryBudget
     /// </summary>
     public bool TryJudge(long comparisons)
     {
-        if (comparisons > Limits.Judgements - _judgements && !(Plants.Built && (Faults & TreeFaults.IgnoreBudget) != 0))
+        if (comparisons > Limits.Judgements - _judgements && !IsIgnored)
         {
             return false;
         }
 
         _judgements += comparisons;
+        return true;
+    }
+
+    /// <summary>
+    /// Takes the cost of a list that the entry names. Returns false, and takes nothing, if there is not enough left.
+    /// </summary>
+    public bool TryNameList(long bytes)
+    {
+        if (bytes > _mostAclBytes - AclBytes && !IsIgnored)
+        {
+            return false;
+        }
+
+        AclBytes += bytes;
         return true;
     }
 }

@@ -49,6 +49,12 @@ public static class FeatureLevels
     /// <summary>A large command takes several entries, so that small ones pass between them.</summary>
     public const byte Parts = 8;
 
+    /// <summary>
+    /// The access control lists that one entry names are limited together. A recursive removal counts the same bytes in
+    /// quotas, whatever order the children have.
+    /// </summary>
+    public const byte Lists = 9;
+
     /// <summary>The newest level that this version knows.</summary>
-    public const byte Newest = Parts;
+    public const byte Newest = Lists;
 }

@@ -73,9 +73,8 @@ public sealed partial class LongRead
     {
         // A stat and the data that it describes are taken in one step.
         var data = new PieceList<byte[]?>();
-        int dataBytes = 0;
         Reply.WriteInt(part.WithStats ? _listed.Count : 0);
-        for (int i = 0; i < _listed.Count && HasRoom(dataBytes); i++)
+        for (int i = 0; i < _listed.Count && HasRoom(_collected); i++)
         {
             ListedChild child = _children[_listed[i]];
             if (part.WithStats)
@@ -86,7 +85,8 @@ public sealed partial class LongRead
             if (part.WithData)
             {
                 data.Add(child.Data.ToArray());
-                dataBytes += child.Data.Length;
+                _collected += child.Data.Length;
+                Spend(ReadWork.Bytes(child.Data.Length));
             }
 
             Spend(3 * ReadWork.Visit);
@@ -106,6 +106,8 @@ public sealed partial class LongRead
                 yield return 0;
             }
         }
+
+        _collected = 0;
     }
 
     /// <summary>The paths below a znode, level by level. Leaves out what the caller may not read.</summary>
@@ -173,6 +175,7 @@ public sealed partial class LongRead
     private IEnumerable<int> Ephemerals()
     {
         const int MostSorted = 10_000;
+        const int MostSortedBytes = 4 << 20;
         int at = 0;
         if (!_body.TryReadBuffer(ref at, out (int Start, int Length) where, out _))
         {
@@ -184,7 +187,6 @@ public sealed partial class LongRead
         ZnodeTree tree = _machine.Tree;
         int[] slots = tree.EphemeralsOf(_sessionId)?.Items.ToArray() ?? [];
         var paths = new List<byte[]>();
-        long bytes = 0;
         foreach (int slot in slots)
         {
             // One that was deleted between two slices is left out.
@@ -198,12 +200,11 @@ public sealed partial class LongRead
             if (all || path.AsSpan().StartsWith(_body.Bytes.Slice(where.Start, where.Length)))
             {
                 paths.Add(path);
-                bytes += path.Length;
+                _collected += path.Length;
             }
 
-            if (bytes > _maxReplyBytes)
+            if (!HasRoom(_collected))
             {
-                IsTooLong = true;
                 yield break;
             }
 
@@ -213,7 +214,7 @@ public sealed partial class LongRead
             }
         }
 
-        if (paths.Count <= MostSorted)
+        if (paths.Count <= MostSorted && _collected <= MostSortedBytes)
         {
             paths.Sort(_byBytes);
         }
@@ -228,6 +229,10 @@ public sealed partial class LongRead
 
             Reply.WriteBuffer(path);
             Spend(ReadWork.Bytes(path.Length));
+            if (IsSpent)
+            {
+                yield return 0;
+            }
         }
     }
 

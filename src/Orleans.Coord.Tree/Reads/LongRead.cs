@@ -24,6 +24,9 @@ public sealed partial class LongRead
     private CoordErrorCode _part;
     private long _allowed;
 
+    // Bytes that are collected for the reply, and not in it yet.
+    private int _collected;
+
     /// <summary>Prepares a read. The first <see cref="Run"/> starts it.</summary>
     /// <param name="op">The operation; see <see cref="IsLong"/>.</param>
     /// <param name="body">The request without its header. It must not change until the read is done.</param>
@@ -48,6 +51,9 @@ public sealed partial class LongRead
 
     /// <summary>Ends with the reply's body, which is empty if <see cref="Code"/> is an error.</summary>
     public JuteWriter Reply { get; }
+
+    /// <summary>Bytes that the read keeps between two slices: its reply, and what it has collected for it.</summary>
+    public int HeldBytes => (int)Math.Min((long)Reply.Length + _collected, int.MaxValue);
 
     /// <summary>The reply's code, once the read is done.</summary>
     public CoordErrorCode Code { get; private set; }
@@ -223,8 +229,8 @@ public sealed partial class LongRead
     // Answers what it can answer at once, and returns the steps of the rest.
     private IEnumerable<int> Read(ReadPart part)
     {
-        Spend(ReadWork.Request);
         ReadOnlySpan<byte> path = _body.PathOf(part);
+        Spend(ReadWork.Request + ReadWork.LookUp(path));
         Znode? found = part.Op == OpCode.ListRecursive ? _machine.Tree.Find(path) : _machine.FindReadable(path);
         _part = CoordErrorCode.Ok;
         if (part.Op is OpCode.GetData or OpCode.Exists)

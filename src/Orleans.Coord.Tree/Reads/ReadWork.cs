@@ -25,6 +25,10 @@ internal static class ReadWork
     /// <summary>Building a path from its names, in addition to its bytes.</summary>
     public const int Path = 400;
 
+    /// <summary>Finding a znode whose path has unusually many names. A request's own cost covers the others.</summary>
+    public static long LookUp(ReadOnlySpan<byte> path) =>
+        path.Length < 64 ? 0 : Visit * Math.Min(path.Count((byte)'/'), CoordLimits.MaxPathNames);
+
     /// <summary>Judging an access control list. A look-up in a long one costs more than a comparison.</summary>
     public static long Judgement(AclList list, CallerIdentities who) =>
         20 + ((list.Index is null ? 10 : 40) * AclRules.CostOf(list, who.Encoded));
@@ -32,7 +36,7 @@ internal static class ReadWork
     /// <summary>The cost of an entry that used part of its budget, with its watch events.</summary>
     public static long OfEntry(EntryBudget used, int events) =>
         Request + (800 * used.Znodes) + used.Bytes + (10 * used.Judgements) + (Event * (long)events)
-        + (4 * Visit * used.Visits);
+        + (4 * Visit * used.Visits) + (2 * used.AclBytes);
 
     /// <summary>Copying bytes into a reply that grows, and from there into the output.</summary>
     public static long Bytes(int count) => count;

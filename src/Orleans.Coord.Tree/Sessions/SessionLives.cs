@@ -75,7 +75,7 @@ internal sealed class SessionLives(TreeCore core, ZnodeWrites writes, Quotas quo
 
             Invariant.Check(node.ChildCount == 0);
             writes.DeleteUncounted(node);
-            quotas.Leave(node);
+            quotas.Leave(node, node.Data.Length);
         }
 
         quotas.EndRun();

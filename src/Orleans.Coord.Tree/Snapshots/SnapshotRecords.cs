@@ -11,8 +11,6 @@ internal readonly ref struct ZnodeRecord
     /// <summary>The minimum length of a record, in bytes.</summary>
     public const int MinBytes = 89;
 
-    private const int LargeBytes = 1 << 20;
-
     private ZnodeRecord(ref JuteReader reader)
     {
         Slot = reader.ReadInt();
@@ -56,7 +54,7 @@ internal readonly ref struct ZnodeRecord
     public static ZnodeRecord Read(ref JuteReader reader) => new(ref reader);
 
     /// <summary>Writes a znode's record.</summary>
-    /// <returns>The record's last bytes if they are too many to copy: the data.</returns>
+    /// <returns>The record's last bytes if they are not in the znode's cell: the data. They never change.</returns>
     public static ReadOnlyMemory<byte> Write(Znode node, JuteWriter output)
     {
         ZnodeFields fields = node.Fields;
@@ -76,7 +74,7 @@ internal readonly ref struct ZnodeRecord
         output.WriteInt(fields.CreatedChildren);
         output.WriteBuffer(node.Name);
         ZnodeData data = node.Data;
-        if (data.Length >= LargeBytes)
+        if (data.Length > ZnodeLayout.MaxBodyBytes)
         {
             output.WriteInt(data.Length);
             return node.Store.LargeBodyOf(node.Slot)!.Data;

@@ -160,6 +160,19 @@ public sealed class TreeSnapshot
 
     private bool HasRoom(JuteWriter chunk, int left) => left > 0 && chunk.Length < SliceBytes && _rest.IsEmpty;
 
+    // Data that would fill a slice are not copied. They end the slice.
+    private void EndRecord(JuteWriter chunk, ReadOnlyMemory<byte> data)
+    {
+        if (data.Length >= SliceBytes)
+        {
+            _rest = data;
+        }
+        else
+        {
+            chunk.WriteRaw(data.Span);
+        }
+    }
+
     private void WriteRemovedMembers(JuteWriter chunk)
     {
         if (_removedMembers.Length > 0)
@@ -243,7 +256,7 @@ public sealed class TreeSnapshot
         while (HasRoom(chunk, left) && _asideZnodes.TryDequeue(out (byte[] Record, ReadOnlyMemory<byte> Data) aside))
         {
             chunk.WriteRaw(aside.Record);
-            _rest = aside.Data;
+            EndRecord(chunk, aside.Data);
             _savedZnodes++;
             left--;
         }
@@ -263,7 +276,7 @@ public sealed class TreeSnapshot
             int slot = _nextSlot++;
             if (_machine.Tree[slot] is { } node && TrySave(slot))
             {
-                _rest = ZnodeRecord.Write(node, chunk);
+                EndRecord(chunk, ZnodeRecord.Write(node, chunk));
                 _savedZnodes++;
                 left--;
             }

@@ -27,6 +27,7 @@ public sealed class WatchTable
     // it.
     private readonly Dictionary<ulong, int> _recursive = new(BytesComparer.Instance);
     private readonly WatchersAbove _above;
+    private readonly Audiences _audiences = new();
 
     // Whether sessions may read znodes with these lists. Each entry asks only once.
     private readonly Dictionary<(Watcher, AclList), bool> _judged = [];
@@ -263,6 +264,14 @@ public sealed class WatchTable
         _share = 1 + (MaxEvents / Math.Max(1, SessionCount));
     }
 
+    /// <summary>The entry has reported everything. Returns how often it has looked at a session in vain.</summary>
+    internal long EndEntry()
+    {
+        long passed = _audiences.Passed;
+        _audiences.Clear();
+        return passed;
+    }
+
     /// <summary>
     /// Reports to all sessions that watch for this, and spends their one-shot watches. If an entry has more events than
     /// it may, the sessions with more than their share lose their watches, and the result names them. Their connections
@@ -309,29 +318,32 @@ public sealed class WatchTable
             return;
         }
 
+        bool hasLeft = false;
         foreach (Watcher watcher in _above.Of(path))
         {
-            if (!watcher.HasLeft && !IsOverrun(watcher, path, result))
+            if (watcher.HasLeft || IsOverrun(watcher, path, result))
+            {
+                hasLeft = true;
+            }
+            else
             {
                 Tell(watcher, type, path, acl, ref shared, result);
             }
+        }
+
+        if (hasLeft)
+        {
+            // The entry's other events need not pass these sessions again.
+            _above.Clear();
         }
     }
 
     private void FindRecursive(ReadOnlySpan<byte> folder, ulong hash, List<Watcher> found)
     {
-        if (!_recursive.ContainsKey(hash)
-            || !_byPath.BySpan().TryGetValue(folder, out byte[]? key, out List<Watcher>? watchers))
+        if (_recursive.ContainsKey(hash)
+            && _byPath.BySpan().TryGetValue(folder, out byte[]? key, out List<Watcher>? watchers))
         {
-            return;
-        }
-
-        foreach (Watcher watcher in watchers)
-        {
-            if (!watcher.HasLeft && (watcher.Paths[key].Kinds & WatchKinds.PersistentRecursive) != 0)
-            {
-                found.Add(watcher);
-            }
+            found.AddRange(_audiences.Of(key, watchers, WatchKinds.PersistentRecursive));
         }
     }
 
@@ -345,26 +357,17 @@ public sealed class WatchTable
         ref byte[]? shared,
         ApplyResult result)
     {
-        // Goes backwards. Removing a watcher moves the last one into its place, and that one has had its turn.
-        for (int i = watchers.Count - 1; i >= 0; i--)
+        // Goes backwards, because the last watcher is the cheapest to remove.
+        List<Watcher> audience = _audiences.Of(path, watchers, kinds);
+        for (int i = audience.Count - 1; i >= 0; i--)
         {
-            Watcher watcher = watchers[i];
-            WatchKinds set = watcher.Paths[path].Kinds;
-            if (watcher.HasLeft || (set & kinds) == 0)
+            Watcher watcher = audience[i];
+            if (!IsOverrun(watcher, path, result))
             {
-                continue;
+                Tell(watcher, type, path, acl, ref shared, result);
+                WatchKinds set = watcher.Paths[path].Kinds;
+                Update(watcher, path, set, set & ~spent);
             }
-
-            if (IsOverrun(watcher, path, result))
-            {
-                // Others that have left may have been removed from here at the same time. A session that is passed
-                // twice is told once.
-                i = Math.Min(i, watchers.Count);
-                continue;
-            }
-
-            Tell(watcher, type, path, acl, ref shared, result);
-            Update(watcher, path, set, set & ~spent);
         }
     }
 

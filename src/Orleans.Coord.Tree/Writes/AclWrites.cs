@@ -7,6 +7,10 @@ internal sealed class AclWrites(TreeCore core)
 {
     private readonly JuteWriter _acl = new();
 
+    // The list that was resolved last: as it was requested, what it became, and in which entry.
+    private readonly JuteWriter _requested = new();
+    private (AclList List, long Entry) _last;
+
     /// <summary>Runs setACL, with ZooKeeper's order of checks.</summary>
     public CoordErrorCode SetAcl(in Command command, in SetAclRequest request, bool malformed, JuteWriter body)
     {
@@ -49,7 +53,8 @@ internal sealed class AclWrites(TreeCore core)
     }
 
     /// <summary>
-    /// Validates a requested list and finds its shared copy. For the usual list this costs one comparison.
+    /// Validates a requested list and finds its shared copy. For the usual list, and for the same list as
+    /// before in this entry, this costs one comparison.
     /// </summary>
     public CoordErrorCode Resolve(ReadOnlySpan<byte> encoded, ReadOnlySpan<byte> identities, out AclList acl)
     {
@@ -59,13 +64,29 @@ internal sealed class AclWrites(TreeCore core)
             return CoordErrorCode.Ok;
         }
 
-        _acl.Clear();
-        CoordErrorCode code = AclRules.Resolve(encoded, identities, core.Budget.Limits, _acl);
-        if (code == CoordErrorCode.Ok)
+        if (_last.Entry == core.LastApplied && encoded.SequenceEqual(_requested.Written))
         {
-            acl = core.Tree.Acls.Intern(_acl.Written);
+            acl = _last.List;
+            return CoordErrorCode.Ok;
         }
 
-        return code;
+        _acl.Clear();
+        CoordErrorCode code = AclRules.Resolve(encoded, identities, core.Budget.Limits, _acl);
+        if (code != CoordErrorCode.Ok)
+        {
+            return code;
+        }
+
+        // A few bytes of `auth` may become a list of many kilobytes.
+        if (!core.Budget.TryNameList(AclList.BytesOf(_acl.Written)))
+        {
+            return CoordErrorCode.BadArguments;
+        }
+
+        acl = core.Tree.Acls.Intern(_acl.Written);
+        _requested.Clear(CoordLimits.MaxAclBytes);
+        _requested.WriteRaw(encoded);
+        _last = (acl, core.LastApplied);
+        return CoordErrorCode.Ok;
     }
 }

@@ -134,9 +134,13 @@ internal sealed class KeeperWrites(TreeCore core, ZnodeCreation creation, ZnodeW
     // Quotas may be among these znodes. All are counted before the first is deleted, so the order makes no difference.
     private void Delete(List<Znode> doomed)
     {
-        foreach (Znode node in doomed)
+        // Counting rewrites statistics, which may be among them, too.
+        int[]? lengths = core.FeatureLevel >= FeatureLevels.Lists && quotas.Exist
+            ? [.. doomed.Select(static node => node.Data.Length)]
+            : null;
+        for (int i = 0; i < doomed.Count; i++)
         {
-            quotas.Leave(node);
+            quotas.Leave(doomed[i], lengths?[i] ?? doomed[i].Data.Length);
         }
 
         for (int i = doomed.Count - 1; i >= 0; i--)

@@ -46,11 +46,14 @@ internal sealed class Quotas
             yield break;
         }
 
-        const int Most = 1000;
-        foreach (Znode node in _quotas!.Value.SelfAndBelow().Take(Most))
+        const int MostZnodes = 1000;
+        const int MostPathBytes = 256 * 1024;
+        long pathBytes = 0;
+        foreach (Znode node in _quotas!.Value.SelfAndBelow(MostZnodes))
         {
-            if (node.FindChild("zookeeper_limits"u8) is { } limitsNode)
+            if (pathBytes < MostPathBytes && node.FindChild("zookeeper_limits"u8) is { } limitsNode)
             {
+                pathBytes += node.PathLength;
                 QuotaFigures limits = FiguresOf(limitsNode);
                 QuotaFigures usage = node.FindChild("zookeeper_stats"u8) is { } stats ? FiguresOf(stats) : default;
                 yield return new QuotaReport(
@@ -153,7 +156,9 @@ internal sealed class Quotas
     /// Notes that one of many znodes is deleted. <see cref="EndRun"/> updates the statistics later, because most of
     /// these znodes count towards the same quota.
     /// </summary>
-    public void Leave(Znode node)
+    /// <param name="node">The znode.</param>
+    /// <param name="bytes">The length of its data.</param>
+    public void Leave(Znode node, int bytes)
     {
         if (!Exist)
         {
@@ -166,7 +171,7 @@ internal sealed class Quotas
             _foldersAt = 0;
         }
 
-        Count(_paths.Of(node), -node.Data.Length, -1);
+        Count(_paths.Of(node), -bytes, -1);
     }
 
     /// <summary>Updates the statistics, once all of these znodes are deleted.</summary>

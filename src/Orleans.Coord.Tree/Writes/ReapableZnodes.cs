@@ -10,13 +10,16 @@ internal sealed class ReapableZnodes(TreeCore core, ZnodeWrites writes)
 {
     private int _cursor;
 
+    // How many znodes the current round has not looked at.
+    private int _left;
+
     /// <summary>See <see cref="CoordStateMachine.CollectReapable"/>.</summary>
-    public void Collect(long nowMs, int max, List<byte[]> paths)
+    public bool Collect(long nowMs, int max, List<byte[]> paths)
     {
         const int LooksPerPath = 16;
         long looks = Math.Min(core.Tree.Reapable.Count, (long)max * LooksPerPath);
-        int found = 0;
-        for (; looks > 0 && found < max; looks--)
+        _left = _left > 0 ? _left : core.Tree.Reapable.Count;
+        for (int found = 0; looks > 0 && found < max; looks--, _left--)
         {
             if (_cursor >= core.Tree.Reapable.Count)
             {
@@ -30,6 +33,9 @@ internal sealed class ReapableZnodes(TreeCore core, ZnodeWrites writes)
                 found++;
             }
         }
+
+        _left = Math.Min(_left, core.Tree.Reapable.Count);
+        return _left > 0;
     }
 
     private static bool IsReapable(Znode node, long nowMs) => node.ChildCount == 0 && node.Kind switch

@@ -5,18 +5,35 @@ namespace Orleans.Coord.Tree;
 /// <summary>What a write is going to do, read from its bytes alone, for the code that orders writes.</summary>
 public static class WriteShape
 {
-    /// <summary>The operation that a numbered write wraps. Returns any other operation unchanged.</summary>
+    /// <summary>Whether a write frees room and takes none. A multi may contain only deletes and checks.</summary>
     /// <param name="op">The operation on the wire.</param>
     /// <param name="body">Its body.</param>
-    public static OpCode Unwrap(OpCode op, ReadOnlySpan<byte> body)
+    public static bool FreesRoom(OpCode op, ReadOnlySpan<byte> body)
     {
-        if (op != OpCode.Numbered)
+        var reader = new JuteReader(body);
+        if (op == OpCode.Numbered)
         {
-            return op;
+            op = WrappedRequest.Read(op, ref reader).Op;
         }
 
-        var reader = new JuteReader(body);
-        return WrappedRequest.Read(op, ref reader).Op;
+        if (op != OpCode.Multi || !MultiFormat.IsMultiOfWrites(reader.Rest))
+        {
+            return Operation.Of(op).FreesRoom;
+        }
+
+        bool frees = false;
+        while (MultiFormat.NextHeader(ref reader, out OpCode part))
+        {
+            if (Operation.Of(part).Creates || part == OpCode.SetData)
+            {
+                return false;
+            }
+
+            frees |= Operation.Of(part).FreesRoom;
+            MultiHeader.Skip(part, ref reader);
+        }
+
+        return frees;
     }
 
     /// <summary>Whether a request would create an ephemeral znode. False if it cannot be read.</summary>
@@ -59,6 +76,7 @@ public static class WriteShape
         // Bytes that go to the disks of all members take longer than the changes in the tree.
         const int OrdinaryBytes = 4096;
         const int BytesPerZnode = 512;
+        const int OrdinaryIdentityBytes = 512;
         int bytes = body.Length + identityBytes;
         long weight = 0;
         var reader = new JuteReader(body);
@@ -81,6 +99,8 @@ public static class WriteShape
             }
         }
 
+        weight += identityBytes > OrdinaryIdentityBytes ? WeighAuth(body, identityBytes) : 0;
+
         // Small writes of one znode are counted by their size alone.
         weight += weight > 1 || bytes > OrdinaryBytes ? bytes / BytesPerZnode : 0;
         return (int)Math.Clamp(weight, 1, int.MaxValue);
@@ -93,6 +113,13 @@ public static class WriteShape
         ReadOnlySpan<byte> path = reader.ReadString();
         long znodes = op == OpCode.RemoveRecursive && tree.Find(path) is { } root ? 1 + root.Below : 1;
         return znodes + (znodes * watches.WatchersOf(path) / EventsPerZnode);
+    }
+
+    // Each `auth` in an access control list becomes the caller's identities.
+    private static long WeighAuth(ReadOnlySpan<byte> body, int identityBytes)
+    {
+        const int ListBytesPerZnode = 128;
+        return (long)body.Count("\0\0\0\u0004auth"u8) * identityBytes / ListBytesPerZnode;
     }
 
     // Each name of a path is looked up.

@@ -3,8 +3,8 @@ namespace Orleans.Coord.Tree;
 /// <summary>
 /// Some of a znode's children, by slot. It is a hash table with open addressing and linear probing, at most three
 /// quarters full. A removal shifts back what follows, so there are no tombstones. A bucket with more than
-/// <see cref="MaxCount"/> children keeps them in the order of their names instead, and each operation takes time in
-/// proportion to the logarithm of their number.
+/// <see cref="MaxCount"/> children, or with many that have nearly the same hash, keeps them in the order of their names
+/// instead. Each operation then takes time in proportion to the logarithm of their number.
 /// <para>
 /// A child's record may be anywhere in memory, and the processor waits long for it. So the bucket keeps the last bits
 /// of each child's hash, and a look-up reads only the record of the child that it wants.
@@ -16,6 +16,9 @@ internal class ChildBucket
     public const int MaxCount = 192;
 
     private const int MinCapacity = 4;
+
+    // Only a client that chooses its names by their hashes gets so many with the same mark.
+    private const int MaxAlike = 6;
 
     // A bucket that has become this empty shrinks, so that listing a few children never costs a pass over many places.
     private const int ShrinkBelow = 16;
@@ -43,7 +46,7 @@ internal class ChildBucket
     public ReadOnlySpan<int> Filled => _placeOf is null ? _places : _places.AsSpan(0, Held);
 
     /// <summary>Whether the next child should go to another bucket, if possible.</summary>
-    public bool IsFull => Held >= MaxCount && _placeOf is null;
+    public bool IsFull => Held == MaxCount;
 
     /// <summary>Whether it keeps its children in the order of their names.</summary>
     public bool IsOrdered => _placeOf is not null;
@@ -128,7 +131,7 @@ internal class ChildBucket
     /// <summary>Adds a child that is not there yet.</summary>
     public void Put(int slot, ulong pathHash, ChildNames names)
     {
-        if (IsFull)
+        if (_placeOf is null && (IsFull || CountAlike((ushort)pathHash) == MaxAlike))
         {
             Order(names);
         }
@@ -187,6 +190,19 @@ internal class ChildBucket
             _places = [.. _places];
             _isListed = false;
         }
+    }
+
+    // A look-up reads the record of each of them.
+    private int CountAlike(ushort mark)
+    {
+        int mask = _places.Length - 1;
+        int count = 0;
+        for (int at = mark & mask; _places[at] != 0; at = (at + 1) & mask)
+        {
+            count += _marks[at] == mark ? 1 : 0;
+        }
+
+        return count;
     }
 
     private void Place(int child, ushort mark)

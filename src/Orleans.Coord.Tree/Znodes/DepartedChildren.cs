@@ -6,7 +6,7 @@ namespace Orleans.Coord.Tree;
 /// The deleted children of a znode that lists still contain. All lists share one copy of a child, so a deletion costs
 /// the same however many lists are being read.
 /// </summary>
-internal sealed class DepartedChildren
+internal sealed class DepartedChildren(ZnodeStore store)
 {
     // In the order in which they began.
     private readonly List<ListedChildren> _lists = [];
@@ -30,7 +30,7 @@ internal sealed class DepartedChildren
         long since = _lists.Count == 0 ? long.MaxValue : _lists[0].Since;
         while (_departed.TryPeek(out DepartedZnode? oldest) && oldest.Number < since)
         {
-            _departed.Dequeue();
+            store.DepartedBytes -= _departed.Dequeue().Bytes;
             if (oldest.Next is { } next)
             {
                 next.Before = null;
@@ -65,6 +65,7 @@ internal sealed class DepartedChildren
 
         newest = departed;
         _departed.Enqueue(departed);
+        store.DepartedBytes += departed.Bytes;
     }
 
     /// <summary>
@@ -87,6 +88,13 @@ internal sealed class DepartedChildren
 /// <param name="number">How many children of the same parent departed before it.</param>
 internal sealed class DepartedZnode(Znode znode, long number)
 {
+    private const int OwnBytes = 256;
+
+    private readonly ReadOnlyMemory<byte> _data =
+        znode.Store.LargeBodyOf(znode.Slot)?.Data ?? znode.Data.Bytes.ToArray();
+
+    private readonly bool _isNull = znode.Data.IsNull;
+
     public int Slot { get; } = znode.Slot;
 
     public long Number { get; } = number;
@@ -99,9 +107,12 @@ internal sealed class DepartedZnode(Znode znode, long number)
 
     public byte[] Name { get; } = znode.Name.ToArray();
 
-    public byte[]? Data { get; } = znode.Data.ToArray();
+    public ZnodeData Data => new(_data.Span, _isNull);
 
     public ZnodeFields Fields { get; } = znode.Fields;
 
     public AclList Acl { get; } = znode.Acl;
+
+    /// <summary>The memory that it keeps, roughly.</summary>
+    public long Bytes => (long)OwnBytes + Name.Length + _data.Length + Acl.Weight;
 }

@@ -69,7 +69,7 @@ internal sealed class ListedChildren
     {
         if (_departed is null && _table is not null)
         {
-            _departed = _table.Departed ??= new DepartedChildren();
+            _departed = _table.Departed ??= new DepartedChildren(_store!);
             _departed.Begin(this);
         }
     }
@@ -97,5 +97,5 @@ internal readonly struct ListedChild(Znode child, DepartedZnode? departed)
 
     public bool HasChildren => departed is null && child.ChildCount > 0;
 
-    public Stat ToStat() => departed?.Fields.ToStat(departed.Data?.Length ?? 0, childCount: 0) ?? child.ToStat();
+    public Stat ToStat() => departed?.Fields.ToStat(departed.Data.Length, childCount: 0) ?? child.ToStat();
 }

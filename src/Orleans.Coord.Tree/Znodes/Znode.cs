@@ -108,16 +108,18 @@ internal readonly record struct Znode(ZnodeStore Store, int Slot)
         fields.ToStat(data.Length, Store.Tables[fields.Children]?.Count ?? 0);
 
     /// <summary>This znode and all below it, parents before their children. None may come or go meanwhile.</summary>
-    public IEnumerable<Znode> SelfAndBelow()
+    /// <param name="most">How many to look at.</param>
+    public IEnumerable<Znode> SelfAndBelow(int most = int.MaxValue)
     {
         var waiting = new Stack<Znode>();
         waiting.Push(this);
+        int found = 1;
         while (waiting.TryPop(out Znode node))
         {
             yield return node;
-            foreach (Znode child in node.Children)
+            for (ChildList.Enumerator child = node.Children.GetEnumerator(); found < most && child.MoveNext(); found++)
             {
-                waiting.Push(child);
+                waiting.Push(child.Current);
             }
         }
     }

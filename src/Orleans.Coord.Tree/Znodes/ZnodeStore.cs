@@ -29,6 +29,9 @@ internal sealed class ZnodeStore(AclTable acls)
     /// <summary>Bytes of memory for the records.</summary>
     public long Bytes => _cells.Bytes;
 
+    /// <summary>Bytes of the deleted znodes that unfinished lists still contain.</summary>
+    public long DepartedBytes { get; set; }
+
     /// <summary>Whether the slot has a znode that is not deleted.</summary>
     public bool Has(int slot) =>
         (uint)slot < (uint)Registry.HighWater

@@ -56,6 +56,9 @@ internal sealed partial class ZnodeTree
     /// <summary>Bytes of memory for the znodes' records.</summary>
     public long RecordBytes => _store.Bytes;
 
+    /// <summary>See <see cref="CoordStateMachine.MemoryBytes"/>.</summary>
+    public long MemoryBytes => DataSize + Acls.Bytes + _store.DepartedBytes + (200L * Count);
+
     /// <summary>The znode with this slot.</summary>
     public Znode? this[int slot] => _store.Has(slot) ? new Znode(_store, slot) : null;
 

@@ -4,9 +4,9 @@ using Orleans.Coord.Tree;
 namespace Orleans.Coord.Simulation;
 
 /// <summary>
-/// What hostile clients must not achieve: an entry that throws or does more than it may, a state that holds more than
-/// it may, a session that lives again after its end. A state machine of its own applies every entry that is committed;
-/// it also tells the model what hostile entries did.
+/// What hostile clients must not achieve: an entry that throws, an entry or a turn that does more than it may, a state
+/// that holds more than it may, a session that lives again after its end. A state machine of its own applies every
+/// entry that is committed; it also tells the model what hostile entries did.
 /// </summary>
 internal sealed class HostileChecker
 {
@@ -17,6 +17,10 @@ internal sealed class HostileChecker
     private readonly CallerIdentities _ordinary = new("127.0.0.1");
     private readonly JuteWriter _reply = new();
     private readonly Dictionary<CoordErrorCode, int> _refusals = [];
+
+    // How many znodes each entry has changed, and where each member's last turn has ended.
+    private readonly Dictionary<long, int> _changed = [];
+    private readonly Dictionary<int, (CoordStateMachine Machine, long Applied)> _turns = [];
 
     public HostileChecker(SimWorld world)
     {
@@ -54,6 +58,7 @@ internal sealed class HostileChecker
         List<ModelChange> changes = ChangesOf(index, _super);
         if (changes.Count > 0)
         {
+            _changed[index] = changes.Count;
             List<ModelChange> seen = ChangesOf(index, _ordinary);
             changes = [.. changes.Select(change => change with { IsHidden = !seen.Contains(change) })];
         }
@@ -70,6 +75,9 @@ internal sealed class HostileChecker
         Unless(bytes <= limits.Bytes || changes.Count == 1, what + $"moved {bytes} bytes of paths");
         Unless(
             _machine.Budget.Judgements <= limits.Judgements, what + $"made {_machine.Budget.Judgements} comparisons");
+        Unless(
+            _machine.Budget.AclBytes <= limits.WriteAclBytes || _machine.FeatureLevel < FeatureLevels.Lists,
+            what + $"named {_machine.Budget.AclBytes} bytes of lists");
         return (changes, _result.IsEndUnfinished);
     }
 
@@ -77,6 +85,7 @@ internal sealed class HostileChecker
     public void AfterTurn(SimProcess process)
     {
         CoordStateMachine machine = process.Replica.Machine;
+        CheckTurn(process.Id, machine);
         // A full store, and then an equal share of it for each; and each may go beyond its share once.
         const int OneResult = 1000;
         long most = (2 * SimOptions.TinyLimits.ResultBytes) + (machine.Sessions.Count * OneResult);
@@ -94,6 +103,27 @@ internal sealed class HostileChecker
                 !_world.Model.HasEnded(hostile.SessionId) || !machine.Sessions.TryGet(hostile.SessionId, out _),
                 $"member {process.Id} lets session 0x{hostile.SessionId:x} live after its end");
         }
+    }
+
+    // A turn applies entries until its work is used up. So all but the last one must fit into it.
+    private void CheckTurn(int member, CoordStateMachine machine)
+    {
+        // No change of a znode takes less.
+        const int LeastWork = 500;
+        if (_turns.TryGetValue(member, out (CoordStateMachine Machine, long Applied) last) && last.Machine == machine)
+        {
+            long changed = 0;
+            for (long index = last.Applied + 1; index < machine.LastApplied; index++)
+            {
+                changed += _changed.GetValueOrDefault(index);
+            }
+
+            Unless(
+                changed * LeastWork < SimOptions.TinyApplyWork,
+                $"member {member} applied entry {machine.LastApplied} in a turn that had changed {changed} znodes");
+        }
+
+        _turns[member] = (machine, machine.LastApplied);
     }
 
     private List<ModelChange> ChangesOf(long index, CallerIdentities who)

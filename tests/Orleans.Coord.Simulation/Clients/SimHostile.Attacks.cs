@@ -51,7 +51,7 @@ internal sealed partial class SimHostile
                 Remove();
                 break;
             case 7:
-                Send(OpCode.Create, WithList(Name(), _random.Between(1, Limits.AclEntries + 2)));
+                NameLists();
                 break;
             case 8:
                 Judge();
@@ -124,6 +124,15 @@ internal sealed partial class SimHostile
         {
             Send(OpCode.Multi, RequestBody.Multi((OpCode.RemoveRecursive, all), (OpCode.Check, impossible)));
         }
+    }
+
+    // One list that may be too long, and several that may be too much together.
+    private void NameLists()
+    {
+        int entries = _random.Between(1, Limits.AclEntries + 2);
+        Send(OpCode.Create, WithList(Name(), entries));
+        Send(OpCode.Multi, RequestBody.Multi([.. Enumerable.Range(0, Limits.Znodes).Select(
+            i => (OpCode.CreateIfNotExists, WithList($"{Deep}/{i}", entries)))]));
     }
 
     private void Judge()

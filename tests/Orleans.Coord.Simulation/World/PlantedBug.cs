@@ -30,6 +30,7 @@ public enum PlantedBug
     IgnoreTouches,
     NeverResend,
     ReadLocally,
+    ApplyAll,
     AdmitOldGeneration,
     AdmitOutOfOrder,
     ExpireMoved,
@@ -62,7 +63,7 @@ public static class PlantedBugs
 {
     /// <summary>Whether only hostile clients can bring it to light.</summary>
     public static bool NeedsHostiles(this PlantedBug bug) =>
-        bug is PlantedBug.IgnoreBudget or PlantedBug.KeepAllResults or PlantedBug.ReviveEnding;
+        bug is PlantedBug.IgnoreBudget or PlantedBug.KeepAllResults or PlantedBug.ReviveEnding or PlantedBug.ApplyAll;
 
     internal static RaftFaults InRaft(this PlantedBug bug) => Named<RaftFaults>(bug);
 

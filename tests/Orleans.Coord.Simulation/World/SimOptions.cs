@@ -240,6 +240,7 @@ public sealed record SimOptions
         PathNames = 6,
         AclEntries = 4,
         AclBytes = 400,
+        WriteAclBytes = 2_000,
         Znodes = 8,
         EndZnodes = 5,
         Bytes = 600,
@@ -249,6 +250,9 @@ public sealed record SimOptions
         QuotaBytes = 64,
         ResultBytes = 40_000,
     };
+
+    /// <summary>The work after which a turn applies no further entry, where hostile clients are.</summary>
+    internal static long TinyApplyWork => 3_000;
 
     /// <summary>How much history a member has: small blocks, so that they are used again and again.</summary>
     internal ChangeLimits HistoryLimits => new()
@@ -287,7 +291,7 @@ public sealed record SimOptions
         EntryLimits = Hostiles > 0 ? TinyLimits : null,
         AlwaysPrefetch = true,
         MaxEntryEvents = Hostiles > 0 ? 64 : null,
-        ApplyWork = Hostiles > 0 ? 3_000 : long.MaxValue,
+        ApplyWork = Hostiles > 0 ? TinyApplyWork : long.MaxValue,
         DigestEvery = 8,
         MaxEntryBytes = EntryBytes,
         SnapshotSliceZnodes = SnapshotSlice,

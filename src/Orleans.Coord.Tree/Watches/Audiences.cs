@@ -1,0 +1,67 @@
+namespace Orleans.Coord.Tree;
+
+/// <summary>
+/// The sessions that wait for certain events at a path. One entry may have thousands of events for the same path, and
+/// thousands of sessions may watch it for other events. So the entry looks at those sessions only once.
+/// </summary>
+internal sealed class Audiences
+{
+    // Remembering costs more than it gains for a few sessions, and a few questions.
+    private const int Few = 16;
+
+    private readonly List<Watcher> _few = [];
+    private Dictionary<(List<Watcher> All, WatchKinds Kinds), List<Watcher>>? _known;
+    private int _questions;
+
+    /// <summary>How often this entry has looked at a session that waits for other events.</summary>
+    public long Passed { get; private set; }
+
+    /// <summary>Forgets everything, because watches may have been added.</summary>
+    public void Clear() => (_known, _questions, Passed) = (null, 0, 0);
+
+    /// <summary>The sessions that have one of these kinds of watch. The list is valid until the next call.</summary>
+    /// <param name="path">The watched path.</param>
+    /// <param name="all">All sessions that watch it.</param>
+    /// <param name="kinds">The kinds.</param>
+    public List<Watcher> Of(byte[] path, List<Watcher> all, WatchKinds kinds)
+    {
+        if (++_questions <= Few && all.Count <= Few)
+        {
+            _few.Clear();
+            _few.AddRange(all);
+            return Keep(_few, path, kinds);
+        }
+
+        _known ??= [];
+        if (!_known.TryGetValue((all, kinds), out List<Watcher>? audience))
+        {
+            _known.Add((all, kinds), audience = [.. all]);
+        }
+        else if (kinds == WatchKinds.PersistentRecursive)
+        {
+            // No event spends such a watch.
+            audience.RemoveAll(static watcher => watcher.HasLeft);
+            return audience;
+        }
+
+        return Keep(audience, path, kinds);
+    }
+
+    private List<Watcher> Keep(List<Watcher> audience, byte[] path, WatchKinds kinds)
+    {
+        int kept = 0;
+        for (int i = 0; i < audience.Count; i++)
+        {
+            Watcher watcher = audience[i];
+            if (!watcher.HasLeft && watcher.Paths.TryGetValue(path, out (WatchKinds Kinds, int) watch)
+                && (watch.Kinds & kinds) != 0)
+            {
+                audience[kept++] = watcher;
+            }
+        }
+
+        Passed += audience.Count - kept;
+        audience.RemoveRange(kept, audience.Count - kept);
+        return audience;
+    }
+}

@@ -107,6 +107,20 @@ def large_reads(group):
                     key.data.send(zkwire.get("/large"))
 
 
+def lists_with_data(group):
+    """a crowd that lists sixty megabytes of data each takes little memory"""
+    with crowd(group) as (clients, other):
+        other.must(zkwire.create("/wide"))
+        for number in range(60):
+            other.must(zkwire.create(f"/wide/{number}", bytes(1_000_000)))
+        for client in clients:
+            client.send(hostile.list_with_data("/wide"))
+        suite.eventually(lambda: "unfinished replies" in group.members[-1].log_tail(), "the limit to be reached")
+        write_and_read(other)
+        other.must((hostile.REMOVE_RECURSIVE, zkwire.text("/wide") + zkwire.integer(-1)))
+        assert group.peak_mib() < hostile.MAX_RESIDENT_MIB
+
+
 def large_writes(group):
     """clients that pipeline more large writes than a silo has room for are slowed down, and none is disconnected"""
     def write(client):
@@ -121,7 +135,7 @@ def main():
     options = suite.arguments(__doc__.splitlines()[0]).parse_args()
     report = suite.Report("crowds")
     extra = [*SETTINGS, *options.set]
-    attacks = [unread_output, unfinished_requests, all_watches, large_reads, large_writes]
+    attacks = [unread_output, unfinished_requests, all_watches, large_reads, lists_with_data, large_writes]
     for name, members in (("one silo", [servers.Server("coord", extra)]), ("three silos", servers.silos(3, extra))):
         hostile.run_group(report, options.match, hostile.Group(name, members, long=True), attacks)
     sys.exit(report.finish())

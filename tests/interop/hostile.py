@@ -22,6 +22,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import postgres
@@ -409,6 +410,54 @@ def attack_long_lists_watched(group):
     client.close()
 
 
+def attack_growing_lists(group):
+    """a multi whose short access control lists would become a gigabyte is refused; one that repeats a list is not"""
+    def create(number, rights):
+        entry = zkwire.text("auth") + zkwire.text("")
+        acl = zkwire.vector([zkwire.integer(rights + more) + entry for more in range(4)])
+        return zkwire.CREATE, zkwire.text(f"/grown/{number}") + zkwire.buffer(b"") + acl + zkwire.integer(0)
+
+    client = group.client()
+    client.must(zkwire.create("/grown"))
+    client.send(auth(b"u" * 16_000 + b":secret"))
+    assert client.receive_reply().error == 0
+    client.call(zkwire.multi(*(create(number, 4 * number) for number in range(8000))))
+    assert client.call(zkwire.exists("/grown/0")).error != 0
+    client.must(zkwire.multi(*(create(number, 28) for number in range(8000))))
+    client.must(zkwire.exists("/grown/7999"))
+    client.must((REMOVE_RECURSIVE, zkwire.text("/grown") + zkwire.integer(-1)))
+    client.close()
+
+
+def attack_quota_figures(group):
+    """quotas with the largest numbers, and hundreds of requests for the figures at once, stop no member"""
+    client = group.client()
+    for folder in ("/zookeeper/quota/most", "/zookeeper/quota/most/more"):
+        client.must(zkwire.create(folder))
+        client.must(zkwire.create(folder + "/zookeeper_limits", b"count=%d" % (2 ** 63 - 1)))
+    fill(client, "/zookeeper/quota/crowded", 50_000 if group.long else 2000)
+    with ThreadPoolExecutor(50) as askers:
+        answers = list(askers.map(lambda number: servers.four_letter_word(group.port(number), "srvr"), range(300)))
+    assert all("Node count" in answer for answer in answers), answers
+    client.close()
+
+
+def attack_watchers_of_other_events(group):
+    """hundreds of sessions watch a znode's data, while one write after the other changes thousands of its children"""
+    client = group.client(-1)
+    client.must(zkwire.create("/passed"))
+    watchers = [group.client(-1) for _ in range(400 if group.long else 50)]
+    for watcher in watchers:
+        watcher.must(zkwire.get("/passed", watch=True))
+    for change in (zkwire.create, zkwire.delete):
+        client.must(zkwire.multi(*(change(f"/passed/{number}") for number in range(15_000))))
+    client.must(zkwire.delete("/passed"))
+    for watcher in watchers:
+        assert watcher.receive().xid == -1
+        watcher.close()
+    client.close()
+
+
 def attack_silent(group):
     """connections that say nothing are closed, and newcomers served"""
     silent = [socket.create_connection((zkwire.HOST, group.port(number))) for number in range(300)]
@@ -609,6 +658,25 @@ def test_few_descriptors_of_orleans():
             connection.close()
         client.close()
         assert server.running, server.log_tail()
+
+
+def test_strangers_at_orleans_ports():
+    """connections that send one byte to Orleans' ports keep no restarted silo out of its cluster"""
+    members = servers.silos(3, SETTINGS, descriptors=600)
+    ports = [servers.free_port() for _ in members]
+    for member, port in zip(members, ports):
+        member._extra.append(f"Coord:SiloPort={port}")
+    with Group("three Orleans silos", members, long=False).running(), contextlib.ExitStack() as strangers:
+        members[0].kill()
+        for port in ports[1:] * 100:
+            with contextlib.suppress(ConnectionError):
+                strangers.enter_context(socket.create_connection((zkwire.HOST, port))).sendall(b"\x7f")
+        # A silo that starts would try again for long, and so outwait them. This shows at once whether there is room.
+        for port in ports[1:]:
+            with contextlib.suppress(TimeoutError), socket.create_connection((zkwire.HOST, port), 1) as newcomer:
+                assert newcomer.recv(1), "a new connection was closed at once"
+        members[0].launch()
+        members[0].wait_ready()
 
 
 def through_orleans():

@@ -21,6 +21,22 @@ internal static class Database
         "SELECT count(*) FROM OrleansQuery WHERE QueryKey = 'MembershipReadAllKey' "
         + "OR (QueryKey = 'WriteToStorageKey' AND QueryText LIKE '%coord_record%')";
 
+    /// <summary>
+    /// The connection string for the replicas' data. They run the same few statements all the time, and the database
+    /// takes longer to plan them than to run them. What the operator has set stays.
+    /// </summary>
+    public static string ForReplicas(string connectionString)
+    {
+        var tuned = new NpgsqlConnectionStringBuilder { MaxAutoPrepare = 16, NoResetOnClose = true };
+        var chosen = new NpgsqlConnectionStringBuilder(connectionString);
+        foreach (string key in chosen.Keys)
+        {
+            tuned[key] = chosen[key];
+        }
+
+        return tuned.ConnectionString;
+    }
+
     /// <summary>Creates what Orleans' clustering and grain storage need, or updates it. May be repeated.</summary>
     /// <exception cref="StartupException">The database cannot be reached or used. The message says why.</exception>
     public static async Task InitializeAsync(string connectionString)

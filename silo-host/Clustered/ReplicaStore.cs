@@ -32,7 +32,7 @@ internal sealed partial class ReplicaStore(IServiceProvider silo, CoordSettings 
         silo.AddAdoNetGrainStorage(ProviderName, options =>
         {
             options.Invariant = Database.Invariant;
-            options.ConnectionString = settings.Database;
+            options.ConnectionString = Database.ForReplicas(settings.Database);
             options.GrainStorageSerializer = new RecordSerializer();
             options.DeleteStateOnClear = true;
         });

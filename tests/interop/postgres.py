@@ -36,7 +36,7 @@ class Postgres:
         self._run("pg_ctl", "start", "--wait", "--silent", f"--log={self.folder}/log",
                   f"--options=-p {self.port} -k {self.folder} -c listen_addresses=127.0.0.1 "
                   # As docs/ORLEANS.md recommends.
-                  "-c backend_flush_after=256kB")
+                  "-c backend_flush_after=256kB -c wal_init_zero=off")
 
     def stop(self):
         self._run("pg_ctl", "stop", "--mode=immediate", "--wait")

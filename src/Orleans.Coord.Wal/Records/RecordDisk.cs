@@ -17,6 +17,9 @@ public sealed class RecordDisk : IDisk, IDisposable
     // Blocks that are written at once. A database has a limited number of connections for all replicas.
     private const int BlocksAtOnce = 8;
 
+    // No client waits for a snapshot, but all wait for the log, which shares the database with it.
+    private const int OtherBlocksAtOnce = 2;
+
     private readonly IRecordStore _store;
     private readonly string _owner;
     private readonly Action<Exception?> _availability;
@@ -211,7 +214,8 @@ public sealed class RecordDisk : IDisk, IDisposable
         ILookup<bool, (long Block, byte[] Content)> blocks =
             file.ToSeal().ToLookup(static one => one.Content.AsSpan().IndexOfAnyExcept((byte)0) < 0);
         List<(long Block, BlockId? Id)> written = [.. blocks[true].Select(static one => (one.Block, (BlockId?)null))];
-        foreach ((long Block, byte[] Content)[] some in blocks[false].Chunk(BlocksAtOnce))
+        bool isLog = FileNames.IsSegment(Path.GetFileName(file.Path), out _);
+        foreach ((long Block, byte[] Content)[] some in blocks[false].Chunk(isLog ? BlocksAtOnce : OtherBlocksAtOnce))
         {
             BlockId[] ids = WriteBlocks([.. some.Select(static one => one.Content)]);
             written.AddRange(some.Zip(ids, static (one, id) => (one.Block, (BlockId?)id)));

@@ -84,8 +84,9 @@ public static partial class CoordLimits
 
     /// <summary>
     /// Znodes that concurrent large writes of one member's clients may change together. Every 512 bytes of such a write
-    /// count as one znode. So do every 16 clients with a watch event, and every 16 names of a path in a multi. A write
-    /// that counts for more than the limit runs alone. In a group of several members, each has half of it.
+    /// count as one znode. So do every 16 clients with a watch event, every 16 names of a path in a multi, and every
+    /// 4 KiB of large reads that wait before the write. A write that counts for more than the limit runs alone. In a
+    /// group of several members, each has half of it.
     /// </summary>
     [Limit(LimitTopic.Clients, "", "Further such writes wait. Small writes of a single znode do not")]
     public const int HeavyWriteZnodes = 4_000;

@@ -233,7 +233,7 @@ public sealed partial class CoordStateMachine
 
         _sessions.EndWatches(result);
         Budget.Visits += Watches.EndEntry();
-        result.Work = ReadWork.OfEntry(Budget, result.Events.Count);
+        result.Work = ReadWork.OfEntry(Budget, result.Events.Count) + ReadWork.Bytes(result.Body.Length);
         _core.Triggers.Clear();
         Tree.EndEntry();
         if (DigestLog.IsDue(index))
@@ -265,10 +265,15 @@ public sealed partial class CoordStateMachine
     public int WeightOf(OpCode op, ReadOnlySpan<byte> body, int identityBytes) =>
         WriteShape.Weigh(Tree, Watches, op, body, identityBytes);
 
+    /// <summary>Estimates the work of a read in the same unit. It is 0 unless the reply would be large now.</summary>
+    public int WeightOfRead(OpCode op, ReadOnlySpan<byte> body) => _reads.Weigh(op, body);
+
     /// <summary>Whether a numbered write has run before, so that running it again only repeats its answer.</summary>
     /// <param name="sessionId">The session.</param>
     /// <param name="body">The body of a request with <see cref="OpCode.Numbered"/>.</param>
-    public bool HasRun(long sessionId, ReadOnlySpan<byte> body) => _numbered.HasRun(sessionId, body);
+    /// <param name="answerBytes">The size of that answer; otherwise 0.</param>
+    public bool HasRun(long sessionId, ReadOnlySpan<byte> body, out int answerBytes) =>
+        _numbered.HasRun(sessionId, body, out answerBytes);
 
     /// <summary>
     /// Runs exists, getData, getACL, getChildren, getChildren2, multiRead, getEphemerals, getAllChildrenNumber or

@@ -45,6 +45,67 @@ public sealed class CrowdedTurnTests
         });
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Large_reads_behind_the_writes_of_many_clients_are_divided_over_turns(bool writeAgain)
+    {
+        const int LargeBytes = 900_000;
+        var silo = new TestSilo();
+        TestClient first = silo.Join();
+        first.AddCreate("/large", new string('x', LargeBytes));
+        first.Send();
+        var turn = new OpenTurn();
+        TestClient[] clients = [.. Enumerable.Range(0, 60).Select(_ => new TestClient(turn))];
+        turn.Run(silo, clients, client => client.Hello());
+        silo.Sync();
+        Assert.All(clients, client => Assert.True(client.Welcomed()));
+        turn.Run(silo, clients, client =>
+        {
+            client.AddSet("/", "1");
+            client.AddGet("/large");
+            _ = writeAgain ? client.AddSet("/", "2") : 0;
+            client.Send();
+        });
+        long token = silo.Store.Sync();
+        silo.RawTurn(replica => replica.Persisted(token));
+
+        Assert.InRange(clients.Count(client => client.Output.Length > LargeBytes), 1, 30);
+        silo.Sync();
+        Assert.All(clients, client =>
+        {
+            Assert.Equal((CoordErrorCode.Ok, LargeBytes), (client.Next().Code, client.Next().Text.Length));
+            Assert.True(!writeAgain || client.Next().Code == CoordErrorCode.Ok);
+        });
+    }
+
+    [Fact]
+    public void A_crowd_that_has_asked_for_little_and_now_asks_for_much_lets_the_others_pass()
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 200_000 });
+        TestClient first = silo.Join();
+        first.AddCreate("/large", new string('x', 100_000));
+        first.Send();
+        var turn = new OpenTurn();
+        TestClient[] clients = [.. Enumerable.Range(0, 60).Select(_ => new TestClient(turn))];
+        turn.Run(silo, clients, client => client.Hello());
+        silo.Sync();
+        Assert.All(clients, client => Assert.True(client.Welcomed()));
+        void Get(Func<TestClient, string> path) => turn.Run(silo, clients, client =>
+        {
+            client.AddGet(path(client));
+            client.Send();
+        });
+        Get(static _ => "/");
+        Assert.All(clients, client => Assert.Equal(CoordErrorCode.Ok, client.Next().Code));
+
+        Get(client => client == clients[^1] ? "/" : "/large");
+        silo.RawTurn(static _ => { });
+        Assert.True(clients[^1].HasFrame);
+        silo.Sync();
+        Assert.All(clients, client => Assert.Equal(CoordErrorCode.Ok, client.Next().Code));
+    }
+
     [Fact]
     public void Large_writes_that_have_to_wait_are_not_all_looked_at_in_one_turn()
     {

@@ -143,7 +143,7 @@ public sealed class FairnessTests
         int atOnce = client.Output.Length - before;
         silo.Sync();
         Assert.All(xids, xid => Assert.Equal(xid, client.Next().Xid));
-        Assert.InRange(atOnce, 1, (client.Output.Length - before) / 2);
+        Assert.InRange(atOnce, 0, (client.Output.Length - before) / 2);
     }
 
     [Fact]

@@ -166,8 +166,8 @@ public sealed class NumberedWriteTests
         var restored = new Harness(CoordStateMachine.Restore(Harness.Finish(snapshot, 2)));
         Assert.Equal(digest, restored.Machine.Digest);
         restored.Attach(Session);
-        Assert.True(restored.Machine.HasRun(Session, Wrap(2, 1, OpCode.Create, create)));
-        Assert.False(restored.Machine.HasRun(Session, Wrap(3, 1, OpCode.Create, create)));
+        Assert.True(restored.Machine.HasRun(Session, Wrap(2, 1, OpCode.Create, create), out _));
+        Assert.False(restored.Machine.HasRun(Session, Wrap(3, 1, OpCode.Create, create), out _));
         restored.Write(OpCode.Numbered, Wrap(1, 1, OpCode.Create, create), Session);
         Assert.Equal(first, restored.Result.Body.Written.ToArray());
         restored.Write(OpCode.Numbered, Wrap(2, 1, OpCode.Create, create), Session);

@@ -111,6 +111,12 @@ internal sealed class ClientSession(IClientConnection connection, ConnectRequest
     /// <summary>About how many znodes its next write changes; 0 until that is known.</summary>
     public int Asks { get; set; }
 
+    /// <summary>The weight of the reads that have come since its last write, and have had to wait.</summary>
+    public long ReadsWeight { get; set; }
+
+    /// <summary>The highest number of a numbered write that this connection has sent to the log.</summary>
+    public long LastNumber { get; set; }
+
     /// <summary>Syncs among the pending requests.</summary>
     public int Barriers { get; set; }
 

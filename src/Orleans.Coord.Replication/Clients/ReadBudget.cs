@@ -13,6 +13,9 @@ internal sealed class ReadBudget(long turnWork)
     /// <summary>What it costs to receive a request that waits for the leader, or for an earlier request.</summary>
     public const long CostOfWaiting = 1_000;
 
+    /// <summary>From this weight on, in znodes, a read is large. That is a reply of 64 KiB, or 128 children.</summary>
+    public const int LargeReadWeight = 16;
+
     // What a session still gets in a turn that others have used up.
     private const int FreshPart = 40;
 

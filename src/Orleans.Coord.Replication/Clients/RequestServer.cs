@@ -13,9 +13,6 @@ internal sealed class RequestServer(
     LocalSessions local, Answers answers, ClientOutput output, ReadBudget budget, Authenticator authenticator,
     Resending resending)
 {
-    // What one turn writes to one client before it looks at that client again.
-    private const int TurnOutputBytes = 1 << 20;
-
     // Reads between two writes of a session are answered at once, between the writes' entries. More reads than this
     // delay the second write.
     private const int MaxReadsBeforeWrite = 2048;
@@ -26,13 +23,12 @@ internal sealed class RequestServer(
 
     private readonly List<ClientSession> _stalled = [];
     private readonly List<ClientSession> _resuming = [];
-    private readonly Queue<ClientSession> _ready = [];
-    private readonly Queue<ClientSession> _modest = [];
+    private readonly PausedSessions _paused = new(core, budget);
     private readonly bool _refusesEphemerals =
         core.Options is { LocalSessions: true, LocalSessionsUpgrading: false };
 
     private long _turn;
-    private bool _wasLong;
+    private Action<ClientSession>? _serveReady;
 
     // Whether some of the stalled sessions have waited only because a turn was used up.
     private bool _resumesLater;
@@ -50,7 +46,7 @@ internal sealed class RequestServer(
     }
 
     /// <summary>Whether sessions continue in the next turn.</summary>
-    public bool HasReady => _ready.Count > 0 || _modest.Count > 0 || _resumesLater;
+    public bool HasReady => _paused.AnyReady || _resumesLater;
 
     /// <summary>Whether this turn has done something for clients.</summary>
     public bool HasAnswered => budget.Spent > 0;
@@ -89,7 +85,7 @@ internal sealed class RequestServer(
         if (budget.IsCrowded)
         {
             session.Backlog.Add(frames);
-            PauseUnlessPaused(session);
+            _paused.Pause(session);
             return;
         }
 
@@ -108,32 +104,13 @@ internal sealed class RequestServer(
             {
                 // The client reads, so it is alive.
                 heartbeats.KeepAlive(session);
-                MakeReady(session);
+                _paused.MakeReady(session);
             }
         }
     }
 
-    /// <summary>
-    /// Serves the sessions that had used up their share of an earlier turn, in the order in which they waited and as
-    /// far as this turn allows. Sessions that ask for little have a line of their own.
-    /// </summary>
-    public void ServeReady()
-    {
-        // A short turn follows a long one. So clients that asked during the long one do not wait for a second.
-        int others = _wasLong ? 0 : _ready.Count;
-        bool servesOthers = others > 0;
-        for (int left = _modest.Count; left > 0 && budget.HasTimeForModest; left--)
-        {
-            ServeReady(_modest.Dequeue());
-        }
-
-        for (; others > 0 && budget.HasTimeForReady; others--)
-        {
-            ServeReady(_ready.Dequeue());
-        }
-
-        _wasLong = servesOthers && budget.IsTurnSpent;
-    }
+    /// <summary>Serves the sessions that used up their share of an earlier turn, as far as this one allows.</summary>
+    public void ServeReady() => _paused.Serve(_serveReady ??= ServeReady);
 
     /// <summary>
     /// Entries were applied. Sessions that waited for room, or for an earlier answer, try again, as far as this turn
@@ -207,24 +184,21 @@ internal sealed class RequestServer(
         }
 
         output.JudgeOutput(session, core.Result.Body.Length);
-        Continue(session);
-    }
-
-    /// <summary>A session's request was answered, so the next ones may follow.</summary>
-    public void Continue(ClientSession session)
-    {
-        budget.BeginSlice(session);
-        ServePending(session);
+        if (session.Pending.Count > 0)
+        {
+            ContinueIfTime(session);
+        }
     }
 
     /// <summary>
-    /// Does the same, but in the next turn if this one is used up and no write of the session waits for it.
+    /// A session's request was answered, so the next ones may follow. They do so in the next turn if this one is used
+    /// up and no write of the session waits for them.
     /// </summary>
     public void ContinueIfTime(ClientSession session)
     {
         if (budget.IsTurnSpent && session.PendingWrites == 0)
         {
-            PauseUnlessPaused(session);
+            _paused.Pause(session);
         }
         else
         {
@@ -243,7 +217,7 @@ internal sealed class RequestServer(
         }
         else if (!session.Backlog.IsEmpty)
         {
-            PauseUnlessPaused(session);
+            _paused.Pause(session);
         }
     }
 
@@ -252,6 +226,12 @@ internal sealed class RequestServer(
     {
         budget.BeginSlice(session);
         ServeBacklog(session);
+    }
+
+    private void Continue(ClientSession session)
+    {
+        budget.BeginSlice(session);
+        ServePending(session);
     }
 
     private void ServeReady(ClientSession session)
@@ -280,17 +260,26 @@ internal sealed class RequestServer(
         while (session.Pending.Count > 0 && session.Pending.Head.Kind == PendingKind.Local)
         {
             bool must = session.PendingWrites > 0;
-            if (!must && (session.IsPaused || MustPause(session)))
+            PendingRequest head = session.Pending.Head;
+            if (!must && (session.IsPaused || _paused.MustPause(session)
+                || _paused.PutsOff(session, head.Op, head.Body.Span)))
             {
-                PauseUnlessPaused(session);
+                _paused.Pause(session);
                 return;
             }
 
-            long before = budget.Spent;
+            if (!must && head is { IsLong: false, Code: CoordErrorCode.Ok } && answers.IsLong(head.Op, head.Body.Span))
+            {
+                // The list has grown while the request waited.
+                session.Pending.Head.IsLong = true;
+                session.LongReads++;
+            }
+
+            (long before, int written) = (budget.Spent, session.Connection.Output.Length);
             long allowance = must ? long.MaxValue : budget.Left;
             if (session.Pending.Head.IsLong && !answers.ContinueLong(session, session.Pending.Head, allowance))
             {
-                PauseUnlessPaused(session);
+                _paused.Pause(session);
                 return;
             }
 
@@ -313,7 +302,7 @@ internal sealed class RequestServer(
             ClientSession.Finished(request.Frames);
             if (must && session.State == SessionState.Live)
             {
-                JudgeMust(session, budget.Spent - before);
+                JudgeMust(session, budget.Spent - before, session.Connection.Output.Length - written);
             }
         }
     }
@@ -324,10 +313,10 @@ internal sealed class RequestServer(
         int notRead = core.Machine.Prefetch.IsWorthwhile ? offset : int.MaxValue;
         while (offset < bytes.Length && session is { State: SessionState.Live, HasSentLast: false })
         {
-            if (session.IsPaused || MustPause(session))
+            if (session.IsPaused || _paused.MustPause(session))
             {
                 session.Backlog.Interrupt(frames, offset);
-                PauseUnlessPaused(session);
+                _paused.Pause(session);
                 return;
             }
 
@@ -414,7 +403,8 @@ internal sealed class RequestServer(
         bool early = Plants.Built && core.Has(ReplicaFaults.ReadEarly)
             && Operation.Of(request.Op).Kind == OperationKind.Read;
         request.IsLong = request.Code == CoordErrorCode.Ok && answers.IsLong(request.Op, reader.Rest);
-        if (request.Kind == PendingKind.Local && (session.Pending.Count == 0 || (early && !request.IsLong)))
+        if (request.Kind == PendingKind.Local && (session.Pending.Count == 0 || (early && !request.IsLong))
+            && !_paused.PutsOff(session, request.Op, reader.Rest))
         {
             if (!request.IsLong)
             {
@@ -427,12 +417,12 @@ internal sealed class RequestServer(
                 return true;
             }
 
-            PauseUnlessPaused(session);
+            _paused.Pause(session);
         }
 
         if (session.Pending.Count == 0)
         {
-            session.ProgressMs = core.Now.MonotonicMs;
+            (session.ProgressMs, session.ReadsWeight) = (core.Now.MonotonicMs, 0);
         }
 
         if (request.Kind == PendingKind.Write)
@@ -442,6 +432,7 @@ internal sealed class RequestServer(
         else
         {
             budget.Spend(ReadBudget.CostOfWaiting);
+            session.ReadsWeight += core.Machine.WeightOfRead(request.Op, reader.Rest);
         }
 
         session.LongReads += request.IsLong ? 1 : 0;
@@ -525,40 +516,16 @@ internal sealed class RequestServer(
         Operation.Of(op).Kind is OperationKind.Write or OperationKind.Sync
         && !(session.IsLocal && op == OpCode.CloseSession);
 
-    private void JudgeMust(ClientSession session, long work)
+    private void JudgeMust(ClientSession session, long work, int bytes)
     {
         session.Must = (_turn, work + (session.Must.Turn == _turn ? session.Must.Work : 0));
         if (budget.IsTooMuch(work, session.Must.Work) || session.Connection.Output.Length > output.MaxOutputBytes)
         {
-            table.Close(
-                session, "it sent too many or too large reads between two writes", ClosingKind.Limit);
-        }
-    }
-
-    private void MakeReady(ClientSession session)
-    {
-        session.Pause = SessionPause.Turn;
-        (session.IsModest ? _modest : _ready).Enqueue(session);
-    }
-
-    private bool MustPause(ClientSession session) =>
-        budget.IsSliceSpent || session.Connection.Output.Length >= TurnOutputBytes;
-
-    private void PauseUnlessPaused(ClientSession session)
-    {
-        if (session.IsPaused)
-        {
-            return;
-        }
-
-        core.Counters.Pauses++;
-        if (session.Connection.IsOutputFull)
-        {
-            session.Pause = SessionPause.Output;
+            table.Close(session, "it sent too many or too large reads between two writes", ClosingKind.Limit);
         }
         else
         {
-            MakeReady(session);
+            output.JudgeOutput(session, bytes);
         }
     }
 

@@ -27,23 +27,50 @@ internal sealed class SessionWrites(
     private readonly HashSet<ClientSession> _inLine = [];
 
     /// <summary>
-    /// Whether a write has to wait for others. The caller asks again in every turn. The size of the write is estimated
-    /// once.
+    /// Whether a write has to wait for others. The caller asks again in every turn. The write is weighed when it
+    /// comes. A large one that has waited is weighed again, because the tree has changed meanwhile.
     /// </summary>
     public bool MustWaitItsTurn(ClientSession session, OpCode op, ReadOnlySpan<byte> body)
     {
-        session.Asks = session.Asks > 0 ? session.Asks
-            : op == OpCode.CloseSession ? Math.Max(1, core.Machine.EphemeralCountOf(session.Id))
-            : core.Machine.WeightOf(op, body, session.Identities.Encoded.Length);
+        if (session.Pending.Count > 0 && IsRepeat(session, op, body))
+        {
+            // Its weight is that of the first answer, which is not known yet.
+            return true;
+        }
+
+        bool hasWaited = session.Asks > 0;
+        session.Asks = hasWaited ? session.Asks : Weigh(session, op, body);
         bool mustWait = MustBeAlone(session, body.Length)
             || (session.Asks == 1 ? MustWaitForRoom(session, BytesOf(session, body)) : MustWaitInLine(session));
         if (mustWait)
         {
             table.Writes.ForgetLost(core.Now.MonotonicMs);
         }
+        else if (hasWaited && session.Asks > 1)
+        {
+            session.Asks = Math.Max(session.Asks, Weigh(session, op, body));
+        }
 
         return mustWait;
     }
+
+    // Large reads that wait before a write count too. They are answered while the log is applied, whatever they take.
+    private int Weigh(ClientSession session, OpCode op, ReadOnlySpan<byte> body)
+    {
+        const int AnswerBytesPerZnode = 1024;
+        long answers = session.Pending.Count > 0 ? session.ReadsWeight : 0;
+        if (op == OpCode.Numbered && core.Machine.HasRun(session.Id, body, out int bytes))
+        {
+            answers += bytes / AnswerBytesPerZnode;
+        }
+
+        long own = op == OpCode.CloseSession ? Math.Max(1, core.Machine.EphemeralCountOf(session.Id))
+            : core.Machine.WeightOf(op, body, session.Identities.Encoded.Length);
+        return (int)Math.Min(int.MaxValue, own + (answers < ReadBudget.LargeReadWeight ? 0 : answers));
+    }
+
+    private static bool IsRepeat(ClientSession session, OpCode op, ReadOnlySpan<byte> body) =>
+        op == OpCode.Numbered && new JuteReader(body).ReadLong() <= session.LastNumber;
 
     // Small writes pass a large one. So a session has no other request under way while it has a large write.
     private bool MustBeAlone(ClientSession session, int bytes) => session.Pending.Count > 0
@@ -117,6 +144,12 @@ internal sealed class SessionWrites(
         request.Frames.HasWrites = true;
         request.Ticket = (ulong)position;
         session.LastPosition = position;
+        session.ReadsWeight = 0;
+        if (request.Op == OpCode.Numbered)
+        {
+            session.LastNumber = Math.Max(session.LastNumber, new JuteReader(body).ReadLong());
+        }
+
         int bytes = BytesOf(session, body);
         request.Bytes = session.Asks == 1 && HasRoom(session, bytes) ? bytes : 0;
         request.Znodes = session.Asks > 1 ? session.Asks : 0;
@@ -176,5 +209,5 @@ internal sealed class SessionWrites(
 
     // Deletes and the ends of sessions free space. And a write that has already run must not be reported as refused.
     private bool MayPassFull(ClientSession session, OpCode op, ReadOnlySpan<byte> body) =>
-        WriteShape.FreesRoom(op, body) || (op == OpCode.Numbered && core.Machine.HasRun(session.Id, body));
+        WriteShape.FreesRoom(op, body) || (op == OpCode.Numbered && core.Machine.HasRun(session.Id, body, out _));
 }

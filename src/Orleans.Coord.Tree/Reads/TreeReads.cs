@@ -91,7 +91,21 @@ internal sealed class TreeReads(TreeCore core, VirtualNodes virtualNodes)
     {
         const int LongFrom = 2000;
         return op is OpCode.GetChildren or OpCode.GetChildren2
-            && virtualNodes.FindReadable(new JuteReader(body).ReadBuffer()) is { ChildCount: >= LongFrom };
+            && virtualNodes.FindReadable(new JuteReader(body).ReadBuffer())?.ChildTable
+                is { Count: >= LongFrom } or { HasLongNames: true };
+    }
+
+    /// <summary>See <see cref="CoordStateMachine.WeightOfRead"/>.</summary>
+    public int Weigh(OpCode op, ReadOnlySpan<byte> body)
+    {
+        const int BytesPerZnode = 4096;
+        const int NamesPerZnode = 8;
+        bool mayBeLarge = op is OpCode.GetChildren or OpCode.GetChildren2 or OpCode.GetAcl
+            || (op == OpCode.GetData && core.Tree.Root.Store.HasLargeBodies);
+        return !mayBeLarge || virtualNodes.FindReadable(new JuteReader(body).ReadBuffer()) is not { } node ? 0
+            : op == OpCode.GetData ? node.Data.Length / BytesPerZnode
+            : op == OpCode.GetAcl ? node.Acl.Encoded.Length / BytesPerZnode
+            : node.ChildCount / NamesPerZnode;
     }
 
     /// <summary>Reads one path, and sets no watch.</summary>

@@ -60,7 +60,7 @@ internal sealed class Audiences
             }
         }
 
-        Passed += audience.Count - kept;
+        Passed += (long)(audience.Count - kept) * WatchTable.CostOf(path);
         audience.RemoveRange(kept, audience.Count - kept);
         return audience;
     }

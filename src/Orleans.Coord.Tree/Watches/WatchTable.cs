@@ -13,6 +13,7 @@ public sealed class WatchTable
 
     // An event of a long path counts as several.
     private const int BytesPerEvent = 64;
+    private const int BytesPerWatch = 256;
 
     // Judging a long list for many identities takes as long as hundreds of events, and ten times as long if the code
     // has hardly run before.
@@ -104,7 +105,8 @@ public sealed class WatchTable
             : WatchKinds.None;
 
     /// <summary>
-    /// Estimates how many sessions would get an event for a change of a znode. The znode need not exist.
+    /// Estimates how many sessions a change of a znode would look at, to find those that get an event. The znode need
+    /// not exist.
     /// </summary>
     internal int WatchersOf(ReadOnlySpan<byte> path)
     {
@@ -121,7 +123,7 @@ public sealed class WatchTable
         int names = _recursive.Count > 0 ? CoordLimits.MaxPathNames : 0;
         for (int start = 1; names > 0 && start < path.Length; names--)
         {
-            count += _recursive.GetValueOrDefault(hash);
+            count += _recursive.ContainsKey(hash) ? CountAt(path[..Math.Max(1, start - 1)]) : 0;
             int length = path[start..].IndexOf((byte)'/');
             length = length < 0 ? path.Length - start : length;
             hash = TreeHash.Bytes(path.Slice(start, length), hash);
@@ -130,6 +132,9 @@ public sealed class WatchTable
 
         return count;
     }
+
+    /// <summary>Each step with a watch hashes its path. So the watch of a long path counts as several.</summary>
+    internal static int CostOf(ReadOnlySpan<byte> path) => 1 + (path.Length / BytesPerWatch);
 
     private int CountAt(ReadOnlySpan<byte> path) =>
         _byPath.BySpan().TryGetValue(path, out List<Watcher>? watchers) ? watchers.Count : 0;
@@ -199,15 +204,18 @@ public sealed class WatchTable
         if (_bySession.Remove(sessionId, out Watcher? watcher))
         {
             watcher.HasLeft = true;
-            _leaving.Enqueue(watcher);
-            if (watcher.Paths.Count <= Few)
+            if (watcher.Bytes <= Few * BytesPerWatch)
             {
-                RemoveSome(Few);
+                RemoveOf(watcher, int.MaxValue);
+            }
+            else
+            {
+                _leaving.Enqueue(watcher);
             }
         }
     }
 
-    /// <summary>Removes watches of departed sessions, up to a number.</summary>
+    /// <summary>Removes watches of departed sessions, up to a number. One of a long path counts as several.</summary>
     public void RemoveSome(int most)
     {
         while (most > 0 && _leaving.TryPeek(out Watcher? watcher))
@@ -227,13 +235,13 @@ public sealed class WatchTable
         // removed entries costs next to nothing beside the removals.
         foreach ((byte[] path, (WatchKinds kinds, _)) in watcher.Paths)
         {
-            if (removed == most)
+            if (removed >= most)
             {
                 break;
             }
 
             Update(watcher, path, kinds, WatchKinds.None);
-            removed++;
+            removed += CostOf(path);
         }
 
         return removed;

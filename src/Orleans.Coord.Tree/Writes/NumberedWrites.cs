@@ -8,15 +8,15 @@ namespace Orleans.Coord.Tree;
 /// </summary>
 internal sealed class NumberedWrites(TreeCore core, WriteRequests requests)
 {
-    /// <summary>Whether a numbered write has run before, so that running it again only repeats its answer.</summary>
-    /// <param name="sessionId">The session.</param>
-    /// <param name="body">The body of a request with <see cref="OpCode.Numbered"/>.</param>
-    public bool HasRun(long sessionId, ReadOnlySpan<byte> body)
+    /// <summary>See <see cref="CoordStateMachine.HasRun"/>.</summary>
+    public bool HasRun(long sessionId, ReadOnlySpan<byte> body, out int answerBytes)
     {
-        long number = new JuteReader(body).ReadLong();
-        return core.Sessions.TryGet(sessionId, out Session? session)
+        KeptResult kept = default;
+        bool hasRun = core.Sessions.TryGet(sessionId, out Session? session)
             && session.Results is { } results
-            && results.TryFind(number, out _);
+            && results.TryFind(new JuteReader(body).ReadLong(), out kept);
+        answerBytes = hasRun ? kept.Body.Length : 0;
+        return hasRun;
     }
 
     /// <summary>Runs a write once, however often it is sent, and repeats its first answer each time.</summary>

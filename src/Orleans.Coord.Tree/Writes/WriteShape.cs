@@ -77,8 +77,14 @@ public static class WriteShape
         const int OrdinaryBytes = 4096;
         const int BytesPerZnode = 512;
         const int OrdinaryIdentityBytes = 512;
+
+        // A subtree may have grown when its removal runs, because other writes are under way. A removal that fails
+        // leaves the subtree to the next one. That takes longest in a multi, which deletes it and puts it back.
+        const int LeastOfRemoval = 64;
+        const int LeastOfUndoneRemoval = 800;
         int bytes = body.Length + identityBytes;
         long weight = 0;
+        long mayRemove = 0;
         var reader = new JuteReader(body);
         if (op == OpCode.Numbered)
         {
@@ -88,6 +94,7 @@ public static class WriteShape
         if (op != OpCode.Multi)
         {
             weight += WeighPart(tree, watches, op, reader);
+            mayRemove = Math.Min(LimitOf(op, reader), LeastOfRemoval);
         }
         else if (MultiFormat.IsMultiOfWrites(reader.Rest))
         {
@@ -95,10 +102,12 @@ public static class WriteShape
             while (weight <= CoordLimits.HeavyWriteZnodes && MultiFormat.NextHeader(ref reader, out OpCode part))
             {
                 weight += WeighPart(tree, watches, part, reader) + WeighNames(reader);
+                mayRemove = Math.Min(mayRemove + LimitOf(part, reader), LeastOfUndoneRemoval);
                 MultiHeader.Skip(part, ref reader);
             }
         }
 
+        weight = Math.Max(weight, mayRemove);
         weight += identityBytes > OrdinaryIdentityBytes ? WeighAuth(body, identityBytes) : 0;
 
         // Small writes of one znode are counted by their size alone.
@@ -112,8 +121,12 @@ public static class WriteShape
         const int EventsPerZnode = 16;
         ReadOnlySpan<byte> path = reader.ReadString();
         long znodes = op == OpCode.RemoveRecursive && tree.Find(path) is { } root ? 1 + root.Below : 1;
-        return znodes + (znodes * watches.WatchersOf(path) / EventsPerZnode);
+        return znodes + (znodes * watches.WatchersOf(path) * WatchTable.CostOf(path) / EventsPerZnode);
     }
+
+    // The most znodes that a removeRecursive may remove; 0 for other operations.
+    private static long LimitOf(OpCode op, JuteReader reader) =>
+        op == OpCode.RemoveRecursive ? (uint)NumberedPathRequest.Read(ref reader).Number : 0;
 
     // Each `auth` in an access control list becomes the caller's identities.
     private static long WeighAuth(ReadOnlySpan<byte> body, int identityBytes)

@@ -11,6 +11,9 @@ internal sealed class Numbered<T>
     /// <summary>The object with this number; null for 0.</summary>
     public T? this[int number] => _items[number];
 
+    /// <summary>How many there are.</summary>
+    public int Count => _last - _free.Count;
+
     /// <summary>The number that the next one gets.</summary>
     public int NextNumber => _free.TryPeek(out int number) ? number : _last + 1;
 

@@ -29,6 +29,9 @@ internal sealed class ZnodeStore(AclTable acls)
     /// <summary>Bytes of memory for the records.</summary>
     public long Bytes => _cells.Bytes;
 
+    /// <summary>Whether the name and data of any znode do not fit into its cell.</summary>
+    public bool HasLargeBodies => _bodies.Count > 0;
+
     /// <summary>Bytes of the deleted znodes that unfinished lists still contain.</summary>
     public long DepartedBytes { get; set; }
 
@@ -242,7 +245,7 @@ internal sealed class ZnodeStore(AclTable acls)
         int nameLength = name.Length;
         if (isOutside)
         {
-            var body = new LargeBody(name.ToArray(), Keep(data.Bytes));
+            LargeBody body = data.Body ?? new LargeBody(name.ToArray(), Keep(data.Bytes));
             MemoryMarshal.Write(cell[start..], _bodies.Add(body));
         }
         else

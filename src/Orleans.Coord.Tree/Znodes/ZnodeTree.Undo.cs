@@ -63,7 +63,8 @@ internal sealed partial class ZnodeTree
                 SetFields(entry.Parent, entry.Parent.Fields with { Pzxid = entry.Zxid });
                 break;
             default:
-                SetDataAndStat(node, entry.Data, entry.Count, new Change(entry.Zxid, entry.Time));
+                ZnodeData data = entry.Data is LargeBody body ? new ZnodeData(body) : (byte[]?)entry.Data;
+                SetDataAndStat(node, data, entry.Count, new Change(entry.Zxid, entry.Time));
                 break;
         }
     }
@@ -77,9 +78,12 @@ internal enum UndoKind : byte
     SetData,
 }
 
-/// <summary>What one change overwrote: of the znode (data written), or of its parent (created, deleted).</summary>
+/// <summary>
+/// What one change overwrote: of the znode (data written), or of its parent (created, deleted). The data is a copy of
+/// the bytes, or the <see cref="LargeBody"/> itself: a short request must not cost a copy of a megabyte.
+/// </summary>
 internal readonly record struct UndoEntry(
-    UndoKind Kind, Znode Parent, Znode Node, byte[]? Data, int Count, long Zxid, long Time)
+    UndoKind Kind, Znode Parent, Znode Node, object? Data, int Count, long Zxid, long Time)
 {
     public static UndoEntry OfCreate(Znode parent, Znode node)
     {
@@ -93,6 +97,8 @@ internal readonly record struct UndoEntry(
     public static UndoEntry OfSetData(Znode node)
     {
         ZnodeFields fields = node.Fields;
-        return new(UndoKind.SetData, node, node, node.Data.ToArray(), fields.Version, fields.Mzxid, fields.Mtime);
+        object? data = node.Data.Length > ZnodeLayout.MaxBodyBytes
+            ? node.Store.LargeBodyOf(node.Slot) : node.Data.ToArray();
+        return new(UndoKind.SetData, node, node, data, fields.Version, fields.Mzxid, fields.Mtime);
     }
 }

@@ -462,7 +462,9 @@ internal sealed partial class ZnodeTree
         ulong path = PathHashOf(fields, name);
         AclTable.Acquire(Acls[fields.Acl]);
         CountAbove(fields, 1, data.Length);
-        DataSize += (_store.Tables[fields.Table]?.PathLength ?? 0) + 1 + name.Length + data.Length;
+        ChildTable? table = _store.Tables[fields.Table];
+        table?.HasLongNames |= name.Length > byte.MaxValue;
+        DataSize += (table?.PathLength ?? 0) + 1 + name.Length + data.Length;
         Digest += StatHash(fields, path) + DataHashOf(slot, data, path);
         if (fields.Kind == ZnodeKind.Ephemeral)
         {

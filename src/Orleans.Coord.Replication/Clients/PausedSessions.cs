@@ -1,0 +1,92 @@
+using Orleans.Coord.Jute;
+
+namespace Orleans.Coord.Replication;
+
+/// <summary>
+/// Sessions that have used up their share of a turn. They go on in the order in which they waited, as far as each turn
+/// allows. Sessions that ask for little have a line of their own.
+/// </summary>
+internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
+{
+    // What one turn writes to one client before it looks at that client again.
+    private const int TurnOutputBytes = 1 << 20;
+
+    private const int LargeRequestBytes = 16 << 10;
+
+    private readonly Queue<ClientSession> _ready = [];
+    private readonly Queue<ClientSession> _modest = [];
+    private bool _wasLong;
+    private bool _servesModest;
+
+    /// <summary>Whether sessions continue in the next turn.</summary>
+    public bool AnyReady => _ready.Count > 0 || _modest.Count > 0;
+
+    /// <summary>Lets as many sessions go on as this turn allows.</summary>
+    public void Serve(Action<ClientSession> serve)
+    {
+        // A short turn follows a long one. So clients that asked during the long one do not wait for a second.
+        int others = _wasLong ? 0 : _ready.Count;
+        bool servesOthers = others > 0;
+        _servesModest = true;
+        for (int left = _modest.Count; left > 0 && budget.HasTimeForModest; left--)
+        {
+            serve(_modest.Dequeue());
+        }
+
+        _servesModest = false;
+        for (; others > 0 && budget.HasTimeForReady; others--)
+        {
+            serve(_ready.Dequeue());
+        }
+
+        _wasLong = servesOthers && budget.IsTurnSpent;
+    }
+
+    /// <summary>Whether the session being served has had its share.</summary>
+    public bool MustPause(ClientSession session) =>
+        budget.IsSliceSpent || session.Connection.Output.Length >= TurnOutputBytes;
+
+    /// <summary>
+    /// Moves the session being served to the other line, if it has asked for little so far and now asks for much.
+    /// Otherwise hundreds of such sessions would each take a turn from those that really ask for little.
+    /// </summary>
+    /// <returns>Whether the read has to wait.</returns>
+    public bool PutsOff(ClientSession session, OpCode op, ReadOnlySpan<byte> body)
+    {
+        bool isMuch = _servesModest && Operation.Of(op).Kind == OperationKind.Read
+            && (body.Length > LargeRequestBytes || core.Machine.WeightOfRead(op, body) >= ReadBudget.LargeReadWeight);
+        if (isMuch)
+        {
+            session.IsModest = false;
+            Pause(session);
+        }
+
+        return isMuch;
+    }
+
+    /// <summary>A session goes on in a later turn, or when its client has read its output.</summary>
+    public void Pause(ClientSession session)
+    {
+        if (session.IsPaused)
+        {
+            return;
+        }
+
+        core.Counters.Pauses++;
+        if (session.Connection.IsOutputFull)
+        {
+            session.Pause = SessionPause.Output;
+        }
+        else
+        {
+            MakeReady(session);
+        }
+    }
+
+    /// <summary>A session goes on in a later turn.</summary>
+    public void MakeReady(ClientSession session)
+    {
+        session.Pause = SessionPause.Turn;
+        (session.IsModest ? _modest : _ready).Enqueue(session);
+    }
+}

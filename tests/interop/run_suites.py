@@ -62,6 +62,7 @@ SUITES = {
     "production": ("production.py", 60),
     "site": ("docs_site.py", 30),
     "crowds": ("crowds.py", 20),
+    "floods": ("floods.py", 20),
     "neighbours": ("neighbours.py", 40),
 }
 # Clients against three silos of an Orleans cluster.
@@ -71,7 +72,7 @@ AT_ONCE = 4
 # Only with `--long`, or when named.
 LONG_ONLY = {"others", "applications", "upgrade", "shipping", "kubernetes", "production", "site", "packages", "samples",
              "dashboard", "operating", "recovery", "backup", "chaos", "diskless", "dotnet-orleans", "kazoo-orleans",
-             "zkcli-orleans", "cclient-orleans", "neighbours", "crowds"}
+             "zkcli-orleans", "cclient-orleans", "neighbours", "crowds", "floods"}
 # What `--long` adds.
 LONGER = {
     "kill9": ["--rounds", "100"],

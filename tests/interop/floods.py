@@ -1,0 +1,193 @@
+#!/usr/bin/env python3
+"""Many connections send one kind of request without a pause, with default settings. A client beside them goes on.
+
+Each flood is as expensive as its kind of request can be. The attacks run as those of hostile.py do.
+"""
+
+import selectors
+import sys
+import time
+
+import hostile
+import servers
+import suite
+import zkwire
+
+SECONDS = 3
+CHECK, GET_EPHEMERALS, CREATE_IF_NOT_EXISTS, PING = 13, 103, 502, 11
+DEEP = "/deep" + "/d" * 250
+FLOODS = []
+
+
+def flood(title, connections=30, identities=0):
+    """Makes an attack of a function that prepares the tree, and returns the requests that a connection repeats."""
+    def register(requests_of):
+        def attack(group):
+            clients = [group.client(number) for number in range(connections)]
+            for client in clients:
+                for number in range(identities):
+                    client.send(hostile.auth(b"user%d:secret" % number))
+                    assert client.receive_reply().error == 0
+            megabytes = send_for_a_while({client: client.encode(*requests_of(client)) for client in clients}) >> 20
+            group.client().close()
+            return f"{megabytes} MiB sent"
+        attack.__doc__ = title
+        FLOODS.append(attack)
+    return register
+
+
+def send_for_a_while(batches):
+    """Sends each client's bytes again and again, and reads what comes. Returns how many were sent."""
+    room = bytearray(1 << 20)
+    sent = dict.fromkeys(batches, 0)
+    with selectors.DefaultSelector() as selector:
+        for client in batches:
+            client.socket.setblocking(False)
+            selector.register(client.socket, selectors.EVENT_READ | selectors.EVENT_WRITE, client)
+        end = time.monotonic() + SECONDS
+        while time.monotonic() < end:
+            for key, events in selector.select(0.1):
+                client, batch = key.data, memoryview(batches[key.data])
+                try:
+                    if events & selectors.EVENT_WRITE:
+                        sent[client] += key.fileobj.send(batch[sent[client] % len(batch):])
+                    if events & selectors.EVENT_READ and not key.fileobj.recv_into(room):
+                        raise ConnectionError
+                except BlockingIOError:
+                    pass
+                except ConnectionError:
+                    selector.unregister(key.fileobj)
+    for client in batches:
+        client.abort()
+    return sum(sent.values())
+
+
+def ensure(client, path, data=b""):
+    """Creates a znode. Returns False if another client has done that."""
+    return client.call(zkwire.create(path, data)).error == 0
+
+
+def acl(entries):
+    return zkwire.vector([zkwire.integer(rights) + zkwire.text(scheme) + zkwire.text(identity)
+                          for rights, scheme, identity in entries])
+
+
+def create_with(operation, path, entries):
+    return operation, zkwire.text(path) + zkwire.buffer(b"") + acl(entries) + zkwire.integer(0)
+
+
+def check(path):
+    return CHECK, zkwire.text(path) + zkwire.integer(-1)
+
+
+@flood("pings")
+def pings(_):
+    return [(PING, b"")] * 10_000
+
+
+@flood("syncs")
+def syncs(_):
+    return [zkwire.sync("/")] * 10_000
+
+
+@flood("reads between writes")
+def reads_between_writes(client):
+    ensure(client, "/between", bytes(2000))
+    return [zkwire.put("/between", bytes(2000)), *[zkwire.get("/between")] * 200] * 10
+
+
+@flood("large reads between writes", connections=300)
+def large_reads_between_writes(client):
+    ensure(client, "/between")
+    if ensure(client, "/large-between"):
+        client.must(zkwire.put("/large-between", bytes(900_000)))
+    return [zkwire.put("/between", b""), zkwire.get("/large-between")] * 100
+
+
+@flood("multis that overwrite large data and fail")
+def undone_data(client):
+    if ensure(client, "/overwritten"):
+        client.must(zkwire.put("/overwritten", bytes(1_000_000)))
+    return [zkwire.multi(zkwire.put("/overwritten", b""), check("/none"))] * 1000
+
+
+@flood("the same long identity")
+def identity(_):
+    return [hostile.auth(b"user:" + b"p" * 900_000)]
+
+
+@flood("multis of checks of a deep znode")
+def deep_checks(client):
+    if ensure(client, "/deep"):
+        client.must(zkwire.multi(*(zkwire.create(DEEP[:length]) for length in range(7, len(DEEP) + 1, 2))))
+    return [zkwire.multi(*[check(DEEP), check("/zookeeper")] * 1800)]
+
+
+@flood("multis of thousands of creates that fail at the end")
+def undone_multis(client):
+    ensure(client, "/undone")
+    return [zkwire.multi(*(zkwire.create(f"/undone/{number}") for number in range(15_000)), check("/none"))]
+
+
+@flood("removals of a large subtree that fail at the end")
+def undone_removals(client):
+    if ensure(client, "/doomed-once"):
+        hostile.fill(client, "/doomed", 19_000)
+    remove = hostile.REMOVE_RECURSIVE, zkwire.text("/doomed") + zkwire.integer(-1)
+    return [zkwire.multi(remove, check("/none"))] * 100
+
+
+@flood("multis whose short access control lists become long ones", identities=63)
+def growing_lists(_):
+    return [zkwire.multi(*(
+        create_with(CREATE_IF_NOT_EXISTS, "/zookeeper", [(16 * number + more, "auth", "") for more in range(16)])
+        for number in range(35)))] * 10
+
+
+@flood("multis that judge many lists for many identities", identities=63)
+def judgements(client):
+    names = [f"/judged/{number}" for number in range(1400)]
+    if ensure(client, "/judged"):
+        client.must(zkwire.multi(*(
+            create_with(zkwire.CREATE, name, [*((31, "digest", f"{name}-{more}:p") for more in range(6)),
+                                              (31, "world", "anyone")]) for name in names)))
+    return [zkwire.multi(*map(check, names))] * 10
+
+
+@flood("watches that are set again")
+def watches_again(_):
+    return [hostile.set_watches(f"/none/{number}" for number in range(20_000))]
+
+
+@flood("lists of a session's many ephemerals, and then the sessions end", connections=6)
+def ephemerals(client):
+    ensure(client, "/owned")
+    for _ in range(4):
+        client.must(zkwire.multi(*[zkwire.create("/owned/e", flags=zkwire.EPHEMERAL | zkwire.SEQUENTIAL)] * 5000))
+    return [(GET_EPHEMERALS, zkwire.text("/"))] * 20 + [(zkwire.CLOSE, b"")]
+
+
+@flood("writes that all of the writers watch", connections=300)
+def watched_writes(client):
+    ensure(client, "/watched")
+    client.must((hostile.ADD_WATCH, zkwire.text("/watched") + zkwire.integer(1)))
+    return [zkwire.put("/watched", b"x")] * 1000
+
+
+@flood("writes of a megabyte", connections=100)
+def large_writes(client):
+    ensure(client, "/megabyte")
+    return [zkwire.put("/megabyte", bytes(1_000_000))]
+
+
+def main():
+    options = suite.arguments(__doc__.splitlines()[0]).parse_args()
+    report = suite.Report("floods")
+    extra = [servers.LONG_SESSIONS, *options.set]
+    for name, members in (("one silo", [servers.Server("coord", extra)]), ("three silos", servers.silos(3, extra))):
+        hostile.run_group(report, options.match, hostile.Group(name, members, long=True), FLOODS)
+    sys.exit(report.finish())
+
+
+if __name__ == "__main__":
+    main()

@@ -3,6 +3,21 @@ namespace Orleans.Coord.Tree.Tests;
 /// <summary>A record gives back what was written, in whatever order its fields, name and data change.</summary>
 public sealed class ZnodeStoreTests
 {
+    [Fact]
+    public void The_registry_keeps_addresses_of_an_arena_above_16_GiB()
+    {
+        var registry = new ZnodeRegistry();
+        long[] cells = [4, (16L << 30) - 4, 16L << 30, 8, (1L << 40) + 12, 16, 20, 24, (4L << 40) - 4];
+        foreach (long cell in cells)
+        {
+            registry[registry.Take()] = cell;
+        }
+
+        Assert.Equal(cells, Enumerable.Range(0, cells.Length).Select(slot => registry[slot]));
+        registry[4] = 28;
+        Assert.Equal(28, registry[4]);
+    }
+
     [Theory]
     [InlineData(1)]
     [InlineData(2)]

@@ -12,12 +12,14 @@ internal sealed class CellArena
     /// <summary>The largest cell.</summary>
     public const int MaxCellBytes = 2048;
 
+    /// <summary>Sizes and addresses of cells are multiples of four, so they end in so many zero bits.</summary>
+    public const int UnitBits = 2;
+
     // A cell's address: the number of its page, then its offset there.
     private const int PageBits = 17;
     private const int PageBytes = 1 << PageBits;
 
     // Up to this size, there is a size class for every four bytes. Above it, there are eight for each doubling.
-    private const int UnitBits = 2;
     private const int EvenBytes = 256;
     private const int EvenBits = 8;
     private const int EvenClasses = EvenBytes >> UnitBits;

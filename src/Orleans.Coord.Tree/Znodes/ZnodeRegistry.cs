@@ -11,9 +11,15 @@ internal sealed class ZnodeRegistry
     private const int ChunkSize = 1 << ChunkBits;
     private const int FirstChunk = 16;
 
+    // Cells begin at multiples of four. So four bytes for each znode cover an arena of 16 GiB.
+    private const int LowBits = 32 + CellArena.UnitBits;
+
     private readonly List<int> _free = [];
     private readonly List<int> _dead = [];
-    private long[][] _chunks = [new long[FirstChunk]];
+    private uint[][] _chunks = [new uint[FirstChunk]];
+
+    // A fifth byte for each znode, once the arena is larger.
+    private byte[] _high = [];
 
     /// <summary>Number of living znodes.</summary>
     public int Count { get; private set; }
@@ -27,8 +33,20 @@ internal sealed class ZnodeRegistry
     /// <summary>The cell of a znode, dead or alive; 0 for a free slot. The slot must have been used before.</summary>
     public long this[int slot]
     {
-        get => _chunks[slot >> ChunkBits][slot & (ChunkSize - 1)];
-        set => _chunks[slot >> ChunkBits][slot & (ChunkSize - 1)] = value;
+        get
+        {
+            long cell = (long)_chunks[slot >> ChunkBits][slot & (ChunkSize - 1)] << CellArena.UnitBits;
+            return (uint)slot < (uint)_high.Length ? cell | ((long)_high[slot] << LowBits) : cell;
+        }
+
+        set
+        {
+            _chunks[slot >> ChunkBits][slot & (ChunkSize - 1)] = (uint)(value >> CellArena.UnitBits);
+            if (slot < _high.Length || value >> LowBits != 0)
+            {
+                SetHigh(slot, value >> LowBits);
+            }
+        }
     }
 
     /// <summary>Gives a new znode its slot.</summary>
@@ -75,6 +93,17 @@ internal sealed class ZnodeRegistry
         }
     }
 
+    private void SetHigh(int slot, long bits)
+    {
+        Invariant.Check(bits <= byte.MaxValue);
+        if (slot >= _high.Length)
+        {
+            Array.Resize(ref _high, (int)Math.Min(Array.MaxLength, 2L * HighWater));
+        }
+
+        _high[slot] = (byte)bits;
+    }
+
     private void EnsureRoom(int slot)
     {
         int chunk = slot >> ChunkBits;
@@ -85,7 +114,7 @@ internal sealed class ZnodeRegistry
 
         if (chunk > 0)
         {
-            _chunks[chunk] ??= new long[ChunkSize];
+            _chunks[chunk] ??= new uint[ChunkSize];
         }
         else if (slot == _chunks[0].Length)
         {

@@ -45,6 +45,23 @@ public sealed class IntakeGateTests
     }
 
     [Fact]
+    public async Task A_connection_goes_on_when_its_own_requests_are_done_however_many_the_others_have()
+    {
+        var shared = new SharedIntake(maxRequests: 100, 0, 0);
+        new IntakeGate(1 << 20, 1000, shared).Enter(1000, 100);
+        var gate = new IntakeGate(1 << 20, 1000, shared);
+        for (int i = 0; i < 2; i++)
+        {
+            gate.Enter(20_000, 1);
+            Task waiting = gate.WaitAsync().AsTask();
+            Assert.False(waiting.IsCompleted);
+            gate.Leave(20_000, 1);
+            await waiting.WaitAsync(Eventually.Patience);
+            Assert.True(gate.WaitAsync().AsTask().IsCompletedSuccessfully);
+        }
+    }
+
+    [Fact]
     public async Task Stopping_opens_it_for_good()
     {
         var gate = new IntakeGate(100, 10, new SharedIntake(0, 0, 0));

@@ -180,12 +180,31 @@ def large_writes(client):
     return [zkwire.put("/megabyte", bytes(1_000_000))]
 
 
+def unread_replies(group):
+    """clients that do not read have most of the waiting requests, and another client still gets all answers"""
+    other, *hogs = (group.client(-1) for _ in range(61))
+    other.must(zkwire.create("/unread", bytes(4000)))
+    for hog in hogs:
+        # Small replies earn a connection the right to have many requests under way.
+        for _ in range(30):
+            hog.must(zkwire.exists("/unread"))
+        hog.send(*[zkwire.get("/unread")] * 4000)
+    suite.eventually(lambda: group.figure("outstanding_requests", -1) >= 65_536, "the limit to be reached")
+    for _ in range(20):
+        other.send(*[zkwire.put("/unread", bytes(20_000))] * 5)
+        assert [other.receive_reply().error for _ in range(5)] == [0] * 5
+    assert group.figure("outstanding_requests", -1) >= 65_536, "the answers came only after the others were gone"
+    for client in (other, *hogs):
+        client.abort()
+
+
 def main():
     options = suite.arguments(__doc__.splitlines()[0]).parse_args()
     report = suite.Report("floods")
     extra = [servers.LONG_SESSIONS, *options.set]
     for name, members in (("one silo", [servers.Server("coord", extra)]), ("three silos", servers.silos(3, extra))):
-        hostile.run_group(report, options.match, hostile.Group(name, members, long=True), FLOODS)
+        hostile.run_group(report, options.match, hostile.Group(name, members, long=True),
+                          [*FLOODS, unread_replies])
     sys.exit(report.finish())
 
 

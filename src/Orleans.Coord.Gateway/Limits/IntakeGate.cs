@@ -29,6 +29,8 @@ internal sealed class IntakeGate(int maxBytes, int maxFrames, SharedIntake share
     private long _replyBytes = FirstReplyBytes;
     private int _frameLimit = Math.Min(maxFrames, ExpectedReplyBytes / FirstReplyBytes);
     private bool _outputFull;
+
+    // Whether the shared intake lists this gate. That stops the connection only while it has much under way.
     private bool _sharedFull;
     private bool _stopped;
     private bool _waiting;
@@ -40,6 +42,10 @@ internal sealed class IntakeGate(int maxBytes, int maxFrames, SharedIntake share
     /// How many requests may be posted now, at least one. Only <see cref="WaitAsync"/> stops a connection.
     /// </summary>
     public int Room => Math.Max(1, Volatile.Read(ref _frameLimit) - Volatile.Read(ref _frames));
+
+    private bool IsModest => _frames < FewFrames && _bytes < FewBytes;
+
+    private bool WaitsForOthers => _sharedFull && !IsModest;
 
     /// <summary>
     /// Learns the size of replies. A thousand requests of fifty bytes can produce a gigabyte of replies, so the size
@@ -118,6 +124,11 @@ internal sealed class IntakeGate(int maxBytes, int maxFrames, SharedIntake share
         lock (_lock)
         {
             _stopped = true;
+            if (_sharedFull)
+            {
+                shared.Forget(this);
+            }
+
             if (!MayResume())
             {
                 return;
@@ -132,9 +143,8 @@ internal sealed class IntakeGate(int maxBytes, int maxFrames, SharedIntake share
     {
         lock (_lock)
         {
-            bool isModest = _frames < FewFrames && _bytes < FewBytes;
-            _sharedFull = _sharedFull || (!_stopped && !isModest && shared.MustWait(this));
-            if (_stopped || (!_outputFull && !_sharedFull && _bytes < maxBytes && _frames < _frameLimit))
+            _sharedFull = _sharedFull || (!_stopped && !IsModest && shared.MustWait(this));
+            if (_stopped || (!_outputFull && !WaitsForOthers && _bytes < maxBytes && _frames < _frameLimit))
             {
                 return ValueTask.CompletedTask;
             }
@@ -155,7 +165,7 @@ internal sealed class IntakeGate(int maxBytes, int maxFrames, SharedIntake share
 
     private bool MayResume()
     {
-        bool roomy = !_outputFull && !_sharedFull && _bytes <= maxBytes / 2 && _frames <= _frameLimit / 2;
+        bool roomy = !_outputFull && !WaitsForOthers && _bytes <= maxBytes / 2 && _frames <= _frameLimit / 2;
         if (!_waiting || !(_stopped || roomy))
         {
             return false;

@@ -1,8 +1,8 @@
 namespace Orleans.Coord.Gateway;
 
 /// <summary>
-/// Lists of all sessions or watches, for operators. Only a few are built at a time, so nobody can fill the memory by
-/// asking often.
+/// Lists of all connections, sessions or watches, for operators. Only a few are built at a time, so nobody can fill the
+/// memory by asking often.
 /// </summary>
 internal static class LongAnswers
 {

@@ -10,7 +10,7 @@ internal sealed class SharedIntake(int maxRequests, int largeRequestBytes, long 
     private readonly long _maxSmallBytes = maxLargeBytes / 4;
 
     private readonly Lock _lock = new();
-    private readonly List<IntakeGate> _waiting = [];
+    private readonly HashSet<IntakeGate> _waiting = [];
     private int _requests;
     private int _waiters;
     private long _smallBytes;
@@ -83,9 +83,19 @@ internal sealed class SharedIntake(int maxRequests, int largeRequestBytes, long 
                 return true;
             }
 
-            _waiting.RemoveAt(_waiting.Count - 1);
+            _waiting.Remove(gate);
             Volatile.Write(ref _waiters, _waiting.Count);
             return false;
+        }
+    }
+
+    /// <summary>A connection that has waited is closing.</summary>
+    public void Forget(IntakeGate gate)
+    {
+        lock (_lock)
+        {
+            _waiting.Remove(gate);
+            Volatile.Write(ref _waiters, _waiting.Count);
         }
     }
 

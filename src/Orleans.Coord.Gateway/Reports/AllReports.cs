@@ -26,6 +26,7 @@ internal static class AllReports
         },
         new("connections", "cons")
         {
+            ListsConnections = true,
             Text = static (text, from) => ServerText.AppendConnections(text, from.Connections.All, brief: false),
             Json = static (answer, from) => AdminText.AddConnections(answer, from.Connections.All, brief: false),
         },
@@ -126,6 +127,7 @@ internal static class AllReports
         },
         new("stats", "stat")
         {
+            ListsConnections = true,
             Text = static (text, from) =>
                 ServerText.Append(text, from.Counters, from.Connections, from.Server, withClients: true),
             Json = static (answer, from) =>

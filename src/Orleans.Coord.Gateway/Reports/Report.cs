@@ -23,8 +23,11 @@ internal sealed record Report(string Name, params string[] ShortNames)
     /// <summary>The costly parts that it asks the replica for.</summary>
     public ReportParts Parts { get; init; }
 
-    /// <summary>Whether it lists sessions or watches, of which there may be many.</summary>
-    public bool IsLong => (Parts & (ReportParts.Sessions | ReportParts.Watches)) != 0;
+    /// <summary>Whether it lists the connections.</summary>
+    public bool ListsConnections { get; init; }
+
+    /// <summary>Whether it lists connections, sessions or watches, of which there may be many.</summary>
+    public bool IsLong => ListsConnections || (Parts & (ReportParts.Sessions | ReportParts.Watches)) != 0;
 
     /// <summary>Makes a change before the report is printed. Null if it changes nothing.</summary>
     public Action<ReportSource>? Change { get; init; }

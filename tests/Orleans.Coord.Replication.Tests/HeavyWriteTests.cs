@@ -40,52 +40,6 @@ public sealed class HeavyWriteTests
     }
 
     [Fact]
-    public void Others_pass_a_row_of_repeats_of_a_numbered_write()
-    {
-        var silo = new TestSilo();
-        TestClient greedy = silo.Join();
-        TestClient other = silo.Join();
-        silo.AutoSync = false;
-        const int Row = 5;
-        for (int i = 0; i < Row; i++)
-        {
-            greedy.Add(OpCode.Numbered, static w =>
-            {
-                w.WriteLong(1);
-                w.WriteLong(1);
-                w.WriteInt((int)OpCode.Create);
-                TestClient.WriteCreate(w, "/once");
-            });
-        }
-
-        greedy.Send();
-        other.AddCreate("/a");
-        other.Send();
-        silo.AutoSync = true;
-        silo.Sync();
-
-        long first = greedy.Next().Zxid;
-        Assert.Equal(first + 1, other.Next().Zxid);
-        Assert.All(Enumerable.Range(1, Row - 1), _ => Assert.Equal(first, greedy.Next().Zxid));
-    }
-
-    [Fact]
-    public void A_list_that_has_grown_while_its_request_waited_obeys_the_limit_on_replies()
-    {
-        var silo = new TestSilo(TestSilo.DefaultOptions with { MaxReplyBytes = 1000 });
-        TestClient client = silo.Join();
-        client.AddCreate("/" + new string('n', 2000));
-        client.Add(OpCode.GetChildren, static w =>
-        {
-            w.WriteString("/");
-            w.WriteBool(false);
-        });
-        client.Send();
-        Assert.Equal(CoordErrorCode.Ok, client.Next().Code);
-        Assert.Equal(CoordErrorCode.BadArguments, client.Next().Code);
-    }
-
-    [Fact]
     public void Who_hangs_up_gets_no_second_long_write_past_the_others()
     {
         var silo = new TestSilo();

@@ -114,6 +114,27 @@ public sealed class SessionLimitTests
     }
 
     [Fact]
+    public void A_session_that_comes_back_just_in_time_gets_nobody_past_the_limit()
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { MaxSessions = 64 });
+        TestClient bait = silo.Join();
+        for (int i = 0; i < 100; i++)
+        {
+            silo.Turn(replica => replica.Disconnected(bait));
+            silo.AutoSync = false;
+            bait = new TestClient(silo).Hello(bait.SessionId, bait.Password);
+            new TestClient(silo).Hello();
+            silo.AutoSync = true;
+            silo.Sync();
+            Assert.True(bait.Welcomed());
+        }
+
+        Assert.InRange(silo.Replica.Machine.Sessions.Count, 56, 61);
+        var elsewhere = new IPEndPoint(IPAddress.Parse("192.0.2.1"), 1);
+        Assert.True(new TestClient(silo) { RemoteEndPoint = elsewhere }.Hello().Welcomed());
+    }
+
+    [Fact]
     public void A_client_whose_sessions_own_ephemerals_leaves_room_for_other_addresses()
     {
         var silo = new TestSilo(TestSilo.DefaultOptions with { MaxSessions = 32 });

@@ -198,13 +198,15 @@ internal sealed class Attaching(
 
     // A client that connects again and again leaves many sessions behind, and each lives until its time is up. Before
     // they reach the limit, each new session ends an old one. A session that owns ephemerals must not end early.
+    // The old one may come back just in time, and then both stay. So such exchanges cannot fill the spare part.
     private bool TryAdmit(IClientConnection connection)
     {
         int limit = core.Options.MaxSessions;
         int count = core.Machine.Sessions.Count + table.Attaching.Count;
         if (limit == 0 || count < limit - (limit / SparePart)
-            || (table.TakeLeft() is { } left && expiry.TryEnd(left))
-            || (count < limit && table.TryCountIn(connection.RemoteEndPoint.Address, MostFromAddress)))
+            || (count <= limit - (limit / (2 * SparePart)) && TryEndLeft())
+            || (count <= limit && table.TryCountIn(connection.RemoteEndPoint.Address, MostFromAddress)
+                && (TryEndLeft() || count < limit)))
         {
             return true;
         }
@@ -216,6 +218,8 @@ internal sealed class Attaching(
             ClosingKind.Limit);
         return false;
     }
+
+    private bool TryEndLeft() => table.TakeLeft() is { } left && expiry.TryEnd(left);
 
     private bool ProposeAttach(ClientSession session)
     {

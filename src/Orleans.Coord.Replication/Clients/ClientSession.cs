@@ -36,6 +36,8 @@ internal enum SessionPause : byte
 /// </summary>
 internal sealed class ClientSession(IClientConnection connection, ConnectRequest request, CallerIdentities identities)
 {
+    private NextWrite _nextWrite;
+
     /// <summary>The client.</summary>
     public IClientConnection Connection { get; } = connection;
 
@@ -108,14 +110,8 @@ internal sealed class ClientSession(IClientConnection connection, ConnectRequest
     /// <summary>The newest row of events that <see cref="LateEvents"/> has counted, and how many it had.</summary>
     public (long Row, int Count) LateEvents { get; set; }
 
-    /// <summary>About how many znodes its next write changes; 0 until that is known.</summary>
-    public int Asks { get; set; }
-
-    /// <summary>The weight of the reads that have come since its last write, and have had to wait.</summary>
-    public long ReadsWeight { get; set; }
-
-    /// <summary>The highest number of a numbered write that this connection has sent to the log.</summary>
-    public long LastNumber { get; set; }
+    /// <summary>What is known about the weight of its next write.</summary>
+    public ref NextWrite NextWrite => ref _nextWrite;
 
     /// <summary>Syncs among the pending requests.</summary>
     public int Barriers { get; set; }
@@ -165,4 +161,17 @@ internal sealed class ClientSession(IClientConnection connection, ConnectRequest
             frames.Release();
         }
     }
+}
+
+/// <summary>What is known about the weight of a session's next write.</summary>
+internal struct NextWrite
+{
+    /// <summary>About how many znodes it changes; 0 until that is known.</summary>
+    public int Znodes;
+
+    /// <summary>The weight of the reads that have come since the last write, and have had to wait.</summary>
+    public long ReadsBefore;
+
+    /// <summary>A numbered write up to this number repeats one that this connection has sent to the log.</summary>
+    public long RepeatsUpTo;
 }

@@ -24,7 +24,7 @@ internal sealed class Confirmations(
         }
         else
         {
-            resending.IsDue = true;
+            resending.Lost();
         }
     }
 

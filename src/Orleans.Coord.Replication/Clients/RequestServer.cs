@@ -17,7 +17,7 @@ internal sealed class RequestServer(
     // delay the second write.
     private const int MaxReadsBeforeWrite = 2048;
 
-    // A session's further requests stay as they came, which takes less memory.
+    // A session's further requests stay unparsed in its backlog. That takes less memory.
     private const int MaxPending = 16_384;
     private const int MaxWaitingPings = 64;
 
@@ -163,7 +163,11 @@ internal sealed class RequestServer(
         {
             // The entry is a copy that was sent twice, or one after a gap that a lost one left. Only in the second case
             // is it sent again.
-            resending.IsDue |= session.Pending.Count > 0 && (ulong)command.Position >= session.Pending.Head.Ticket;
+            if (session.PendingWrites > 0 && (ulong)command.Position >= session.Pending.Head.Ticket)
+            {
+                resending.FoundGap(session);
+            }
+
             return;
         }
 
@@ -422,7 +426,7 @@ internal sealed class RequestServer(
 
         if (session.Pending.Count == 0)
         {
-            (session.ProgressMs, session.ReadsWeight) = (core.Now.MonotonicMs, 0);
+            (session.ProgressMs, session.NextWrite.ReadsBefore) = (core.Now.MonotonicMs, 0);
         }
 
         if (request.Kind == PendingKind.Write)
@@ -432,7 +436,7 @@ internal sealed class RequestServer(
         else
         {
             budget.Spend(ReadBudget.CostOfWaiting);
-            session.ReadsWeight += core.Machine.WeightOfRead(request.Op, reader.Rest);
+            session.NextWrite.ReadsBefore += core.Machine.WeightOfRead(request.Op, reader.Rest);
         }
 
         session.LongReads += request.IsLong ? 1 : 0;
@@ -462,7 +466,7 @@ internal sealed class RequestServer(
                 request.Kind = PendingKind.Write;
                 if (writes.TryRefuse(session, ref request, body))
                 {
-                    session.Asks = 0;
+                    session.NextWrite.Znodes = 0;
                 }
                 else if (!writes.TryPropose(session, ref request, body))
                 {
@@ -502,8 +506,10 @@ internal sealed class RequestServer(
     private bool MustWaitItsTurn(ClientSession session, OpCode op, ReadOnlySpan<byte> body)
     {
         // The first look at a large write takes time, even if the write has to wait.
-        budget.Spend(session.Asks == 0 ? ReadBudget.CostOfWrite(body.Length) : 0);
-        return writes.MustWaitItsTurn(session, op, body);
+        bool isNew = session.NextWrite.Znodes == 0;
+        bool mustWait = writes.MustWaitItsTurn(session, op, body);
+        budget.Spend(isNew && session.NextWrite.Znodes > 0 ? ReadBudget.CostOfWrite(body.Length) : 0);
+        return mustWait;
     }
 
     // The code for a request that this session may never send, or not now.

@@ -9,19 +9,31 @@ internal sealed class Resending(
     // A large write takes longer to arrive. The pieces of it that are lost are sent again anyway.
     private const int LargeResendMs = 10_000;
 
+    // One turn may not have room for the writes of all sessions. The next one goes on where it has stopped.
+    private readonly Queue<ClientSession> _line = [];
+    private readonly HashSet<ClientSession> _inLine = [];
+    private bool _isLost;
     private long _nextStuckCheckMs;
 
-    /// <summary>Whether something is known to be lost.</summary>
-    public bool IsDue { get; set; }
+    /// <summary>Whether something has to be asked for again.</summary>
+    public bool IsDue => _isLost || _line.Count > 0;
+
+    /// <summary>Something is known to be lost.</summary>
+    public void Lost() => _isLost = true;
+
+    /// <summary>A session's write came after a gap. That is no news if the session is in line already.</summary>
+    public void FoundGap(ClientSession session) => _isLost |= !_inLine.Contains(session);
 
     /// <summary>Asks again for what is lost, or seems to be.</summary>
     public void ResendIfDue()
     {
-        if (IsDue)
+        if (_isLost)
         {
             ResendAll();
+            return;
         }
-        else if (!core.Leads && core.Now.MonotonicMs >= _nextStuckCheckMs)
+
+        if (!core.Leads && core.Now.MonotonicMs >= _nextStuckCheckMs)
         {
             // One envelope may be lost while other sessions have answers. What a leader has in its own log is not lost,
             // only slow.
@@ -30,19 +42,21 @@ internal sealed class Resending(
             {
                 if (session.Pending.Count > 0 && core.Now.MonotonicMs - session.ProgressMs > PatienceWith(session))
                 {
-                    Resend(session);
+                    Enlist(session);
                 }
             }
         }
+
+        ResendInLine();
     }
 
     private long PatienceWith(ClientSession session) => heartbeats.RoundTripMs
         + (session.Pending.Head.Length > PieceSender.MaxWholeBytes ? LargeResendMs : ResendMs);
 
-    /// <summary>Asks again for everything that waits for the leader.</summary>
+    /// <summary>Asks again for everything that waits for the leader, as far as this turn has room.</summary>
     public void ResendAll()
     {
-        IsDue = false;
+        _isLost = false;
         barriers.Clear();
         heartbeats.ForgetPings();
         foreach (ClientSession session in table.Live)
@@ -52,24 +66,43 @@ internal sealed class Resending(
             if (pings > 0 && !heartbeats.AskPing(session, pings))
             {
                 session.WaitingPings = pings;
-                IsDue = true;
+                _isLost = true;
             }
 
-            Resend(session);
+            Enlist(session);
+        }
+
+        ResendInLine();
+    }
+
+    private void Enlist(ClientSession session)
+    {
+        if (session.Pending.Count > 0 && _inLine.Add(session))
+        {
+            _line.Enqueue(session);
         }
     }
 
-    private void Resend(ClientSession session)
+    private void ResendInLine()
+    {
+        while (_line.TryPeek(out ClientSession? session) && (session.State == SessionState.Dead || TryResend(session)))
+        {
+            _inLine.Remove(_line.Dequeue());
+        }
+    }
+
+    private bool TryResend(ClientSession session)
     {
         session.ProgressMs = core.Now.MonotonicMs;
         for (int i = 0; i < session.Pending.Count && !(Plants.Built && core.Has(ReplicaFaults.NeverResend)); i++)
         {
             if (!ResendOne(session, ref session.Pending[i]))
             {
-                IsDue = true;
-                return;
+                return false;
             }
         }
+
+        return true;
     }
 
     private bool ResendOne(ClientSession session, ref PendingRequest request)

@@ -12,7 +12,15 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
     /// <summary>The most sessions that one tick ends, so that a mass expiry is spread over time.</summary>
     public const int ExpiriesPerTick = 256;
 
+    private const int FewEphemerals = CoordLimits.HeavyWriteZnodes / ExpiriesPerTick;
+
     private readonly List<(long SessionId, int Generation)> _expired = [];
+
+    // Sessions whose time is up and whose entry is not in the log yet, by their number of ephemerals.
+    private readonly PriorityQueue<long, int> _overdue = new();
+
+    // The last entry that ends a session with many ephemerals, and how many such entries delete until it is applied.
+    private (long Index, long Znodes) _large;
 
     // Sessions whose end goes on. Only one of them has its next entry in the log, so that nobody waits for many such
     // entries.
@@ -22,9 +30,14 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
     /// <summary>Each session's deadline, while this member leads.</summary>
     public SessionLeases Leases { get; } = new(Math.Max(1, core.Options.TickTimeMs / 4));
 
+    /// <summary>Whether the next tick has more sessions to end.</summary>
+    public bool IsBehind => core.Leads && (_overdue.Count > 0 || _expired.Count == ExpiriesPerTick);
+
     /// <summary>This member now leads. It could not hear the sessions before, so each gets a full time-out.</summary>
     public void BeginLeading()
     {
+        _overdue.Clear();
+        _large = default;
         _ending.Clear();
         _endingNow = 0;
         foreach (Session session in core.Machine.Sessions.All)
@@ -39,25 +52,45 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
         }
     }
 
-    /// <summary>Ends the sessions whose time is up.</summary>
+    /// <summary>
+    /// Ends the sessions whose time is up. Sessions with many ephemerals take turns, so that no write waits for all of
+    /// them. Sessions with few pass them, so that nobody can delay the release of a dead client's lock.
+    /// </summary>
     public void ProposeExpiries()
     {
         _expired.Clear();
         Leases.CollectExpired(core.Now.MonotonicMs, ExpiriesPerTick, _expired);
-        int znodes = 0;
-        foreach ((long id, int generation) in _expired)
+        foreach ((long id, _) in _expired)
         {
-            core.Command.Clear();
-            CommandCodec.WriteExpireSession(core.Command, core.StampMs, id, generation);
-            bool isMuch = znodes > CoordLimits.HeavyWriteZnodes;
-            znodes += core.Machine.EphemeralCountOf(id);
-            if (isMuch || !proposals.TrySubmit(core.Command.Written))
-            {
-                // That is enough for one tick, or the log has no room. The session gets another time-out, so that it is
-                // not forgotten.
-                Leases.Grant(id, generation, core.Options.MinSessionTimeoutMs, core.Now.MonotonicMs);
-            }
+            _overdue.Enqueue(id, core.Machine.EphemeralCountOf(id));
         }
+
+        long znodes = core.Machine.LastApplied < _large.Index ? _large.Znodes : 0;
+        for (int left = ExpiriesPerTick; left > 0 && _overdue.TryPeek(out long id, out int ephemerals); left--)
+        {
+            bool isLarge = ephemerals > FewEphemerals;
+            if ((isLarge && znodes > CoordLimits.HeavyWriteZnodes) || !TryExpire(id))
+            {
+                return;
+            }
+
+            _overdue.Dequeue();
+            znodes += ephemerals;
+            _large = isLarge ? (core.Raft.Log.LastIndex.Value, znodes) : _large;
+        }
+    }
+
+    // Returns false if there is no room in the log.
+    private bool TryExpire(long sessionId)
+    {
+        if (!Leases.IsStillExpired(sessionId, core.Now.MonotonicMs, out int generation))
+        {
+            return true;
+        }
+
+        core.Command.Clear();
+        CommandCodec.WriteExpireSession(core.Command, core.StampMs, sessionId, generation);
+        return proposals.TrySubmit(core.Command.Written);
     }
 
     /// <summary>

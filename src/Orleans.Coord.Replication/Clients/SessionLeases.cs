@@ -104,6 +104,24 @@ public sealed class SessionLeases
         }
     }
 
+    /// <summary>
+    /// Whether a session that <see cref="CollectExpired"/> has returned is still silent. If its client was heard
+    /// meanwhile, its lease goes on.
+    /// </summary>
+    internal bool IsStillExpired(long sessionId, long nowMs, out int generation)
+    {
+        bool isExpiring = _leases.TryGetValue(sessionId, out Lease lease) && lease.Expiring;
+        generation = lease.Generation;
+        if (isExpiring && lease.DeadlineMs > nowMs)
+        {
+            _leases[sessionId] = lease with { Expiring = false };
+            PutInBucket(sessionId, lease.DeadlineMs);
+            return false;
+        }
+
+        return isExpiring;
+    }
+
     private bool EmptyBucket(List<long> bucket, long nowMs, int max, List<(long SessionId, int Generation)> expired)
     {
         while (bucket.Count > 0)

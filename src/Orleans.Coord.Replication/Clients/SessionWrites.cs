@@ -38,27 +38,28 @@ internal sealed class SessionWrites(
             return true;
         }
 
-        bool hasWaited = session.Asks > 0;
-        session.Asks = hasWaited ? session.Asks : Weigh(session, op, body);
+        ref int znodes = ref session.NextWrite.Znodes;
+        bool hasWaited = znodes > 0;
+        znodes = hasWaited ? znodes : Weigh(session, op, body);
         bool mustWait = MustBeAlone(session, body.Length)
-            || (session.Asks == 1 ? MustWaitForRoom(session, BytesOf(session, body)) : MustWaitInLine(session));
+            || (znodes == 1 ? MustWaitForRoom(session, BytesOf(session, body)) : MustWaitInLine(session));
         if (mustWait)
         {
             table.Writes.ForgetLost(core.Now.MonotonicMs);
         }
-        else if (hasWaited && session.Asks > 1)
+        else if (hasWaited && znodes > 1)
         {
-            session.Asks = Math.Max(session.Asks, Weigh(session, op, body));
+            znodes = Math.Max(znodes, Weigh(session, op, body));
         }
 
         return mustWait;
     }
 
-    // Large reads that wait before a write count too. They are answered while the log is applied, whatever they take.
+    // Large reads that wait before a write count too. The replica must answer them before it applies the write.
     private int Weigh(ClientSession session, OpCode op, ReadOnlySpan<byte> body)
     {
         const int AnswerBytesPerZnode = 1024;
-        long answers = session.Pending.Count > 0 ? session.ReadsWeight : 0;
+        long answers = session.Pending.Count > 0 ? session.NextWrite.ReadsBefore : 0;
         if (op == OpCode.Numbered && core.Machine.HasRun(session.Id, body, out int bytes))
         {
             answers += bytes / AnswerBytesPerZnode;
@@ -70,7 +71,7 @@ internal sealed class SessionWrites(
     }
 
     private static bool IsRepeat(ClientSession session, OpCode op, ReadOnlySpan<byte> body) =>
-        op == OpCode.Numbered && new JuteReader(body).ReadLong() <= session.LastNumber;
+        op == OpCode.Numbered && new JuteReader(body).ReadLong() <= session.NextWrite.RepeatsUpTo;
 
     // Small writes pass a large one. So a session has no other request under way while it has a large write.
     private bool MustBeAlone(ClientSession session, int bytes) => session.Pending.Count > 0
@@ -100,7 +101,7 @@ internal sealed class SessionWrites(
         long znodes = table.Writes.Znodes;
         bool isNext = _line.Count == 0 || ReferenceEquals(_line.Peek(), session);
         long most = core.IsPaused ? 0 : Share(CoordLimits.HeavyWriteZnodes);
-        if (isNext && (znodes == 0 || znodes + session.Asks <= most))
+        if (isNext && (znodes == 0 || znodes + session.NextWrite.Znodes <= most))
         {
             if (_inLine.Remove(session))
             {
@@ -131,7 +132,7 @@ internal sealed class SessionWrites(
             core.Counters.RefusedCommands++;
             request.Kind = PendingKind.Local;
             request.Code = CoordErrorCode.BadArguments;
-            session.Asks = 0;
+            session.NextWrite.Znodes = 0;
             return true;
         }
 
@@ -144,16 +145,16 @@ internal sealed class SessionWrites(
         request.Frames.HasWrites = true;
         request.Ticket = (ulong)position;
         session.LastPosition = position;
-        session.ReadsWeight = 0;
+        session.NextWrite.ReadsBefore = 0;
         if (request.Op == OpCode.Numbered)
         {
-            session.LastNumber = Math.Max(session.LastNumber, new JuteReader(body).ReadLong());
+            session.NextWrite.RepeatsUpTo = Math.Max(session.NextWrite.RepeatsUpTo, new JuteReader(body).ReadLong());
         }
 
         int bytes = BytesOf(session, body);
-        request.Bytes = session.Asks == 1 && HasRoom(session, bytes) ? bytes : 0;
-        request.Znodes = session.Asks > 1 ? session.Asks : 0;
-        session.Asks = 0;
+        request.Bytes = session.NextWrite.Znodes == 1 && HasRoom(session, bytes) ? bytes : 0;
+        request.Znodes = session.NextWrite.Znodes > 1 ? session.NextWrite.Znodes : 0;
+        session.NextWrite.Znodes = 0;
         return true;
     }
 

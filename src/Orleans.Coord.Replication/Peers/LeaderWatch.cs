@@ -34,7 +34,7 @@ internal sealed class LeaderWatch(
         core.Leader = state.Leader;
         _term = state.Term;
         heartbeats.LeaderChanged();
-        resending.IsDue = true;
+        resending.Lost();
         forwarding.Clear();
         if (core.Leader != ReplicaId.None && !core.IsAlone)
         {
@@ -67,7 +67,7 @@ internal sealed class LeaderWatch(
         core.RaftHasWork = true;
         if (peer == core.Leader)
         {
-            resending.IsDue = true;
+            resending.Lost();
             attaching.LostOnWay();
         }
     }

@@ -45,7 +45,8 @@ internal sealed class Strangers<T>(int limit)
         }
     }
 
-    /// <summary>Removes a connection that has identified itself, or has ended. False if it had to go before.</summary>
+    /// <summary>Removes a connection that has identified itself, or has ended.</summary>
+    /// <returns>False if it was already evicted.</returns>
     public bool Remove(T connection)
     {
         lock (_waiting)

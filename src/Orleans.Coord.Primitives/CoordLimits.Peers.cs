@@ -20,7 +20,7 @@ public static partial class CoordLimits
     public const int MaxGuests = 16;
 
     /// <summary>
-    /// The highest term that a message may bring, plus one for each second since 1970. The limit is the same for all
+    /// A message's term may be at most this number plus the seconds since 1970. The limit is the same for all
     /// members, and it grows. So even a group that was driven up to it can link and elect again.
     /// </summary>
     [Limit(LimitTopic.Members, "", "The link is closed; the message changes nothing")]

@@ -51,8 +51,9 @@ public static partial class CoordLimits
     public const int MaxWriteJudgements = 1_000_000;
 
     /// <summary>
-    /// Memory for the access control lists that one write names, from feature level 9 on. A list counts twice with the
-    /// caller's identities in place of <c>auth</c>, plus 128 bytes for each entry. The same list in a row counts once.
+    /// Memory for the access control lists that one write names, from feature level 9 on. The caller's identities
+    /// replace <c>auth</c>. A list then counts as twice its size, plus 128 bytes for each entry. Consecutive uses of
+    /// one list count once.
     /// </summary>
     [Limit(LimitTopic.Writes, "bytes", "`BADARGUMENTS`, and nothing changes")]
     public const int MaxWriteAclBytes = 8 << 20;
@@ -84,11 +85,12 @@ public static partial class CoordLimits
 
     /// <summary>
     /// Znodes that concurrent large writes of one member's clients may change together. Every 512 bytes of such a write
-    /// count as one znode. So do every 16 clients with a watch event, every 16 names of a path in a multi, and every
-    /// 4 KiB of large reads that wait before the write. A write that counts for more than the limit runs alone. In a
-    /// group of several members, each has half of it.
+    /// count as one znode. Other work counts too: watchers, deep paths, long lists, large answers, and large reads that
+    /// wait before the write. A removeRecursive counts for at least 64, or 800 in a multi, unless its own limit
+    /// is lower. A write that counts for more than the limit runs alone. In a group of several members, each has
+    /// half of it.
     /// </summary>
-    [Limit(LimitTopic.Clients, "", "Further such writes wait. Small writes of a single znode do not")]
+    [Limit(LimitTopic.Clients, "", "Further such writes wait. Writes that count as one znode do not")]
     public const int HeavyWriteZnodes = 4_000;
 
     /// <summary>

@@ -47,16 +47,18 @@ public sealed class RecordDiskTests
         Assert.InRange(_records.Questions - before, 1, _records.Blocks.Count / 4);
     }
 
-    [Fact]
-    public void A_sync_writes_many_blocks_at_once()
+    [Theory]
+    [InlineData(true, 5, 20)]
+    [InlineData(false, 1, 2)]
+    public void A_sync_writes_many_blocks_at_once_only_for_the_log(bool isLog, int least, int most)
     {
         RecordDisk disk = _records.Disk();
         disk.TryLock("", out _);
-        IDiskFile file = disk.Create("/f");
+        IDiskFile file = disk.Create("/" + (isLog ? FileNames.Segment(1) : "f"));
         file.Write(0, Enumerable.Repeat((byte)7, 20 * disk.BlockBytes).ToArray());
         file.Sync();
         Assert.Equal(20, _records.Blocks.Count);
-        Assert.InRange(_records.MostAtOnce, 5, 20);
+        Assert.InRange(_records.MostAtOnce, least, most);
     }
 
     [Fact]

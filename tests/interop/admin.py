@@ -203,16 +203,20 @@ def test_refusals(folder):
         assert status == 409 and "--from-snapshot" in answer["error"], answer
         status, answer = restore(server, content)
         assert status == 429, answer
-        owner = zkwire.Client(server.port)
-        owner.must((7, zkwire.text("/") + zkwire.vector([
-            zkwire.integer(31) + zkwire.text("digest") + zkwire.text(_digest("ann:pw"))]) + zkwire.integer(-1)))
-        owner.close()
-        assert ask(server, "GET", "snapshot?streaming=false", None, "digest ann:pw")[0] == 200
-    with servers.Server("coord", [FREELY], super_digest=DIGEST) as server:
+        assert _snapshot_for_owner_of_root(server) == 403
+    with servers.Server("coord", [FREELY, "Coord:RootAdmins=true"], super_digest=DIGEST) as server:
         for damaged in (b"", b"no snapshot", content[:-1], content[:5000] + b"x" + content[5001:]):
             status, answer = restore(server, damaged)
             assert status == 409 and "cannot be restored" in answer["error"], answer
-        zkwire.Client(server.port).close()
+        assert _snapshot_for_owner_of_root(server) == 200
+
+
+def _snapshot_for_owner_of_root(server):
+    owner = zkwire.Client(server.port)
+    owner.must((7, zkwire.text("/") + zkwire.vector([
+        zkwire.integer(31) + zkwire.text("digest") + zkwire.text(_digest("ann:pw"))]) + zkwire.integer(-1)))
+    owner.close()
+    return ask(server, "GET", "snapshot?streaming=false", None, "digest ann:pw")[0]
 
 
 def _digest(user):

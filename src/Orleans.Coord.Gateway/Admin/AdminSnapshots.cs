@@ -8,7 +8,7 @@ namespace Orleans.Coord.Gateway;
 
 /// <summary>
 /// The commands <c>snapshot</c> and <c>restore</c> of ZooKeeper's admin server. They are only for callers who log in
-/// with the header <c>Authorization: SCHEME CREDENTIALS</c> and be administrators. Each command has a minimum
+/// with the header <c>Authorization: SCHEME CREDENTIALS</c> and are administrators. Each command has a minimum
 /// interval.
 /// </summary>
 internal sealed class AdminSnapshots(

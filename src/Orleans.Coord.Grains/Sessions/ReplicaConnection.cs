@@ -135,7 +135,7 @@ internal sealed class ReplicaConnection(
         }
     }
 
-    // The replica drops a closed connection's requests in its next turn, so nobody else must go for them.
+    // The replica drops a closed connection's requests in its next turn. So they must not close another one.
     private void Count(long bytes)
     {
         _outstanding += bytes;

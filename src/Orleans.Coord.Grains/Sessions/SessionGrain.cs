@@ -172,7 +172,7 @@ internal sealed partial class SessionGrain : IGrainBase, ISessionGrain, IDisposa
 
     [LoggerMessage(
         418, LogLevel.Warning,
-        "Disconnected a session over Orleans. Its requests have waited for long, and those of all such sessions take "
-        + "more than {Limit} bytes. Check whether a client sends without waiting, or raise Coord:MaxUnsentBytes")]
+        "Disconnected a session over Orleans. The unanswered requests of all such sessions take more than {Limit} "
+        + "bytes. Check whether a client sends without waiting, or raise Coord:MaxUnsentBytes")]
     private static partial void TooManyRequests(ILogger logger, long limit);
 }

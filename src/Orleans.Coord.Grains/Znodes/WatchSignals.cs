@@ -16,7 +16,7 @@ internal sealed class WatchSignals
     private readonly Lock _lock = new();
     private readonly Dictionary<(string Path, ZnodeScope Scope), HashSet<WatchSignal>> _waiting = [];
 
-    // Those without an event that they have not taken, by KeyOf. An event costs nothing for the others. If two keys are
+    // The signals that wait for their next event, by KeyOf. An event costs nothing for the others. If two keys are
     // equal by chance, a stream only asks for changes in vain.
     private readonly Dictionary<int, HashSet<WatchSignal>> _armed = [];
     private long _newest;

@@ -41,7 +41,8 @@ internal sealed class ZnodeWatchGrain(IGrainContext context, CallerSessions call
         if (_isUsed || path.Length > CoordLimits.MaxPathBytes)
         {
             throw ZnodeArguments.Refusal(
-                path, _isUsed ? "this grain has had its stream. Use a new key" : "no znode can have so long a path");
+                path,
+                _isUsed ? "this grain has already served a stream. Use a new key" : "no znode can have so long a path");
         }
 
         _isUsed = true;

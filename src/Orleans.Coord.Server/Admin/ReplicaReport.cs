@@ -54,7 +54,7 @@ internal sealed class ReplicaReport(ReplicaHost host, CoordSettings settings, Si
     public async ValueTask<bool> EndSessionAsync(long sessionId, CancellationToken cancellationToken) =>
         await _pump.AskAsync(replica => replica.EndSession(sessionId)).WaitAsync(cancellationToken);
 
-    // Anybody may ask, also thousands at once. All who ask before a turn share its answer.
+    // Thousands of callers may ask at once. All who ask before a turn share its answer.
     private Task<ServerStatistics> DescribeAsync(ReportParts parts) => _asked.GetOrAdd(parts, _ => new(() =>
         _pump.LookAsync(replica =>
         {

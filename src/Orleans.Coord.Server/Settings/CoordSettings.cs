@@ -158,8 +158,8 @@ internal sealed class CoordSettings
     public string? SuperDigest { get; set; }
 
     [Setting(
-        "Users to whom the root's access control list gives all permissions by name may use the admin server and end "
-        + "sessions, like the super user. Protect the root first: whoever may change its list can add a name")]
+        "Users to whom the root's access control list gives all permissions by name are administrators, like the "
+        + "super user. Protect the root first: whoever may change its list can add a name")]
     public bool RootAdmins { get; set; }
 
     /// <summary>TLS for clients.</summary>
@@ -353,9 +353,9 @@ internal sealed class CoordSettings
     public long DiskReserveBytes { get; set; } = 64L << 20;
 
     [Setting(
-        "Memory for the tree: all paths and data, and 200 bytes for each znode. Above it, the silo refuses writes, "
-        + "except deletes (`mntr`: `zk_coord_tree_full`). 0 means two fifths of the memory that the process may use, "
-        + "because a member that is far behind needs twice the tree to catch up",
+        "Memory for the tree: all paths, data and access control lists, and 200 bytes for each znode. Above it, the "
+        + "silo refuses writes, except deletes (`mntr`: `zk_coord_tree_full`). 0 means two fifths of the memory that "
+        + "the process may use, because a member that is far behind needs twice the tree to catch up",
         Min = 0, Max = 1L << 40, Unit = "bytes")]
     [Limit(LimitTopic.Disk, "bytes", "`SYSTEMERROR` for writes, except deletes, until there is room")]
     public long MaxTreeBytes { get; set; }

@@ -48,9 +48,7 @@ internal sealed class AclList
     /// <summary>The bytes that it takes in memory, roughly.</summary>
     public long Bytes => BytesOf(Encoded);
 
-    /// <summary>
-    /// What everything that keeps the list alive must count for it. Ordinary lists are too small to count.
-    /// </summary>
+    /// <summary>The bytes that each holder of the list must count. Ordinary lists are too small to count.</summary>
     public int Weight => Bytes <= OrdinaryBytes ? 0 : (int)Math.Min(Bytes, int.MaxValue / 2);
 
     /// <summary>The last log entry that judged the list, so that each log entry judges it only once.</summary>

@@ -6,7 +6,7 @@ namespace Orleans.Coord.Tree;
 /// </summary>
 internal sealed class Audiences
 {
-    // Remembering costs more than it gains for a few sessions, and a few questions.
+    // A cache does not pay off for a few sessions and a few look-ups.
     private const int Few = 16;
 
     private readonly List<Watcher> _few = [];

@@ -134,7 +134,7 @@ internal sealed class KeeperWrites(TreeCore core, ZnodeCreation creation, ZnodeW
     // Quotas may be among these znodes. All are counted before the first is deleted, so the order makes no difference.
     private void Delete(List<Znode> doomed)
     {
-        // Counting rewrites statistics, which may be among them, too.
+        // Counting changes the statistics znodes, which may be deleted here too. So read the lengths first.
         int[]? lengths = core.FeatureLevel >= FeatureLevels.Lists && quotas.Exist
             ? [.. doomed.Select(static node => node.Data.Length)]
             : null;

@@ -192,7 +192,7 @@ internal class ChildBucket
         }
     }
 
-    // A look-up reads the record of each of them.
+    // Counts the children with this mark. A look-up reads each one's record.
     private int CountAlike(ushort mark)
     {
         int mask = _places.Length - 1;

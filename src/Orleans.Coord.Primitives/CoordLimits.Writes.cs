@@ -86,9 +86,9 @@ public static partial class CoordLimits
     /// <summary>
     /// Znodes that concurrent large writes of one member's clients may change together. Every 512 bytes of such a write
     /// count as one znode. Other work counts too: watchers, deep paths, long lists, large answers, and large reads that
-    /// wait before the write. A removeRecursive counts for at least 64, or 800 in a multi, unless its own limit
-    /// is lower. A write that counts for more than the limit runs alone. In a group of several members, each has
-    /// half of it.
+    /// wait before the write. A removeRecursive counts for at least 64, or 800 in a multi, unless its own limit is
+    /// lower. A write that counts for more than the limit runs alone. In a group of several members, each has half of
+    /// it.
     /// </summary>
     [Limit(LimitTopic.Clients, "", "Further such writes wait. Writes that count as one znode do not")]
     public const int HeavyWriteZnodes = 4_000;

@@ -56,10 +56,7 @@ public sealed class CrowdedTurnTests
         first.AddCreate("/large", new string('x', LargeBytes));
         first.Send();
         var turn = new OpenTurn();
-        TestClient[] clients = [.. Enumerable.Range(0, 60).Select(_ => new TestClient(turn))];
-        turn.Run(silo, clients, client => client.Hello());
-        silo.Sync();
-        Assert.All(clients, client => Assert.True(client.Welcomed()));
+        TestClient[] clients = turn.Join(silo);
         turn.Run(silo, clients, client =>
         {
             client.AddSet("/", "1");
@@ -87,10 +84,7 @@ public sealed class CrowdedTurnTests
         first.AddCreate("/large", new string('x', 100_000));
         first.Send();
         var turn = new OpenTurn();
-        TestClient[] clients = [.. Enumerable.Range(0, 60).Select(_ => new TestClient(turn))];
-        turn.Run(silo, clients, client => client.Hello());
-        silo.Sync();
-        Assert.All(clients, client => Assert.True(client.Welcomed()));
+        TestClient[] clients = turn.Join(silo);
         void Get(Func<TestClient, string> path) => turn.Run(silo, clients, client =>
         {
             client.AddGet(path(client));
@@ -111,10 +105,7 @@ public sealed class CrowdedTurnTests
     {
         var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 10_000 });
         var turn = new OpenTurn();
-        TestClient[] clients = [.. Enumerable.Range(0, 60).Select(_ => new TestClient(turn))];
-        turn.Run(silo, clients, client => client.Hello());
-        silo.Sync();
-        Assert.All(clients, client => Assert.True(client.Welcomed()));
+        TestClient[] clients = turn.Join(silo);
         long pauses = silo.Replica.Counters.Pauses;
         turn.Run(silo, clients, client =>
         {
@@ -185,6 +176,15 @@ public sealed class CrowdedTurnTests
         private Replica? _replica;
 
         public void Turn(Action<Replica> events) => events(_replica!);
+
+        public TestClient[] Join(TestSilo silo)
+        {
+            TestClient[] clients = [.. Enumerable.Range(0, 60).Select(_ => new TestClient(this))];
+            Run(silo, clients, static client => client.Hello());
+            silo.Sync();
+            Assert.All(clients, static client => Assert.True(client.Welcomed()));
+            return clients;
+        }
 
         public void Run(TestSilo silo, TestClient[] clients, Action<TestClient> speak) => silo.RawTurn(replica =>
         {

@@ -9,7 +9,7 @@ internal sealed class Resending(
     // A large write takes longer to arrive. The pieces of it that are lost are sent again anyway.
     private const int LargeResendMs = 10_000;
 
-    // One turn may not have room for the writes of all sessions. The next one goes on where it has stopped.
+    // One turn may not have room for the writes of all sessions. The next one sends only what is left.
     private readonly Queue<ClientSession> _line = [];
     private readonly HashSet<ClientSession> _inLine = [];
     private bool _isLost;
@@ -85,9 +85,17 @@ internal sealed class Resending(
 
     private void ResendInLine()
     {
-        while (_line.TryPeek(out ClientSession? session) && (session.State == SessionState.Dead || TryResend(session)))
+        for (int left = _line.Count; left > 0; left--)
         {
-            _inLine.Remove(_line.Dequeue());
+            ClientSession session = _line.Dequeue();
+            if (session.State == SessionState.Dead || TryResend(session))
+            {
+                _inLine.Remove(session);
+            }
+            else
+            {
+                _line.Enqueue(session);
+            }
         }
     }
 

@@ -182,14 +182,16 @@ public sealed class FairnessTests
     {
         var silo = new TestSilo(Small);
         TestClient client = silo.Join();
-        int[] xids = [.. Enumerable.Range(0, 300).Select(_ => client.AddSync("/"))];
+        // One turn has time to receive all of them, but not to answer them too.
+        int syncs = (int)(Small.TurnWork / ReadBudget.CostOfWaiting) * 9 / 10;
+        int[] xids = [.. Enumerable.Range(0, syncs).Select(_ => client.AddSync("/"))];
         int before = client.Output.Length;
         silo.AutoSync = false;
         client.Send();
         int atOnce = client.Output.Length - before;
         silo.Sync();
         Assert.All(xids, xid => Assert.Equal(xid, client.Next().Xid));
-        Assert.InRange(atOnce, 0, (client.Output.Length - before) / 2);
+        Assert.InRange(atOnce, 1, (client.Output.Length - before) / 2);
     }
 
     [Fact]

@@ -198,7 +198,7 @@ internal sealed class Attaching(
 
     // A client that connects again and again leaves many sessions behind, and each lives until its time is up. Before
     // they reach the limit, each new session ends an old one. A session that owns ephemerals must not end early.
-    // The old one may come back just in time, and then both stay. So such exchanges cannot fill the spare part.
+    // If the old session comes back just in time, both stay. So any address may do this only in half of the spare part.
     private bool TryAdmit(IClientConnection connection)
     {
         int limit = core.Options.MaxSessions;

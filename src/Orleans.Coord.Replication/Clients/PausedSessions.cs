@@ -24,7 +24,7 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
     /// <summary>Lets as many sessions go on as this turn allows.</summary>
     public void Serve(Action<ClientSession> serve)
     {
-        // A short turn follows a long one. So clients that asked during the long one do not wait for a second.
+        // A short turn follows a long one. So no client waits for two long turns in a row.
         int others = _wasLong ? 0 : _ready.Count;
         bool servesOthers = others > 0;
         _servesModest = true;

@@ -21,7 +21,7 @@ internal sealed class Resending(
     /// <summary>Something is known to be lost.</summary>
     public void Lost() => _isLost = true;
 
-    /// <summary>A session's write came after a gap. That is no news if the session is in line already.</summary>
+    /// <summary>A session's write came after a gap. If the session is in line, its writes are resent anyway.</summary>
     public void FoundGap(ClientSession session) => _isLost |= !_inLine.Contains(session);
 
     /// <summary>Asks again for what is lost, or seems to be.</summary>

@@ -19,7 +19,7 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
     // Sessions whose time is up and whose entry is not in the log yet, by their number of ephemerals.
     private readonly PriorityQueue<long, int> _overdue = new();
 
-    // The last entry that ends a session with many ephemerals, and how many such entries delete until it is applied.
+    // The newest entry that ends a large session, and the number of ephemerals that are to be deleted up to it.
     private (long Index, long Znodes) _large;
 
     // Sessions whose end goes on. Only one of them has its next entry in the log, so that nobody waits for many such
@@ -81,13 +81,11 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
     }
 
     // Returns false if there is no room in the log.
-    private bool TryExpire(long sessionId)
-    {
-        if (!Leases.IsStillExpired(sessionId, core.Now.MonotonicMs, out int generation))
-        {
-            return true;
-        }
+    private bool TryExpire(long sessionId) =>
+        !Leases.IsStillExpired(sessionId, core.Now.MonotonicMs, out int generation) || TryEnd(sessionId, generation);
 
+    private bool TryEnd(long sessionId, int generation)
+    {
         core.Command.Clear();
         CommandCodec.WriteExpireSession(core.Command, core.StampMs, sessionId, generation);
         return proposals.TrySubmit(core.Command.Written);
@@ -123,12 +121,7 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
     }
 
     /// <summary>Ends a session as its expiry would. Returns false if there is no room in the log.</summary>
-    public bool TryEnd(Session session)
-    {
-        core.Command.Clear();
-        CommandCodec.WriteExpireSession(core.Command, core.StampMs, session.Id, session.Generation);
-        return proposals.TrySubmit(core.Command.Written);
-    }
+    public bool TryEnd(Session session) => TryEnd(session.Id, session.Generation);
 
     /// <summary>A session's write was applied. It may have ended the session.</summary>
     public void AfterRequest(in Command command)

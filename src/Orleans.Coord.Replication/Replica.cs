@@ -16,7 +16,6 @@ public sealed class Replica
     private readonly ReplicaCore _core;
     private readonly ILogStore _log;
     private readonly CommittedEntries _committed;
-    private long _lastTickMs;
 
     // The other members.
     private readonly PeerLinks _links;
@@ -51,7 +50,6 @@ public sealed class Replica
     {
         _core = core;
         _log = log;
-        _lastTickMs = core.Now.MonotonicMs;
         _links = new PeerLinks(core);
         _forwarding = new Forwarding(core, _links);
         _features = new FeatureAgreement(core, _links);
@@ -291,14 +289,7 @@ public sealed class Replica
     /// <param name="ticks">How many times <see cref="ReplicaOptions.TickMs"/>.</param>
     public void Tick(int ticks = 1)
     {
-        if (Now.MonotonicMs - _lastTickMs > _core.Options.LateTickMs)
-        {
-            // This process was paused or starved. It could not hear its clients, so none may expire for it.
-            Leases.GrantAll(Now.MonotonicMs);
-            _table.UnloggedLeases.GrantAll(Now.MonotonicMs);
-        }
-
-        _lastTickMs = Now.MonotonicMs;
+        _expiry.ExcuseSilence();
         _core.RanMs += (long)ticks * _core.Options.TickMs;
         Raft.Tick(ticks);
         _core.RaftHasWork = true;
@@ -312,6 +303,12 @@ public sealed class Replica
             _membership.Reconcile();
         }
     }
+
+    /// <summary>
+    /// Whether clients can connect to this member; true at first. While its host starts or stops they cannot, and
+    /// their sessions do not age.
+    /// </summary>
+    public void Reachable(bool isReachable) => _expiry.Reachable(isReachable);
 
     /// <summary>All appends with this token or a lower one are durable.</summary>
     public void Persisted(long token) => Raft.Persisted(token);

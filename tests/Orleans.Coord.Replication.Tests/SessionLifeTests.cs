@@ -184,6 +184,19 @@ public sealed class SessionLifeTests
     }
 
     [Fact]
+    public void Sessions_do_not_age_while_no_client_can_connect()
+    {
+        _silo.Join(4_000);
+        _silo.Turn(replica => replica.Reachable(false));
+        _silo.Pass(100_000);
+        _silo.Turn(replica => replica.Reachable(true));
+        _silo.Pass(3_500);
+        Assert.Equal(1, _silo.Replica.Machine.Sessions.Count);
+        _silo.Pass(2_000);
+        Assert.Equal(0, _silo.Replica.Machine.Sessions.Count);
+    }
+
+    [Fact]
     public void After_a_restart_sessions_nobody_takes_up_expire()
     {
         _silo.Join(4_000);

@@ -104,6 +104,18 @@ public sealed class SilenceTests
     }
 
     [Fact]
+    public void A_leader_whose_port_stays_closed_delays_expiries_only_for_a_while()
+    {
+        TestMember leader = _group.StartAll();
+        _group.Join(_group.Follower(leader), 4_000);
+        leader.Turn(replica => replica.Reachable(false));
+        _group.Run(_group.Options.MaxSessionTimeoutMs);
+        Assert.Equal(1, leader.Replica.Machine.Sessions.Count);
+        _group.Run(6_000);
+        Assert.Equal(0, leader.Replica.Machine.Sessions.Count);
+    }
+
+    [Fact]
     public void A_group_without_clients_says_nothing_of_sessions()
     {
         _group.StartAll();

@@ -27,6 +27,9 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
     private readonly Queue<long> _ending = [];
     private long _endingNow;
 
+    private long _lastTickMs = core.Now.MonotonicMs;
+    private long? _unreachableSinceMs;
+
     /// <summary>Each session's deadline, while this member leads.</summary>
     public SessionLeases Leases { get; } = new(Math.Max(1, core.Options.TickTimeMs / 4));
 
@@ -50,6 +53,35 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
 
             table.NoteIdInUse(session.Id);
         }
+    }
+
+    /// <summary>See <see cref="Replica.Reachable"/>.</summary>
+    public void Reachable(bool isReachable)
+    {
+        _unreachableSinceMs = isReachable ? null : core.Now.MonotonicMs;
+        GrantAll();
+    }
+
+    /// <summary>
+    /// Time has passed. If this process was paused, or its port is closed, it could not hear its clients. So none may
+    /// expire for that. Clients of a group can use the other members, so a closed port excuses them only for a while.
+    /// </summary>
+    public void ExcuseSilence()
+    {
+        long nowMs = core.Now.MonotonicMs;
+        if (nowMs - _lastTickMs > core.Options.LateTickMs
+            || (_unreachableSinceMs is { } since && (core.IsAlone || nowMs - since < core.Options.MaxSessionTimeoutMs)))
+        {
+            GrantAll();
+        }
+
+        _lastTickMs = nowMs;
+    }
+
+    private void GrantAll()
+    {
+        Leases.GrantAll(core.Now.MonotonicMs);
+        table.UnloggedLeases.GrantAll(core.Now.MonotonicMs);
     }
 
     /// <summary>

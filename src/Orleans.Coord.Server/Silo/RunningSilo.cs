@@ -101,6 +101,7 @@ internal sealed class RunningSilo : IAsyncDisposable
             };
             replica.Start(
                 host.Complete(options), host.OpenLinks(replica, memory, new Beginning(voters, isFirstRun)));
+            replica.Pump.Inspect(static replica => replica.Reachable(false));
             replica.Archiver = backups is null ? null : Archiver.Start(
                 replica, snapshots!, backups, settings.Backup, loggers.CreateLogger("Orleans.Coord.Backup"));
             return new RunningSilo(
@@ -155,7 +156,16 @@ internal sealed class RunningSilo : IAsyncDisposable
             GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
         }
 
-        await BindAsync(_gateway?.StartAsync(cancelled) ?? Task.CompletedTask);
+        try
+        {
+            await BindAsync(_gateway?.StartAsync(cancelled) ?? Task.CompletedTask);
+        }
+        finally
+        {
+            // An application's silo goes on even if the port is taken, and its grains have sessions too.
+            _replica.Pump.Inspect(static replica => replica.Reachable(true));
+        }
+
         if (!_environment.IsEmbedded)
         {
             await File.WriteAllTextAsync(_pidFile!, Environment.ProcessId + "\n", cancelled);
@@ -172,6 +182,7 @@ internal sealed class RunningSilo : IAsyncDisposable
     /// <summary>Closes the clients' connections, then releases the data.</summary>
     public async ValueTask DisposeAsync()
     {
+        _replica.Pump.Inspect(static replica => replica.Reachable(false));
         await _replica.HandOverAsync();
         await _oversight.DisposeAsync();
         await (_gateway?.DisposeAsync() ?? default);

@@ -28,6 +28,9 @@ internal sealed class TestEnsemble : IAsyncDisposable
     /// <summary>What the silos are part of.</summary>
     public SiloEnvironment Environment { get; init; } = new();
 
+    /// <summary>What happens after a replica has started, and before its port opens.</summary>
+    public Func<RunningSilo, Task> WhileStarting { get; set; } = _ => Task.CompletedTask;
+
     private int PeerPort(int id) => _ports[3 * (id - 1)];
 
     public int ClientPort(int id) => _ports[(3 * (id - 1)) + 1];
@@ -60,7 +63,11 @@ internal sealed class TestEnsemble : IAsyncDisposable
             RunningSilo silo = RunningSilo.Open(
                 settings, new StandaloneHost(settings, LogOf(id)), LogOf(id), environment: Environment);
             var stop = new CancellationTokenSource();
-            _running[id] = (silo, stop, Task.Run(() => silo.ServeAsync(stop.Token)));
+            _running[id] = (silo, stop, Task.Run(async () =>
+            {
+                await WhileStarting(silo);
+                await silo.ServeAsync(stop.Token);
+            }));
         }
     }
 

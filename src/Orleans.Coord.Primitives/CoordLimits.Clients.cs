@@ -13,6 +13,25 @@ public static partial class CoordLimits
     [Limit(LimitTopic.Clients, "bytes", "`AUTHFAILED`, and the connection is closed")]
     public const int MaxIdentitiesBytes = 16 * 1024;
 
+    /// <summary>Size of the credentials in one <c>auth</c> request, or of the token in one SASL request.</summary>
+    [Limit(LimitTopic.Clients, "bytes", "`AUTHFAILED`, and the connection is closed")]
+    public const int MaxCredentialsBytes = 64 * 1024;
+
+    /// <summary>
+    /// What a client sends during a TLS handshake, with its certificates. A connection takes up to 200 KiB of memory
+    /// until its handshake ends.
+    /// </summary>
+    [Limit(LimitTopic.Clients, "bytes", "The connection is closed")]
+    public const int MaxTlsHandshakeBytes = 32 * 1024;
+
+    /// <summary>Requests of one session that wait for the log, the leader or an earlier request.</summary>
+    [Limit(LimitTopic.Clients, "", "Further requests wait unread")]
+    public const int MaxPendingRequests = 16_384;
+
+    /// <summary>Pings of one session that wait for the leader.</summary>
+    [Limit(LimitTopic.Clients, "", "Further requests wait unread")]
+    public const int MaxWaitingPings = 64;
+
     /// <summary>Size of one write in the log: the request, the caller's identities and what the member adds.</summary>
     [Limit(LimitTopic.Requests, "bytes", "`BADARGUMENTS`")]
     public const int MaxCommandBytes = 48 << 20;
@@ -24,6 +43,13 @@ public static partial class CoordLimits
         LimitTopic.Clients, "",
         "Further sessions and streams are refused. Further grains of znodes end after each call")]
     public const int MaxGrains = 20_000;
+
+    /// <summary>
+    /// How often one connection over Orleans may open its stream of answers. Each stream takes memory until Orleans
+    /// drops it.
+    /// </summary>
+    [Limit(LimitTopic.Clients, "", "The stream is refused, and the client opens another connection")]
+    public const int MaxSessionStreams = 64;
 
     /// <summary>Members that one <c>reconfig</c> request can name: those that join, and those that leave.</summary>
     [Limit(LimitTopic.Requests, "", "`BADARGUMENTS`")]

@@ -29,7 +29,7 @@ public sealed partial class LimitsPageTests
 
         Whatever clients and other members do, a silo with default settings needs at most this much memory besides its
         tree. It needs all of it only if all limits are reached at the same time. If a machine has less memory, lower
-        the settings.
+        the settings. With TLS for clients, add 200 KiB for each of `MaxConnections`.
 
         | What | MiB |
         |---|---:|

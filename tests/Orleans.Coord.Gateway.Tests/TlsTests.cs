@@ -81,6 +81,55 @@ public sealed class TlsTests : IDisposable
     }
 
     [Fact]
+    public async Task A_handshake_cannot_go_on_without_end()
+    {
+        using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        byte[] buffer = new byte[CoordLimits.MaxTlsHandshakeBytes];
+        await using var transport = new TransportStream(new MemoryStream([.. buffer, 0]), socket, turns: null);
+        await transport.ReadExactlyAsync(buffer);
+        await Assert.ThrowsAsync<AuthenticationException>(() => transport.ReadAsync(buffer).AsTask());
+    }
+
+    [Theory]
+    [InlineData(true, 1)]
+    [InlineData(false, 2)]
+    public void The_thread_that_polls_sockets_neither_shakes_hands_nor_reads_a_flood(bool shakesHands, int mostReads)
+    {
+        using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        using var transport = new TransportStream(new MemoryStream(new byte[1 << 20]), socket, turns: null);
+        if (!shakesHands)
+        {
+            transport.EndHandshake();
+        }
+
+        SynchronizationContext? before = SynchronizationContext.Current;
+        SynchronizationContext.SetSynchronizationContext(new NoOtherThread());
+        bool[] atOnce = [.. Enumerable.Range(0, mostReads).Select(
+            _ => transport.ReadAsync(new byte[16 << 10]).AsTask().IsCompleted)];
+        SynchronizationContext.SetSynchronizationContext(before);
+        Assert.False(atOnce[^1]);
+    }
+
+    [Fact]
+    public async Task The_shutdown_of_TLS_waits_until_nothing_is_being_decrypted()
+    {
+        using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        var pipe = new Pipe();
+        await using var transport = new TransportStream(pipe.Reader.AsStream(), socket, turns: null);
+        transport.EndHandshake();
+        await pipe.Writer.WriteAsync(new byte[1]);
+        Assert.Equal(1, await transport.ReadAsync(new byte[1]));
+
+        int runs = 0;
+        transport.BetweenReads(() => runs++);
+        Assert.Equal(0, runs);
+        _ = transport.ReadAsync(new byte[1]).AsTask();
+        Assert.Equal(1, runs);
+        transport.BetweenReads(() => runs++);
+        Assert.Equal(2, runs);
+    }
+
+    [Fact]
     public async Task The_super_user_is_known_by_its_subject()
     {
         await using GatewayFixture gateway = await StartAsync(Options with { SuperUser = "CN=chief" });
@@ -294,5 +343,13 @@ public sealed class TlsTests : IDisposable
         File.WriteAllText(InFolder("server.pem"), certificate.ExportCertificatePem());
         using ECDsa key = certificate.GetECDsaPrivateKey()!;
         File.WriteAllText(InFolder("server.key"), key.ExportPkcs8PrivateKeyPem());
+    }
+
+    // Whatever yields its thread never goes on.
+    private sealed class NoOtherThread : SynchronizationContext
+    {
+        public override void Post(SendOrPostCallback d, object? state)
+        {
+        }
     }
 }

@@ -5,6 +5,7 @@ The attacks run as those of hostile.py do.
 """
 
 import contextlib
+import resource
 import selectors
 import socket
 import sys
@@ -131,11 +132,23 @@ def large_writes(group):
         assert not any(any(errors) for errors in writers.map(write, clients[:25]))
 
 
+def words(group):
+    """thousands of strangers ask for srvr at the same moment"""
+    _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
+    with contextlib.ExitStack() as stack:
+        strangers = [stack.enter_context(socket.create_connection((zkwire.HOST, group.port(-1)), zkwire.DEADLINE))
+                     for _ in range(min(5000, most // 2))]
+        for stranger in strangers:
+            stranger.sendall(b"srvr")
+        assert all(stranger.recv(9) == b"Zookeeper" for stranger in strangers)
+
+
 def main():
     options = suite.arguments(__doc__.splitlines()[0]).parse_args()
     report = suite.Report("crowds")
     extra = [*SETTINGS, *options.set]
-    attacks = [unread_output, unfinished_requests, all_watches, large_reads, lists_with_data, large_writes]
+    attacks = [unread_output, unfinished_requests, all_watches, large_reads, lists_with_data, large_writes, words]
     for name, members in (("one silo", [servers.Server("coord", extra)]), ("three silos", servers.silos(3, extra))):
         hostile.run_group(report, options.match, hostile.Group(name, members, long=True), attacks)
     sys.exit(report.finish())

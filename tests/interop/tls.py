@@ -4,6 +4,7 @@
 import logging
 import os
 import shutil
+import socket
 import subprocess
 import sys
 import tempfile
@@ -161,11 +162,31 @@ def test_java(tls):
     assert finished.returncode == 0 and "Created /cli" in finished.stdout, finished.stdout
 
 
+def test_half_handshakes(tls):
+    """strangers that announce a long hello and hang up leave no memory behind"""
+    def hang_up(count):
+        for _ in range(count):
+            with socket.create_connection((servers.HOST, tls.port), zkwire.DEADLINE) as stranger:
+                stranger.sendall(bytes.fromhex("160301000401020144"))
+                stranger.shutdown(socket.SHUT_WR)
+                while stranger.recv(100):
+                    pass
+
+    hang_up(50)
+    before = tls.server.resident_mib("VmHWM")
+    hang_up(1000)
+    grown = tls.server.resident_mib("VmHWM") - before
+    # Without a release, each would keep 200 KiB until the garbage collector finds it.
+    assert grown < 40, f"{grown} MiB"
+    return f"{grown} MiB more"
+
+
 def main():
     logging.getLogger("kazoo").addHandler(logging.NullHandler())
     options = suite.arguments(__doc__).parse_args()
     report = suite.Report("tls")
-    tests = [test_kazoo, test_kazoo_large, test_stranger, test_unified, test_openssl, test_log, test_java]
+    tests = [test_kazoo, test_kazoo_large, test_stranger, test_unified, test_openssl, test_log, test_java,
+             test_half_handshakes]
     if options.server != "coord":
         for test in tests:
             report.add("SKIP", test.__doc__, "our settings")

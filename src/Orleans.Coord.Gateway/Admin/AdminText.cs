@@ -150,9 +150,9 @@ internal static class AdminText
         })]);
 
     /// <summary>Adds the server's figures.</summary>
-    public static void AddServer(
-        JsonObject answer, GatewayCounters counters, ConnectionTable connections, ServerStatistics server)
+    public static void AddServer(JsonObject answer, ReportSource from)
     {
+        (GatewayCounters counters, ServerStatistics server) = (from.Counters, from.Server);
         answer["version"] = ServerVersion.Text;
         answer["read_only"] = server.Mode == "read-only";
         answer["server_stats"] = new JsonObject
@@ -163,11 +163,11 @@ internal static class AdminText
             ["min_latency"] = counters.Latency.MinMs,
             ["avg_latency"] = counters.Latency.AverageMs,
             ["server_state"] = server.Mode,
-            ["outstanding_requests"] = connections.Outstanding,
+            ["outstanding_requests"] = from.Intake.Outstanding,
             ["last_processed_zxid"] = server.LastZxid,
             ["data_dir_size"] = server.Configuration.DataDirectoryBytes,
             ["log_dir_size"] = server.Configuration.LogDirectoryBytes,
-            ["num_alive_client_connections"] = connections.Count,
+            ["num_alive_client_connections"] = from.Connections.Count,
             ["uptime"] = ProcessFigures.UptimeMs(),
             ["provider_null"] = false,
         };

@@ -29,7 +29,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
 
     private const int BurstBytes = 16 * 1024;
     private const int ReadsInARow = 16;
-    private const int LongCopyBytes = 1024 * 1024;
+    private const int BytesInARow = 32 * 1024;
 
     private readonly GatewayContext _gateway;
     private readonly ClientWire _wire;
@@ -261,7 +261,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
 
     private async ValueTask ReadFramesAsync()
     {
-        for (int reads = 0; ;)
+        for (int reads = 0, bytes = 0; ;)
         {
             int posted;
             while ((posted = Post()) > 0)
@@ -276,15 +276,16 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
             }
 
             // This thread may poll other clients' sockets too. They wait neither for a flood nor for a long copy.
-            if (reads >= ReadsInARow || (_input.IsFull && _input.Length >= LongCopyBytes))
+            if (reads >= ReadsInARow || bytes >= BytesInARow || (_input.IsFull && _input.Length >= BytesInARow))
             {
-                reads = 0;
+                (reads, bytes) = (0, 0);
                 await Task.Yield();
             }
 
             ValueTask<int> read = _wire.ReceiveAsync(_input.Room());
-            reads = read.IsCompleted ? reads + 1 : 0;
+            (reads, bytes) = read.IsCompleted ? (reads + 1, bytes) : (0, 0);
             int count = await read;
+            bytes += count;
             if (count == 0)
             {
                 EndOfInput();

@@ -25,9 +25,6 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerAddress)
     /// <summary>The open connections, in no order. The sweep asks each second, so this makes no copy.</summary>
     public IEnumerable<ClientConnection> All => _connections.Select(static pair => pair.Key);
 
-    /// <summary>Requests of all connections that are not executed yet.</summary>
-    public int Outstanding => All.Sum(static connection => connection.Outstanding);
-
     /// <summary>Resets the counts of each connection, as <c>crst</c> asks.</summary>
     public void ResetStatistics()
     {

@@ -16,7 +16,7 @@ internal static class GatewayFigures
             new("avg_latency", Gauge, "Mean time of a request, milliseconds.", latency.AverageMs),
             new("min_latency", Gauge, "Shortest time of a request, milliseconds.", latency.MinMs),
             new("max_latency", Gauge, "Longest time of a request, milliseconds.", latency.MaxMs),
-            new("outstanding_requests", Gauge, "Requests that are not answered yet.", connections.Outstanding),
+            new("outstanding_requests", Gauge, "Requests that are not answered yet.", intake.Outstanding),
             new("packets_sent", Counter, "Replies and events sent to clients.", counters.PacketsSent),
             new("packets_received", Counter, "Requests received from clients.", counters.PacketsReceived),
             new("response_bytes", Counter, "Bytes of replies and events sent to clients.", counters.BytesSent),
@@ -73,7 +73,7 @@ internal static class GatewayFigures
     public static IEnumerable<Figure> OfProcess()
     {
         const double MsPerSecond = 1000;
-        long open = ProcessFigures.OpenFileDescriptors();
+        long open = ProcessFigures.RecentFileDescriptors();
         long most = ProcessFigures.MaxFileDescriptors();
         GCMemoryInfo memory = GC.GetGCMemoryInfo();
         var figures = new List<Figure>

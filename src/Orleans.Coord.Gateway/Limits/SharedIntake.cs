@@ -18,6 +18,9 @@ internal sealed class SharedIntake(int maxRequests, int largeRequestBytes, long 
     private long _waits;
     private long _rejectedLarge;
 
+    /// <summary>Requests of all connections that are not executed yet.</summary>
+    public int Outstanding => Volatile.Read(ref _requests);
+
     /// <summary>How often a connection had to wait because all connections together had too many requests.</summary>
     public long Waits => Volatile.Read(ref _waits);
 

@@ -102,8 +102,8 @@ internal static class AllReports
         new("server_stats", "srvr")
         {
             Text = static (text, from) =>
-                ServerText.Append(text, from.Counters, from.Connections, from.Server, withClients: false),
-            Json = AddServer,
+                ServerText.Append(text, from, withClients: false),
+            Json = AdminText.AddServer,
         },
         new("set_trace_mask", "stmk")
         {
@@ -129,10 +129,10 @@ internal static class AllReports
         {
             ListsConnections = true,
             Text = static (text, from) =>
-                ServerText.Append(text, from.Counters, from.Connections, from.Server, withClients: true),
+                ServerText.Append(text, from, withClients: true),
             Json = static (answer, from) =>
             {
-                AddServer(answer, from);
+                AdminText.AddServer(answer, from);
                 AdminText.AddConnections(answer, from.Connections.All, brief: true);
             },
         },
@@ -199,9 +199,6 @@ internal static class AllReports
 
     private static void AddTraceMask(JsonObject answer, ReportSource from) =>
         answer["tracemask"] = from.TraceMask.Value;
-
-    private static void AddServer(JsonObject answer, ReportSource from) =>
-        AdminText.AddServer(answer, from.Counters, from.Connections, from.Server);
 
     private static List<KeyValuePair<string, string>> FiguresOf(ReportSource from) =>
         MonitorText.Figures(from.Counters, from.Connections, from.Intake, from.Server);

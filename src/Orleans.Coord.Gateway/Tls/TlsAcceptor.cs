@@ -35,6 +35,7 @@ internal sealed class TlsAcceptor(ClientTlsOptions options, Action<string> compl
         var transport = new TransportStream(input, socket, options.CheckRevocation ? null : _turns);
         var stream = new SslStream(transport, leaveInnerStreamOpen: true);
         string? refusal = null;
+        TlsWire? wire = null;
         try
         {
             await stream.AuthenticateAsServerAsync(
@@ -47,6 +48,7 @@ internal sealed class TlsAcceptor(ClientTlsOptions options, Action<string> compl
                         (refusal = Refuse(shown, chain, errors)) is null,
                 },
                 deadline);
+            return wire = new TlsWire(socket, transport, stream, IdentitiesOf(stream));
         }
         catch (AuthenticationException exception) when (refusal is not null)
         {
@@ -55,9 +57,12 @@ internal sealed class TlsAcceptor(ClientTlsOptions options, Action<string> compl
         finally
         {
             transport.EndHandshake();
+            if (wire is null)
+            {
+                // The garbage collector does not see OpenSSL's memory, and would be in no hurry.
+                await stream.DisposeAsync();
+            }
         }
-
-        return new TlsWire(socket, stream, IdentitiesOf(stream));
     }
 
     // Why a client is not trusted; null if it is.

@@ -5,7 +5,8 @@ using System.Runtime.CompilerServices;
 namespace Orleans.Coord.Gateway;
 
 /// <summary>TLS on a client's socket.</summary>
-internal sealed class TlsWire(Socket socket, SslStream stream, IReadOnlyList<(string Scheme, string Id)> identities)
+internal sealed class TlsWire(
+    Socket socket, TransportStream transport, SslStream stream, IReadOnlyList<(string Scheme, string Id)> identities)
     : ClientWire
 {
     /// <summary>What is spoken over TLS, as a stream.</summary>
@@ -18,16 +19,25 @@ internal sealed class TlsWire(Socket socket, SslStream stream, IReadOnlyList<(st
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public override async ValueTask<int> ReceiveAsync(Memory<byte> room)
     {
-        // While it waits for no bytes, TLS keeps no buffer.
-        _ = await stream.ReadAsync(Memory<byte>.Empty);
-        return await stream.ReadAsync(room);
+        transport.BeginDecrypting();
+        try
+        {
+            // While it waits for no bytes, TLS keeps no buffer.
+            _ = await stream.ReadAsync(Memory<byte>.Empty);
+            return await stream.ReadAsync(room);
+        }
+        finally
+        {
+            transport.EndDecrypting();
+        }
     }
 
     /// <inheritdoc/>
     public override ValueTask SendAsync(ReadOnlyMemory<byte> bytes) => stream.WriteAsync(bytes);
 
     /// <inheritdoc/>
-    public override void EndSending() => _ = EndSendingAsync();
+    /// <remarks>.NET guards OpenSSL against a write during a read, but not against a shutdown.</remarks>
+    public override void EndSending() => transport.BetweenReads(() => _ = EndSendingAsync());
 
     /// <inheritdoc/>
     public override void Abort() => socket.Close(timeout: 0);

@@ -1,4 +1,6 @@
 using System.Net.Sockets;
+using System.Runtime.CompilerServices;
+using System.Security.Authentication;
 
 namespace Orleans.Coord.Gateway;
 
@@ -11,8 +13,17 @@ namespace Orleans.Coord.Gateway;
 /// </param>
 internal sealed class TransportStream(Stream input, Socket socket, SemaphoreSlim? turns) : Stream
 {
-    private SemaphoreSlim? _turns = turns;
+    // Some records take long, and give the reader nothing. Other sockets of this thread must not wait for many.
+    private const int BytesInARow = 16 * 1024;
+
+    private readonly Lock _lock = new();
+    private bool _shakesHands = true;
     private bool _hasTurn;
+
+    // During the handshake all bytes, and later those since the last wait.
+    private int _bytes;
+    private bool _decrypts;
+    private Action? _deferred;
 
     /// <inheritdoc/>
     public override bool CanRead => true;
@@ -35,8 +46,7 @@ internal sealed class TransportStream(Stream input, Socket socket, SemaphoreSlim
 
     /// <inheritdoc/>
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
-        _turns is { } limit ? ReadInTurnAsync(limit, buffer, cancellationToken)
-        : input.ReadAsync(buffer, cancellationToken);
+        _shakesHands ? ReadInTurnAsync(buffer, cancellationToken) : ReadRecordsAsync(buffer, cancellationToken);
 
     /// <inheritdoc/>
     public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
@@ -81,17 +91,79 @@ internal sealed class TransportStream(Stream input, Socket socket, SemaphoreSlim
     public void EndHandshake()
     {
         EndTurn();
-        _turns = null;
+        (_shakesHands, _bytes) = (false, 0);
+    }
+
+    /// <summary>TLS may decrypt from now on, until it reads again or <see cref="EndDecrypting"/> is called.</summary>
+    public void BeginDecrypting()
+    {
+        lock (_lock)
+        {
+            _decrypts = true;
+        }
+    }
+
+    /// <summary>TLS does not decrypt for now.</summary>
+    public void EndDecrypting()
+    {
+        lock (_lock)
+        {
+            (Action? deferred, _deferred, _decrypts) = (_deferred, null, false);
+            deferred?.Invoke();
+        }
+    }
+
+    /// <summary>Runs an action as soon as TLS does not decrypt, and keeps it from decrypting meanwhile.</summary>
+    public void BetweenReads(Action action)
+    {
+        lock (_lock)
+        {
+            _deferred = action;
+            if (!_decrypts)
+            {
+                EndDecrypting();
+            }
+        }
     }
 
     // Waits for the client without a turn. So a client that says nothing more holds up nobody.
-    private async ValueTask<int> ReadInTurnAsync(
-        SemaphoreSlim limit, Memory<byte> buffer, CancellationToken cancellationToken)
+    private async ValueTask<int> ReadInTurnAsync(Memory<byte> buffer, CancellationToken cancellationToken)
     {
         EndTurn();
         int count = await input.ReadAsync(buffer, cancellationToken);
-        await limit.WaitAsync(cancellationToken);
-        _hasTurn = true;
+        _bytes += count;
+        if (_bytes > CoordLimits.MaxTlsHandshakeBytes)
+        {
+            throw new AuthenticationException(
+                $"it sent more than {CoordLimits.MaxTlsHandshakeBytes} bytes, probably too many certificates");
+        }
+
+        // This thread may poll other clients' sockets.
+        await Task.Yield();
+        if (turns is not null)
+        {
+            await turns.WaitAsync(cancellationToken);
+            _hasTurn = true;
+        }
+
+        return count;
+    }
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    private async ValueTask<int> ReadRecordsAsync(Memory<byte> buffer, CancellationToken cancellationToken)
+    {
+        EndDecrypting();
+        if (_bytes >= BytesInARow)
+        {
+            _bytes = 0;
+            await Task.Yield();
+        }
+
+        ValueTask<int> read = input.ReadAsync(buffer, cancellationToken);
+        _bytes = read.IsCompleted ? _bytes : 0;
+        int count = await read;
+        _bytes += count;
+        BeginDecrypting();
         return count;
     }
 
@@ -100,7 +172,7 @@ internal sealed class TransportStream(Stream input, Socket socket, SemaphoreSlim
         if (_hasTurn)
         {
             _hasTurn = false;
-            _turns!.Release();
+            turns!.Release();
         }
     }
 }

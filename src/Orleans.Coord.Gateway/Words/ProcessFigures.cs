@@ -5,6 +5,25 @@ namespace Orleans.Coord.Gateway;
 /// <summary>What the operating system knows about this process. −1 if that is not known, as in ZooKeeper.</summary>
 internal static class ProcessFigures
 {
+    private static Tuple<long, long> _counted = new(0, 0);
+
+    /// <summary>
+    /// Files and sockets that are open. Counting thousands takes milliseconds, so that count may be a second old.
+    /// </summary>
+    public static long RecentFileDescriptors()
+    {
+        const int Many = 1000;
+        const int KeptMs = 1000;
+        (long count, long countedMs) = _counted;
+        if (count < Many || Environment.TickCount64 - countedMs > KeptMs)
+        {
+            count = OpenFileDescriptors();
+            _counted = new(count, Environment.TickCount64);
+        }
+
+        return count;
+    }
+
     /// <summary>Files and sockets that are open.</summary>
     public static long OpenFileDescriptors()
     {

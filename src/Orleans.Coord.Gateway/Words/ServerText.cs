@@ -8,13 +8,10 @@ namespace Orleans.Coord.Gateway;
 internal static class ServerText
 {
     /// <summary>The answer to <c>srvr</c> or, with the list of clients, <c>stat</c>.</summary>
-    public static void Append(
-        StringBuilder text,
-        GatewayCounters counters,
-        ConnectionTable connections,
-        ServerStatistics server,
-        bool withClients)
+    public static void Append(StringBuilder text, ReportSource from, bool withClients)
     {
+        (GatewayCounters counters, ConnectionTable connections) = (from.Counters, from.Connections);
+        ServerStatistics server = from.Server;
         CultureInfo plain = CultureInfo.InvariantCulture;
         LatencyMeter latency = counters.Latency;
         text.Append(plain, $"Zookeeper version: {ServerVersion.Text}\n");
@@ -34,7 +31,7 @@ internal static class ServerText
         text.Append(plain, $"Received: {counters.PacketsReceived}\n");
         text.Append(plain, $"Sent: {counters.PacketsSent}\n");
         text.Append(plain, $"Connections: {connections.Count}\n");
-        text.Append(plain, $"Outstanding: {connections.Outstanding}\n");
+        text.Append(plain, $"Outstanding: {from.Intake.Outstanding}\n");
         text.Append(plain, $"Zxid: {JavaText.Hex(server.LastZxid)}\n");
         text.Append(plain, $"Mode: {server.Mode}\n");
         text.Append(plain, $"Node count: {server.ZnodeCount}\n");

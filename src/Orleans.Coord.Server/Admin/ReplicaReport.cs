@@ -30,16 +30,37 @@ internal sealed class ReplicaReport(ReplicaHost host, CoordSettings settings, Si
     {
         ServerStatistics server = await DescribeAsync(parts).WaitAsync(cancellationToken);
         var listings = new ReplicaListings(_pump);
+        return server with
+        {
+            Sessions = parts.HasFlag(ReportParts.Sessions) ? await listings.SessionsAsync(cancellationToken) : [],
+            Watches = parts.HasFlag(ReportParts.Watches) ? await listings.WatchesAsync(cancellationToken) : [],
+        };
+    }
+
+    public async ValueTask<bool> EndSessionAsync(long sessionId, CancellationToken cancellationToken) =>
+        await _pump.AskAsync(replica => replica.EndSession(sessionId)).WaitAsync(cancellationToken);
+
+    // Thousands of callers may ask at once. All who ask before a turn share its answer.
+    private Task<ServerStatistics> DescribeAsync(ReportParts parts) =>
+        _asked.GetOrAdd(parts, _ => new(() => DescribeNextAsync(parts))).Value;
+
+    private async Task<ServerStatistics> DescribeNextAsync(ReportParts parts)
+    {
+        // The asker's thread may poll other clients' sockets. Meanwhile it finds further askers.
+        await Task.Yield();
+        ServerStatistics server = await _pump.LookAsync(replica =>
+        {
+            _asked.TryRemove(parts, out _);
+            return Describe(replica, parts);
+        });
+
         // Reads sizes on disk here, because the replica's turn must not touch files.
         SnapshotReport? snapshot = LastSnapshot();
-        bool? isAnswering = surroundings.IsStorageAnswering();
         return server with
         {
             Configuration = Configuration(server),
-            Sessions = parts.HasFlag(ReportParts.Sessions) ? await listings.SessionsAsync(cancellationToken) : [],
-            Watches = parts.HasFlag(ReportParts.Watches) ? await listings.WatchesAsync(cancellationToken) : [],
             LastSnapshot = snapshot,
-            WhyNotReady = isAnswering == false
+            WhyNotReady = surroundings.IsStorageAnswering() == false
                 ? "the database that has the replicas does not answer: writes wait for it" : server.WhyNotReady,
             Figures =
             [
@@ -50,17 +71,6 @@ internal sealed class ReplicaReport(ReplicaHost host, CoordSettings settings, Si
             ],
         };
     }
-
-    public async ValueTask<bool> EndSessionAsync(long sessionId, CancellationToken cancellationToken) =>
-        await _pump.AskAsync(replica => replica.EndSession(sessionId)).WaitAsync(cancellationToken);
-
-    // Thousands of callers may ask at once. All who ask before a turn share its answer.
-    private Task<ServerStatistics> DescribeAsync(ReportParts parts) => _asked.GetOrAdd(parts, _ => new(() =>
-        _pump.LookAsync(replica =>
-        {
-            _asked.TryRemove(parts, out Lazy<Task<ServerStatistics>>? _);
-            return Describe(replica, parts);
-        }))).Value;
 
     private ServerStatistics Describe(Replica replica, ReportParts parts)
     {

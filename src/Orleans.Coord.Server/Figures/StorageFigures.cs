@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Orleans.Coord.Gateway;
@@ -13,6 +14,9 @@ namespace Orleans.Coord.Server.Figures;
 internal static class StorageFigures
 {
     private const double MsPerSecond = 1000;
+
+    // Anybody may ask for figures, and opening a certificate can take milliseconds.
+    private static readonly ConcurrentDictionary<string, (byte[] Hash, DateTime End)> _ends = [];
 
     /// <summary>All these figures.</summary>
     public static IEnumerable<Figure> Of(
@@ -100,10 +104,16 @@ internal static class StorageFigures
 
         try
         {
-            using X509Certificate2 certificate = Path.GetExtension(file) is ".p12" or ".pfx"
-                ? X509CertificateLoader.LoadPkcs12FromFile(file, password.Length == 0 ? null : password)
-                : X509CertificateLoader.LoadCertificateFromFile(file);
-            return certificate.NotAfter.ToUniversalTime();
+            byte[] hash = SHA256.HashData(File.ReadAllBytes(file));
+            if (!_ends.TryGetValue(file, out (byte[] Hash, DateTime End) known) || !hash.SequenceEqual(known.Hash))
+            {
+                using X509Certificate2 certificate = Path.GetExtension(file) is ".p12" or ".pfx"
+                    ? X509CertificateLoader.LoadPkcs12FromFile(file, password.Length == 0 ? null : password)
+                    : X509CertificateLoader.LoadCertificateFromFile(file);
+                _ends[file] = known = (hash, certificate.NotAfter.ToUniversalTime());
+            }
+
+            return known.End;
         }
         catch (Exception e) when (e is IOException or CryptographicException or UnauthorizedAccessException)
         {

@@ -20,8 +20,8 @@ internal sealed class PeerTls(PeerCertificates certificates)
             RemoteCertificateValidationCallback =
                 (_, certificate, _, _) => (refusal = now.Trust.Refuse(certificate)) is null,
         };
-        await ShakeHandsAsync(stream.AuthenticateAsClientAsync(options, cancellationToken), () => refusal);
-        return stream;
+        return await ShakeHandsAsync(
+            stream, stream.AuthenticateAsClientAsync(options, cancellationToken), () => refusal);
     }
 
     /// <summary>The accepting side.</summary>
@@ -38,16 +38,17 @@ internal sealed class PeerTls(PeerCertificates certificates)
             RemoteCertificateValidationCallback =
                 (_, certificate, _, _) => (refusal = now.Trust.Refuse(certificate)) is null,
         };
-        await ShakeHandsAsync(stream.AuthenticateAsServerAsync(options, cancellationToken), () => refusal);
-        return stream;
+        return await ShakeHandsAsync(
+            stream, stream.AuthenticateAsServerAsync(options, cancellationToken), () => refusal);
     }
 
     // The library's own message says neither whose certificate it was nor what to do.
-    private static async Task ShakeHandsAsync(Task handshake, Func<string?> refusal)
+    private static async Task<Stream> ShakeHandsAsync(SslStream stream, Task handshake, Func<string?> refusal)
     {
         try
         {
             await handshake;
+            return stream;
         }
         catch (AuthenticationException exception) when (refusal() is { } reason)
         {
@@ -60,6 +61,14 @@ internal sealed class PeerTls(PeerCertificates certificates)
                 $"the handshake failed ({said}). The other side does not trust this member's certificate, or does not "
                 + "use TLS. Compare Coord:PeerTls of both members",
                 exception);
+        }
+        finally
+        {
+            if (!handshake.IsCompletedSuccessfully)
+            {
+                // The garbage collector does not see OpenSSL's memory, and would be in no hurry.
+                await stream.DisposeAsync();
+            }
         }
     }
 }

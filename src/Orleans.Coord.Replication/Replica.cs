@@ -65,7 +65,8 @@ public sealed class Replica
         _table = new ClientTable(core);
         _expiry = new SessionExpiry(core, _table, proposals);
         _heartbeats = new Heartbeats(core, _links, _table, _expiry.Leases, firstBatch);
-        _local = new LocalSessions(core, _table, proposals);
+        var limit = new SessionLimit(core, _table, _expiry);
+        _local = new LocalSessions(core, _table, proposals, limit);
         _output = new ClientOutput(core, _table, _links);
         var writes = new SessionWrites(core, _table, proposals, _membership, _divergence);
         _resending = new Resending(core, _table, writes, barriers, _heartbeats);
@@ -73,7 +74,7 @@ public sealed class Replica
         _server = new RequestServer(
             core, _table, writes, barriers, _heartbeats, _local, answers, _output, budget, authenticator, _resending);
         _attaching = new Attaching(
-            core, _table, _local, _expiry, proposals, _server, _heartbeats, authenticator);
+            core, _table, _local, _expiry, proposals, _server, _heartbeats, authenticator, limit);
         var joining = new Joining(core, _heartbeats);
         _gate = new ServiceGate(core, _table, _local, _attaching, joining, _heartbeats, _membership);
         _confirmations = new Confirmations(core, barriers, _heartbeats, joining, _server, _gate, _resending);
@@ -179,7 +180,7 @@ public sealed class Replica
 
     /// <summary>Whether the replica wants another turn soon, even without an event.</summary>
     public bool WantsTurn =>
-        _snapshots.WantsTurn || _server.HasReady || Machine.Watches.IsRemoving || _committed.Any;
+        _snapshots.WantsTurn || _server.HasReady || Machine.Watches.IsRemoving || _committed.WantsTurn;
 
     /// <summary>Recovers a member from its storage.</summary>
     /// <param name="options">What the host decides.</param>
@@ -275,7 +276,7 @@ public sealed class Replica
     public int TicksUntilDue(int most)
     {
         // What a lone member asks for cannot be lost.
-        bool waits = _snapshots.IsWriting || _expiry.IsBehind || (!IsAlone
+        bool waits = _snapshots.IsWriting || _expiry.IsBehind || _committed.WantsTick || (!IsAlone
             && ((!_core.Leads && _heartbeats.HasUnacknowledged) || _table.Attaching.Count > 0
                 || _confirmations.PendingBarriers > 0 || _resending.IsDue || !CanServe
                 || _core.IsPaused));

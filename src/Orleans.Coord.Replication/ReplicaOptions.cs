@@ -140,6 +140,9 @@ public sealed record ReplicaOptions
     /// <summary>The most work of one turn for applying entries. For tests.</summary>
     internal long ApplyWork { get; init; } = ReadBudget.DefaultTurnWork;
 
+    /// <summary>Another <see cref="CoordLimits.HeavyWriteZnodes"/> for clients' writes. For tests only.</summary>
+    internal int HeavyWriteZnodes { get; init; } = CoordLimits.HeavyWriteZnodes;
+
     /// <summary>Other limits on what entries may do. For tests only.</summary>
     internal Tree.EntryLimits? EntryLimits { get; init; }
 

@@ -101,6 +101,47 @@ public sealed class CrowdedTurnTests
     }
 
     [Fact]
+    public void A_crowd_that_has_asked_for_little_and_now_begins_long_reads_lets_the_others_pass()
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 200_000 });
+        var turn = new OpenTurn();
+        TestClient[] clients = turn.Join(silo);
+        turn.Run(silo, clients, client =>
+        {
+            // The first ones use the turn up, so that the others have to wait before they have done anything.
+            _ = client == clients[^1] ? client.AddGet("/") : client.Add(OpCode.MultiRead, static w =>
+            {
+                for (int i = 0; i < 500; i++)
+                {
+                    MultiHeader.Write(w, OpCode.GetData, done: false);
+                    WatchedPathRequest.Write(w, "/", watch: false);
+                }
+
+                MultiHeader.Write(w, OpCode.Error, done: true);
+            });
+            client.Send();
+        });
+        Assert.Equal(0, TurnsUntilAnswer(silo, clients[^1]));
+    }
+
+    [Fact]
+    public void A_read_of_middle_size_passes_a_crowd_whose_single_requests_take_a_whole_turn()
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 1_000_000 });
+        TestClient first = silo.Join();
+        first.AddCreate("/middle", new string('x', 100_000));
+        first.Send();
+        var turn = new OpenTurn();
+        TestClient[] clients = turn.Join(silo);
+        turn.Run(silo, clients, client =>
+        {
+            client.AddGet(client == clients[^1] ? "/middle" : "/" + new string('p', 150_000));
+            client.Send();
+        });
+        Assert.InRange(TurnsUntilAnswer(silo, clients[^1]), 1, clients.Length / 10);
+    }
+
+    [Fact]
     public void Large_writes_that_have_to_wait_are_not_all_looked_at_in_one_turn()
     {
         var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 10_000 });
@@ -168,6 +209,18 @@ public sealed class CrowdedTurnTests
         Assert.Equal(before + clients.Length, leader.Replica.Raft.Log.LastIndex.Value);
         Array.ForEach(group.Members, static member => member.IsDiskStuck = false);
         Assert.All(clients, client => Assert.Equal(CoordErrorCode.Ok, group.Next(client).Code));
+    }
+
+    private static int TurnsUntilAnswer(TestSilo silo, TestClient client)
+    {
+        int turns = 0;
+        for (; !client.HasFrame && silo.Replica.WantsTurn; turns++)
+        {
+            silo.RawTurn(static _ => { });
+        }
+
+        Assert.Equal(CoordErrorCode.Ok, client.Next().Code);
+        return turns;
     }
 
     /// <summary>Lets many clients speak in one turn.</summary>

@@ -97,6 +97,51 @@ public sealed class LocalSessionTests
     }
 
     [Fact]
+    public void A_session_that_has_ended_cannot_come_back_even_if_its_client_missed_that_it_became_known()
+    {
+        var silo = new TestSilo(_local);
+        TestClient client = silo.Join();
+        silo.AutoSync = false;
+        client.AddCreate("/a");
+        client.Send();
+        silo.Turn(replica => replica.Disconnected(client));
+        silo.AutoSync = true;
+        silo.Sync();
+        silo.Turn(replica => Assert.True(replica.EndSession(client.SessionId)));
+        Assert.False(new TestClient(silo).Hello(client.SessionId, client.Password).Welcomed());
+    }
+
+    [Fact]
+    public void The_id_of_a_session_that_has_ended_is_not_used_again_if_the_clock_stood_still()
+    {
+        var silo = new TestSilo(_local);
+        TestClient first = silo.Join();
+        first.AddSet("/", "");
+        first.Add(OpCode.CloseSession);
+        first.Send();
+        silo.Restart();
+        Assert.NotEqual(first.SessionId, silo.Join().SessionId);
+    }
+
+    [Fact]
+    public void A_first_write_is_refused_if_the_log_has_no_room_for_another_session()
+    {
+        const int Most = 16;
+        var silo = new TestSilo(_local with { MaxSessions = Most });
+        TestClient[] clients = [.. Enumerable.Range(0, 2 * Most).Select(_ => silo.Join())];
+        foreach (TestClient client in clients)
+        {
+            client.AddSet("/", "");
+            client.AddGet("/");
+            client.Send();
+        }
+
+        Assert.InRange(silo.Replica.Machine.Sessions.Count, Most / 2, Most);
+        Assert.Equal(CoordErrorCode.ThrottledOp, clients[^1].Next().Code);
+        Assert.Equal(CoordErrorCode.Ok, clients[^1].Next().Code);
+    }
+
+    [Fact]
     public void A_first_write_whose_leader_is_lost_is_carried_to_the_next()
     {
         var group = new TestGroup(3, 5, _local);

@@ -27,12 +27,14 @@ public sealed class SessionLimitTests
         Assert.Equal(1, silo.Replica.Counters.RefusedIdentities);
     }
 
-    [Fact]
-    public void One_huge_identity_is_too_much()
+    [Theory]
+    [InlineData(CoordLimits.MaxIdentitiesBytes, 6)]
+    [InlineData(4, CoordLimits.MaxCredentialsBytes)]
+    public void One_huge_identity_is_too_much(int userBytes, int passwordBytes)
     {
         var silo = new TestSilo();
         TestClient client = silo.Join();
-        client.AddAuth("digest", new string('u', CoordLimits.MaxIdentitiesBytes) + ":secret");
+        client.AddAuth("digest", new string('u', userBytes) + ":" + new string('p', passwordBytes));
         client.Send();
         Assert.Equal(CoordErrorCode.AuthFailed, client.Next().Code);
         Assert.NotNull(client.Closed);

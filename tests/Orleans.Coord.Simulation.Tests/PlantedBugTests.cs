@@ -40,7 +40,7 @@ public sealed class PlantedBugTests
         { PlantedBug.ApplyAll, 1 },
         { PlantedBug.IgnoreBudget, 1 },
         { PlantedBug.KeepAllResults, 3 },
-        { PlantedBug.ReviveEnding, 3 },
+        { PlantedBug.ReviveEnding, 2 },
         { PlantedBug.SkipSync, 1 },
         { PlantedBug.CutDamagedTail, 56 },
         { PlantedBug.RenameBeforeSync, 3 },

@@ -39,6 +39,15 @@ public sealed class WriteShapeTests
         Assert.Equal(1, machine.WeightOf(OpCode.Create, Body.Create("/a", null, Persistent), identityBytes: 3_000));
     }
 
+    [Fact]
+    public void A_multi_weighs_more_if_each_operation_is_judged_for_many_identities()
+    {
+        var machine = new CoordStateMachine();
+        byte[] multi = Body.Multi([.. Enumerable.Repeat((OpCode.Check, Body.PathInt("/", -1)), 100)]);
+        Assert.InRange(machine.WeightOf(OpCode.Multi, multi, identityBytes: 200), 100, 110);
+        Assert.InRange(machine.WeightOf(OpCode.Multi, multi, identityBytes: 3_000), 500, 700);
+    }
+
     [Theory]
     [InlineData(Persistent, false)]
     [InlineData(Ephemeral, true)]

@@ -69,20 +69,26 @@ internal sealed class Authenticator
     /// <summary>Judges an <c>auth</c> request's body.</summary>
     /// <param name="session">The session that sent it.</param>
     /// <param name="body">The request's body.</param>
-    /// <param name="tooMany">Whether the credentials were right, but the connection has too many identities
-    /// already.</param>
+    /// <param name="tooMany">Whether the credentials are too long, or the connection has too many identities.</param>
     public CoordErrorCode Authenticate(ClientSession session, ReadOnlySpan<byte> body, out bool tooMany)
     {
         tooMany = false;
         var reader = new JuteReader(body);
         reader.ReadInt();
-        string scheme = Encoding.UTF8.GetString(reader.ReadString());
+        ReadOnlySpan<byte> name = reader.ReadString();
         ReadOnlySpan<byte> credentials = reader.ReadBuffer(out bool none);
         if (reader.Failed)
         {
             return CoordErrorCode.MarshallingError;
         }
 
+        if (Math.Max(name.Length, credentials.Length) > CoordLimits.MaxCredentialsBytes)
+        {
+            tooMany = true;
+            return CoordErrorCode.AuthFailed;
+        }
+
+        string scheme = Encoding.UTF8.GetString(name);
         bool known = scheme switch
         {
             "digest" => !none && AddDigest(session.Identities, credentials, out tooMany),
@@ -130,7 +136,7 @@ internal sealed class Authenticator
         }
 
         session.Sasl ??= new DigestMd5Exchange(_options.SaslUsers, NewNonce(session.Id));
-        token = session.Sasl.Next(response);
+        token = response.Length > CoordLimits.MaxCredentialsBytes ? null : session.Sasl.Next(response);
         if (token is null)
         {
             return _options.RequiredSchemes.Contains("sasl")

@@ -8,32 +8,18 @@ namespace Orleans.Coord.Replication;
 /// <summary>Gives a connection its session: a new one, or the one that its client had before.</summary>
 internal sealed class Attaching(
     ReplicaCore core, ClientTable table, LocalSessions local, SessionExpiry expiry, Proposals proposals,
-    RequestServer server, Heartbeats heartbeats, Authenticator authenticator)
+    RequestServer server, Heartbeats heartbeats, Authenticator authenticator, SessionLimit limit)
 {
     /// <summary>Why an older connection of a session is closed.</summary>
     public const string MovedReason = "the session has moved to another connection";
 
     private const int AttachMs = 2000;
 
-    // The last eighth of the limit is for clients at addresses with few sessions.
-    private const int SparePart = 8;
-
     // The term of the last known leader. That leader has the requests of the connections that are attaching.
     private Term _attachingTerm;
 
     // The link to the leader broke, and everything on its way to the leader is lost.
     private bool _lostOnWay;
-
-    // Half of that part, divided by the members: clients at one address cannot fill it, even if they connect to all.
-    private int MostFromAddress
-    {
-        get
-        {
-            QuorumConfig members = core.Raft.Configuration;
-            int share = core.Options.MaxSessions / (2 * SparePart) / (members.Voters.Length + members.Learners.Length);
-            return Math.Max(1, share);
-        }
-    }
 
     /// <summary>The link to the leader broke, and everything on its way to the leader is lost.</summary>
     public void LostOnWay() => _lostOnWay = true;
@@ -59,9 +45,9 @@ internal sealed class Attaching(
             return;
         }
 
-        if (request.SessionId == 0 && !TryAdmit(connection))
+        if (request.SessionId == 0 && limit.Refuse(connection) is { } refusal)
         {
-            core.Counters.RefusedSessions++;
+            connection.Close(refusal, ClosingKind.Limit);
             return;
         }
 
@@ -116,6 +102,13 @@ internal sealed class Attaching(
         else if (core.Result.Code == CoordErrorCode.Ok && older is not null)
         {
             table.Close(older, MovedReason);
+        }
+
+        if (command.Kind == CommandKind.CreateSession && core.Result.Code == CoordErrorCode.Ok)
+        {
+            // Even if its client is gone. Otherwise the client could create the session again after its end.
+            local.Forget(command.SessionId);
+            table.NoteIdInUse(command.SessionId);
         }
 
         if (!isOurs || session == older)
@@ -196,31 +189,6 @@ internal sealed class Attaching(
         }
     }
 
-    // A client that connects again and again leaves many sessions behind, and each lives until its time is up. Before
-    // they reach the limit, each new session ends an old one. A session that owns ephemerals must not end early.
-    // If the old session comes back just in time, both stay. So any address may do this only in half of the spare part.
-    private bool TryAdmit(IClientConnection connection)
-    {
-        int limit = core.Options.MaxSessions;
-        int count = core.Machine.Sessions.Count + table.Attaching.Count;
-        if (limit == 0 || count < limit - (limit / SparePart)
-            || (count <= limit - (limit / (2 * SparePart)) && TryEndLeft())
-            || (count <= limit && table.TryCountIn(connection.RemoteEndPoint.Address, MostFromAddress)
-                && (TryEndLeft() || count < limit)))
-        {
-            return true;
-        }
-
-        connection.Close(
-            count >= limit
-                ? $"there are already {limit} sessions (Coord:MaxSessions)"
-                : $"nearly all {limit} sessions are taken (Coord:MaxSessions), and its address has many of them",
-            ClosingKind.Limit);
-        return false;
-    }
-
-    private bool TryEndLeft() => table.TakeLeft() is { } left && expiry.TryEnd(left);
-
     private bool ProposeAttach(ClientSession session)
     {
         ConnectRequest request = session.Request;
@@ -255,11 +223,7 @@ internal sealed class Attaching(
     {
         session.State = SessionState.Live;
         table.Add(session);
-        if (core.Machine.Sessions.TryGet(session.Id, out Tree.Session? known))
-        {
-            known.ClientAddress = session.Connection.RemoteEndPoint.Address;
-        }
-
+        table.NoteAddress(session);
         WireFrames.Welcome(
             session.Connection.Output, timeoutMs, session.Id, session.Password.Span,
             session.Request.HasReadOnlyByte ? session.IsReadOnly : null);

@@ -83,8 +83,8 @@ internal sealed class ClientSession(IClientConnection connection, ConnectRequest
     /// <summary>Whether it is on the replica's list of sessions to serve again after the next entries.</summary>
     public bool Stalled { get; set; }
 
-    /// <summary>Whether its last slice took little work. If so, it does not wait behind those that ask much.</summary>
-    public bool IsModest { get; set; }
+    /// <summary>What its last slice took, in the units of <see cref="ReadBudget"/>.</summary>
+    public long SliceWork { get; set; }
 
     /// <summary>What it waits for after its last slice.</summary>
     public SessionPause Pause { get; set; }

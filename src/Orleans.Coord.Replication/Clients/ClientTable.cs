@@ -19,9 +19,13 @@ internal sealed class ClientTable(ReplicaCore core)
     private readonly Dictionary<IPAddress, int> _sessionsFrom = [];
     private long _countedMs = -CountAgainMs;
 
-    // Ids have ZooKeeper's shape: the member in the high byte, then the time, then a counter.
+    // Ids have ZooKeeper's shape: the member in the high byte, then the time, then a counter. The clock may have gone
+    // back, so they start after those in the snapshot.
     private long _nextSessionId =
-        ((long)core.Options.Id.Value << 56) | (long)((ulong)(core.Now.WallMs << 24) >> 8);
+        core.Machine.Sessions.All.Select(static session => session.Id + 1)
+            .Where(id => id >>> 56 == core.Options.Id.Value)
+            .Append(((long)core.Options.Id.Value << 56) | (long)((ulong)(core.Now.WallMs << 24) >> 8))
+            .Max();
 
     /// <summary>Sessions that wait for an entry in the log, by the entry's ticket.</summary>
     public Dictionary<ulong, ClientSession> Attaching { get; } = [];
@@ -50,6 +54,15 @@ internal sealed class ClientTable(ReplicaCore core)
 
     /// <summary>Starts serving a session's connection.</summary>
     public void Add(ClientSession session) => _live[session.Id] = session;
+
+    /// <summary>A session in the log counts for its client's address; see <see cref="TryCountIn"/>.</summary>
+    public void NoteAddress(ClientSession session)
+    {
+        if (core.Machine.Sessions.TryGet(session.Id, out Tree.Session? known))
+        {
+            known.ClientAddress = session.Connection.RemoteEndPoint.Address;
+        }
+    }
 
     /// <summary>An id for a new session.</summary>
     public long TakeId() => _nextSessionId++;

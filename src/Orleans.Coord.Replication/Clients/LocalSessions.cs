@@ -21,7 +21,7 @@ internal enum LocalAttach
 /// Sessions that are not in the log: local sessions, which only this member knows until their first write, and sessions
 /// that may read while there is no quorum (ZooKeeper's localSessionsEnabled and readonlymode.enabled).
 /// </summary>
-internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposals proposals)
+internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposals proposals, SessionLimit limit)
 {
     // Local sessions that were proposed to the log, and that all members may know by now. Only the log can say whether
     // they live.
@@ -85,6 +85,10 @@ internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposa
         return LocalAttach.Attached;
     }
 
+    /// <summary>Whether the log has no room for another session, so that this one cannot write.</summary>
+    public bool IsRefused(ClientSession session) =>
+        !_upgrading.Contains(session.Id) && limit.Refuse(session.Connection) is not null;
+
     /// <summary>
     /// Makes a local session known to all members. Its first write needs that, because the log orders and counts a
     /// session's writes. If the leader is lost meanwhile, the request is repeated.
@@ -127,7 +131,7 @@ internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposa
 
         session.IsLocal = false;
         session.Generation = core.Result.Generation;
-        Forget(session.Id);
+        table.NoteAddress(session);
     }
 
     /// <summary>Ends the sessions whose time is up.</summary>
@@ -169,7 +173,8 @@ internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposa
         table.Close(session, "the client ended its session");
     }
 
-    private void Forget(long sessionId)
+    /// <summary>A session has ended, or is known to all from now on.</summary>
+    public void Forget(long sessionId)
     {
         table.UnloggedLeases.Remove(sessionId);
         _upgrading.Remove(sessionId);

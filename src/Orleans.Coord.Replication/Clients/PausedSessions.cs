@@ -1,10 +1,11 @@
 using Orleans.Coord.Jute;
+using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Replication;
 
 /// <summary>
-/// Sessions that have used up their share of a turn. They go on in the order in which they waited, as far as each turn
-/// allows. Sessions that ask for little have a line of their own.
+/// Sessions that have used up their share of a turn. They go on as far as each turn allows, and each gets an equal
+/// share of the time. Sessions that ask for little have a line of their own.
 /// </summary>
 internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
 {
@@ -13,10 +14,9 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
 
     private const int LargeRequestBytes = 16 << 10;
 
-    private readonly Queue<ClientSession> _ready = [];
+    private readonly FairQueue _ready = new();
     private readonly Queue<ClientSession> _modest = [];
     private bool _wasLong;
-    private bool _servesModest;
 
     /// <summary>Whether sessions continue in the next turn.</summary>
     public bool AnyReady => _ready.Count > 0 || _modest.Count > 0;
@@ -27,13 +27,13 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
         // A short turn follows a long one. So no client waits for two long turns in a row.
         int others = _wasLong ? 0 : _ready.Count;
         bool servesOthers = others > 0;
-        _servesModest = true;
+        budget.ServesModest = true;
         for (int left = _modest.Count; left > 0 && budget.HasTimeForModest; left--)
         {
             serve(_modest.Dequeue());
         }
 
-        _servesModest = false;
+        budget.ServesModest = false;
         for (; others > 0 && budget.HasTimeForReady; others--)
         {
             serve(_ready.Dequeue());
@@ -53,15 +53,23 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
     /// <returns>Whether the read has to wait.</returns>
     public bool PutsOff(ClientSession session, OpCode op, ReadOnlySpan<byte> body)
     {
-        bool isMuch = _servesModest && Operation.Of(op).Kind == OperationKind.Read
-            && (body.Length > LargeRequestBytes || core.Machine.WeightOfRead(op, body) >= ReadBudget.LargeReadWeight);
-        if (isMuch)
+        if (!budget.ServesModest)
         {
-            session.IsModest = false;
-            Pause(session);
+            return false;
         }
 
-        return isMuch;
+        var reader = new JuteReader(body);
+        op = op == OpCode.LinearizableRead ? (OpCode)reader.ReadInt() : op;
+        long weight = core.Machine.WeightOfRead(op, reader.Rest);
+        if (Operation.Of(op).Kind != OperationKind.Read
+            || (body.Length <= LargeRequestBytes && weight < ReadBudget.LargeReadWeight && !LongRead.IsLong(op)))
+        {
+            return false;
+        }
+
+        session.SliceWork = budget.Estimate(body.Length, weight);
+        Pause(session);
+        return true;
     }
 
     /// <summary>A session goes on in a later turn, or when its client has read its output.</summary>
@@ -87,6 +95,13 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
     public void MakeReady(ClientSession session)
     {
         session.Pause = SessionPause.Turn;
-        (session.IsModest ? _modest : _ready).Enqueue(session);
+        if (budget.IsModest(session))
+        {
+            _modest.Enqueue(session);
+        }
+        else
+        {
+            _ready.Enqueue(session, session.SliceWork);
+        }
     }
 }

@@ -27,6 +27,9 @@ internal struct PendingRequest
     /// <summary>Whether it is a read in slices. Later writes are proposed only after it is answered.</summary>
     public bool IsLong;
 
+    /// <summary>Whether it is a write that takes turns with all such writes of the group.</summary>
+    public bool IsHeavy;
+
     /// <summary>Whether its frame has a trace parent before it.</summary>
     public bool IsTraced;
     public ulong Ticket;

@@ -86,16 +86,26 @@ internal sealed class ReadBudget(long turnWork)
         _resumedEnd = 0;
     }
 
+    /// <summary>Whether sessions that have asked for little are being served. Each then gets only a little.</summary>
+    public bool ServesModest { get; set; }
+
     /// <summary>Starts serving a session.</summary>
-    public void BeginSlice(ClientSession session) =>
-        (_served, _sliceStart, _sliceEnd) = (session, _spent, Math.Max(turnWork, _spent + _freshWork));
+    public void BeginSlice(ClientSession session) => (_served, _sliceStart, _sliceEnd) =
+        (session, _spent, Math.Max(ServesModest ? 0 : turnWork, _spent + _freshWork));
 
     /// <summary>Something was done for the session being served.</summary>
     public void Spend(long work)
     {
         _spent += work;
-        _served?.IsModest = _spent - _sliceStart < _freshWork;
+        _served?.SliceWork = _spent - _sliceStart;
     }
+
+    /// <summary>Whether a session has asked for little in its last slice.</summary>
+    public bool IsModest(ClientSession session) => session.SliceWork < _freshWork;
+
+    /// <summary>About what a slice takes that begins with a large read of this weight, in znodes.</summary>
+    public long Estimate(int requestBytes, long weight) =>
+        Math.Clamp(CostOf(requestBytes, 0) + (weight * LargeReplyBytes / LargeReadWeight), _freshWork, turnWork);
 
     /// <summary>Records work that could not wait.</summary>
     /// <param name="work">How much.</param>

@@ -17,10 +17,6 @@ internal sealed class RequestServer(
     // delay the second write.
     private const int MaxReadsBeforeWrite = 2048;
 
-    // A session's further requests stay unparsed in its backlog. That takes less memory.
-    private const int MaxPending = 16_384;
-    private const int MaxWaitingPings = 64;
-
     private readonly List<ClientSession> _stalled = [];
     private readonly List<ClientSession> _resuming = [];
     private readonly PausedSessions _paused = new(core, budget);
@@ -333,7 +329,8 @@ internal sealed class RequestServer(
                 break;
             }
 
-            if (session.Pending.Count >= MaxPending || !Serve(session, frames, offset + sizeof(int), frame))
+            if (session.Pending.Count >= CoordLimits.MaxPendingRequests
+                || !Serve(session, frames, offset + sizeof(int), frame))
             {
                 session.Backlog.Interrupt(frames, offset);
                 Stall(session);
@@ -457,6 +454,9 @@ internal sealed class RequestServer(
             case OperationKind.Write when session.IsLocal && request.Op == OpCode.CloseSession:
                 session.HasSentLast = true;
                 break;
+            case OperationKind.Write when session.IsLocal && local.IsRefused(session):
+                request.Code = CoordErrorCode.ThrottledOp;
+                break;
             case OperationKind.Write when session.IsLocal:
                 local.Upgrade(session);
                 return Step.Wait;
@@ -489,7 +489,7 @@ internal sealed class RequestServer(
             case OperationKind.Ping when !core.IsAlone && !session.IsUnlogged:
                 // Answered once the leader confirms it, and out of order: clients expect no order for heartbeats.
                 budget.Spend(ReadBudget.CostOfWaiting);
-                return session.WaitingPings < MaxWaitingPings && heartbeats.AskPing(session, 1)
+                return session.WaitingPings < CoordLimits.MaxWaitingPings && heartbeats.AskPing(session, 1)
                     ? Step.Asked : Step.Wait;
             case OperationKind.Auth or OperationKind.Sasl when session.Pending.Count > 0:
                 // Earlier requests must not gain rights by it, and later ones must not miss them. So it is handled

@@ -21,10 +21,10 @@ internal sealed class SessionWrites(
     // Even if there is no room, a session that has nothing under way may send a write of this size.
     private const int TinyBytes = 1024;
 
-    // Sessions whose next write is a large one. They take turns, so that no session waits long for another one's
-    // writes.
-    private readonly Queue<ClientSession> _line = [];
-    private readonly HashSet<ClientSession> _inLine = [];
+    // Sessions whose next write counts as several znodes. Heavy writes have a line of their own, so nobody else waits
+    // in it.
+    private readonly WriteLine _line = new();
+    private readonly WriteLine _heavyLine = new();
 
     /// <summary>
     /// Whether a write has to wait for others. The caller asks again in every turn. The write is weighed when it
@@ -39,27 +39,40 @@ internal sealed class SessionWrites(
         }
 
         ref int znodes = ref session.NextWrite.Znodes;
+        if (session.Pending.Count == 0 && session.NextWrite.ReadsBefore > 0)
+        {
+            // The write may have been heavy only because of the reads before it.
+            (znodes, session.NextWrite.ReadsBefore) = (IsHeavy(znodes) ? 0 : znodes, 0);
+        }
+
         bool hasWaited = znodes > 0;
         znodes = hasWaited ? znodes : Weigh(session, op, body);
-        bool mustWait = MustBeAlone(session, body.Length)
-            || (znodes == 1 ? MustWaitForRoom(session, BytesOf(session, body)) : MustWaitInLine(session));
+        bool mustWait = MustWait(session, znodes, body);
+        if (!mustWait && hasWaited && znodes > 1 && !IsHeavy(znodes))
+        {
+            znodes = Math.Max(znodes, Weigh(session, op, body));
+            mustWait = IsHeavy(znodes) && MustWait(session, znodes, body);
+        }
+
         if (mustWait)
         {
             table.Writes.ForgetLost(core.Now.MonotonicMs);
-        }
-        else if (hasWaited && znodes > 1)
-        {
-            znodes = Math.Max(znodes, Weigh(session, op, body));
         }
 
         return mustWait;
     }
 
+    private bool IsHeavy(int znodes) => znodes > core.Options.HeavyWriteZnodes;
+
+    private bool MustWait(ClientSession session, int znodes, ReadOnlySpan<byte> body) =>
+        MustBeAlone(session, znodes, body.Length)
+        || (znodes == 1 ? MustWaitForRoom(session, BytesOf(session, body)) : !TryPassLine(session, znodes));
+
     // Large reads that wait before a write count too. The replica must answer them before it applies the write.
     private int Weigh(ClientSession session, OpCode op, ReadOnlySpan<byte> body)
     {
         const int AnswerBytesPerZnode = 1024;
-        long answers = session.Pending.Count > 0 ? session.NextWrite.ReadsBefore : 0;
+        long answers = session.NextWrite.ReadsBefore;
         if (op == OpCode.Numbered && core.Machine.HasRun(session.Id, body, out int bytes))
         {
             answers += bytes / AnswerBytesPerZnode;
@@ -73,12 +86,14 @@ internal sealed class SessionWrites(
     private static bool IsRepeat(ClientSession session, OpCode op, ReadOnlySpan<byte> body) =>
         op == OpCode.Numbered && new JuteReader(body).ReadLong() <= session.NextWrite.RepeatsUpTo;
 
-    // Small writes pass a large one. So a session has no other request under way while it has a large write.
-    private bool MustBeAlone(ClientSession session, int bytes) => session.Pending.Count > 0
-        && (IsLarge(session, bytes) || (session.PendingWrites > 0 && IsLarge(session, session.Pending.Head.Length)));
+    // The leader lets other writes pass a large or heavy one. So a session has no other write under way meanwhile.
+    private bool MustBeAlone(ClientSession session, int znodes, int bytes) => session.Pending.Count > 0
+        && (MayBePassed(session, znodes, bytes)
+            || (session.PendingWrites > 0
+                && MayBePassed(session, session.Pending.Head.Znodes, session.Pending.Head.Length)));
 
-    private bool IsLarge(ClientSession session, int bytes) =>
-        bytes > core.Options.MaxEntryBytes - CommandBytes - session.Identities.Encoded.Length;
+    private bool MayBePassed(ClientSession session, int znodes, int bytes) =>
+        IsHeavy(znodes) || bytes > core.Options.MaxEntryBytes - CommandBytes - session.Identities.Encoded.Length;
 
     private bool MustWaitForRoom(ClientSession session, int bytes) =>
         !HasRoom(session, bytes) && (session.PendingWrites > 0 || bytes > TinyBytes);
@@ -91,32 +106,16 @@ internal sealed class SessionWrites(
     // that asked for it does not fall behind again.
     private long Share(long limit) => core.IsAlone ? limit : limit / (core.WasPausedLately ? 32 : 2);
 
-    private bool MustWaitInLine(ClientSession session)
+    private bool TryPassLine(ClientSession session, int znodes)
     {
-        while (_line.TryPeek(out ClientSession? first) && (first.State == SessionState.Dead || first.IsPaused))
+        if (IsHeavy(znodes))
         {
-            _inLine.Remove(_line.Dequeue());
+            // Their weights are rough, so all count the same.
+            return _heavyLine.TryPass(session, weight: 1, hasRoom: table.Writes.Heavy == 0);
         }
 
-        long znodes = table.Writes.Znodes;
-        bool isNext = _line.Count == 0 || ReferenceEquals(_line.Peek(), session);
-        long most = core.IsPaused ? 0 : Share(CoordLimits.HeavyWriteZnodes);
-        if (isNext && (znodes == 0 || znodes + session.NextWrite.Znodes <= most))
-        {
-            if (_inLine.Remove(session))
-            {
-                _line.Dequeue();
-            }
-
-            return false;
-        }
-
-        if (_inLine.Add(session))
-        {
-            _line.Enqueue(session);
-        }
-
-        return true;
+        long most = core.IsPaused ? 0 : Share(core.Options.HeavyWriteZnodes);
+        return _line.TryPass(session, znodes, table.Writes.Znodes == 0 || table.Writes.Znodes + znodes <= most);
     }
 
     // The identities go into the log with each write.
@@ -137,6 +136,8 @@ internal sealed class SessionWrites(
         }
 
         long position = session.LastPosition + 1;
+        request.Znodes = session.NextWrite.Znodes > 1 ? session.NextWrite.Znodes : 0;
+        request.IsHeavy = IsHeavy(request.Znodes);
         if (!TryProposeAt(session, position, request))
         {
             return false;
@@ -153,7 +154,6 @@ internal sealed class SessionWrites(
 
         int bytes = BytesOf(session, body);
         request.Bytes = session.NextWrite.Znodes == 1 && HasRoom(session, bytes) ? bytes : 0;
-        request.Znodes = session.NextWrite.Znodes > 1 ? session.NextWrite.Znodes : 0;
         session.NextWrite.Znodes = 0;
         return true;
     }
@@ -164,7 +164,8 @@ internal sealed class SessionWrites(
         ReadOnlySpan<byte> body = request.Body.Span;
         CommandOptions options =
             (core.Options.ExtendedTypes ? CommandOptions.ExtendedTypesAllowed : CommandOptions.None)
-            | (core.Options.EnforceQuota ? CommandOptions.EnforceQuota : CommandOptions.None);
+            | (core.Options.EnforceQuota ? CommandOptions.EnforceQuota : CommandOptions.None)
+            | (request.IsHeavy ? CommandOptions.Heavy : CommandOptions.None);
         if (request.Op == OpCode.Reconfig && core.Options.ReconfigEnabled)
         {
             options |= CommandOptions.ReconfigAllowed;

@@ -18,18 +18,22 @@ internal sealed class WritesUnderWay
     // What clients that are gone have left, and the position of the last of these writes.
     private readonly Dictionary<(long Session, int Generation), Rest> _left = [];
     private long _lookedMs;
+    private Load _load;
 
-    /// <summary>Bytes of the small ones.</summary>
-    public long Bytes { get; private set; }
+    /// <summary>Bytes of those that count as one znode.</summary>
+    public long Bytes => _load.Bytes;
 
-    /// <summary>Znodes of the large ones.</summary>
-    public long Znodes { get; private set; }
+    /// <summary>Znodes of those that count as several, and are not heavy.</summary>
+    public long Znodes => _load.Znodes;
+
+    /// <summary>The number of heavy ones.</summary>
+    public int Heavy => _load.Heavy;
 
     /// <summary>A write is on its way.</summary>
     public void Begin(ClientSession session, in PendingRequest write)
     {
         session.PendingWrites++;
-        Count(write.Bytes, write.Znodes);
+        _load = _load.Plus(Load.Of(write));
     }
 
     /// <summary>A write is applied, and its client is there.</summary>
@@ -37,7 +41,7 @@ internal sealed class WritesUnderWay
     {
         session.PendingWrites--;
         Invariant.Check(session.PendingWrites >= 0);
-        Count(-write.Bytes, -write.Znodes);
+        _load = _load.Minus(Load.Of(write));
     }
 
     /// <summary>A write is applied, whether its client is still there or not.</summary>
@@ -54,19 +58,17 @@ internal sealed class WritesUnderWay
     /// <summary>A client has hung up.</summary>
     public void Leave(ClientSession session, long nowMs)
     {
-        (long bytes, long znodes) = (0, 0);
+        Load left = default;
         for (int i = 0; i < session.Pending.Count; i++)
         {
-            bytes += session.Pending[i].Bytes;
-            znodes += session.Pending[i].Znodes;
+            left = left.Plus(Load.Of(session.Pending[i]));
         }
 
         session.PendingWrites = 0;
-        if (bytes + znodes > 0
-            && !_left.TryAdd(
-                (session.Id, session.Generation), new Rest(session.LastPosition, bytes, znodes, nowMs)))
+        if (left != default
+            && !_left.TryAdd((session.Id, session.Generation), new Rest(session.LastPosition, left, nowMs)))
         {
-            Count(-bytes, -znodes);
+            _load = _load.Minus(left);
         }
     }
 
@@ -91,15 +93,22 @@ internal sealed class WritesUnderWay
     private void Forget((long Session, int Generation) session, in Rest rest)
     {
         _left.Remove(session);
-        Count(-rest.Bytes, -rest.Znodes);
+        _load = _load.Minus(rest.Load);
     }
 
-    private void Count(long bytes, long znodes)
+    private readonly record struct Rest(long LastPosition, Load Load, long SinceMs);
+
+    private readonly record struct Load(long Bytes, long Znodes, int Heavy)
     {
-        Bytes += bytes;
-        Znodes += znodes;
-        Invariant.Check(Bytes >= 0 && Znodes >= 0);
-    }
+        public static Load Of(in PendingRequest write) =>
+            write.IsHeavy ? new(0, 0, 1) : new(write.Bytes, write.Znodes, 0);
 
-    private readonly record struct Rest(long LastPosition, long Bytes, long Znodes, long SinceMs);
+        public Load Plus(Load other) => new(Bytes + other.Bytes, Znodes + other.Znodes, Heavy + other.Heavy);
+
+        public Load Minus(Load other)
+        {
+            Invariant.Check(other.Bytes <= Bytes && other.Znodes <= Znodes && other.Heavy <= Heavy);
+            return new(Bytes - other.Bytes, Znodes - other.Znodes, Heavy - other.Heavy);
+        }
+    }
 }

@@ -33,14 +33,20 @@ internal sealed class CommittedEntries(ReplicaCore core, Proposals proposals, Ac
     private LogIndex _putOff;
     private bool _isPutOff;
 
-    /// <summary>Whether there are any.</summary>
-    public bool Any => _last.Value > core.Machine.LastApplied;
+    /// <summary>Whether another turn must follow at once.</summary>
+    public bool WantsTurn => Any || proposals.Large.WantsTurn;
+
+    /// <summary>Whether a command waits for time to pass.</summary>
+    public bool WantsTick => proposals.Large.IsResting;
+
+    private bool Any => _last.Value > core.Machine.LastApplied;
 
     /// <summary>A turn begins.</summary>
     public void BeginTurn()
     {
         _spent = 0;
         _isPutOff = false;
+        proposals.Large.BeginTurn();
     }
 
     /// <summary>Applies as many entries as this turn may.</summary>

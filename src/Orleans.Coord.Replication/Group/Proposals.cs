@@ -9,9 +9,11 @@ internal sealed class Proposals(
 {
     private const int PayloadChunkBytes = 64 << 10;
 
-    private readonly LargeCommands _large = new(core);
     private byte[] _payloads = [];
     private int _payloadsUsed;
+
+    /// <summary>The commands that others may pass.</summary>
+    public LargeCommands Large { get; } = new(core);
 
     /// <summary>
     /// Sends a command to the log. Returns false if nobody accepts it now or there is no room. The caller keeps it and
@@ -25,7 +27,7 @@ internal sealed class Proposals(
     /// If it returns false, the caller releases it.
     /// </summary>
     public bool TrySubmit(LargeBytes command) => divergence.WritesStopped is null
-        && (core.Leads ? _large.TryAdd(command) : forwarding.TryForward(command));
+        && (core.Leads ? Large.TryAdd(command, inParts: true) : forwarding.TryForward(command));
 
     /// <summary>
     /// Whether a client's request of this size goes to the log, or to the leader, in parts. It need not be copied then.
@@ -37,15 +39,16 @@ internal sealed class Proposals(
     /// <summary>Appends a command to this leader's log. Returns false if there is no room.</summary>
     public bool TryAppend(ReadOnlySpan<byte> command)
     {
-        bool isLarge = GoesInParts(command.Length)
+        bool inParts = GoesInParts(command.Length);
+        bool waits = (inParts || Command.IsHeavy(command))
             && Command.TryRead(command, out Command read) && read.Kind == CommandKind.Request;
-        return isLarge ? _large.TryAdd(new LargeBytes([command.ToArray()])) : Propose(command).IsAccepted;
+        return waits ? Large.TryAdd(new LargeBytes([command.ToArray()]), inParts) : Propose(command).IsAccepted;
     }
 
-    /// <summary>Goes on with large commands, as far as the log has applied their earlier parts.</summary>
+    /// <summary>Goes on with large and heavy commands, as far as the log has applied the earlier ones.</summary>
     public void Continue()
     {
-        while (divergence.WritesStopped is null && _large.TryWriteNext(core.Command))
+        while (divergence.WritesStopped is null && Large.TryWriteNext(core.Command))
         {
             ProposeResult result = Propose(core.Command.Written);
             if (!result.IsAccepted)
@@ -53,7 +56,7 @@ internal sealed class Proposals(
                 return;
             }
 
-            _large.Accepted(result.Index);
+            Large.Accepted(result.Index);
         }
     }
 

@@ -143,26 +143,13 @@ internal sealed class RunningSilo : IAsyncDisposable
     /// <exception cref="OperationCanceledException">It was stopped before it could serve.</exception>
     public async Task<(long Zxid, int Znodes)> ServeAsync(CancellationToken cancelled)
     {
-        if (_gateway is not null)
-        {
-            await BindAsync(_gateway.StartAdminAsync(cancelled));
-        }
-
-        await _host.StartAsync(_replica);
-        await UnlessFailedAsync(_replica.Pump.Answering, cancelled);
-        if (!_environment.IsEmbedded)
-        {
-            // Recovery leaves as much garbage as data. Collect it before anybody waits for an answer.
-            GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
-        }
-
         try
         {
-            await BindAsync(_gateway?.StartAsync(cancelled) ?? Task.CompletedTask);
+            await OpenPortsAsync(cancelled);
         }
         finally
         {
-            // An application's silo goes on even if the port is taken, and its grains have sessions too.
+            // An application's silo goes on even if a port is taken, and its grains have sessions too.
             _replica.Pump.Inspect(static replica => replica.Reachable(true));
         }
 
@@ -193,6 +180,20 @@ internal sealed class RunningSilo : IAsyncDisposable
         {
             File.Delete(_pidFile);
         }
+    }
+
+    private async Task OpenPortsAsync(CancellationToken cancelled)
+    {
+        await BindAsync(_gateway?.StartAdminAsync(cancelled) ?? Task.CompletedTask);
+        await _host.StartAsync(_replica);
+        await UnlessFailedAsync(_replica.Pump.Answering, cancelled);
+        if (!_environment.IsEmbedded)
+        {
+            // Recovery leaves as much garbage as data. Collect it before anybody waits for an answer.
+            GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+        }
+
+        await BindAsync(_gateway?.StartAsync(cancelled) ?? Task.CompletedTask);
     }
 
     private async Task UnlessFailedAsync(Task reached, CancellationToken cancelled)

@@ -48,4 +48,9 @@ public enum CommandOptions : byte
 
     /// <summary>When the leader proposed it, the voters were being changed.</summary>
     ReconfigUnderWay = 16,
+
+    /// <summary>
+    /// The write takes long, so the leader may let others pass it. This changes nothing when the entry is applied.
+    /// </summary>
+    Heavy = 32,
 }

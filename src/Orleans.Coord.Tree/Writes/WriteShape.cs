@@ -98,10 +98,13 @@ public static class WriteShape
         }
         else if (MultiFormat.IsMultiOfWrites(reader.Rest))
         {
+            // Each operation may compare all identities with another list.
+            int judgement = identityBytes / OrdinaryIdentityBytes;
+
             // What weighs more runs alone, however much it is.
             while (weight <= CoordLimits.HeavyWriteZnodes && MultiFormat.NextHeader(ref reader, out OpCode part))
             {
-                weight += WeighPart(tree, watches, part, reader) + WeighNames(reader);
+                weight += WeighPart(tree, watches, part, reader) + WeighNames(reader) + judgement;
                 mayRemove = Math.Min(mayRemove + LimitOf(part, reader), LeastOfUndoneRemoval);
                 MultiHeader.Skip(part, ref reader);
             }
@@ -119,8 +122,9 @@ public static class WriteShape
     private static long WeighPart(ZnodeTree tree, WatchTable watches, OpCode op, JuteReader reader)
     {
         const int EventsPerZnode = 16;
+        long limit = LimitOf(op, reader);
         ReadOnlySpan<byte> path = reader.ReadString();
-        long znodes = op == OpCode.RemoveRecursive && tree.Find(path) is { } root ? 1 + root.Below : 1;
+        long znodes = limit > 1 && tree.Find(path) is { } root ? Math.Min(limit, 1 + root.Below) : 1;
         return znodes + (znodes * watches.WatchersOf(path) * WatchTable.CostOf(path) / EventsPerZnode);
     }
 

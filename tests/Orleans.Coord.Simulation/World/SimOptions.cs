@@ -292,6 +292,7 @@ public sealed record SimOptions
         AlwaysPrefetch = true,
         MaxEntryEvents = Hostiles > 0 ? 64 : null,
         ApplyWork = Hostiles > 0 ? TinyApplyWork : long.MaxValue,
+        HeavyWriteZnodes = Hostiles > 0 ? 6 : CoordLimits.HeavyWriteZnodes,
         DigestEvery = 8,
         MaxEntryBytes = EntryBytes,
         SnapshotSliceZnodes = SnapshotSlice,

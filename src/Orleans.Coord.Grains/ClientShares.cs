@@ -46,7 +46,8 @@ internal sealed class ClientShares(CallMemory calls)
     public async Task<int> ServeAsync(IIncomingGrainCallContext call, bool isLong, int expected)
     {
         GrainId client = call.SourceId ?? default;
-        if (await EnterAsync((client, isLong ? Lane.LongReads : Lane.ShortReads), expected) is not { } turn)
+        Lane lane = isLong ? Lane.LongReads : Lane.ShortReads;
+        if (await EnterAsync((client, lane), expected, RequestBytesOf(call)) is not { } turn)
         {
             Refuse(call);
             return expected;
@@ -73,12 +74,15 @@ internal sealed class ClientShares(CallMemory calls)
         return Expect(expected, size);
     }
 
-    /// <summary>Runs any other call. One with much data waits until its client's share has room for them.</summary>
+    /// <summary>Runs any other call. A large one waits until its client's share has room for it.</summary>
     public Task ServeAsync(IIncomingGrainCallContext call)
     {
-        int bytes = call.Request.GetArgumentCount() > 0 ? SizeOf(call.Request.GetArgument(0)) : 0;
-        return bytes > CallBytes ? WriteAsync(call, bytes) : call.Invoke();
+        int bytes = RequestBytesOf(call);
+        return bytes > CallBytes ? WriteAsync(call, bytes, bytes) : call.Invoke();
     }
+
+    /// <summary>Runs a write that may take long although it is small. It needs its client's whole share.</summary>
+    public Task ServeAloneAsync(IIncomingGrainCallContext call) => WriteAsync(call, ShareBytes, RequestBytesOf(call));
 
     /// <summary>Orleans has written an answer to its client's connection.</summary>
     public void Written(object answer)
@@ -90,9 +94,9 @@ internal sealed class ClientShares(CallMemory calls)
         }
     }
 
-    private async Task WriteAsync(IIncomingGrainCallContext call, int bytes)
+    private async Task WriteAsync(IIncomingGrainCallContext call, int bytes, int requestBytes)
     {
-        if (await EnterAsync((call.SourceId ?? default, Lane.Writes), bytes) is not { } turn)
+        if (await EnterAsync((call.SourceId ?? default, Lane.Writes), bytes, requestBytes) is not { } turn)
         {
             Refuse(call);
             return;
@@ -112,7 +116,7 @@ internal sealed class ClientShares(CallMemory calls)
     private static void Refuse(IIncomingGrainCallContext call) => call.Response =
         Response.FromException(new ZnodeException(CoordErrorCode.ThrottledOp, call.TargetId.Key.ToString()!));
 
-    private async ValueTask<Turn?> EnterAsync((GrainId Client, Lane Lane) key, int expected)
+    private async ValueTask<Turn?> EnterAsync((GrainId Client, Lane Lane) key, int expected, int requestBytes)
     {
         Turn turn;
         lock (_lock)
@@ -124,7 +128,8 @@ internal sealed class ClientShares(CallMemory calls)
                 _shares[key] = share = new Share(key) { ProgressMs = now };
             }
 
-            turn = new Turn(share, Math.Max(expected > 0 ? expected : share.ExpectedBytes, CallBytes), now);
+            int least = Math.Max(requestBytes, CallBytes);
+            turn = new Turn(share, Math.Max(expected > 0 ? expected : share.ExpectedBytes, least), least, now);
             if (share.Waiting.Count == 0 && share.HasRoom(turn.Bytes))
             {
                 share.Bytes += turn.Bytes;
@@ -182,12 +187,25 @@ internal sealed class ClientShares(CallMemory calls)
     private static bool IsRemote(GrainId caller) =>
         caller.IsClient() && !caller.Key.AsSpan().StartsWith("hosted-"u8);
 
+    // The grain's key is the path.
+    private static int RequestBytesOf(IIncomingGrainCallContext call)
+    {
+        long bytes = call.TargetId.Key.AsSpan().Length;
+        for (int i = 0; i < call.Request.GetArgumentCount(); i++)
+        {
+            bytes += SizeOf(call.Request.GetArgument(i));
+        }
+
+        return (int)Math.Min(bytes, int.MaxValue);
+    }
+
     private static int SizeOf(object? content) => content switch
     {
         byte[] data => data.Length,
-        Acl[] acl => (int)Math.Min(acl.Sum(static entry => ItemBytes + (entry.Id?.Length ?? 0L)), int.MaxValue),
-        ZnodeWrite?[] writes => (int)Math.Min(
-            writes.Sum(static write => ItemBytes + (write?.Path?.Length ?? 0L) + SizeOf(write?.Data)), int.MaxValue),
+        Acl[] acl => Total(acl, static entry => (entry.Scheme?.Length ?? 0L) + (entry.Id?.Length ?? 0)),
+        ZnodeWrite?[] writes =>
+            Total(writes, static write => (write?.Path?.Length ?? 0L) + SizeOf(write?.Data) + SizeOf(write?.Acl)),
+        ZnodeRead?[] reads => Total(reads, static read => read?.Path?.Length ?? 0),
         ZnodeValue value => value.Data.Length,
         ZnodeNames names => SizeOf(names.Names),
         string[] names => (int)Math.Min(names.Sum(static name => (long)name.Length), int.MaxValue),
@@ -195,6 +213,9 @@ internal sealed class ClientShares(CallMemory calls)
             readings.Found.Sum(static found => (found.Data?.Length ?? 0L) + SizeOf(found.Names)), int.MaxValue),
         _ => 0,
     };
+
+    private static int Total<T>(T[] items, Func<T, long> bytesOf) =>
+        (int)Math.Min(((long)ItemBytes * items.Length) + items.Sum(bytesOf), int.MaxValue);
 
     private sealed class Share((GrainId Client, Lane Lane) key)
     {
@@ -213,15 +234,15 @@ internal sealed class ClientShares(CallMemory calls)
         public bool HasRoom(int bytes) => Bytes == 0 || Bytes + bytes <= ShareBytes;
     }
 
-    private sealed class Turn(Share share, int bytes, long sinceMs)
+    private sealed class Turn(Share share, int bytes, int requestBytes, long sinceMs)
         : TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously)
     {
         public Share Share => share;
 
         public int Bytes => bytes;
 
-        // The data of a write are in memory already.
-        public int WaitingBytes => share.Key.Lane == Lane.Writes ? bytes : CallBytes;
+        // The request is in memory already.
+        public int WaitingBytes => requestBytes;
 
         public long SinceMs => sinceMs;
     }

@@ -68,11 +68,11 @@ public sealed class ClientSharesTests
         var memory = new CallMemory(20 << 20);
         var shares = new ClientShares(memory);
         var done = new TaskCompletionSource();
-        IIncomingGrainCallContext[] flood = [.. Enumerable.Range(0, 30).Select(_ => Call(_deaf, Large()))];
-        Array.ForEach(flood, call => ((FakeCall)call).Work = done.Task);
+        IIncomingGrainCallContext[] flood = [.. Enumerable.Range(0, 30).Select(_ => LargeWrite(done.Task))];
         Task[] served = [.. flood.Select(shares.ServeAsync)];
 
-        IIncomingGrainCallContext other = Call(GrainId.Create("sys.client", "other"), Large());
+        IIncomingGrainCallContext other = LargeWrite(Task.CompletedTask);
+        ((FakeCall)other).Source = GrainId.Create("sys.client", "other");
         await shares.ServeAsync(other);
 
         Assert.True(((FakeCall)other).HasRun);
@@ -82,6 +82,30 @@ public sealed class ClientSharesTests
         done.SetResult();
         await Task.WhenAll(served);
         Assert.All(flood, call => Assert.Equal(call.Response is null, ((FakeCall)call).HasRun));
+    }
+
+    [Fact]
+    public async Task A_large_list_counts_like_large_data()
+    {
+        var done = new TaskCompletionSource();
+        Acl[] list = [new(Permissions.All, "digest", new string('x', 600_000))];
+        FakeCall[] calls = [Write(done.Task, Array.Empty<byte>(), list), Write(done.Task, Array.Empty<byte>(), list)];
+        Task[] served = [.. calls.Select(call => _shares.ServeAsync((IIncomingGrainCallContext)call))];
+        Assert.Equal([true, false], calls.Select(call => call.HasRun));
+        done.SetResult();
+        await Task.WhenAll(served);
+    }
+
+    [Fact]
+    public async Task A_client_deletes_one_subtree_at_a_time_and_may_queue_many()
+    {
+        var done = new TaskCompletionSource();
+        FakeCall[] calls = [.. Enumerable.Range(0, 50).Select(_ => Write(done.Task, 1))];
+        Task[] served = [.. calls.Select(call => _shares.ServeAloneAsync((IIncomingGrainCallContext)call))];
+        Assert.Single(calls, call => call.HasRun);
+        done.SetResult();
+        await Task.WhenAll(served);
+        Assert.All(calls, call => Assert.True(call.HasRun));
     }
 
     // A method of its own, so that no register still refers to the answer.
@@ -99,6 +123,16 @@ public sealed class ClientSharesTests
         return call;
     }
 
+    private static IIncomingGrainCallContext LargeWrite(Task work) =>
+        (IIncomingGrainCallContext)Write(work, Large().Data);
+
+    private static FakeCall Write(Task work, params object[] arguments)
+    {
+        var call = (FakeCall)DispatchProxy.Create<IIncomingGrainCallContext, FakeCall>();
+        (call.Source, call.Work, call.Arguments) = (_deaf, work, arguments);
+        return call;
+    }
+
 #pragma warning disable CA1852 // A proxy derives from it.
     private class FakeCall : DispatchProxy
     {
@@ -107,6 +141,8 @@ public sealed class ClientSharesTests
         public GrainId Source { get; set; }
 
         public ZnodeValue? Answer { get; set; }
+
+        public object[] Arguments { get; set; } = [];
 
         public Task Work { get; set; } = Task.CompletedTask;
 
@@ -129,12 +165,12 @@ public sealed class ClientSharesTests
                     return null;
                 case "get_Request":
                     IInvokable request = Create<IInvokable, FakeCall>();
-                    ((FakeCall)request).Answer = Answer;
+                    ((FakeCall)request).Arguments = Arguments;
                     return request;
                 case nameof(IInvokable.GetArgumentCount):
-                    return 1;
+                    return Arguments.Length;
                 case nameof(IInvokable.GetArgument):
-                    return Answer!.Data;
+                    return Arguments[(int)args![0]!];
                 default:
                     HasRun = true;
                     return Work;

@@ -109,6 +109,25 @@ internal sealed class Attacks(IGrainFactory grains, TimeSpan time)
         return await Storm(400, _ => grains.GetGrain<IZnodeGrain>("/hw").SetAsync(_large));
     }
 
+    /// <summary>Writes without data that are large all the same.</summary>
+    public Task<Tally> LargeLists()
+    {
+        Acl[] list = [new(Permissions.All, "digest", new string('u', 900_000) + ":secret")];
+        return Storm(200, _ => grains.GetGrain<IZnodeGrain>("/none/hl").CreateAsync([], acl: list));
+    }
+
+    /// <summary>Deletions of a subtree that is just too large for them.</summary>
+    public async Task<Tally> Subtrees()
+    {
+        const int Znodes = 5_000;
+        await grains.GetGrain<IZnodeGrain>("/hs").EnsureAsync([]);
+        await grains.GetGrain<IZnodeBatchGrain>(1).WriteAsync(
+            [.. Enumerable.Range(0, Znodes).Select(i => ZnodeWrite.Create($"/hs/{i}", []))]);
+        Tally tally = await Storm(100, _ => grains.GetGrain<IZnodeGrain>("/hs").DeleteSubtreeAsync(Znodes));
+        await grains.GetGrain<IZnodeGrain>("/hs").DeleteSubtreeAsync(Znodes + 1);
+        return tally;
+    }
+
     /// <summary>Large reads that nobody awaits.</summary>
     public async Task<Tally> LargeReads()
     {

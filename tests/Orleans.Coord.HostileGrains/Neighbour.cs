@@ -12,6 +12,8 @@ internal sealed class Neighbour(IGrainFactory grains, TimeSpan time)
     {
         IZnodeGrain znode = grains.GetGrain<IZnodeGrain>("/well-behaved");
         await znode.EnsureAsync([]);
+        IZnodeBatchGrain batch = grains.GetGrain<IZnodeBatchGrain>(0);
+        ZnodeWrite[] writes = [ZnodeWrite.Check("/"), ZnodeWrite.Set("/well-behaved", [])];
         var tally = new Tally();
         long end = Environment.TickCount64 + (long)time.TotalMilliseconds;
         while (Environment.TickCount64 < end)
@@ -21,6 +23,7 @@ internal sealed class Neighbour(IGrainFactory grains, TimeSpan time)
             await tally.CountAsync(() => znode.GetAsync(0));
             await tally.CountAsync(() => znode.GetChildrenAsync(0));
             await tally.CountAsync(() => znode.SetAsync(new byte[50_000]));
+            await tally.CountAsync(() => batch.WriteAsync(writes));
 
             // The flood uses this znode too.
             await tally.CountAsync(() => grains.GetGrain<IZnodeGrain>("/hf").EnsureAsync([]));

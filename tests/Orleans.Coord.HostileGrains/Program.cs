@@ -33,8 +33,8 @@ var attacks = new Attacks(grains, time);
 var deaf = new DeafClients(grains, ConnectAsync);
 Func<Task<Tally>>[] all =
 [
-    attacks.Arguments, attacks.Batches, attacks.Flood, attacks.LargeWrites, attacks.LargeReads, attacks.Keys,
-    attacks.Watches, attacks.Sessions, attacks.Replicas, attacks.Credentials,
+    attacks.Arguments, attacks.Batches, attacks.Flood, attacks.LargeWrites, attacks.LargeLists, attacks.Subtrees,
+    attacks.LargeReads, attacks.Keys, attacks.Watches, attacks.Sessions, attacks.Replicas, attacks.Credentials,
     deaf.NotReading, deaf.NotReadingSmall,
 ];
 if (args.Contains(nameof(Neighbour.WellBehaved)))

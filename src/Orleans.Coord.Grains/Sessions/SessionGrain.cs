@@ -18,9 +18,6 @@ namespace Orleans.Coord.Grains.Sessions;
 [CollectionAgeLimit(Minutes = 2)]
 internal sealed partial class SessionGrain : IGrainBase, ISessionGrain, IDisposable
 {
-    // Each stream takes memory until Orleans drops it.
-    private const int MaxStreams = 64;
-
     // Shows the reader that the stream is alive. Orleans drops a stream that nobody has read for half a minute.
     private static readonly TimeSpan _keepAlive = TimeSpan.FromSeconds(10);
 
@@ -96,7 +93,7 @@ internal sealed partial class SessionGrain : IGrainBase, ISessionGrain, IDisposa
         long after, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         RequirePlace();
-        if (++_streams > MaxStreams)
+        if (++_streams > CoordLimits.MaxSessionStreams)
         {
             throw new ReplicaRefusedException("This connection's stream has broken too often. Open another one.");
         }

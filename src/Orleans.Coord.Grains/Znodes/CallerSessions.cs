@@ -189,7 +189,10 @@ internal sealed class CallerSession(LocalReplicas replicas, CallerCredential[] c
     /// <summary>For lists and batches of reads.</summary>
     public SiloSession LongReads { get; } = new(replicas, credentials);
 
-    /// <summary>For batches, deletions of subtrees, and much data.</summary>
+    /// <summary>For small batches of writes.</summary>
+    public SiloSession Batches { get; } = new(replicas, credentials);
+
+    /// <summary>For large writes, and deletions of subtrees.</summary>
     public SiloSession LongWrites { get; } = new(replicas, credentials);
 
     /// <summary>How many calls and streams use it. The pool's lock guards it.</summary>
@@ -203,6 +206,7 @@ internal sealed class CallerSession(LocalReplicas replicas, CallerCredential[] c
         Reads.Dispose();
         Writes.Dispose();
         LongReads.Dispose();
+        Batches.Dispose();
         LongWrites.Dispose();
     }
 }
@@ -220,7 +224,7 @@ internal sealed class CallerLease(CallerSession caller, CallerSessions? pool = n
     /// <param name="atLeast">The zxid that must have been applied; null for a linearizable read.</param>
     public async Task<Answer> ReadAsync(ZnodeRequest request, long? atLeast)
     {
-        SiloSession session = request.IsLong ? caller.LongReads : caller.Reads;
+        SiloSession session = request.IsLong(request.Path.Length) ? caller.LongReads : caller.Reads;
         if (atLeast is { } zxid)
         {
             Answer answer = await session.AskAsync(request);
@@ -236,9 +240,10 @@ internal sealed class CallerLease(CallerSession caller, CallerSessions? pool = n
         return first.Code == CoordErrorCode.ConnectionLoss ? await session.AskAsync(exact) : first;
     }
 
-    /// <summary>Writes, once.</summary>
-    public Task<Answer> WriteAsync(ZnodeRequest request) =>
-        (request.IsLong ? caller.LongWrites : caller.Writes).AskAsync(request);
+    /// <summary>Sends a write of about so many bytes, once.</summary>
+    public Task<Answer> WriteAsync(ZnodeRequest request, long bytes) =>
+        (request.IsLong(bytes) ? caller.LongWrites : request.Op == OpCode.Multi ? caller.Batches : caller.Writes)
+            .AskAsync(request);
 
     /// <summary>For watches.</summary>
     public SiloSession Watches => caller.Reads;

@@ -49,12 +49,10 @@ internal sealed class ZnodeBatchGrain(IGrainContext context, CallerSessions call
     {
         CheckItems(writes);
         ZnodeRequest[] parts = [.. writes.Select(RequestOf)];
-        ZnodeArguments.CheckSize(
-            Batch,
-            writes.Sum(SizeOf),
-            replicas.MaxFrameBytes);
+        long bytes = writes.Sum(SizeOf);
+        ZnodeArguments.CheckSize(Batch, bytes, replicas.MaxFrameBytes);
         using CallerLease caller = callers.Lease();
-        Answer answer = Checked(await caller.WriteAsync(ZnodeRequest.Multi(OpCode.Multi, parts)));
+        Answer answer = Checked(await caller.WriteAsync(ZnodeRequest.Multi(OpCode.Multi, parts), bytes));
         var reader = new JuteReader(answer.Body.Span);
         return new ZnodeBatch(ReadWritten(writes, ref reader), answer.Zxid);
     }

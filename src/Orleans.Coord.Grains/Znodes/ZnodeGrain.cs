@@ -63,6 +63,9 @@ internal sealed class ZnodeGrain : IGrainBase, IZnodeGrain, IIncomingGrainCallFi
             case nameof(GetChildrenAsync) or nameof(GetEphemeralsAsync) or nameof(ListSubtreeAsync):
                 _listBytes = await _shares.ServeAsync(context, isLong: true, _listBytes);
                 break;
+            case nameof(DeleteSubtreeAsync):
+                await _shares.ServeAloneAsync(context);
+                break;
             default:
                 await _shares.ServeAsync(context);
                 break;
@@ -186,7 +189,7 @@ internal sealed class ZnodeGrain : IGrainBase, IZnodeGrain, IIncomingGrainCallFi
     {
         ZnodeArguments.CheckSize(_path, bytes, _maxFrameBytes);
         using CallerLease caller = _callers.Lease();
-        return Checked(await caller.WriteAsync(request));
+        return Checked(await caller.WriteAsync(request, bytes));
     }
 
     private Answer Checked(Answer answer) =>

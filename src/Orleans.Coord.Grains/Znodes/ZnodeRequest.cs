@@ -28,11 +28,9 @@ internal sealed record ZnodeRequest(OpCode Op, string Path, Action<JuteWriter> W
     /// <summary>
     /// Whether it may take long. Such requests have a session of their own, so that short ones do not wait behind them.
     /// </summary>
-    public bool IsLong => DataBytes > OrdinaryBytes || Op is OpCode.Multi or OpCode.MultiRead or OpCode.GetChildren2
+    /// <param name="bytes">About how large it is.</param>
+    public bool IsLong(long bytes) => bytes > OrdinaryBytes || Op is OpCode.MultiRead or OpCode.GetChildren2
         or OpCode.FilteredList or OpCode.ListRecursive or OpCode.RemoveRecursive;
-
-    /// <summary>Bytes of data that it carries.</summary>
-    public int DataBytes { get; init; }
 
     /// <summary>A heartbeat.</summary>
     public static ZnodeRequest Ping { get; } = new(OpCode.Ping, "", static _ => { });
@@ -77,25 +75,16 @@ internal sealed record ZnodeRequest(OpCode Op, string Path, Action<JuteWriter> W
         string path, byte[] data, ZnodeCreateMode mode, Acl[]? acl, TimeSpan? timeToLive) =>
         new(CreateOpOf(mode), path, writer => CreateRequest.Write(
             writer, CreateOpOf(mode), path, data, acl ?? [Acl.Open], (int)mode,
-            (long)timeToLive.GetValueOrDefault().TotalMilliseconds))
-        {
-            DataBytes = data.Length,
-        };
+            (long)timeToLive.GetValueOrDefault().TotalMilliseconds));
 
     /// <summary>Creates a znode unless it is there.</summary>
     public static ZnodeRequest Ensure(string path, byte[] data) => new(
         OpCode.CreateIfNotExists, path, writer => CreateRequest.Write(
-            writer, OpCode.CreateIfNotExists, path, data, [Acl.Open], (int)ZnodeCreateMode.Persistent))
-    {
-        DataBytes = data.Length,
-    };
+            writer, OpCode.CreateIfNotExists, path, data, [Acl.Open], (int)ZnodeCreateMode.Persistent));
 
     /// <summary>Replaces a znode's data.</summary>
     public static ZnodeRequest Set(string path, byte[] data, int version) => new(
-        OpCode.SetData, path, writer => SetDataRequest.Write(writer, path, data, version))
-    {
-        DataBytes = data.Length,
-    };
+        OpCode.SetData, path, writer => SetDataRequest.Write(writer, path, data, version));
 
     /// <summary>Replaces a znode's access control list.</summary>
     public static ZnodeRequest SetAcl(string path, Acl[] acl, int version) => new(

@@ -113,7 +113,7 @@ def undone_data(client):
 
 @flood("the same long identity")
 def identity(_):
-    return [hostile.auth(b"user:" + b"p" * 900_000)]
+    return [hostile.auth(b"user:" + b"p" * 65_000)] * 10
 
 
 @flood("multis of checks of a deep znode")
@@ -180,6 +180,90 @@ def large_writes(client):
     return [zkwire.put("/megabyte", bytes(1_000_000))]
 
 
+@flood("multis of a hundred writes", connections=300)
+def small_multis(client):
+    ensure(client, "/hundred")
+    return [zkwire.multi(*[zkwire.put("/hundred", b"x")] * 100)] * 20
+
+
+@flood("multis that just do not count as heavy", connections=100)
+def middle_multis(client):
+    ensure(client, "/middle")
+    return [zkwire.multi(*(zkwire.create(f"/middle/{number}") for number in range(3400)), check("/none"))]
+
+
+@flood("writes of 4 kB", connections=500)
+def small_writes(client):
+    ensure(client, "/small")
+    return [zkwire.put("/small", bytes(4000))] * 100
+
+
+@flood("reads of a megabyte", connections=300)
+def large_reads(client):
+    ensure(client, "/large-read", bytes(1_000_000))
+    return [zkwire.get("/large-read")] * 10
+
+
+@flood("long lists", connections=100)
+def long_lists(client):
+    if ensure(client, "/listed-once"):
+        hostile.fill(client, "/listed", 50_000)
+    return [zkwire.children("/listed")] * 10
+
+
+@flood("reads of very long paths")
+def long_paths(_):
+    return [zkwire.exists("/" + "p" * 900_000)]
+
+
+# What other clients that behave do meanwhile; see hostile.Neighbour.
+
+def multi(client, path, _):
+    ensure(client, path)
+    while True:
+        yield client.must(zkwire.multi(*[zkwire.put(path, b"x")] * 3))
+
+
+def write_50_kb(client, path, _):
+    ensure(client, path)
+    while True:
+        yield client.must(zkwire.put(path, bytes(50_000)))
+
+
+def read_100_kb(client, path, _):
+    ensure(client, path, bytes(100_000))
+    while True:
+        yield client.must(zkwire.get(path))
+
+
+def list_2000(client, path, _):
+    hostile.fill(client, path, 2000)
+    while True:
+        yield client.must(zkwire.children(path))
+
+
+def pipeline(client, path, _):
+    ensure(client, path)
+    while True:
+        client.send(*[zkwire.put(path, b"x"), zkwire.get(path)] * 20)
+        yield [client.receive_reply() for _ in range(40)]
+
+
+def connect(_, __, port):
+    while True:
+        client = zkwire.Client(port)
+        client.send((zkwire.CLOSE, b""))
+        yield client.abort()
+
+
+def srvr(_, __, port):
+    while True:
+        yield servers.four_letter_word(port, "srvr")
+
+
+ERRANDS = [multi, write_50_kb, read_100_kb, list_2000, pipeline, connect, srvr]
+
+
 def unread_replies(group):
     """clients that do not read have most of the waiting requests, and another client still gets all answers"""
     other, *hogs = (group.client(-1) for _ in range(61))
@@ -203,7 +287,7 @@ def main():
     report = suite.Report("floods")
     extra = [servers.LONG_SESSIONS, *options.set]
     for name, members in (("one silo", [servers.Server("coord", extra)]), ("three silos", servers.silos(3, extra))):
-        hostile.run_group(report, options.match, hostile.Group(name, members, long=True),
+        hostile.run_group(report, options.match, hostile.Group(name, members, long=True, errands=ERRANDS),
                           [*FLOODS, unread_replies])
     sys.exit(report.finish())
 

@@ -21,6 +21,7 @@ import struct
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -57,11 +58,12 @@ SETTINGS = [
 class Group:
     """The members of one ensemble, and the acknowledged writes of a normal client."""
 
-    def __init__(self, name, members, long):
+    def __init__(self, name, members, long, errands=()):
         self.name = name
         self.members = members
         self.long = long
         self.neighbour = None
+        self._errands = errands
 
     @contextlib.contextmanager
     def running(self):
@@ -71,7 +73,7 @@ class Group:
             for member in self.members:
                 member.wait_ready()
             self._pids = [member.pid for member in self.members]
-            self.neighbour = Neighbour(self.members[-1].port)
+            self.neighbour = Neighbour(self.members[-1].port, self._errands)
             yield self
         finally:
             for member in self.members:
@@ -108,16 +110,18 @@ class Group:
 class Neighbour:
     """A client that behaves: it writes and reads, all the time, and must never be cut off.
 
-    In a process of its own, so that the attackers' work in this one does not keep it waiting.
+    In a process of its own, so that the attackers' work in this one does not keep it waiting. Each errand runs beside
+    it with a session of its own. An errand is a generator that does one step at a time, after a first that prepares.
     """
 
     _count = itertools.count()
 
-    def __init__(self, port):
+    def __init__(self, port, errands=()):
         context = multiprocessing.get_context("fork")
         self.path = f"/neighbour-{port}-{next(self._count)}"
         self._acknowledged = context.Value("q", 0)
-        self._worst = context.Value("d", 0.0)
+        self._errands = errands
+        self._worst = context.Array("d", 1 + len(errands))
         self._stop = context.Event()
         self._failure = context.SimpleQueue()
         self._process = context.Process(target=self._run, args=(port,), daemon=True)
@@ -130,9 +134,22 @@ class Neighbour:
             client = zkwire.Client(port)
             client.must(zkwire.create(self.path, b"0"))
             client.must(zkwire.create(self.path + "-here", b"", zkwire.EPHEMERAL))
+            for number, errand in enumerate(self._errands, 1):
+                steps = errand(zkwire.Client(port), f"{self.path}-{number}", port)
+                next(steps)
+                threading.Thread(target=self._repeat, args=(number, steps), daemon=True).start()
             while not self._stop.wait(0.02):
                 self._step(client, self._acknowledged.value + 1)
             client.close()
+        except Exception as failure:  # told by whoever asks
+            self._failure.put(repr(failure))
+
+    def _repeat(self, number, steps):
+        try:
+            while not self._stop.wait(0.1):
+                started = time.monotonic()
+                next(steps)
+                self._worst[number] = max(self._worst[number], time.monotonic() - started)
         except Exception as failure:  # told by whoever asks
             self._failure.put(repr(failure))
 
@@ -145,15 +162,17 @@ class Neighbour:
         client.must(zkwire.exists(self.path + "-here"))
         synced = time.monotonic()
         client.must(zkwire.sync(self.path))
-        self._worst.value = max(self._worst.value, synced - started, time.monotonic() - synced)
+        self._worst[0] = max(self._worst[0], synced - started, time.monotonic() - synced)
 
     def check(self):
         assert self._failure.empty(), f"the well-behaved client was harmed: {self._failure.get()}"
         assert self._process.is_alive()
 
     def take_worst(self):
-        worst, self._worst.value = self._worst.value, 0.0
-        return f"the neighbour waited {worst * 1000:.0f} ms at most"
+        own, *others = (round(seconds * 1000) for seconds in self._worst)
+        self._worst[:] = [0.0] * len(self._worst)
+        errands = ", ".join(f"{errand.__name__} {worst}" for errand, worst in zip(self._errands, others))
+        return f"the neighbour waited {own} ms at most" + (f" ({errands})" if errands else "")
 
     def end(self):
         """Its path, and the last value that was acknowledged."""
@@ -688,7 +707,7 @@ def through_orleans():
         done = subprocess.run(["dotnet", program, group.members[0].folder / "cluster", "1"], stdin=subprocess.DEVNULL,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         assert done.returncode == 0, done.stdout[-3000:]
-        assert done.stdout.count(" in ") >= 12, done.stdout
+        assert done.stdout.count(" in ") >= 14, done.stdout
         group.check_alive()
         path, value = group.neighbour.end()
         client = group.client()
@@ -726,7 +745,7 @@ def orleans_clients_that_do_not_read():
 
 def orleans_floods():
     """an Orleans client floods a silo with calls, large writes and sessions: no call of another client is refused"""
-    return beside_orleans_attacks(20, "Flood", "LargeWrites", "Sessions")[1]
+    return beside_orleans_attacks(30, "Flood", "LargeWrites", "LargeLists", "Subtrees", "Sessions")[1]
 
 
 def test_words_for_strangers():

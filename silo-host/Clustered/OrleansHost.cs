@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using System.Net.Security;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -289,7 +290,15 @@ internal sealed class OrleansHost : ISiloHost
             // New connections use the newest certificate.
             options.LocalServerCertificateSelector = (_, _) => tls.Current.Options.Certificate;
             options.LocalClientCertificateSelector = (_, _, _, _, _) => tls.Current.Options.Certificate;
-            options.OnAuthenticateAsClient = (_, dialling) => dialling.TargetHost = _settings.ClusterId;
+            options.OnAuthenticateAsServer = (_, accepting) =>
+                ((SslServerAuthenticationOptions)accepting.SslServerAuthenticationOptions).CertificateChainPolicy =
+                    PeerTrust.NewOfflinePolicy();
+            options.OnAuthenticateAsClient = (_, dialling) =>
+            {
+                dialling.TargetHost = _settings.ClusterId;
+                ((SslClientAuthenticationOptions)dialling.SslClientAuthenticationOptions).CertificateChainPolicy =
+                    PeerTrust.NewOfflinePolicy();
+            };
         });
     }
 

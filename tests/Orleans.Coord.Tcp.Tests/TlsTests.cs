@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
@@ -178,6 +180,24 @@ public sealed class TlsTests : IDisposable
         await members[0].DisposeAsync();
     }
 
+    [Fact]
+    public async Task Nothing_is_downloaded_from_an_address_in_a_strangers_certificate()
+    {
+        using var bait = new TcpListener(IPAddress.Loopback, 0);
+        bait.Start();
+        using X509Certificate2 theirs = Issue(_otherAuthority, $"http://{bait.LocalEndpoint}/issuer");
+        PeerTransportOptions[] options = Member.Configure(2);
+        await using Member honest = new Member(options[0] with { Tls = TrustAuthority(_authority) }).Start();
+        await using Member impostor = new Member(options[1] with
+        {
+            Tls = new(new PeerTlsOptions { Certificate = theirs, TrustedAuthorities = [_authority] }),
+        }).Start();
+        await Eventually.TrueAsync(
+            () => bait.Pending() || (honest.Log.Has(221, "CN=theirs") && honest.Log.Has(212, "CN=theirs")),
+            "both handshakes have ended");
+        Assert.False(bait.Pending());
+    }
+
     private static PeerCertificates Trust(X509Certificate2 own, params string[] thumbprints) =>
         new(new PeerTlsOptions { Certificate = own, TrustedThumbprints = thumbprints });
 
@@ -194,10 +214,15 @@ public sealed class TlsTests : IDisposable
         return request.CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(10));
     }
 
-    private static X509Certificate2 Issue(X509Certificate2 authority)
+    private static X509Certificate2 Issue(X509Certificate2 authority, string? issuerUrl = null)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest("CN=member", key, HashAlgorithmName.SHA256);
+        if (issuerUrl is not null)
+        {
+            request.CertificateExtensions.Add(new X509AuthorityInformationAccessExtension(null, [issuerUrl]));
+        }
+
         using X509Certificate2 certificate = request.Create(
             authority, DateTimeOffset.UtcNow.AddHours(-1), DateTimeOffset.UtcNow.AddDays(9), [1, 2, 3, 4]);
         return certificate.CopyWithPrivateKey(key);

@@ -1,10 +1,13 @@
 #!/usr/bin/python3
 """TLS clients: kazoo, openssl and the Java client on the port for TLS, and on the plain one."""
 
+import contextlib
 import logging
 import os
+import select
 import shutil
 import socket
+import ssl
 import subprocess
 import sys
 import tempfile
@@ -35,11 +38,12 @@ class Folder:
     def file(self, name):
         return str(self.path / name)
 
-    def issue(self, name, subject, authority):
+    def issue(self, name, subject, authority, extensions=""):
+        (self.path / f"{name}.ext").write_text(extensions)
         self._openssl("req", "-newkey", "rsa:2048", "-nodes", "-subj", subject,
                       "-keyout", f"{name}.key", "-out", f"{name}.csr")
         self._openssl("x509", "-req", "-in", f"{name}.csr", "-CA", f"{authority}.pem", "-CAkey", f"{authority}.key",
-                      "-CAcreateserial", "-days", "2", "-out", f"{name}.pem")
+                      "-CAcreateserial", "-days", "2", "-extfile", f"{name}.ext", "-out", f"{name}.pem")
         self._openssl("pkcs12", "-export", "-in", f"{name}.pem", "-inkey", f"{name}.key", "-passout", "pass:secret",
                       "-out", f"{name}.p12")
 
@@ -54,8 +58,8 @@ class Folder:
 class Tls:
     """What the tests have: the server's ports and the certificates."""
 
-    def __init__(self, server, port, folder):
-        self.server, self.port, self.folder = server, port, folder
+    def __init__(self, server, port, orleans_ports, folder):
+        self.server, self.port, self.orleans_ports, self.folder = server, port, orleans_ports, folder
 
     def kazoo(self, who, port=None):
         return KazooClient(f"{servers.HOST}:{port or self.port}", use_ssl=True, verify_certs=False,
@@ -134,7 +138,8 @@ def test_log(tls):
     def dial(authority):
         subprocess.run(["openssl", "s_client", "-connect", f"{servers.HOST}:{tls.port}", "-verify_return_error",
                         "-CAfile", tls.folder.file(authority), "-cert", tls.folder.file("eve.pem"),
-                        "-key", tls.folder.file("eve.key")], input="", text=True, capture_output=True, timeout=zkwire.DEADLINE)
+                        "-key", tls.folder.file("eve.key")],
+                       input="", text=True, capture_output=True, timeout=zkwire.DEADLINE)
     dial("ours.pem")
     dial("theirs.pem")
     try:
@@ -181,12 +186,27 @@ def test_half_handshakes(tls):
     return f"{grown} MiB more"
 
 
+def test_no_download(tls):
+    """the ports for clients, silos and Orleans clients fetch nothing from a URL in a stranger's certificate"""
+    with socket.create_server((servers.HOST, 0)) as bait:
+        url = f"http://{servers.HOST}:{bait.getsockname()[1]}/issuer"
+        tls.folder.issue("lure", "/CN=lure", "theirs", f"authorityInfoAccess=caIssuers;URI:{url}")
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+        context.load_cert_chain(tls.folder.file("lure.pem"), tls.folder.file("lure.key"))
+        for port in (tls.port, *tls.orleans_ports):
+            with socket.create_connection((servers.HOST, port), zkwire.DEADLINE) as plain:
+                with contextlib.suppress(ssl.SSLError, ConnectionError), context.wrap_socket(plain) as stranger:
+                    assert not stranger.recv(1)
+            assert not select.select([bait], [], [], 0)[0], f"port {port} has fetched {url}"
+
+
 def main():
     logging.getLogger("kazoo").addHandler(logging.NullHandler())
     options = suite.arguments(__doc__).parse_args()
     report = suite.Report("tls")
     tests = [test_kazoo, test_kazoo_large, test_stranger, test_unified, test_openssl, test_log, test_java,
-             test_half_handshakes]
+             test_half_handshakes, test_no_download]
     if options.server != "coord":
         for test in tests:
             report.add("SKIP", test.__doc__, "our settings")
@@ -197,8 +217,13 @@ def main():
         settings = {"Port": port, "OnClientPort": "true", "Certificate": folder.file("server.pem"),
                     "Key": folder.file("server.key"), "Authorities": folder.file("ours.pem")}
         extra = options.set + [f"Coord:ClientTls:{name}={value}" for name, value in settings.items()]
+        orleans_ports = servers.free_port(), servers.free_port()
+        extra += [f"Coord:SiloPort={orleans_ports[0]}", f"Coord:GrainClientPort={orleans_ports[1]}",
+                  f"Coord:PeerTls:CertificateFile={folder.file('server.pem')}",
+                  f"Coord:PeerTls:KeyFile={folder.file('server.key')}",
+                  f"Coord:PeerTls:CaFile={folder.file('ours.pem')}"]
         with servers.Server("coord", extra) as server:
-            suite.run_tests(report, options.match, tests, Tls(server, port, folder))
+            suite.run_tests(report, options.match, tests, Tls(server, port, orleans_ports, folder))
     finally:
         shutil.rmtree(path)
     sys.exit(report.finish())

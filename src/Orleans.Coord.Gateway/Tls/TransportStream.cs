@@ -8,8 +8,7 @@ namespace Orleans.Coord.Gateway;
 /// <param name="input">What the client sends.</param>
 /// <param name="socket">Takes what is written.</param>
 /// <param name="turns">
-/// Limits how many handshakes compute at the same time. TLS does so between a read and the next read or write. Null
-/// for no limit.
+/// Limits how many handshakes compute at the same time. TLS does so between two reads. Null for no limit.
 /// </param>
 internal sealed class TransportStream(Stream input, Socket socket, SemaphoreSlim? turns) : Stream
 {
@@ -56,10 +55,16 @@ internal sealed class TransportStream(Stream input, Socket socket, SemaphoreSlim
     public override async ValueTask WriteAsync(
         ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        EndTurn();
         while (!buffer.IsEmpty)
         {
-            buffer = buffer[await socket.SendAsync(buffer, SocketFlags.None, cancellationToken)..];
+            // TLS checks the client's certificates after its last write. So only a wait ends the turn.
+            ValueTask<int> sent = socket.SendAsync(buffer, SocketFlags.None, cancellationToken);
+            if (!sent.IsCompleted)
+            {
+                EndTurn();
+            }
+
+            buffer = buffer[await sent..];
         }
     }
 

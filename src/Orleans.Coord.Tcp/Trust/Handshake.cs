@@ -76,10 +76,13 @@ internal sealed class Handshake(
     public async Task<(Stream Stream, Hello Hello)> AcceptAsync(Socket socket, CancellationToken cancellationToken)
     {
         await RefuseOtherSecurityAsync(socket, cancellationToken);
-        Stream stream = new NetworkStream(socket, ownsSocket: true);
-        stream = _tls is not null ? await _tls.AcceptAsync(stream, cancellationToken)
-            : options.Key is { } key ? await KeyExchange.AcceptAsync(stream, key, cancellationToken)
-            : stream;
+        Stream stream = _tls is null ? new NetworkStream(socket, ownsSocket: true)
+            : await _tls.AcceptAsync(socket, cancellationToken);
+        if (_tls is null && options.Key is { } key)
+        {
+            stream = await KeyExchange.AcceptAsync(stream, key, cancellationToken);
+        }
+
         Hello hello = await Hello.ReadAsync(stream, cancellationToken);
         Verdict verdict = JudgeGreeting(hello);
         ushort version = hello.Version == Hello.OlderVersion ? Hello.OlderVersion : Hello.CurrentVersion;

@@ -1,4 +1,5 @@
 using System.Net.Security;
+using System.Net.Sockets;
 using System.Security.Authentication;
 
 namespace Orleans.Coord.Tcp;
@@ -17,17 +18,19 @@ internal sealed class PeerTls(PeerCertificates certificates)
         {
             TargetHost = host,
             ClientCertificateContext = now.Context,
+            CertificateChainPolicy = PeerTrust.NewOfflinePolicy(),
             RemoteCertificateValidationCallback =
                 (_, certificate, _, _) => (refusal = now.Trust.Refuse(certificate)) is null,
         };
-        return await ShakeHandsAsync(
-            stream, stream.AuthenticateAsClientAsync(options, cancellationToken), () => refusal);
+        await ShakeHandsAsync(stream, stream.AuthenticateAsClientAsync(options, cancellationToken), () => refusal);
+        return stream;
     }
 
     /// <summary>The accepting side.</summary>
     /// <exception cref="AuthenticationException">One side does not trust the other.</exception>
-    public async Task<Stream> AcceptAsync(Stream inner, CancellationToken cancellationToken)
+    public async Task<Stream> AcceptAsync(Socket socket, CancellationToken cancellationToken)
     {
+        var inner = new StrangerStream(socket);
         PeerCertificates.State now = certificates.Current;
         var stream = new SslStream(inner, leaveInnerStreamOpen: false);
         string? refusal = null;
@@ -35,20 +38,21 @@ internal sealed class PeerTls(PeerCertificates certificates)
         {
             ServerCertificateContext = now.Context,
             ClientCertificateRequired = true,
+            CertificateChainPolicy = PeerTrust.NewOfflinePolicy(),
             RemoteCertificateValidationCallback =
                 (_, certificate, _, _) => (refusal = now.Trust.Refuse(certificate)) is null,
         };
-        return await ShakeHandsAsync(
-            stream, stream.AuthenticateAsServerAsync(options, cancellationToken), () => refusal);
+        await ShakeHandsAsync(stream, stream.AuthenticateAsServerAsync(options, cancellationToken), () => refusal);
+        inner.IsTrusted = true;
+        return stream;
     }
 
     // The library's own message says neither whose certificate it was nor what to do.
-    private static async Task<Stream> ShakeHandsAsync(SslStream stream, Task handshake, Func<string?> refusal)
+    private static async Task ShakeHandsAsync(SslStream stream, Task handshake, Func<string?> refusal)
     {
         try
         {
             await handshake;
-            return stream;
         }
         catch (AuthenticationException exception) when (refusal() is { } reason)
         {
@@ -69,6 +73,27 @@ internal sealed class PeerTls(PeerCertificates certificates)
                 // The garbage collector does not see OpenSSL's memory, and would be in no hurry.
                 await stream.DisposeAsync();
             }
+        }
+    }
+
+    // A stranger chooses how long its certificates take to check. So their size is limited, and the thread that polls
+    // other sockets does not check them.
+    private sealed class StrangerStream(Socket socket) : NetworkStream(socket, ownsSocket: true)
+    {
+        private int _bytes;
+
+        public bool IsTrusted { get; set; }
+
+        public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
+            IsTrusted ? base.ReadAsync(buffer, cancellationToken) : ReadHandshakeAsync(buffer, cancellationToken);
+
+        private async ValueTask<int> ReadHandshakeAsync(Memory<byte> buffer, CancellationToken cancellationToken)
+        {
+            int count = await base.ReadAsync(buffer, cancellationToken);
+            _bytes += count;
+            await Task.Yield();
+            return _bytes <= CoordLimits.MaxTlsHandshakeBytes ? count
+                : throw new InvalidDataException("its TLS handshake is too long. Give it fewer certificates");
         }
     }
 }

@@ -34,6 +34,17 @@ public sealed class PeerTrust
             .ToHashSet(StringComparer.OrdinalIgnoreCase);
     }
 
+    /// <summary>
+    /// A policy for one TLS handshake. .NET builds the other side's chain before it asks <see cref="Refuse"/>. By
+    /// default, it would download issuers from any address that a stranger's certificate names, and wait for them.
+    /// </summary>
+    public static X509ChainPolicy NewOfflinePolicy() => new()
+    {
+        TrustMode = X509ChainTrustMode.CustomRootTrust,
+        RevocationMode = X509RevocationMode.NoCheck,
+        DisableCertificateDownloads = true,
+    };
+
     /// <summary>Whether the certificate that another member shows is trusted. No certificate is not trusted.</summary>
     public bool Accepts(X509Certificate? certificate) => Refuse(certificate) is null;
 
@@ -50,11 +61,8 @@ public sealed class PeerTrust
             return null;
         }
 
-        using var chain = new X509Chain();
-        chain.ChainPolicy.TrustMode = X509ChainTrustMode.CustomRootTrust;
+        using var chain = new X509Chain { ChainPolicy = NewOfflinePolicy() };
         chain.ChainPolicy.CustomTrustStore.AddRange(_authorities);
-        chain.ChainPolicy.RevocationMode = X509RevocationMode.NoCheck;
-        chain.ChainPolicy.DisableCertificateDownloads = true;
         if (_authorities.Count > 0 && chain.Build(shown))
         {
             return null;

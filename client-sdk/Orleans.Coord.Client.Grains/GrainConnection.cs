@@ -14,8 +14,6 @@ internal sealed class GrainConnection : IDisposable
     private const int BatchBytes = 64 * 1024;
     private const int Attempts = 3;
 
-    // The silo keeps outputs until they are confirmed. If it lacks memory, it disconnects clients with many.
-    private const int ConfirmBytes = 256 << 10;
     private static readonly TimeSpan _retryDelay = TimeSpan.FromMilliseconds(100);
 
     private readonly Socket _socket;
@@ -178,7 +176,7 @@ internal sealed class GrainConnection : IDisposable
 
         Volatile.Write(ref _received, output.Number);
         _unconfirmed += output.Frames.Length;
-        if (_unconfirmed >= ConfirmBytes)
+        if (_unconfirmed >= SessionOutput.ConfirmBytes)
         {
             // Requests also confirm outputs, but the client may send none while it waits for replies.
             _unconfirmed = 0;

@@ -44,4 +44,11 @@ public interface ISessionGrain : IGrainWithGuidKey
 [GenerateSerializer]
 [Immutable]
 [Alias("coord.SessionOutput")]
-public readonly record struct SessionOutput([property: Id(0)] long Number, [property: Id(1)] byte[] Frames);
+public readonly record struct SessionOutput([property: Id(0)] long Number, [property: Id(1)] byte[] Frames)
+{
+    /// <summary>
+    /// A client confirms outputs at the latest when it has received so many bytes. With less, the silo must not wait
+    /// for a confirmation.
+    /// </summary>
+    public const int ConfirmBytes = 256 << 10;
+}

@@ -207,6 +207,7 @@ internal sealed class ClientShares(CallMemory calls)
             Total(writes, static write => (write?.Path?.Length ?? 0L) + SizeOf(write?.Data) + SizeOf(write?.Acl)),
         ZnodeRead?[] reads => Total(reads, static read => read?.Path?.Length ?? 0),
         ZnodeValue value => value.Data.Length,
+        ZnodeAccess access => SizeOf(access.Entries),
         ZnodeNames names => SizeOf(names.Names),
         string[] names => (int)Math.Min(names.Sum(static name => (long)name.Length), int.MaxValue),
         ZnodeReadings readings => (int)Math.Min(

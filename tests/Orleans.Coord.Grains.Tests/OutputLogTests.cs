@@ -81,12 +81,16 @@ public sealed class OutputLogTests
         var greedy = new OutputLog(_all, Evicted);
         Assert.True(greedy.TryAdd(new byte[9 * OutputLog.PauseBytes]));
         Assert.False(_log.IsFull);
+
+        // The client would not confirm so little.
+        Assert.True(_log.TryAdd(new byte[SessionOutput.ConfirmBytes - 1]));
+        Assert.False(_log.IsFull);
         Assert.True(_log.TryAdd([1]));
         Assert.True(_log.IsFull);
         greedy.TryAdd(new byte[8 * OutputLog.PauseBytes]);
         Assert.False(greedy.TryAdd([1]));
         Assert.True(_log.TryAdd([1]));
-        Assert.Equal((1, 2L), (_evicted, _all.Bytes));
+        Assert.Equal((1, SessionOutput.ConfirmBytes + 1L), (_evicted, _all.Bytes));
     }
 
     [Fact]

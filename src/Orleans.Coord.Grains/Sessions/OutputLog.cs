@@ -115,7 +115,7 @@ internal sealed class OutputLog(SharedMemory<OutputLog> all, Action evicted) : I
         }
     }
 
-    private bool MustWait(long most) => _bytes > most || (_bytes > 0 && all.IsHigh);
+    private bool MustWait(long most) => _bytes > most || (_bytes >= SessionOutput.ConfirmBytes && all.IsHigh);
 
     private void Hold(long bytes)
     {

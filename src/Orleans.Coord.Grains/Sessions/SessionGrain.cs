@@ -115,7 +115,8 @@ internal sealed partial class SessionGrain : IGrainBase, ISessionGrain, IDisposa
 
             if (outputs.Length == 0)
             {
-                await Task.WhenAny(changed, Task.Delay(_keepAlive, cancellationToken));
+                await changed.WaitAsync(_keepAlive, cancellationToken).ConfigureAwait(
+                    ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
                 cancellationToken.ThrowIfCancellationRequested();
                 if (!changed.IsCompleted)
                 {

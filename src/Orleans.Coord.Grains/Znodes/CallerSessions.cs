@@ -180,8 +180,11 @@ internal sealed class CallerSessions : IDisposable
 /// </summary>
 internal sealed class CallerSession(LocalReplicas replicas, CallerCredential[] credentials) : IDisposable
 {
-    /// <summary>For reads and watches.</summary>
+    /// <summary>For reads.</summary>
     public SiloSession Reads { get; } = new(replicas, credentials);
+
+    /// <summary>For watches, and the history that their streams read.</summary>
+    public SiloSession Watches { get; } = new(replicas, credentials);
 
     /// <summary>For writes.</summary>
     public SiloSession Writes { get; } = new(replicas, credentials);
@@ -204,6 +207,7 @@ internal sealed class CallerSession(LocalReplicas replicas, CallerCredential[] c
     public void Dispose()
     {
         Reads.Dispose();
+        Watches.Dispose();
         Writes.Dispose();
         LongReads.Dispose();
         Batches.Dispose();
@@ -246,7 +250,7 @@ internal sealed class CallerLease(CallerSession caller, CallerSessions? pool = n
             .AskAsync(request);
 
     /// <summary>For watches.</summary>
-    public SiloSession Watches => caller.Reads;
+    public SiloSession Watches => caller.Watches;
 
     public void Dispose()
     {

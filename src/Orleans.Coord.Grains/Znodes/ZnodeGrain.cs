@@ -57,7 +57,7 @@ internal sealed class ZnodeGrain : IGrainBase, IZnodeGrain, IIncomingGrainCallFi
         _backlog.Begin();
         switch (context.MethodName)
         {
-            case nameof(GetAsync):
+            case nameof(GetAsync) or nameof(GetAclAsync):
                 _dataBytes = await _shares.ServeAsync(context, isLong: false, _dataBytes);
                 break;
             case nameof(GetChildrenAsync) or nameof(GetEphemeralsAsync) or nameof(ListSubtreeAsync):

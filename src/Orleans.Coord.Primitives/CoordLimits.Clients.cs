@@ -18,8 +18,8 @@ public static partial class CoordLimits
     public const int MaxCredentialsBytes = 64 * 1024;
 
     /// <summary>
-    /// What a client sends during a TLS handshake, with its certificates. A connection takes up to 200 KiB of memory
-    /// until its handshake ends.
+    /// What a client or another member sends during a TLS handshake, with its certificates. Orleans' own ports have
+    /// only OpenSSL's limits.
     /// </summary>
     [Limit(LimitTopic.Clients, "bytes", "The connection is closed")]
     public const int MaxTlsHandshakeBytes = 32 * 1024;

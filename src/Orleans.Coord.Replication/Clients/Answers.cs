@@ -216,8 +216,8 @@ internal sealed class Answers(
             table.Close(
                 session,
                 $"it authenticated as more than {CoordLimits.MaxIdentities} identities, or they take more than "
-                + $"{CoordLimits.MaxIdentitiesBytes} bytes, or its credentials more than "
-                + $"{CoordLimits.MaxCredentialsBytes}",
+                + $"{CoordLimits.MaxIdentitiesBytes} bytes, or it sent credentials of more than "
+                + $"{CoordLimits.MaxCredentialsBytes} bytes",
                 ClosingKind.Limit);
         }
         else if (code != CoordErrorCode.Ok)

@@ -4,8 +4,8 @@ using Orleans.Coord.Tree;
 namespace Orleans.Coord.Replication;
 
 /// <summary>
-/// Sessions that have used up their share of a turn. They go on as far as each turn allows, and each gets an equal
-/// share of the time. Sessions that ask for little have a line of their own.
+/// Sessions that have used up their share of a turn. They go on as far as each turn allows, and cheap slices pass
+/// expensive ones. Sessions that ask for little have a line of their own.
 /// </summary>
 internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
 {

@@ -101,7 +101,7 @@ public static class WriteShape
             // Each operation may compare all identities with another list.
             int judgement = identityBytes / OrdinaryIdentityBytes;
 
-            // What weighs more runs alone, however much it is.
+            // What weighs more is heavy, however much it is.
             while (weight <= CoordLimits.HeavyWriteZnodes && MultiFormat.NextHeader(ref reader, out OpCode part))
             {
                 weight += WeighPart(tree, watches, part, reader) + WeighNames(reader) + judgement;

@@ -25,7 +25,13 @@ public sealed class SlowStartTests
         };
         await ensemble.StartAndServeAsync();
         Assert.True(await replica!.AskAsync(IsAlive));
-        await replica.AdvanceAsync(Longer);
+
+        // If the machine stalls meanwhile, the replica takes that for a pause and renews the lease.
+        for (int i = 0; i < 20 && await replica.AskAsync(IsAlive); i++)
+        {
+            await replica.AdvanceAsync(Longer);
+        }
+
         Assert.False(await replica.AskAsync(IsAlive));
     }
 

@@ -90,8 +90,11 @@ def build(*programs):
     # The lock of `./coord`, too: two at once must not build into each other's files.
     with open(artifacts / ".build.lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
+        solution = (REPOSITORY / "Orleans.Coord.sln").read_text()
         for program in programs:
-            built = max(file.stat().st_mtime if file.exists() else 0 for file in (program, artifacts / "built"))
+            # `tests/run` builds only the solution.
+            stamps = [program, artifacts / "built"] if f"{program.stem}.csproj" in solution else [program]
+            built = max(file.stat().st_mtime if file.exists() else 0 for file in stamps)
             if program.exists() and built > _newest_source():
                 continue
             # Of FOLDER/bin/Release/net10.0/NAME.dll.

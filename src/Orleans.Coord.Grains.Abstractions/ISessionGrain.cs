@@ -47,8 +47,8 @@ public interface ISessionGrain : IGrainWithGuidKey
 public readonly record struct SessionOutput([property: Id(0)] long Number, [property: Id(1)] byte[] Frames)
 {
     /// <summary>
-    /// A client confirms outputs at the latest when it has received so many bytes. With less, the silo must not wait
-    /// for a confirmation.
+    /// A client confirms its outputs each time it has received this many bytes. The silo must not wait for the
+    /// confirmation of fewer.
     /// </summary>
     public const int ConfirmBytes = 256 << 10;
 }

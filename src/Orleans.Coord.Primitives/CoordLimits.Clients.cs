@@ -25,11 +25,11 @@ public static partial class CoordLimits
     public const int MaxTlsHandshakeBytes = 32 * 1024;
 
     /// <summary>Requests of one session that wait for the log, the leader or an earlier request.</summary>
-    [Limit(LimitTopic.Clients, "", "Further requests wait unread")]
+    [Limit(LimitTopic.Clients, "", "Further requests of the session wait")]
     public const int MaxPendingRequests = 16_384;
 
     /// <summary>Pings of one session that wait for the leader.</summary>
-    [Limit(LimitTopic.Clients, "", "Further requests wait unread")]
+    [Limit(LimitTopic.Clients, "", "Further requests of the session wait")]
     public const int MaxWaitingPings = 64;
 
     /// <summary>Size of one write in the log: the request, the caller's identities and what the member adds.</summary>

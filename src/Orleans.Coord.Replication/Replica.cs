@@ -63,6 +63,7 @@ public sealed class Replica
         var budget = new ReadBudget(core.Options.TurnWork);
         var barriers = new Barriers(core);
         _table = new ClientTable(core);
+        _table.NoteIdsInUse();
         _expiry = new SessionExpiry(core, _table, proposals);
         _heartbeats = new Heartbeats(core, _links, _table, _expiry.Leases, firstBatch);
         var limit = new SessionLimit(core, _table, _expiry);

@@ -198,6 +198,20 @@ public sealed class TlsTests : IDisposable
         Assert.False(bait.Pending());
     }
 
+    [Fact]
+    public async Task A_strangers_handshake_cannot_go_on_without_end()
+    {
+        // Three records of 16 KiB. The first one announces a hello of 128 KiB.
+        byte[] record = [0x16, 3, 1, 0x40, 0, 1, 2, 0, 0, .. new byte[(16 << 10) - 4]];
+        await using Member honest = new Member(Member.Configure(2)[0] with
+        {
+            Tls = TrustAuthority(_authority), HandshakeTimeout = Eventually.Patience,
+        }).Start();
+        using RawPeer stranger = await RawPeer.DialAsync(honest.Transport.EndPoint);
+        await stranger.SendAsync([.. record, .. record, .. record]);
+        await Eventually.TrueAsync(() => honest.Log.Has(221, "handshake is too long"), "it is refused");
+    }
+
     private static PeerCertificates Trust(X509Certificate2 own, params string[] thumbprints) =>
         new(new PeerTlsOptions { Certificate = own, TrustedThumbprints = thumbprints });
 

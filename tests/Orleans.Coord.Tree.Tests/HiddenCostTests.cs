@@ -70,6 +70,19 @@ public sealed class HiddenCostTests
     }
 
     [Fact]
+    public void A_removal_weighs_no_more_than_its_limit()
+    {
+        _grid.Create("/f");
+        for (int i = 0; i < 200; i++)
+        {
+            _grid.Create($"/f/{i}");
+        }
+
+        Assert.Equal(201, Weight(OpCode.RemoveRecursive, Body.PathInt("/f", -1)));
+        Assert.Equal(100, Weight(OpCode.RemoveRecursive, Body.PathInt("/f", 100)));
+    }
+
+    [Fact]
     public void A_short_list_of_long_names_is_read_in_slices()
     {
         byte[] list = Body.PathWatch("/", watch: false);

@@ -246,7 +246,8 @@ def pipeline(client, path, _):
     ensure(client, path)
     while True:
         client.send(*[zkwire.put(path, b"x"), zkwire.get(path)] * 20)
-        yield [client.receive_reply() for _ in range(40)]
+        assert [client.receive_reply().error for _ in range(40)] == [0] * 40
+        yield
 
 
 def connect(_, __, port):
@@ -258,7 +259,8 @@ def connect(_, __, port):
 
 def srvr(_, __, port):
     while True:
-        yield servers.four_letter_word(port, "srvr")
+        assert "Node count" in servers.four_letter_word(port, "srvr")
+        yield
 
 
 ERRANDS = [multi, write_50_kb, read_100_kb, list_2000, pipeline, connect, srvr]

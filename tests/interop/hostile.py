@@ -111,7 +111,7 @@ class Neighbour:
     """A client that behaves: it writes and reads, all the time, and must never be cut off.
 
     In a process of its own, so that the attackers' work in this one does not keep it waiting. Each errand runs beside
-    it with a session of its own. An errand is a generator that does one step at a time, after a first that prepares.
+    it with a session of its own. An errand is a generator. Its first step prepares, and the others are timed.
     """
 
     _count = itertools.count()

@@ -12,14 +12,14 @@ namespace Orleans.Coord.Gateway;
 /// </param>
 internal sealed class TransportStream(Stream input, Socket socket, SemaphoreSlim? turns) : Stream
 {
-    // Some records take long, and give the reader nothing. Other sockets of this thread must not wait for many.
+    // TLS reads key updates in a loop without returning. Other sockets of this thread must not wait for that.
     private const int BytesInARow = 16 * 1024;
 
     private readonly Lock _lock = new();
     private bool _shakesHands = true;
     private bool _hasTurn;
 
-    // During the handshake all bytes, and later those since the last wait.
+    // The bytes of the whole handshake. After it, the bytes that were read since the last wait.
     private int _bytes;
     private bool _decrypts;
     private Action? _deferred;

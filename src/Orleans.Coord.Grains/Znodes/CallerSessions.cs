@@ -244,7 +244,7 @@ internal sealed class CallerLease(CallerSession caller, CallerSessions? pool = n
         return first.Code == CoordErrorCode.ConnectionLoss ? await session.AskAsync(exact) : first;
     }
 
-    /// <summary>Sends a write of about so many bytes, once.</summary>
+    /// <summary>Sends a write, once. Its approximate size decides which session it uses.</summary>
     public Task<Answer> WriteAsync(ZnodeRequest request, long bytes) =>
         (request.IsLong(bytes) ? caller.LongWrites : request.Op == OpCode.Multi ? caller.Batches : caller.Writes)
             .AskAsync(request);

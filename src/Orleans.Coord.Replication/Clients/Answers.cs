@@ -215,9 +215,9 @@ internal sealed class Answers(
             core.Counters.RefusedIdentities++;
             table.Close(
                 session,
-                $"it authenticated as more than {CoordLimits.MaxIdentities} identities, or they take more than "
-                + $"{CoordLimits.MaxIdentitiesBytes} bytes, or it sent credentials of more than "
-                + $"{CoordLimits.MaxCredentialsBytes} bytes",
+                $"it authenticated as more than {CoordLimits.MaxIdentities} identities, or they are too long. "
+                + $"Identities may take {CoordLimits.MaxIdentitiesBytes} bytes together, and one request's "
+                + $"credentials {CoordLimits.MaxCredentialsBytes}. Give that client fewer or shorter ones",
                 ClosingKind.Limit);
         }
         else if (code != CoordErrorCode.Ok)

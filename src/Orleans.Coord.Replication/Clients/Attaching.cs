@@ -106,7 +106,7 @@ internal sealed class Attaching(
 
         if (command.Kind == CommandKind.CreateSession && core.Result.Code == CoordErrorCode.Ok)
         {
-            // Even if its client is gone. Otherwise the client could create the session again after its end.
+            // This must happen even if the client is gone. Otherwise it could create the session again after its end.
             local.Forget(command.SessionId);
             table.NoteIdInUse(command.SessionId);
         }

@@ -19,13 +19,9 @@ internal sealed class ClientTable(ReplicaCore core)
     private readonly Dictionary<IPAddress, int> _sessionsFrom = [];
     private long _countedMs = -CountAgainMs;
 
-    // Ids have ZooKeeper's shape: the member in the high byte, then the time, then a counter. The clock may have gone
-    // back, so they start after those in the snapshot.
+    // Ids have ZooKeeper's shape: the member in the high byte, then the time, then a counter.
     private long _nextSessionId =
-        core.Machine.Sessions.All.Select(static session => session.Id + 1)
-            .Where(id => id >>> 56 == core.Options.Id.Value)
-            .Append(((long)core.Options.Id.Value << 56) | (long)((ulong)(core.Now.WallMs << 24) >> 8))
-            .Max();
+        ((long)core.Options.Id.Value << 56) | (long)((ulong)(core.Now.WallMs << 24) >> 8);
 
     /// <summary>Sessions that wait for an entry in the log, by the entry's ticket.</summary>
     public Dictionary<ulong, ClientSession> Attaching { get; } = [];
@@ -79,6 +75,15 @@ internal sealed class ClientTable(ReplicaCore core)
         }
 
         return _nextSessionId++;
+    }
+
+    /// <summary>New ids come after those of all sessions in the tree.</summary>
+    public void NoteIdsInUse()
+    {
+        foreach (Tree.Session session in core.Machine.Sessions.All)
+        {
+            NoteIdInUse(session.Id);
+        }
     }
 
     /// <summary>A session has this id. If it is one of this member's ids, new ones come after it.</summary>

@@ -3,7 +3,7 @@ using System.Numerics;
 namespace Orleans.Coord.Replication;
 
 /// <summary>
-/// Sessions that wait for their turn. Those that ask for about as much work form a class, and each class gets an equal
+/// Sessions that wait for their turn. Those that ask for similar work form a class, and each class gets an equal
 /// share of the work. So a session waits for its own class, and for about one session of each other class. This is
 /// self-clocked fair queueing (Golestani, 1994).
 /// </summary>
@@ -23,7 +23,7 @@ internal sealed class FairQueue
     /// <summary>The next session; null if there is none.</summary>
     public ClientSession? Next => Count > 0 ? _due.Peek().Peek().Session : null;
 
-    /// <summary>Adds a session that asks for so much work, in any unit that all use.</summary>
+    /// <summary>Adds a session with the work that it asks for. All sessions must use the same unit.</summary>
     public void Enqueue(ClientSession session, long work)
     {
         Queue<(ClientSession, long)> own = _classes[BitOperations.Log2((ulong)work)] ??= [];
@@ -39,7 +39,8 @@ internal sealed class FairQueue
     /// <summary>Takes the next session out. There must be one.</summary>
     public ClientSession Dequeue()
     {
-        Invariant.Check(_due.TryDequeue(out Queue<(ClientSession Session, long Work)>? next, out _share));
+        _due.TryDequeue(out Queue<(ClientSession Session, long Work)>? next, out _share);
+        Invariant.Check(next is not null);
         ClientSession session = next.Dequeue().Session;
         if (next.Count > 0)
         {

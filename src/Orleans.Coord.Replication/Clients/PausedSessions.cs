@@ -59,7 +59,7 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
         }
 
         var reader = new JuteReader(body);
-        op = op == OpCode.LinearizableRead ? (OpCode)reader.ReadInt() : op;
+        op = op == OpCode.LinearizableRead ? WrappedRequest.Read(op, ref reader).Op : op;
         long weight = core.Machine.WeightOfRead(op, reader.Rest);
         if (Operation.Of(op).Kind != OperationKind.Read
             || (body.Length <= LargeRequestBytes && weight < ReadBudget.LargeReadWeight && !LongRead.IsLong(op)))

@@ -103,7 +103,7 @@ internal sealed class ReadBudget(long turnWork)
     /// <summary>Whether a session has asked for little in its last slice.</summary>
     public bool IsModest(ClientSession session) => session.SliceWork < _freshWork;
 
-    /// <summary>About what a slice takes that begins with a large read of this weight, in znodes.</summary>
+    /// <summary>Estimates the work of a slice that begins with a large read. The weight is in znodes.</summary>
     public long Estimate(int requestBytes, long weight) =>
         Math.Clamp(CostOf(requestBytes, 0) + (weight * LargeReplyBytes / LargeReadWeight), _freshWork, turnWork);
 

@@ -50,9 +50,9 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
             {
                 Leases.Grant(session.Id, session.Generation, granted, core.Now.MonotonicMs);
             }
-
-            table.NoteIdInUse(session.Id);
         }
+
+        table.NoteIdsInUse();
     }
 
     /// <summary>See <see cref="Replica.Reachable"/>.</summary>

@@ -26,8 +26,8 @@ internal sealed class SessionLimit(ReplicaCore core, ClientTable table, SessionE
     /// <summary>Why a client gets no new session; null if it gets one.</summary>
     public string? Refuse(IClientConnection connection)
     {
-        // If an old session comes back just in time, both stay. So any address may end one only in half of the spare
-        // part.
+        // An old session that is to end may come back just in time, and then the count grows. So in the second half of
+        // the spare part, only addresses with few sessions may end one.
         int limit = core.Options.MaxSessions;
         int count = core.Machine.Sessions.Count + table.Attaching.Count;
         if (limit == 0 || count < limit - (limit / SparePart)

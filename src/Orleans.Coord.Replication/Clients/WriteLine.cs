@@ -27,6 +27,12 @@ internal sealed class WriteLine
             _line.Enqueue(session, weight);
         }
 
-        return hasRoom && _line.Next == session && _inLine.Remove(_line.Dequeue());
+        bool passes = hasRoom && _line.Next == session;
+        if (passes)
+        {
+            _inLine.Remove(_line.Dequeue());
+        }
+
+        return passes;
     }
 }

@@ -118,7 +118,7 @@ internal sealed class LargeCommands(ReplicaCore core)
         }
     }
 
-    // Puts the next command first. Others pass heavy ones that have to wait. One that has begun never has to.
+    // Moves the first command that may go now to the front. A command that has begun is there already.
     private bool TryChoose()
     {
         int next = _heavy is null && !IsResting ? 0

@@ -46,7 +46,7 @@ internal sealed class ReplicaReport(ReplicaHost host, CoordSettings settings, Si
 
     private async Task<ServerStatistics> DescribeNextAsync(ReportParts parts)
     {
-        // The asker's thread may poll other clients' sockets. Meanwhile it finds further askers.
+        // The caller's thread may poll other clients' sockets, so it must not do this work.
         await Task.Yield();
         ServerStatistics server = await _pump.LookAsync(replica =>
         {

@@ -271,7 +271,7 @@ internal sealed class CoordSettings
         + "its connection and owns no ephemerals. If there is none, clients at an address with a sixteenth of the "
         + "limit or more get no new sessions. 0 means no limit",
         Min = 0, Max = int.MaxValue)]
-    [Limit(LimitTopic.Clients, "", "The connection is closed")]
+    [Limit(LimitTopic.Clients, "", "The connection is closed. A local session gets `THROTTLEDOP` for its writes")]
     public int MaxSessions { get; set; } = 120_000;
 
     [Setting(

@@ -86,9 +86,10 @@ public sealed class AspireTests
     [Fact]
     public async Task Whoever_waits_for_servers_that_cannot_start_learns_why()
     {
-        using var taken = new TcpListener(IPAddress.Loopback, 0);
+        // The second member needs the next port. If another test had that, the error could name it instead.
+        int port = FirstOfTwoFreePorts();
+        using var taken = new TcpListener(IPAddress.Loopback, port);
         taken.Start();
-        int port = ((IPEndPoint)taken.LocalEndpoint).Port;
         IDistributedApplicationBuilder host = DistributedApplication.CreateBuilder([]);
         IResourceBuilder<CoordResource> coord = host.AddCoord("coord", members: 2, port: port);
         await using DistributedApplication app = host.Build();
@@ -105,6 +106,22 @@ public sealed class AspireTests
             ["--operation", "publish", "--publisher", "manifest"]);
         CoordResource coord = host.AddCoord("coord").Resource;
         Assert.Equal("{coord-servers.value}", coord.ConnectionStringExpression.ValueExpression);
+    }
+
+    // Ports are reserved at random. Two neighbours turn up after about a hundred.
+    private static int FirstOfTwoFreePorts()
+    {
+        HashSet<int> reserved = [];
+        while (true)
+        {
+            int port = FreePorts.Find();
+            if (reserved.Contains(port + 1))
+            {
+                return port;
+            }
+
+            reserved.Add(port);
+        }
     }
 
     // A check takes two seconds at most, which may be too short for a busy machine.

@@ -162,6 +162,36 @@ public sealed class RecordDiskTests
         Assert.Contains("checksum", message);
     }
 
+    [Fact]
+    public void A_damaged_head_with_a_right_checksum_is_read_or_named()
+    {
+        const int Rounds = 1_000;
+        RecordDisk disk = _records.Disk();
+        disk.TryLock("", out _);
+        IDiskFile file = disk.Create("/f");
+        foreach (int bytes in (int[])[10_000, 20])
+        {
+            file.Write(0, Enumerable.Repeat((byte)7, bytes).ToArray());
+            file.Sync();
+        }
+
+        byte[] whole = _records.Read(RecordDisk.HeadName)!.Value.Bytes[..^sizeof(uint)].ToArray();
+        var random = new SplitMix64(13);
+        int refused = 0;
+        for (int round = 0; round < Rounds; round++)
+        {
+            byte[] damaged = Corpus.Damage(random, whole);
+            byte[] record = [.. damaged, .. BitConverter.GetBytes(Crc32C.Compute(0, damaged))];
+            if (Record.Exception(() => HeadRecord.Decode(record, disk)) is { } refusal)
+            {
+                Assert.Contains(RecordDisk.HeadName, Assert.IsType<DiskException>(refusal).Message);
+                refused++;
+            }
+        }
+
+        Assert.InRange(refused, Rounds / 10, Rounds * 9 / 10);
+    }
+
     [Theory]
     [InlineData(0, 10, 10)]
     [InlineData(4090, 20, 9000)]

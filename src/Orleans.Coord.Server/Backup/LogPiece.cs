@@ -80,14 +80,14 @@ internal sealed record LogPiece(
 
         long first = reader.ReadLong();
         int count = reader.ReadCount(2 * sizeof(long));
-        var digests = new List<KeyValuePair<long, ulong>>(count);
+        var digests = new List<KeyValuePair<long, ulong>>();
         for (int i = 0; i < count; i++)
         {
             digests.Add(new(reader.ReadLong(), (ulong)reader.ReadLong()));
         }
 
         count = reader.ReadCount(EntryHeaderBytes);
-        var entries = new List<Entry>(count);
+        var entries = new List<Entry>(Math.Max(0, count));
         for (int i = 0; i < count; i++)
         {
             var kind = (EntryKind)reader.ReadByte();

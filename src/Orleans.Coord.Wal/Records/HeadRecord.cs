@@ -90,6 +90,19 @@ internal sealed class HeadRecord
         }
 
         using var reader = new BinaryReader(new MemoryStream(record[..end].ToArray()), Encoding.UTF8);
+        try
+        {
+            return Read(reader, disk);
+        }
+        catch (Exception e) when (e is (IOException and not DiskException) or ArgumentException or FormatException)
+        {
+            throw new DiskException(
+                DiskError.Io, "read", RecordDisk.HeadName, "its checksum matches, but its content is impossible");
+        }
+    }
+
+    private static HeadRecord Read(BinaryReader reader, RecordDisk disk)
+    {
         if (reader.ReadUInt32() != Magic || reader.ReadInt32() != Version)
         {
             throw new DiskException(
@@ -103,7 +116,7 @@ internal sealed class HeadRecord
             Owner = reader.ReadString(),
             FirstInDoubt = reader.ReadInt64(),
             ReservedEnd = reader.ReadInt64(),
-            Garbage = [.. Enumerable.Range(0, reader.ReadInt32()).Select(_ => ReadRun(reader))],
+            Garbage = [.. Enumerable.Range(0, ReadCount(reader)).Select(_ => ReadRun(reader))],
             Files = ReadFiles(reader, disk),
         };
     }
@@ -117,6 +130,11 @@ internal sealed class HeadRecord
 
     internal static BlockRun ReadRun(BinaryReader reader) =>
         new(new BlockId(reader.ReadInt64(), reader.ReadInt64()), reader.ReadInt64());
+
+    /// <summary>Reads a number of items or bytes, which must not reserve more memory than the record has.</summary>
+    internal static int ReadCount(BinaryReader reader) =>
+        reader.ReadInt32() is >= 0 and int count && count <= reader.BaseStream.Length ? count
+            : throw new FormatException();
 
     private static Dictionary<string, RecordFile> ReadFiles(BinaryReader reader, RecordDisk disk)
     {

@@ -180,6 +180,8 @@ internal sealed class RecordFile(RecordDisk disk, string path) : IDiskFile
         {
             long block = reader.ReadInt64();
             BlockRun run = HeadRecord.ReadRun(reader);
+            // That would be a file of 64 GiB. A wrong number would fill the memory.
+            ArgumentOutOfRangeException.ThrowIfGreaterThan(run.Count, 1 << 20);
             for (long k = 0; k < run.Count; k++)
             {
                 file._sealed.Add(block + k, run.First with { Number = run.First.Number + k });
@@ -190,7 +192,7 @@ internal sealed class RecordFile(RecordDisk disk, string path) : IDiskFile
         for (int i = 0; i < patches; i++)
         {
             long offset = reader.ReadInt64();
-            file._synced.Add(new Patch(offset, reader.ReadBytes(reader.ReadInt32())));
+            file._synced.Add(new Patch(offset, reader.ReadBytes(HeadRecord.ReadCount(reader))));
         }
 
         return file;

@@ -5,6 +5,7 @@ import base64
 import contextlib
 import inspect
 import os
+import select
 import shutil
 import socket
 import stat
@@ -24,6 +25,7 @@ DEADLINE = membership.DEADLINE
 RAFT, FORWARD = 1, 2
 HEARTBEAT = 7
 LEVEL = 3
+MAX_GUESTS = 16
 
 
 class Silo(membership.Silo):
@@ -281,7 +283,11 @@ def test_nodes_make_a_key():
 
 def test_forged_messages():
     """without a key, a client with the protocol cannot stop a member, change the term or write"""
-    with Keyed(key=False).begin() as group:
+    _forge(Keyed(key=False))
+
+
+def _forge(members):
+    with members.begin() as group:
         leader, follower = group.leader(), group.follower()
         write(leader, "/kept")
         term = 1
@@ -457,7 +463,7 @@ class OrleansSilo(Silo):
 
     def own(self):
         return ["Coord:Host=orleans", f"Coord:ReplicaId={self.number}", "Coord:Voters=1,2,3",
-                f"Coord:ClusterDirectory={self.group.folder / 'cluster'}"]
+                f"Coord:ClusterDirectory={self.group.folder / 'cluster'}", f"Coord:LinkPort={self.peer_port}"]
 
 
 class Silos(Keyed):
@@ -469,10 +475,40 @@ class Silos(Keyed):
         super().__init__(settings, key=False)
 
 
+@suite.long_only
 def test_rolled_back_silo():
     """on silos of an Orleans cluster, too, an old copy of a directory is refused, and the newest one serves again"""
     with Silos().begin() as group:
         _roll_back(group, openings=(5,))
+
+
+@suite.long_only
+def test_forged_messages_to_silos():
+    """without a key, a client with the protocol cannot stop a silo of an Orleans cluster, change the term or write"""
+    _forge(Silos())
+
+
+@suite.long_only
+def test_guests_of_silos():
+    """a silo dials only few of those who greet it and never join the cluster, and gives them up after a minute"""
+    with Silos().begin() as group, socket.create_server((servers.HOST, 0)) as guests:
+        def dialled():
+            """The guests that the silo dials within a few seconds."""
+            found, end = set(), time.monotonic() + 5
+            while select.select([guests], [], [], max(0, end - time.monotonic()))[0] and time.monotonic() < end:
+                with guests.accept()[0] as link:
+                    found.update(link.recv(4096)[11:12])
+            return found
+
+        silo = group.silos[1]
+        silent = [_knock(silo) for _ in range(100)]
+        for guest in range(10, 40):
+            say(silo, guest, 77, heartbeat(guest, silo.number, 1), port=guests.getsockname()[1])
+        assert 0 < len(dialled()) <= MAX_GUESTS
+        suite.eventually(lambda: not dialled(), "the silo to give them up", servers.START_DEADLINE)
+        for connection in silent:
+            connection.close()
+        write(silo, "/after")
 
 
 def test_orleans_tls():

@@ -161,6 +161,12 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
         {
             if (!_addresses.ContainsKey(id))
             {
+                if (_addresses.Count - _announced.Count >= CoordLimits.MaxGuests)
+                {
+                    // It is dialled when the membership names it.
+                    return;
+                }
+
                 _ = ForgetWhenGoneAsync(id);
             }
 

@@ -98,6 +98,11 @@ internal static partial class GatewayLog
         + "AdminTls=true here")]
     public static partial void AdminWithTls(ILogger logger, IPEndPoint caller);
 
+    [LoggerMessage(
+        124, LogLevel.Warning,
+        "Refused a request of the client {Client}: {Reason}. Make it request less, or see the limit in docs/LIMITS.md")]
+    public static partial void RequestRefused(ILogger logger, IPEndPoint client, string reason);
+
     [LoggerMessage(116, LogLevel.Debug, "Answered {Word} to {Client}")]
     public static partial void Word(ILogger logger, string word, IPEndPoint client);
 }

@@ -9,7 +9,8 @@ namespace Orleans.Coord.Grains;
 /// does not read soon gets no more.
 /// </summary>
 /// <param name="calls">What the silo keeps for calls that wait.</param>
-internal sealed class ClientShares(CallMemory calls)
+/// <param name="refusals">Learns of calls that find no room to wait.</param>
+internal sealed class ClientShares(CallMemory calls, GrainRefusals refusals)
 {
     // A larger answer needs the whole share.
     private const int ShareBytes = 1 << 20;
@@ -113,8 +114,12 @@ internal sealed class ClientShares(CallMemory calls)
     }
 
     // Not thrown, because thousands of exceptions would take much time.
-    private static void Refuse(IIncomingGrainCallContext call) => call.Response =
-        Response.FromException(new ZnodeException(CoordErrorCode.ThrottledOp, call.TargetId.Key.ToString()!));
+    private void Refuse(IIncomingGrainCallContext call)
+    {
+        refusals.Add("too many of its calls wait, or they have waited for too long (Coord:MaxUnsentBytes)");
+        call.Response =
+            Response.FromException(new ZnodeException(CoordErrorCode.ThrottledOp, call.TargetId.Key.ToString()!));
+    }
 
     private async ValueTask<Turn?> EnterAsync((GrainId Client, Lane Lane) key, int expected, int requestBytes)
     {

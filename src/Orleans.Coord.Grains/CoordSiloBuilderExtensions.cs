@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 using Orleans.Coord.Grains.Links;
 using Orleans.Coord.Grains.Placement;
@@ -23,7 +24,11 @@ public static class CoordSiloBuilderExtensions
         ArgumentNullException.ThrowIfNull(replicas);
         silo.AddPlacementDirector<PinnedPlacement, PinnedPlacementDirector>();
         silo.AddGrainDirectory(EchoDirectory.Name, (_, _) => new EchoDirectory());
-        silo.Services.AddSingleton(replicas);
+        silo.Services.AddSingleton(services =>
+        {
+            replicas.Refusals.Logger = services.GetRequiredService<ILoggerFactory>().CreateLogger("Orleans.Coord.Silo");
+            return replicas;
+        });
         silo.Services.AddSingleton(services => new ReplicaSilos(
             services.GetRequiredService<IClusterMembershipService>(), homes));
         silo.Services.AddSingleton<CallerSessions>();

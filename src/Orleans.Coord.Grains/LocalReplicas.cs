@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
 using Orleans.Coord.Grains.Sessions;
 
 namespace Orleans.Coord.Grains;
@@ -8,14 +9,24 @@ namespace Orleans.Coord.Grains;
 /// those of silos that are gone. A host adds a replica once it owns the replica's storage; a message that activates a
 /// grain never makes one.
 /// </summary>
-/// <param name="own">The member that this silo is named after.</param>
-public sealed class LocalReplicas(ReplicaId own)
+public sealed class LocalReplicas
 {
     private readonly ConcurrentDictionary<ReplicaId, LocalReplica> _replicas = new();
     private int _backlogs;
 
+    /// <summary>Makes an empty list.</summary>
+    /// <param name="own">The member that this silo is named after.</param>
+    public LocalReplicas(ReplicaId own)
+    {
+        OwnId = own;
+        MaxUnreadBytes = 512L << 20;
+    }
+
     /// <summary>The member that this silo is named after.</summary>
-    public ReplicaId OwnId => own;
+    public ReplicaId OwnId { get; }
+
+    /// <summary>What the limits have refused Orleans clients.</summary>
+    public GrainRefusals Refusals { get; } = new();
 
     /// <summary>Frames of this many bytes or more are refused.</summary>
     public int MaxFrameBytes { get; init; } = CoordLimits.DefaultMaxFrameBytes;
@@ -27,13 +38,14 @@ public sealed class LocalReplicas(ReplicaId own)
     public long MaxUnreadBytes
     {
         get => Calls.MaxBytes;
+        [MemberNotNull(nameof(Unread), nameof(Unanswered), nameof(Unsent), nameof(Calls), nameof(Shares))]
         init
         {
             Unread = new SharedMemory<OutputLog>(value);
             Unanswered = new SharedMemory<ReplicaConnection>(value / 2);
             Unsent = new UnsentAnswers(value / 2);
             Calls = new CallMemory(value);
-            Shares = new ClientShares(Calls);
+            Shares = new ClientShares(Calls, Refusals);
         }
     }
 
@@ -45,16 +57,16 @@ public sealed class LocalReplicas(ReplicaId own)
     /// </summary>
     public bool HasManyUnsentAnswers => Unsent.IsHigh;
 
-    internal SharedMemory<OutputLog> Unread { get; private init; } = new(512L << 20);
+    internal SharedMemory<OutputLog> Unread { get; private init; }
 
-    internal SharedMemory<ReplicaConnection> Unanswered { get; private init; } = new(256L << 20);
+    internal SharedMemory<ReplicaConnection> Unanswered { get; private init; }
 
-    internal UnsentAnswers Unsent { get; private init; } = new(256L << 20);
+    internal UnsentAnswers Unsent { get; private init; }
 
     /// <summary>Grain calls in progress. Sessions with unread output must not keep them out.</summary>
-    internal CallMemory Calls { get; private init; } = new(512L << 20);
+    internal CallMemory Calls { get; private init; }
 
-    internal ClientShares Shares { get; private init; } = new(new CallMemory(512L << 20));
+    internal ClientShares Shares { get; private init; }
 
     internal GrainPlaces Sessions { get; } = new();
 
@@ -70,8 +82,8 @@ public sealed class LocalReplicas(ReplicaId own)
 
     /// <summary>The silo's own replica.</summary>
     /// <exception cref="ReplicaRefusedException">It has not started yet.</exception>
-    public LocalReplica Own => Find(own)
-        ?? throw new ReplicaRefusedException($"Replica {own} of this silo has not started yet. Try again.");
+    public LocalReplica Own => Find(OwnId)
+        ?? throw new ReplicaRefusedException($"Replica {OwnId} of this silo has not started yet. Try again.");
 
     /// <summary>A replica that runs here, or null.</summary>
     public LocalReplica? Find(ReplicaId id) => _replicas.GetValueOrDefault(id);

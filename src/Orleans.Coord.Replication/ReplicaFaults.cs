@@ -37,4 +37,10 @@ internal enum ReplicaFaults
 
     /// <summary>Applies all committed entries in one turn, however long they take.</summary>
     ApplyAll = 1 << 9,
+
+    /// <summary>Answers all of a client's reads in one turn, however long they take.</summary>
+    ReadAll = 1 << 10,
+
+    /// <summary>Closes every connection if one client watches too much.</summary>
+    CutAll = 1 << 11,
 }

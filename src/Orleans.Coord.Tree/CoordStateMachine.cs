@@ -231,6 +231,7 @@ public sealed partial class CoordStateMachine
             result.Body.Clear();
         }
 
+        result.Refusal = Budget.Refusal;
         _sessions.EndWatches(result);
         Budget.Visits += Watches.EndEntry();
         result.Work = ReadWork.OfEntry(Budget, result.Events.Count) + ReadWork.Bytes(result.Body.Length);

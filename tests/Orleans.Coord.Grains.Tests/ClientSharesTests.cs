@@ -8,7 +8,7 @@ namespace Orleans.Coord.Grains.Tests;
 public sealed class ClientSharesTests
 {
     private static readonly GrainId _deaf = GrainId.Create("sys.client", "deaf");
-    private readonly ClientShares _shares = new(new CallMemory(1 << 20));
+    private readonly ClientShares _shares = new(new CallMemory(1 << 20), new GrainRefusals());
 
     [Fact]
     public async Task A_client_that_does_not_read_gets_no_more_and_others_pass()
@@ -66,7 +66,8 @@ public sealed class ClientSharesTests
     public async Task Large_writes_of_one_client_neither_delay_nor_keep_out_those_of_another()
     {
         var memory = new CallMemory(20 << 20);
-        var shares = new ClientShares(memory);
+        var refusals = new GrainRefusals();
+        var shares = new ClientShares(memory, refusals);
         var done = new TaskCompletionSource();
         IIncomingGrainCallContext[] flood = [.. Enumerable.Range(0, 30).Select(_ => LargeWrite(done.Task))];
         Task[] served = [.. flood.Select(shares.ServeAsync)];
@@ -79,6 +80,7 @@ public sealed class ClientSharesTests
         Assert.Single(flood, call => ((FakeCall)call).HasRun);
         Assert.False(memory.IsOver);
         Assert.Equal(CoordErrorCode.ThrottledOp, Assert.IsType<ZnodeException>(flood[^1].Response!.Exception).Code);
+        Assert.Equal(flood.Count(static call => call.Response?.Exception is not null), refusals.Count);
         done.SetResult();
         await Task.WhenAll(served);
         Assert.All(flood, call => Assert.Equal(call.Response is null, ((FakeCall)call).HasRun));

@@ -15,7 +15,7 @@ public sealed class GrainPlacesTests(TestGrid grid)
         LocalReplicas replicas = grid.Silo(0).GetRequiredService<LocalReplicas>();
         GrainPlaces[] kinds = [replicas.Sessions, replicas.Streams, replicas.Znodes];
         Array.ForEach(kinds, kind => Array.ForEach(_all, _ => kind.TryEnter()));
-        int before = replicas.Znodes.Taken;
+        (int before, long refusals) = (replicas.Znodes.Taken, replicas.Refusals.Count);
         try
         {
             ReplicaRefusedException refused = await Assert.ThrowsAsync<ReplicaRefusedException>(
@@ -26,6 +26,7 @@ public sealed class GrainPlacesTests(TestGrid grid)
                 async () => await grains.GetGrain<IZnodeWatchGrain>(Guid.NewGuid())
                     .ReadAsync("/", ZnodeScope.Znode, 0, CancellationToken.None).FirstAsync());
             Assert.Equal(CoordErrorCode.ThrottledOp, throttled.Code);
+            Assert.Equal(refusals + 2, replicas.Refusals.Count);
             Assert.Null(await znode.ExistsAsync());
             await grains.GetGrain<IZnodeBatchGrain>(4711).ReadAsync([ZnodeRead.Stat("/")]);
             await Eventually.TrueAsync(() => replicas.Znodes.Taken <= before, "the znode's and the batch's grain end");

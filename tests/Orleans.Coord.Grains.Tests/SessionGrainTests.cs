@@ -57,6 +57,20 @@ public sealed class SessionGrainTests(TestGrid grid)
     }
 
     [Fact]
+    public async Task A_connection_has_only_so_many_streams()
+    {
+        ISessionGrain grain = NewGrain();
+        await grain.SendAsync(1, 0, ConnectFrame());
+        for (int i = 0; i < CoordLimits.MaxSessionStreams; i++)
+        {
+            await ReadFramesAsync(grain, 0, 1);
+        }
+
+        await Assert.ThrowsAsync<ReplicaRefusedException>(() => ReadFramesAsync(grain, 0, 1));
+        await grain.CloseAsync();
+    }
+
+    [Fact]
     public async Task A_connect_request_cannot_make_the_silo_keep_a_long_password() =>
         await Assert.ThrowsAsync<ReplicaRefusedException>(
             () => NewGrain().SendAsync(1, 0, ConnectFrame(password: new byte[100_000])));

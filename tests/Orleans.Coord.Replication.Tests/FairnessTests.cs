@@ -262,6 +262,7 @@ public sealed class FairnessTests
         Assert.Equal((CoordErrorCode.BadArguments, 0), (refused.Code, refused.Body.Length));
         Assert.Equal("data", client.Next().Text);
         Assert.Equal(1, silo.Replica.Counters.RefusedReplies);
+        Assert.Contains("MaxReplyBytes", Assert.Single(client.Refusals), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -376,6 +377,7 @@ public sealed class FairnessTests
         other.Send();
         Assert.Equal((CoordErrorCode.NoNode, CoordErrorCode.ThrottledOp), (other.Next().Code, other.Next().Code));
         Assert.Equal(2, silo.Replica.Counters.RefusedWatches);
+        Assert.Contains("more watches", Assert.Single(client.Refusals), StringComparison.Ordinal);
         Assert.Null(client.Closed);
 
         // A client does not look at the answer of this one.

@@ -21,6 +21,9 @@ internal sealed class TestClient(ITurns silo) : IClientConnection
     /// <summary>Why the replica closed the connection, or null.</summary>
     public string? Closed { get; private set; }
 
+    /// <summary>Why limits have refused its requests.</summary>
+    public List<string> Refusals { get; } = [];
+
     public long SessionId { get; private set; }
 
     public byte[] Password { get; private set; } = new byte[CoordLimits.PasswordBytes];
@@ -37,6 +40,8 @@ internal sealed class TestClient(ITurns silo) : IClientConnection
     }
 
     public void Close(string reason) => Closed ??= reason;
+
+    public void Refused(string reason) => Refusals.Add(reason);
 
     /// <summary>Posts the connect request.</summary>
     public TestClient Hello(

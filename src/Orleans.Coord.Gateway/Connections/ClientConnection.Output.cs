@@ -62,6 +62,9 @@ internal sealed partial class ClientConnection
     }
 
     /// <inheritdoc/>
+    public void Refused(string reason) => _gateway.Log.RequestRefused(RemoteEndPoint, reason);
+
+    /// <inheritdoc/>
     public void EndTurn()
     {
         _flushAsked = false;

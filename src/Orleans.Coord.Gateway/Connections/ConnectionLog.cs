@@ -10,6 +10,7 @@ namespace Orleans.Coord.Gateway;
 internal sealed class ConnectionLog(ILogger logger, int maxLinesPerSecond)
 {
     private int _lines;
+    private (IPEndPoint? Client, string? Reason) _lastRefused;
 
     /// <summary>A limit turned the client away.</summary>
     public void Refused(IPEndPoint client, string reason)
@@ -92,6 +93,16 @@ internal sealed class ConnectionLog(ILogger logger, int maxLinesPerSecond)
         }
     }
 
+    /// <summary>A limit refused a request. A client's row of them takes one line a second.</summary>
+    public void RequestRefused(IPEndPoint client, string reason)
+    {
+        if (_lastRefused != (client, reason) && MayWrite(LogLevel.Warning))
+        {
+            _lastRefused = (client, reason);
+            GatewayLog.RequestRefused(logger, client, reason);
+        }
+    }
+
     /// <summary>Serving the client failed.</summary>
     public void Fault(IPEndPoint client, string reason)
     {
@@ -119,6 +130,7 @@ internal sealed class ConnectionLog(ILogger logger, int maxLinesPerSecond)
     /// <summary>Called once a second. Reports how many lines were left out, and starts a new count.</summary>
     public void NextSecond()
     {
+        _lastRefused = default;
         int lines = Interlocked.Exchange(ref _lines, 0);
         if (lines > maxLinesPerSecond)
         {

@@ -10,9 +10,11 @@ namespace Orleans.Coord.Grains.Sessions;
 /// </summary>
 /// <param name="replica">The replica.</param>
 /// <param name="output">Takes the replies and events.</param>
+/// <param name="refusals">Learns what a limit has refused.</param>
 /// <param name="unanswered">Counts the requests that wait; null if the caller does that itself.</param>
 internal sealed class ReplicaConnection(
-    LocalReplica replica, IOutputSink output, SharedMemory<ReplicaConnection>? unanswered = null)
+    LocalReplica replica, IOutputSink output, GrainRefusals refusals,
+    SharedMemory<ReplicaConnection>? unanswered = null)
     : IClientConnection, ITurnOutput
 {
     private const int KeptBufferBytes = 1 << 10;
@@ -99,6 +101,22 @@ internal sealed class ReplicaConnection(
         Volatile.Write(ref _closed, true);
         FlushAfterTurn();
     }
+
+    public void Close(string reason, ClosingKind kind)
+    {
+        if (kind == ClosingKind.Limit)
+        {
+            refusals.Add(reason);
+        }
+        else if (kind == ClosingKind.Fault)
+        {
+            refusals.LogFault(reason);
+        }
+
+        Close(reason);
+    }
+
+    public void Refused(string reason) => refusals.Log(reason);
 
     public void EndTurn()
     {

@@ -36,10 +36,11 @@ internal sealed partial class SessionGrain : IGrainBase, ISessionGrain, IDisposa
         _hasPlace = replicas.Sessions.TryEnter();
         _output = new OutputLog(replicas.Unread, () =>
         {
+            replicas.Refusals.Add();
             Evicted(Logger, replicas.MaxUnreadBytes);
             _connection!.Abort();
         });
-        _connection = new ReplicaConnection(replicas.Own, _output, replicas.Unanswered);
+        _connection = new ReplicaConnection(replicas.Own, _output, replicas.Refusals, replicas.Unanswered);
     }
 
     public IGrainContext GrainContext { get; }
@@ -82,6 +83,7 @@ internal sealed partial class SessionGrain : IGrainBase, ISessionGrain, IDisposa
         // A client need not wait for room, and there may be thousands of clients.
         while (_replicas.Unanswered.TryEvict(out ReplicaConnection? hoarder))
         {
+            _replicas.Refusals.Add();
             TooManyRequests(Logger, _replicas.MaxUnreadBytes / 2);
             hoarder.Abort();
         }
@@ -95,6 +97,7 @@ internal sealed partial class SessionGrain : IGrainBase, ISessionGrain, IDisposa
         RequirePlace();
         if (++_streams > CoordLimits.MaxSessionStreams)
         {
+            _replicas.Refusals.Add($"its stream has broken too often ({nameof(CoordLimits.MaxSessionStreams)})");
             throw new ReplicaRefusedException("This connection's stream has broken too often. Open another one.");
         }
 
@@ -147,6 +150,7 @@ internal sealed partial class SessionGrain : IGrainBase, ISessionGrain, IDisposa
         if (!_hasPlace)
         {
             this.DeactivateOnIdle();
+            _replicas.Refusals.Add($"this silo has too many sessions ({nameof(CoordLimits.MaxGrains)})");
             throw new ReplicaRefusedException(
                 $"This silo has {CoordLimits.MaxGrains} sessions of Orleans clients already. Ask another silo.");
         }

@@ -144,6 +144,7 @@ internal sealed class CallerSessions : IDisposable
             .MinBy(caller => caller!.Value.Value.UsedMs);
         if (idle is not { } longest)
         {
+            _replicas.Refusals.Add("too many callers with different credentials use this silo");
             throw new ZnodeException(
                 CoordErrorCode.ThrottledOp,
                 CallerCredentials.ContextKey,

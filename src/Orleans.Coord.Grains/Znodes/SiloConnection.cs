@@ -17,17 +17,14 @@ internal sealed class SiloConnection : IOutputSink
     private readonly ReplicaConnection _connection;
     private readonly CallMemory _calls;
     private readonly UnsentAnswers _unsent;
+    private readonly GrainRefusals _refusals;
     private CoordErrorCode _endCode = CoordErrorCode.ConnectionLoss;
     private uint _asks;
 
-    /// <param name="replica">The silo's replica.</param>
-    /// <param name="calls">What all grain calls in progress take.</param>
-    /// <param name="unsent">The answers that Orleans has not sent yet.</param>
-    public SiloConnection(LocalReplica replica, CallMemory calls, UnsentAnswers unsent)
+    public SiloConnection(LocalReplicas replicas)
     {
-        _connection = new ReplicaConnection(replica, this);
-        _calls = calls;
-        _unsent = unsent;
+        _connection = new ReplicaConnection(replicas.Own, this, replicas.Refusals);
+        (_calls, _unsent, _refusals) = (replicas.Calls, replicas.Unsent, replicas.Refusals);
     }
 
     /// <summary>
@@ -74,7 +71,7 @@ internal sealed class SiloConnection : IOutputSink
     {
         if (_calls.IsOver || _unsent.IsOver)
         {
-            return new Answer(CoordErrorCode.ThrottledOp, 0, default);
+            return Refuse(zxid: 0);
         }
 
         // Always positive, however many there are: negative numbers have meanings of their own.
@@ -205,7 +202,7 @@ internal sealed class SiloConnection : IOutputSink
         {
             bool isRefused = frame.Length > UnsentAnswers.LargeBytes && _unsent.IsFull;
             answer.TrySetResult(isRefused
-                ? new Answer(CoordErrorCode.ThrottledOp, zxid, default)
+                ? Refuse(zxid)
                 : new Answer(code, zxid, frame[reader.Position..], _unsent));
         }
     }
@@ -245,6 +242,12 @@ internal sealed class SiloConnection : IOutputSink
 
     // The caller's code must not run in the replica's turn.
     private static TaskCompletionSource<T> NewSource<T>() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    private Answer Refuse(long zxid)
+    {
+        _refusals.Add("all grain calls and their answers take too much memory (Coord:MaxUnsentBytes)");
+        return new Answer(CoordErrorCode.ThrottledOp, zxid, default);
+    }
 }
 
 /// <summary>The replica's reply.</summary>

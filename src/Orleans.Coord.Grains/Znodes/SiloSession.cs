@@ -123,7 +123,7 @@ internal sealed class SiloSession : IDisposable
                 return refused;
             }
 
-            _current = made = new SiloConnection(_replicas.Own, _replicas.Calls, _replicas.Unsent);
+            _current = made = new SiloConnection(_replicas);
         }
 
         made.Start(WantedTimeoutMs, _credentials);

@@ -26,6 +26,7 @@ internal sealed class ZnodeWatchGrain(IGrainContext context, CallerSessions call
         if (!_hasPlace)
         {
             this.DeactivateOnIdle();
+            replicas.Refusals.Add($"this silo has too many streams of changes ({nameof(CoordLimits.MaxGrains)})");
             throw new ZnodeException(
                 CoordErrorCode.ThrottledOp, path, $"this silo has {CoordLimits.MaxGrains} streams of changes already");
         }

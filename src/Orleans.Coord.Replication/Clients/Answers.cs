@@ -168,11 +168,7 @@ internal sealed class Answers(
         CoordStateMachine machine = core.Machine;
         int start = WireFrames.BeginReply(output, xid, machine.LastApplied);
         CoordErrorCode code = machine.Read(op, body, session.Id, session.Identities, output);
-        if (code == CoordErrorCode.ThrottledOp)
-        {
-            core.Counters.RefusedWatches++;
-        }
-
+        NoteRefusedWatch(session, code);
         WireFrames.EndReply(output, start, code);
         return code;
     }
@@ -184,7 +180,7 @@ internal sealed class Answers(
         CoordErrorCode code = core.Machine.WatchOperation(
             request.Op, body, session.Id, session.Identities, core.Result.Body, core.Result.Events);
         events.SendEvents(WireFrames.NoZxid);
-        core.Counters.RefusedWatches += code == CoordErrorCode.ThrottledOp ? 1 : 0;
+        NoteRefusedWatch(session, code);
         WireFrames.Reply(
             session.Connection.Output, request.Xid, core.Machine.LastApplied, code, core.Result.Body.Written);
         return code;
@@ -305,9 +301,13 @@ internal sealed class Answers(
 
     private void AnswerLong(ClientSession session, in PendingRequest request, LongRead read)
     {
-        core.Counters.RefusedReplies += read.IsTooLong ? 1 : 0;
-        bool noRoom = read.Code == CoordErrorCode.ThrottledOp;
-        core.Counters.RefusedWatches += noRoom ? 1 : 0;
+        if (read.IsTooLong)
+        {
+            core.Counters.RefusedReplies++;
+            session.Connection.Refused("the reply would be too long (Coord:MaxReplyBytes)");
+        }
+
+        NoteRefusedWatch(session, read.Code);
         JuteWriter output = session.Connection.Output;
         AnsweredRequest.Tell(core, session, request, request.Body.Span, read.Code);
         WireFrames.Move(read.Reply, output, request.Xid, core.Machine.LastApplied, read.Code);
@@ -317,10 +317,19 @@ internal sealed class Answers(
         }
 
         session.Connection.FlushAfterTurn();
-        if (noRoom && request.Op is OpCode.SetWatches or OpCode.SetWatches2)
+        if (read.Code == CoordErrorCode.ThrottledOp && request.Op is OpCode.SetWatches or OpCode.SetWatches2)
         {
             // Clients ignore the answer, and would wait for events that never come.
             table.Close(session, "it has more watches than are allowed", ClosingKind.Limit);
+        }
+    }
+
+    private void NoteRefusedWatch(ClientSession session, CoordErrorCode code)
+    {
+        if (code == CoordErrorCode.ThrottledOp)
+        {
+            core.Counters.RefusedWatches++;
+            session.Connection.Refused("there is no room for more watches, of its session or of all");
         }
     }
 

@@ -76,6 +76,11 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
             core.Peers?.Flush();
         }
 
+        if (Plants.Built && core.Has(ReplicaFaults.CutAll) && core.Result.Overrun.Count > 0)
+        {
+            core.Result.Overrun.AddRange(table.Live.Select(static session => session.Id));
+        }
+
         foreach (long id in core.Result.Overrun)
         {
             if (table.TryGet(id, out ClientSession? session))

@@ -44,7 +44,8 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
 
     /// <summary>Whether the session being served has had its share.</summary>
     public bool MustPause(ClientSession session) =>
-        budget.IsSliceSpent || session.Connection.Output.Length >= TurnOutputBytes;
+        (budget.IsSliceSpent && !(Plants.Built && core.Has(ReplicaFaults.ReadAll)))
+        || session.Connection.Output.Length >= TurnOutputBytes;
 
     /// <summary>
     /// Moves the session being served to the other line, if it has asked for little so far and now asks for much.
@@ -58,9 +59,9 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
             return false;
         }
 
+        long weight = core.Machine.WeightOfRead(op, body);
         var reader = new JuteReader(body);
         op = op == OpCode.LinearizableRead ? WrappedRequest.Read(op, ref reader).Op : op;
-        long weight = core.Machine.WeightOfRead(op, reader.Rest);
         if (Operation.Of(op).Kind != OperationKind.Read
             || (body.Length <= LargeRequestBytes && weight < ReadBudget.LargeReadWeight && !LongRead.IsLong(op)))
         {

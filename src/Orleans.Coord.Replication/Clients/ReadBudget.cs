@@ -13,6 +13,9 @@ internal sealed class ReadBudget(long turnWork)
     /// <summary>What it costs to receive a request that waits for the leader, or for an earlier request.</summary>
     public const long CostOfWaiting = 1_000;
 
+    /// <summary>What it costs to find out that a request still has to wait.</summary>
+    public const long CostOfRetry = 200;
+
     /// <summary>From this weight on, in znodes, a read is large. That is a reply of 64 KiB, or 128 children.</summary>
     public const int LargeReadWeight = 16;
 
@@ -70,6 +73,9 @@ internal sealed class ReadBudget(long turnWork)
 
     /// <summary>Whether this turn has time for sessions that waited for something else.</summary>
     public bool HasTimeToResume => HasTime(ref _resumedEnd, ResumedPart);
+
+    /// <summary>Whether reads that could not wait have taken so long that no large one may follow.</summary>
+    public bool IsMustSpent => _must > 3 * MustTurns * turnWork;
 
     /// <summary>What is left of the slice.</summary>
     public long Left => Math.Max(0, _sliceEnd - _spent);

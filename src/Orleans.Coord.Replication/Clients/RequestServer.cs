@@ -17,17 +17,16 @@ internal sealed class RequestServer(
     // delay the second write.
     private const int MaxReadsBeforeWrite = 2048;
 
-    private readonly List<ClientSession> _stalled = [];
-    private readonly List<ClientSession> _resuming = [];
+    private const string TooManyReads = "it sent too many or too large reads between two writes";
+
+    private readonly StalledSessions _stalled = new(budget, writes);
     private readonly PausedSessions _paused = new(core, budget);
     private readonly bool _refusesEphemerals =
         core.Options is { LocalSessions: true, LocalSessionsUpgrading: false };
 
     private long _turn;
     private Action<ClientSession>? _serveReady;
-
-    // Whether some of the stalled sessions have waited only because a turn was used up.
-    private bool _resumesLater;
+    private Action<ClientSession>? _resume;
 
     private enum Step
     {
@@ -42,7 +41,7 @@ internal sealed class RequestServer(
     }
 
     /// <summary>Whether sessions continue in the next turn.</summary>
-    public bool HasReady => _paused.AnyReady || _resumesLater;
+    public bool HasReady => _paused.AnyReady || _stalled.AnyReady;
 
     /// <summary>Whether this turn has done something for clients.</summary>
     public bool HasAnswered => budget.Spent > 0;
@@ -112,35 +111,7 @@ internal sealed class RequestServer(
     /// Entries were applied. Sessions that waited for room, or for an earlier answer, try again, as far as this turn
     /// allows. What they ask may be answered in the same turn. Then this runs again.
     /// </summary>
-    public void ResumeStalled()
-    {
-        if (_stalled.Count == 0)
-        {
-            return;
-        }
-
-        _resuming.AddRange(_stalled);
-        _stalled.Clear();
-        // Starts with another session each time, because there may be room for only some of them. Sessions that the
-        // last turn had no time for come first.
-        int count = _resuming.Count;
-        int first = _resumesLater ? 0 : (int)(_turn % count);
-        int done = 0;
-        for (; done < count && budget.HasTimeToResume; done++)
-        {
-            ClientSession session = _resuming[(first + done) % count];
-            session.Stalled = false;
-            ContinueWithBacklog(session);
-        }
-
-        _resumesLater = done < count;
-        if (_resumesLater)
-        {
-            _stalled.InsertRange(0, Enumerable.Range(first + done, count - done).Select(i => _resuming[i % count]));
-        }
-
-        _resuming.Clear();
-    }
+    public void ResumeStalled() => _stalled.Resume(_turn, _resume ??= ContinueWithBacklog);
 
     /// <summary>A session's write is applied.</summary>
     public void AfterRequest(in Command command)
@@ -171,6 +142,12 @@ internal sealed class RequestServer(
         table.Writes.End(session, request);
         Invariant.Check(request.Kind == PendingKind.Write && request.Ticket == (ulong)command.Position);
         session.ProgressMs = core.Now.MonotonicMs;
+        if (core.Result.Refusal is { } refusal && command.Op != OpCode.CloseSession)
+        {
+            core.Counters.RefusedWrites++;
+            session.Connection.Refused(refusal);
+        }
+
         AnsweredRequest.Tell(
             core, session, request, command.Body, core.Result.Code, core.Machine.LastApplied);
         WireFrames.Reply(
@@ -268,6 +245,14 @@ internal sealed class RequestServer(
                 return;
             }
 
+            if (must && budget.IsMustSpent
+                && core.Machine.WeightOfRead(head.Op, head.Body.Span) >= ReadBudget.LargeReadWeight)
+            {
+                // Its znode has grown since it was weighed. Hundreds of such replies would take seconds to build.
+                table.Close(session, TooManyReads, ClosingKind.Limit);
+                return;
+            }
+
             if (!must && head is { IsLong: false, Code: CoordErrorCode.Ok } && answers.IsLong(head.Op, head.Body.Span))
             {
                 // The list has grown while the request waited.
@@ -333,7 +318,7 @@ internal sealed class RequestServer(
                 || !Serve(session, frames, offset + sizeof(int), frame))
             {
                 session.Backlog.Interrupt(frames, offset);
-                Stall(session);
+                _stalled.Add(session);
                 return;
             }
 
@@ -371,13 +356,15 @@ internal sealed class RequestServer(
     {
         int xid = BinaryPrimitives.ReadInt32BigEndian(frame);
         int traceBytes = TracedRequest.Unwrap(ref frame);
-        var reader = new JuteReader(frame);
-        reader.ReadInt();
+        var op = (OpCode)BinaryPrimitives.ReadInt32BigEndian(frame[sizeof(int)..]);
+        // The end of a session has no record. Padding would go into the log without being weighed.
+        frame = op == OpCode.CloseSession ? frame[..WireFrames.RequestHeaderBytes] : frame;
+        var reader = new JuteReader(frame[WireFrames.RequestHeaderBytes..]);
         var request = new PendingRequest
         {
             Kind = PendingKind.Local,
             Xid = xid,
-            Op = (OpCode)reader.ReadInt(),
+            Op = op,
             Frames = frames,
             Offset = offset + traceBytes,
             Length = frame.Length,
@@ -527,20 +514,11 @@ internal sealed class RequestServer(
         session.Must = (_turn, work + (session.Must.Turn == _turn ? session.Must.Work : 0));
         if (budget.IsTooMuch(work, session.Must.Work) || session.Connection.Output.Length > output.MaxOutputBytes)
         {
-            table.Close(session, "it sent too many or too large reads between two writes", ClosingKind.Limit);
+            table.Close(session, TooManyReads, ClosingKind.Limit);
         }
         else
         {
             output.JudgeOutput(session, bytes);
-        }
-    }
-
-    private void Stall(ClientSession session)
-    {
-        if (!session.Stalled)
-        {
-            session.Stalled = true;
-            _stalled.Add(session);
         }
     }
 }

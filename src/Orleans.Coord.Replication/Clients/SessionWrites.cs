@@ -26,6 +26,9 @@ internal sealed class SessionWrites(
     private readonly WriteLine _line = new();
     private readonly WriteLine _heavyLine = new();
 
+    /// <summary>The session whose write of several znodes passes next; null if none waits.</summary>
+    public ClientSession? NextInLine => _line.FindNext();
+
     /// <summary>
     /// Whether a write has to wait for others. The caller asks again in every turn. The write is weighed when it
     /// comes. A large one that has waited is weighed again, because the tree has changed meanwhile.
@@ -129,6 +132,7 @@ internal sealed class SessionWrites(
             || (request.Op == OpCode.Reconfig && ReconfigRequest.NamesTooMany(body)))
         {
             core.Counters.RefusedCommands++;
+            session.Connection.Refused("its write is too large for the log, or names too many members");
             request.Kind = PendingKind.Local;
             request.Code = CoordErrorCode.BadArguments;
             session.NextWrite.Znodes = 0;

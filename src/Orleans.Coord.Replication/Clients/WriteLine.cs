@@ -6,18 +6,24 @@ internal sealed class WriteLine
     private readonly FairQueue _line = new();
     private readonly HashSet<ClientSession> _inLine = [];
 
-    /// <summary>
-    /// Lets a session's write go if it is next and there is room. Otherwise the session takes its place in the line, or
-    /// keeps it. A session that is paused or dead loses its place.
-    /// </summary>
-    public bool TryPass(ClientSession session, int weight, bool hasRoom)
+    /// <summary>Finds the first session; null if none waits. One that is paused or dead loses its place.</summary>
+    public ClientSession? FindNext()
     {
         while (_line.Next is { State: SessionState.Dead } or { IsPaused: true })
         {
             _inLine.Remove(_line.Dequeue());
         }
 
-        if (_line.Count == 0 && hasRoom)
+        return _line.Next;
+    }
+
+    /// <summary>
+    /// Lets a session's write go if it is next and there is room. Otherwise the session takes its place in the line, or
+    /// keeps it.
+    /// </summary>
+    public bool TryPass(ClientSession session, int weight, bool hasRoom)
+    {
+        if (FindNext() is null && hasRoom)
         {
             return true;
         }

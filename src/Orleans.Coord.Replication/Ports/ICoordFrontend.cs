@@ -74,6 +74,11 @@ public interface IClientConnection
 
     /// <summary>Does the same, and counts the kind of the reason.</summary>
     void Close(string reason, ClosingKind kind) => Close(reason);
+
+    /// <summary>A limit has refused one request, and the connection stays. The reason goes to the log.</summary>
+    void Refused(string reason)
+    {
+    }
 }
 
 /// <summary>Request frames on their way through the replica, in a pooled buffer.</summary>

@@ -60,6 +60,8 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
 
     public PeerCounters? LinkCounters => _links?.Counters;
 
+    public long GrainRefusals => _services.GetRequiredService<LocalReplicas>().Refusals.Count;
+
     public Task<Exception> Failure => _failure.Task;
 
     /// <summary>Completes with the client port when the replica serves.</summary>

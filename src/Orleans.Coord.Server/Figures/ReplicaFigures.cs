@@ -110,6 +110,7 @@ internal static class ReplicaFigures
                 "attaches", "Connect requests with an unknown session or a wrong password.",
                 counters.RefusedAttaches),
             Refusal("commands", "Writes refused because they were too large for the log.", counters.RefusedCommands),
+            Refusal("writes", "Writes refused because of another limit.", counters.RefusedWrites),
             new("coord_request_pauses", Counter, "Requests that continued in a later turn.", counters.Pauses),
             new("coord_request_faults", Counter, "Requests that failed because of a bug in the silo.", counters.Faults),
             new(
@@ -138,6 +139,10 @@ internal static class ReplicaFigures
             yield return Of("quota_bytes_usage", "Bytes below quotas.", static one => one.Bytes);
         }
     }
+
+    /// <summary>What the silo's grains have refused.</summary>
+    public static Figure OfGrains(long refusals) =>
+        Refusal("grain_calls", "Calls and connections of Orleans clients that a limit has refused or ended.", refusals);
 
     /// <summary>The counters of the links to the other members.</summary>
     public static IEnumerable<Figure> OfLinks(PeerCounters counters) =>

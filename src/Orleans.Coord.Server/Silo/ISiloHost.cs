@@ -25,6 +25,9 @@ internal interface ISiloHost : IAsyncDisposable
     /// <summary>The counters of the links to the other members; null without links.</summary>
     PeerCounters? LinkCounters { get; }
 
+    /// <summary>How often a limit has refused an Orleans client.</summary>
+    long GrainRefusals => 0;
+
     /// <summary>Whether the database with the replicas answers; null if they are on this machine.</summary>
     bool? IsStorageAnswering => null;
 

@@ -27,6 +27,7 @@ internal static class SiloGateway
         {
             Storage = storage,
             LinkCounters = () => host.LinkCounters,
+            GrainRefusals = () => host.GrainRefusals,
             IsStorageAnswering = () => host.IsStorageAnswering,
         };
         return new GatewayServer(

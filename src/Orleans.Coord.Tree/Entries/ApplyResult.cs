@@ -11,6 +11,9 @@ public sealed class ApplyResult
     /// </summary>
     public CoordErrorCode Code { get; internal set; }
 
+    /// <summary>Which limit the entry has reached, in words for the log; null for none.</summary>
+    public string? Refusal { get; internal set; }
+
     /// <summary>The zxid in the reply: the entry's own, or for a repeated write that of the first one.</summary>
     public long Zxid { get; internal set; }
 
@@ -49,6 +52,7 @@ public sealed class ApplyResult
     {
         const int KeepBytes = 64 * 1024;
         Code = CoordErrorCode.Ok;
+        Refusal = null;
         Zxid = 0;
         Body.Clear(KeepBytes);
         ClearEvents();

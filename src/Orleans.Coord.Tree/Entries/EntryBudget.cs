@@ -123,6 +123,9 @@ internal sealed class EntryBudget
     /// <summary>Znodes and watches that it has looked at, and left as they were.</summary>
     public long Visits { get; set; }
 
+    /// <summary>See <see cref="ApplyResult.Refusal"/>.</summary>
+    public string? Refusal { get; set; }
+
     private bool IsIgnored => Plants.Built && (Faults & TreeFaults.IgnoreBudget) != 0;
 
     /// <summary>A new entry begins.</summary>
@@ -138,6 +141,7 @@ internal sealed class EntryBudget
         _bytes = 0;
         _judgements = 0;
         Visits = 0;
+        Refusal = null;
     }
 
     /// <summary>
@@ -161,12 +165,24 @@ internal sealed class EntryBudget
         1 + (Math.Min(names, CoordLimits.MaxPathNames) / NamesPerZnode)
         + (Math.Min(pathLength, CoordLimits.MaxPathBytes) / PathBytesPerZnode);
 
+    /// <summary>Whether changing some znodes needs more than is left. Notes which limit refuses it.</summary>
+    public bool IsTooMuch(long znodes, long bytes)
+    {
+        if (znodes <= ZnodesLeft && bytes <= BytesLeft)
+        {
+            return false;
+        }
+
+        Refusal = znodes > ZnodesLeft ? WriteRefusals.Znodes : WriteRefusals.Bytes;
+        return true;
+    }
+
     /// <summary>
     /// Takes the cost of changing some znodes. Returns false, and takes nothing, if there is not enough left.
     /// </summary>
     public bool TryChange(long znodes, long bytes)
     {
-        if ((znodes > ZnodesLeft || bytes > BytesLeft) && !IsIgnored)
+        if (IsTooMuch(znodes, bytes) && !IsIgnored)
         {
             return false;
         }
@@ -183,6 +199,7 @@ internal sealed class EntryBudget
     {
         if (comparisons > Limits.Judgements - _judgements && !IsIgnored)
         {
+            Refusal = WriteRefusals.Judgements;
             return false;
         }
 
@@ -197,6 +214,7 @@ internal sealed class EntryBudget
     {
         if (bytes > _mostAclBytes - AclBytes && !IsIgnored)
         {
+            Refusal = WriteRefusals.AclBytes;
             return false;
         }
 

@@ -74,6 +74,23 @@ internal sealed class ChangeHistory
     }
 
     /// <summary>
+    /// About how much history follows a zxid, in bytes. One write may have caused all of it, and an answer never
+    /// divides a write. The block with the zxid does not count, so a client that keeps up gets 0.
+    /// </summary>
+    public long BytesAfter(long since)
+    {
+        long bytes = 0;
+        bool follows = false;
+        foreach (Block block in _blocks)
+        {
+            bytes += follows ? block.UsedBytes : 0;
+            follows |= block.LastZxid > since;
+        }
+
+        return bytes;
+    }
+
+    /// <summary>
     /// Answers with the number of changes and each change's zxid, type and path. Then come the zxid up to which the
     /// answer is complete, whether there are more changes, and each change's time. Returns false without an answer if
     /// changes after <paramref name="since"/> are gone. <paramref name="looks"/> is the number of changes that it has
@@ -214,6 +231,8 @@ internal sealed class ChangeHistory
         public int PathBytes => _paths.Length;
 
         public int Size => _paths.Length + (_records.Length * RecordBytes) + _listBytes;
+
+        public int UsedBytes => _used + (_count * RecordBytes);
 
         public long LastZxid => _records[_count - 1].Zxid;
 

@@ -100,9 +100,18 @@ internal sealed class TreeReads(TreeCore core, VirtualNodes virtualNodes)
     {
         const int BytesPerZnode = 4096;
         const int NamesPerZnode = 8;
+        var reader = new JuteReader(body);
+        op = op == OpCode.LinearizableRead ? WrappedRequest.Read(op, ref reader).Op : op;
+        if (op == OpCode.GetChanges)
+        {
+            reader.ReadBuffer();
+            reader.ReadInt();
+            return (int)(core.History.BytesAfter(reader.ReadLong()) / BytesPerZnode);
+        }
+
         bool mayBeLarge = op is OpCode.GetChildren or OpCode.GetChildren2 or OpCode.GetAcl
             || (op == OpCode.GetData && core.Tree.Root.Store.HasLargeBodies);
-        return !mayBeLarge || virtualNodes.FindReadable(new JuteReader(body).ReadBuffer()) is not { } node ? 0
+        return !mayBeLarge || virtualNodes.FindReadable(reader.ReadBuffer()) is not { } node ? 0
             : op == OpCode.GetData ? node.Data.Length / BytesPerZnode
             : op == OpCode.GetAcl ? node.Acl.Encoded.Length / BytesPerZnode
             : node.ChildCount / NamesPerZnode;

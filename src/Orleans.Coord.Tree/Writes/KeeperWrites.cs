@@ -107,7 +107,7 @@ internal sealed class KeeperWrites(TreeCore core, ZnodeCreation creation, ZnodeW
         }
 
         long count = 1L + root.Below;
-        if (count > (uint)request.Number || count > core.Budget.ZnodesLeft)
+        if (count > (uint)request.Number || core.Budget.IsTooMuch(count, bytes: 0))
         {
             return CoordErrorCode.NotEmpty;
         }
@@ -170,7 +170,7 @@ internal sealed class KeeperWrites(TreeCore core, ZnodeCreation creation, ZnodeW
             found.Add(next.Node);
             weight += core.Budget.WeightOf(next.PathLength, next.Names);
             bytes += next.PathLength + next.Node.Data.Length;
-            if (weight > core.Budget.ZnodesLeft || bytes > core.Budget.BytesLeft)
+            if (core.Budget.IsTooMuch(weight, bytes))
             {
                 return CoordErrorCode.NotEmpty;
             }

@@ -51,6 +51,7 @@ internal sealed class NumberedWrites(TreeCore core, WriteRequests requests)
 
         if (results.IsFull || core.Sessions.HasTooManyResults(results, core.Budget.Limits.ResultBytes))
         {
+            core.Budget.Refusal = WriteRefusals.Results;
             return CoordErrorCode.ThrottledOp;
         }
 

@@ -130,16 +130,23 @@ internal sealed class ZnodeCreation(TreeCore core, Quotas quotas, AclWrites acls
     private bool IsTooLong(ReadOnlySpan<byte> path)
     {
         EntryLimits limits = core.Budget.Limits;
-        return path.Length > limits.PathBytes
+        bool isTooLong = path.Length > limits.PathBytes
             || (path.Length / 2 > limits.PathNames && path.Count((byte)'/') > limits.PathNames);
+        return isTooLong && Refuse(WriteRefusals.Path);
     }
 
     private bool HasTooMany(long sessionId, ZnodeKind kind, Znode parent)
     {
         EntryLimits limits = core.Budget.Limits;
-        return parent.ChildCount >= limits.Children
-            || (kind == ZnodeKind.Ephemeral
-                && core.Tree.EphemeralsOf(sessionId)?.Count >= limits.SessionEphemerals);
+        return (parent.ChildCount >= limits.Children && Refuse(WriteRefusals.Children))
+            || (kind == ZnodeKind.Ephemeral && core.Tree.EphemeralsOf(sessionId)?.Count >= limits.SessionEphemerals
+                && Refuse(WriteRefusals.Ephemerals));
+    }
+
+    private bool Refuse(string why)
+    {
+        core.Budget.Refusal = why;
+        return true;
     }
 
     /// <summary>

@@ -1,0 +1,74 @@
+namespace Orleans.Coord.Replication;
+
+/// <summary>Sessions whose next request waits for room in the log, or for an earlier answer.</summary>
+internal sealed class StalledSessions(ReadBudget budget, SessionWrites writes)
+{
+    private readonly List<ClientSession> _stalled = [];
+    private readonly List<ClientSession> _resuming = [];
+    private long _turn;
+
+    /// <summary>Whether some of them have waited only because a turn was used up.</summary>
+    public bool AnyReady { get; private set; }
+
+    /// <summary>A session has to wait.</summary>
+    public void Add(ClientSession session)
+    {
+        if (!session.Stalled)
+        {
+            session.Stalled = true;
+            _stalled.Add(session);
+        }
+    }
+
+    /// <summary>Lets them try again, as far as this turn allows. Those that still have to wait come back.</summary>
+    public void Resume(long turn, Action<ClientSession> resume)
+    {
+        if (_stalled.Count == 0)
+        {
+            return;
+        }
+
+        ResumeLine(resume);
+        _resuming.AddRange(_stalled);
+        _stalled.Clear();
+        // The first round of a turn is free, so a turn without news ends. But one client can cause thousands of rounds.
+        long cost = turn == _turn ? ReadBudget.CostOfRetry : 0;
+        _turn = turn;
+        // Starts with another session each time, because there may be room for only some of them. Sessions that the
+        // last turn had no time for come first.
+        int count = _resuming.Count;
+        int first = AnyReady ? 0 : (int)(turn % count);
+        int done = 0;
+        for (; done < count && budget.HasTimeToResume; done++)
+        {
+            ClientSession session = _resuming[(first + done) % count];
+            session.Stalled = false;
+            resume(session);
+            budget.Spend(cost);
+        }
+
+        AnyReady = done < count;
+        if (AnyReady)
+        {
+            _stalled.InsertRange(0, Enumerable.Range(first + done, count - done).Select(i => _resuming[i % count]));
+        }
+
+        _resuming.Clear();
+    }
+
+    // Only the first session in the line for writes may pass. A round in another order would pass only a few.
+    private void ResumeLine(Action<ClientSession> resume)
+    {
+        int count = _stalled.Count;
+        for (ClientSession? last = null;
+            writes.NextInLine is { Stalled: true } next && next != last && budget.HasTimeToResume;
+            last = next)
+        {
+            next.Stalled = false;
+            resume(next);
+            // It keeps its place in the list, and gets no second one.
+            next.Stalled = true;
+            _stalled.RemoveRange(count, _stalled.Count - count);
+        }
+    }
+}

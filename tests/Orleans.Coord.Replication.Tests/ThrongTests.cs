@@ -1,0 +1,185 @@
+using Orleans.Coord.Jute;
+using Orleans.Coord.Tree;
+
+namespace Orleans.Coord.Replication.Tests;
+
+/// <summary>Requests that do no harm alone, but would if hundreds of sessions sent them at the same moment.</summary>
+public sealed class ThrongTests
+{
+    [Theory]
+    [InlineData(OpCode.GetChanges)]
+    [InlineData(OpCode.LinearizableRead)]
+    public void Large_reads_between_two_writes_are_spread_over_many_turns(OpCode op)
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { HeavyWriteZnodes = 200 });
+        TestClient[] clients = Join(silo, 40);
+        clients[0].AddCreate("/large", new string('x', 300_000));
+        clients[0].Add(OpCode.Multi, w => Multi(w, 20, OpCode.Create, i => TestClient.WriteCreate(w, LongPath(i))));
+        clients[0].Send();
+        long since = clients[0].Next().Zxid;
+        clients[0].Next();
+
+        silo.AutoSync = false;
+        foreach (TestClient client in clients)
+        {
+            client.Add(OpCode.Check, Check);
+            client.Add(op, w =>
+            {
+                if (op == OpCode.GetChanges)
+                {
+                    w.WriteString("/");
+                    w.WriteInt(1);
+                    w.WriteLong(since);
+                }
+                else
+                {
+                    w.WriteInt((int)OpCode.GetData);
+                    w.WriteString("/large");
+                    w.WriteBool(false);
+                }
+            });
+            client.Add(OpCode.Check, Check);
+            client.Send();
+        }
+
+        // A turn may write 8 MB of replies that can wait. These cannot, once their second write is in the log.
+        Assert.InRange(Unapplied(silo), clients.Length, clients.Length + 4);
+        silo.Sync();
+        Assert.All(clients, static client => Assert.Equal(
+            [CoordErrorCode.Ok, CoordErrorCode.Ok, CoordErrorCode.Ok],
+            [client.Next().Code, client.Next().Code, client.Next().Code]));
+    }
+
+    [Fact]
+    public void Reads_between_two_writes_are_not_all_answered_if_their_znode_has_grown()
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 1_000_000 });
+        TestClient[] clients = Join(silo, 200);
+        TestClient grower = silo.Join();
+        grower.AddCreate("/grows");
+        grower.Send();
+
+        silo.AutoSync = false;
+        grower.AddSet("/grows", new string('x', 100_000));
+        grower.Send();
+        foreach (TestClient client in clients)
+        {
+            client.Add(OpCode.Check, Check);
+            client.AddGet("/grows");
+            client.Add(OpCode.Check, Check);
+            client.Send();
+        }
+
+        silo.Sync();
+        Assert.InRange(clients.Sum(static client => client.Output.Length), 1_000_000, 10_000_000);
+        Assert.Contains("between two writes", clients[^1].Closed, StringComparison.Ordinal);
+        Assert.Null(grower.Closed);
+    }
+
+    [Fact]
+    public void The_line_of_writes_fills_its_room_in_one_turn_whatever_the_order_of_its_sessions()
+    {
+        const int Room = 600;
+        var silo = new TestSilo(TestSilo.DefaultOptions with { HeavyWriteZnodes = Room });
+        TestClient[] clients = Join(silo, 2_000);
+        silo.AutoSync = false;
+        for (int i = 0; i < clients.Length; i++)
+        {
+            // The line takes them from both halves in turn.
+            int checks = i < clients.Length / 2 ? 2 : 4;
+            clients[i].Add(OpCode.Multi, w => Multi(w, checks, OpCode.Check, _ => Check(w)));
+            clients[i].Send();
+        }
+
+        long token = silo.Store.Sync();
+        silo.RawTurn(replica => replica.Persisted(token));
+        Assert.InRange(Unapplied(silo), Room / 4, Room / 2);
+        silo.Sync();
+        Assert.All(clients, static client => Assert.Equal(CoordErrorCode.Ok, client.Next().Code));
+    }
+
+    [Fact]
+    public void One_client_cannot_make_a_turn_ask_all_waiting_sessions_again_and_again()
+    {
+        const int Rounds = 1_000;
+        var silo = new TestSilo(TestSilo.DefaultOptions with { HeavyWriteZnodes = 4 });
+        TestClient[] clients = Join(silo, 1_000);
+        TestClient chain = silo.Join();
+        silo.AutoSync = false;
+        foreach (TestClient client in clients)
+        {
+            client.Add(OpCode.Multi, w => Multi(w, 4, OpCode.Check, _ => Check(w)));
+            client.Send();
+        }
+
+        // Each login waits for the sync before it, and a lone member answers that within the turn.
+        for (int i = 0; i < Rounds; i++)
+        {
+            chain.AddSync("/");
+            chain.AddAuth("digest", "user:secret");
+        }
+
+        int before = chain.Output.Length;
+        chain.Send();
+        int answers = FrameDecoder.Scan(chain.Output.Written[before..], 0, int.MaxValue).Frames;
+        Assert.InRange(answers, 1, Rounds / 5);
+        silo.Sync();
+        Assert.Equal(2 * Rounds, FrameDecoder.Scan(chain.Output.Written[before..], 0, int.MaxValue).Frames);
+    }
+
+    [Fact]
+    public void Padding_behind_the_end_of_a_session_does_not_reach_the_log()
+    {
+        var silo = new TestSilo();
+        TestClient client = silo.Join();
+        client.Add(OpCode.CloseSession, static w => w.WriteRaw(new byte[400_000]));
+        client.Send();
+        Assert.Equal(CoordErrorCode.Ok, client.Next().Code);
+        Assert.InRange(silo.Replica.Counters.MaxProposalBytes, 1, 200);
+    }
+
+    [Fact]
+    public void A_write_that_reaches_a_limit_is_counted_and_the_log_names_the_limit()
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { EntryLimits = new EntryLimits { Children = 2 } });
+        TestClient client = silo.Join();
+        client.AddCreate("/a");
+        client.AddCreate("/a");
+        client.AddCreate("/b");
+        client.AddSet("/a", "fine");
+        client.Send();
+        Assert.Equal(
+            [CoordErrorCode.Ok, CoordErrorCode.NodeExists, CoordErrorCode.QuotaExceeded, CoordErrorCode.Ok],
+            Enumerable.Range(0, 4).Select(_ => client.Next().Code));
+        Assert.Equal(1, silo.Replica.Counters.RefusedWrites);
+        Assert.Contains(nameof(CoordLimits.MaxChildren), Assert.Single(client.Refusals), StringComparison.Ordinal);
+    }
+
+    private static TestClient[] Join(TestSilo silo, int count) =>
+        [.. Enumerable.Range(0, count).Select(_ => silo.Join())];
+
+    private static long Unapplied(TestSilo silo) =>
+        silo.Replica.Raft.Log.LastIndex.Value - silo.Replica.Machine.LastApplied;
+
+    private static string LongPath(int number) => "/" + number + new string('n', 16_000);
+
+    private static void Check(JuteWriter w)
+    {
+        w.WriteString("/");
+        w.WriteInt(-1);
+    }
+
+    private static void Multi(JuteWriter w, int count, OpCode op, Action<int> body)
+    {
+        for (int i = 0; i <= count; i++)
+        {
+            w.WriteInt(i < count ? (int)op : -1);
+            w.WriteBool(i == count);
+            w.WriteInt(-1);
+            if (i < count)
+            {
+                body(i);
+            }
+        }
+    }
+}

@@ -11,6 +11,14 @@ public sealed class SeedTests(ITestOutputHelper output)
     // A clock, a thread or random numbers in the core would soon make one of these differ.
     private const int OneInSoManyRunsTwice = 10;
 
+    // What the reasons for refusals and cuts say.
+    private static readonly string[] _limits =
+    [
+        "MaxWriteZnodes", "MaxWriteBytes", "MaxWriteJudgements", "MaxWriteAclBytes", "MaxPathBytes", "MaxChildren",
+        "MaxSessionEphemerals", "MaxResultBytes", "MaxReplyBytes", "more watches", "identities",
+        "too many of its watches", "between two writes",
+    ];
+
     [Fact]
     public void Every_seed_is_safe_and_live_and_a_second_run_is_the_same()
     {
@@ -45,7 +53,8 @@ public sealed class SeedTests(ITestOutputHelper output)
     {
         var failures = new System.Collections.Concurrent.ConcurrentBag<string>();
         var refusals = new System.Collections.Concurrent.ConcurrentDictionary<CoordErrorCode, int>();
-        int longEnds = 0, cuts = 0;
+        var reasons = new System.Collections.Concurrent.ConcurrentBag<string>();
+        int longEnds = 0;
         var options = new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount };
         Parallel.For(1, HostileSeeds + 1, options, seed =>
         {
@@ -61,10 +70,11 @@ public sealed class SeedTests(ITestOutputHelper output)
             }
 
             Interlocked.Add(ref longEnds, outcome.Figures.LongEnds);
-            Interlocked.Add(ref cuts, outcome.Figures.Cuts);
+            outcome.Figures.Limits.ToList().ForEach(reasons.Add);
         });
         output.WriteLine(string.Join(", ", refusals.Select(pair => $"{pair.Key} {pair.Value}")));
-        output.WriteLine($"{longEnds} ends went on, {cuts} cut for watching too much");
+        output.WriteLine($"{longEnds} ends went on");
+        output.WriteLine(string.Join('\n', reasons.CountBy(reason => reason)));
         Assert.Empty(failures);
         CoordErrorCode[] limits =
         [
@@ -73,6 +83,9 @@ public sealed class SeedTests(ITestOutputHelper output)
         ];
         Assert.All(limits, code => Assert.InRange(refusals.GetValueOrDefault(code), HostileSeeds, int.MaxValue));
         Assert.True(longEnds > HostileSeeds);
+        // Faults make some runs miss a limit: the request is lost, or the disks are full.
+        Assert.All(_limits, limit => Assert.InRange(
+            reasons.Count(reason => reason.Contains(limit, StringComparison.Ordinal)), HostileSeeds / 2, HostileSeeds));
     }
 
     [Fact]

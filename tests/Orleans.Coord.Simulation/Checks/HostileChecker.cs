@@ -33,16 +33,25 @@ internal sealed class HostileChecker
     /// <summary>Sessions of hostile clients that ended over several entries.</summary>
     public int LongEnds { get; private set; }
 
-    /// <summary>Hostile clients that were cut because they watched for too much.</summary>
-    public int Cuts { get; private set; }
+    /// <summary>The reasons for which a limit has refused or cut a hostile client.</summary>
+    public HashSet<string> Limits { get; } = [];
 
     /// <summary>How often hostile clients were refused, by code.</summary>
     public IReadOnlyDictionary<CoordErrorCode, int> Refusals => _refusals;
 
     public void OnRefused(CoordErrorCode code) => _refusals[code] = _refusals.GetValueOrDefault(code) + 1;
 
-    public void OnCut(string reason) =>
-        Cuts += reason.Contains("too many of its watches", StringComparison.Ordinal) ? 1 : 0;
+    public void OnLimit(string reason) => Limits.Add(reason);
+
+    /// <summary>Checks what one turn has written to one client.</summary>
+    public static void OnOutput(ReadOnlySpan<byte> frames)
+    {
+        // Its own slice, and the reads that could not wait because a write followed them.
+        const int MostTurns = 6;
+        const int LeastWork = 600;
+        int count = FrameDecoder.Scan(frames, 0, int.MaxValue).Frames;
+        Unless(count * LeastWork < MostTurns * SimOptions.TinyTurnWork, "a client got too many answers in one turn");
+    }
 
     /// <summary>Applies a committed entry that holds no command.</summary>
     public void Pass(long index) => _machine.Advance(index);

@@ -60,11 +60,26 @@ internal sealed class SimConnection(SimWorld world, ISimClient client, SimProces
 
     public void Close(string reason)
     {
-        SimViolationException.Unless(
-            client is SimHostile || !reason.Contains("triggered too many of its watches", StringComparison.Ordinal),
-            "hostile clients", $"client {client.Id}, who did no harm, is cut: {reason}");
         _closing ??= reason;
         FlushAfterTurn();
+    }
+
+    public void Close(string reason, ClosingKind kind)
+    {
+        SimViolationException.Unless(kind != ClosingKind.Fault, "faults", $"client {client.Id} is cut: {reason}");
+        if (kind == ClosingKind.Limit)
+        {
+            Refused(reason);
+        }
+
+        Close(reason);
+    }
+
+    public void Refused(string reason)
+    {
+        SimViolationException.Unless(
+            client is SimHostile, "hostile clients", $"a limit hits client {client.Id}, who did no harm: {reason}");
+        world.Harm!.OnLimit(reason);
     }
 
     /// <summary>The turn is over: what it wrote goes out.</summary>
@@ -81,6 +96,11 @@ internal sealed class SimConnection(SimWorld world, ISimClient client, SimProces
         {
             byte[] bytes = Output.Written.ToArray();
             Output.Clear();
+            if (client is SimHostile)
+            {
+                HostileChecker.OnOutput(bytes);
+            }
+
             Down(() => client.Receive(this, bytes));
         }
 

@@ -9,9 +9,10 @@ internal sealed partial class SimHostile
 {
     private const string Deep = Folder + "/x";
     private const string Quota = "/zookeeper/quota/h";
-    private const int Attacks = 15;
+    private const int Attacks = 19;
     private readonly int _favourite;
     private long _number;
+    private int _tried;
 
     private static EntryLimits Limits => SimOptions.TinyLimits;
 
@@ -33,7 +34,8 @@ internal sealed partial class SimHostile
 
     private void Attack()
     {
-        switch (_random.OneIn(2) ? _favourite : _random.Below(Attacks))
+        // At first it tries everything once, so that each run meets each limit.
+        switch (_tried < Attacks ? _tried++ : _random.OneIn(2) ? _favourite : _random.Below(Attacks))
         {
             case 0:
                 Send(OpCode.Create, RequestBody.Create(Long(_random.Between(-2, 2)), ""));
@@ -41,8 +43,11 @@ internal sealed partial class SimHostile
             case 1:
                 Send(OpCode.Create, RequestBody.Create(Folder + Repeat("/y", Limits.PathNames), ""));
                 break;
-            case 2 or 3:
+            case 2:
                 Send(OpCode.Multi, Creates(_random.Between(1, Limits.Znodes + 3), flags: 0));
+                break;
+            case 3:
+                Crowd();
                 break;
             case 4 or 5:
                 Send(OpCode.Multi, Creates(_random.Between(1, Limits.Znodes + 1), flags: 3));
@@ -66,7 +71,24 @@ internal sealed partial class SimHostile
                 Count();
                 break;
             case 13:
-                Watch(_random.Pick(Folder, Deep, "/"), recursive: _random.OneIn(2));
+                WatchAll();
+                break;
+            case 14:
+                ReadMuch();
+                break;
+            case 15:
+                Send(OpCode.MultiRead, RequestBody.Multi([.. Enumerable.Repeat(
+                    (OpCode.GetData, RequestBody.Read(Folder, watch: false)), _random.Between(100, 130))]));
+                break;
+            case 16:
+                for (int i = 0; i <= SimOptions.TinyWatches; i++)
+                {
+                    Send(OpCode.Exists, RequestBody.Read($"{Folder}/none{i}", watch: true));
+                }
+
+                break;
+            case 17 when _favourite != 9:
+                Frame(-4, OpCode.Auth, RequestBody.Auth("digest", Repeat("u", CoordLimits.MaxIdentitiesBytes) + ":p"));
                 break;
             default:
                 // Who loves to keep results keeps its session, too.
@@ -96,6 +118,22 @@ internal sealed partial class SimHostile
                 Connect();
             }
         });
+    }
+
+    // Enough for many turns. Between two writes they cannot wait for another turn.
+    private void ReadMuch()
+    {
+        bool isBetweenWrites = _favourite != 9 && _random.OneIn(2);
+        byte[] read = RequestBody.Read(Folder, watch: false);
+        for (int i = 0; i < 450; i++)
+        {
+            if (isBetweenWrites && i % 200 == 0)
+            {
+                Send(OpCode.SetData, RequestBody.Set(Folder, "", -1));
+            }
+
+            Send(OpCode.Exists, read);
+        }
     }
 
     private void Noise()
@@ -156,8 +194,7 @@ internal sealed partial class SimHostile
             w.WriteLong(++_number);
             w.WriteLong(Math.Max(1, _number - 1000));
             w.WriteInt((int)OpCode.Multi);
-            w.WriteRaw(RequestBody.Multi([.. Enumerable.Range(0, Limits.Znodes).Select(
-                _ => (OpCode.SetData, RequestBody.Set(Deep, "", -1)))]));
+            w.WriteRaw(Sets());
             Send(OpCode.Numbered, w.Written.ToArray());
         }
     }
@@ -186,6 +223,27 @@ internal sealed partial class SimHostile
         Send(OpCode.Create, stats);
     }
 
+    private void WatchAll()
+    {
+        foreach (string path in (string[])["/", Folder, Deep])
+        {
+            Watch(path, recursive: true);
+            Watch(path, recursive: false);
+        }
+
+        Send(OpCode.Multi, Sets());
+    }
+
+    // Fills one folder, in about three times.
+    private void Crowd()
+    {
+        Send(OpCode.Create, RequestBody.Create(Folder + "/c", ""));
+        for (int i = 0; i < 9; i++)
+        {
+            Send(OpCode.Multi, Creates(Limits.Znodes, flags: 2, Folder + "/c"));
+        }
+    }
+
     private void Watch(string path, bool recursive)
     {
         var w = new JuteWriter(64);
@@ -200,8 +258,11 @@ internal sealed partial class SimHostile
 
     private string Name() => Deep + "/" + _random.Below(20).ToString(CultureInfo.InvariantCulture);
 
-    private static byte[] Creates(int count, int flags) => RequestBody.Multi([.. Enumerable.Range(0, count).Select(
-        _ => (OpCode.Create, RequestBody.Create(Deep + "/s", "d", flags)))]);
+    private static byte[] Creates(int count, int flags, string folder = Deep) => RequestBody.Multi(
+        [.. Enumerable.Repeat((OpCode.Create, RequestBody.Create(folder + "/s", "d", flags)), count)]);
+
+    private static byte[] Sets() =>
+        RequestBody.Multi([.. Enumerable.Repeat((OpCode.SetData, RequestBody.Set(Deep, "", -1)), Limits.Znodes)]);
 
     private static byte[] WithList(string path, int entries)
     {

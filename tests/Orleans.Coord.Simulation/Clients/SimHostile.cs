@@ -60,7 +60,6 @@ internal sealed partial class SimHostile : ISimClient
     {
         if (connection == _connection)
         {
-            _world.Harm!.OnCut(reason);
             Drop();
         }
     }

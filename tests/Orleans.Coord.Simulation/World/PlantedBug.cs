@@ -31,6 +31,8 @@ public enum PlantedBug
     NeverResend,
     ReadLocally,
     ApplyAll,
+    ReadAll,
+    CutAll,
     AdmitOldGeneration,
     AdmitOutOfOrder,
     ExpireMoved,
@@ -63,7 +65,8 @@ public static class PlantedBugs
 {
     /// <summary>Whether only hostile clients can bring it to light.</summary>
     public static bool NeedsHostiles(this PlantedBug bug) =>
-        bug is PlantedBug.IgnoreBudget or PlantedBug.KeepAllResults or PlantedBug.ReviveEnding or PlantedBug.ApplyAll;
+        bug is PlantedBug.IgnoreBudget or PlantedBug.KeepAllResults or PlantedBug.ReviveEnding or PlantedBug.ApplyAll
+            or PlantedBug.ReadAll or PlantedBug.CutAll;
 
     internal static RaftFaults InRaft(this PlantedBug bug) => Named<RaftFaults>(bug);
 

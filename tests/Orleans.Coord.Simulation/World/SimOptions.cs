@@ -254,6 +254,15 @@ public sealed record SimOptions
     /// <summary>The work after which a turn applies no further entry, where hostile clients are.</summary>
     internal static long TinyApplyWork => 3_000;
 
+    /// <summary>What requests may take of a turn, where hostile clients are.</summary>
+    internal static long TinyTurnWork => 40_000;
+
+    /// <summary>The longest reply, where hostile clients are.</summary>
+    internal static int TinyReplyBytes => 8_000;
+
+    /// <summary>The watches of one session, where hostile clients are.</summary>
+    internal static int TinyWatches => 60;
+
     /// <summary>How much history a member has: small blocks, so that they are used again and again.</summary>
     internal ChangeLimits HistoryLimits => new()
     {
@@ -290,8 +299,11 @@ public sealed record SimOptions
         Faults = Bug.InReplica(),
         EntryLimits = Hostiles > 0 ? TinyLimits : null,
         AlwaysPrefetch = true,
-        MaxEntryEvents = Hostiles > 0 ? 64 : null,
+        MaxEntryEvents = Hostiles > 0 ? 15 : null,
         ApplyWork = Hostiles > 0 ? TinyApplyWork : long.MaxValue,
+        TurnWork = Hostiles > 0 ? TinyTurnWork : ReadBudget.DefaultTurnWork,
+        MaxReplyBytes = Hostiles > 0 ? TinyReplyBytes : 64 << 20,
+        Watches = Hostiles > 0 ? new() { MaxOfSession = TinyWatches } : new(),
         HeavyWriteZnodes = Hostiles > 0 ? 6 : CoordLimits.HeavyWriteZnodes,
         DigestEvery = 8,
         MaxEntryBytes = EntryBytes,

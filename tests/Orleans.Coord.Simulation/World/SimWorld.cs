@@ -82,7 +82,7 @@ public sealed class SimWorld
     public SimFigures Figures => new(
         Log.Applied, Log.Elections, Replies.Checked, Replies.Repeated, Registers.Operations, Locks.Taken, Changes.Told,
         Changes.Lost, Trace.Count, NowUs / 1000, Harm?.Refusals ?? new Dictionary<CoordErrorCode, int>(),
-        Harm?.LongEnds ?? 0, Harm?.Cuts ?? 0);
+        Harm?.LongEnds ?? 0, Harm?.Limits ?? []);
 
     internal SimScheduler Time { get; } = new();
 
@@ -355,8 +355,8 @@ public sealed class SimWorld
 /// <param name="VirtualMs">Virtual time.</param>
 /// <param name="Refusals">How often hostile clients were refused, by code.</param>
 /// <param name="LongEnds">Entries after which the end of a session went on.</param>
-/// <param name="Cuts">Hostile clients that were cut because they watched for too much.</param>
+/// <param name="Limits">The reasons for which a limit has refused or cut a hostile client.</param>
 public readonly record struct SimFigures(
     long Entries, int Elections, int Replies, int Repeats, int RegisterOps, int LocksTaken, int Changes,
     int HistoriesLost, long Events, long VirtualMs,
-    IReadOnlyDictionary<CoordErrorCode, int> Refusals, int LongEnds, int Cuts);
+    IReadOnlyDictionary<CoordErrorCode, int> Refusals, int LongEnds, IReadOnlyCollection<string> Limits);

@@ -103,6 +103,8 @@ internal sealed class OrleansHost : ISiloHost
 
     public PeerCounters? LinkCounters => _siloLinks?.Counters;
 
+    public long GrainRefusals => _replicas.Refusals.Count;
+
     public bool? IsLinkedTo(ReplicaId member) => _siloLinks?.IsLinkedTo(member);
 
     public bool? IsStorageAnswering => _store?.IsAnswering;
@@ -282,6 +284,7 @@ internal sealed class OrleansHost : ISiloHost
             return;
         }
 
+        silo.Configure<SiloConnectionOptions>(OrleansPorts.PaceHandshakes);
         silo.UseTls(tls.Current.Options.Certificate, options =>
         {
             options.RemoteCertificateMode = RemoteCertificateMode.RequireCertificate;

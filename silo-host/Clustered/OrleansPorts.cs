@@ -48,6 +48,14 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
         }));
     }
 
+    /// <summary>Limits what TLS handshakes cost. Must come right before TLS.</summary>
+    public static void PaceHandshakes(SiloConnectionOptions options)
+    {
+        // Each port has turns of its own, so that strangers at the port for clients do not delay silos.
+        options.ConfigureSiloInboundConnection(builder => Pace(builder, HandshakePace.NewTurns()));
+        options.ConfigureGatewayInboundConnection(builder => Pace(builder, HandshakePace.NewTurns()));
+    }
+
     /// <summary>Notes which connections belong to silos and clients. Must come after TLS.</summary>
     public void Recognise(SiloConnectionOptions options)
     {
@@ -56,6 +64,21 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
         options.ConfigureGatewayInboundConnection(
             builder => builder.Use(next => connection => ServeClientAsync(connection, next)));
     }
+
+    private static void Pace(IConnectionBuilder builder, SemaphoreSlim turns) => builder.Use(next => async connection =>
+    {
+        var input = new HandshakeReader(connection.Transport.Input, turns, connection.ConnectionClosed);
+        connection.Transport = new Paced(input, connection.Transport.Output);
+        connection.Features.Set(input);
+        try
+        {
+            await next(connection);
+        }
+        finally
+        {
+            input.EndHandshake();
+        }
+    });
 
     private void Guard(IConnectionBuilder builder) => builder.Use(next => async connection =>
     {
@@ -94,6 +117,7 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
             }
             else
             {
+                replicas.Refusals.Add();
                 TooManyClients(logger, connection.RemoteEndPoint);
                 connection.Abort();
             }
@@ -107,6 +131,7 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
     // Waits for Orleans' greeting, and leaves it for Orleans. It comes after its length in four bytes.
     private async Task<bool> GreetsAsync(ConnectionContext connection)
     {
+        connection.Features.Get<HandshakeReader>()?.EndHandshake();
         PipeReader input = connection.Transport.Input;
         using var patience = new CancellationTokenSource(_patience);
         try
@@ -147,6 +172,7 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
         {
             if (seconds >= LongestSeconds(notReading))
             {
+                replicas.Refusals.Add();
                 NotReading(logger, connection.RemoteEndPoint, seconds);
                 connection.Abort();
                 break;

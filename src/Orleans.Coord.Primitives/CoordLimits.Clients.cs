@@ -17,10 +17,7 @@ public static partial class CoordLimits
     [Limit(LimitTopic.Clients, "bytes", "`AUTHFAILED`, and the connection is closed")]
     public const int MaxCredentialsBytes = 64 * 1024;
 
-    /// <summary>
-    /// What a client or another member sends during a TLS handshake, with its certificates. Orleans' own ports have
-    /// only OpenSSL's limits.
-    /// </summary>
+    /// <summary>What a client or another member sends during a TLS handshake, with its certificates.</summary>
     [Limit(LimitTopic.Clients, "bytes", "The connection is closed")]
     public const int MaxTlsHandshakeBytes = 32 * 1024;
 

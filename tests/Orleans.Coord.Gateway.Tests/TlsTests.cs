@@ -87,7 +87,7 @@ public sealed class TlsTests : IDisposable
         byte[] buffer = new byte[CoordLimits.MaxTlsHandshakeBytes];
         await using var transport = new TransportStream(new MemoryStream([.. buffer, 0]), socket, turns: null);
         await transport.ReadExactlyAsync(buffer);
-        await Assert.ThrowsAsync<AuthenticationException>(() => transport.ReadAsync(buffer).AsTask());
+        await Assert.ThrowsAsync<IOException>(() => transport.ReadAsync(buffer).AsTask());
     }
 
     [Theory]

@@ -4,6 +4,7 @@
 import contextlib
 import logging
 import os
+import re
 import select
 import shutil
 import socket
@@ -201,12 +202,26 @@ def test_no_download(tls):
             assert not select.select([bait], [], [], 0)[0], f"port {port} has fetched {url}"
 
 
+def test_long_handshake(tls):
+    """the ports for clients, silos and Orleans clients end a handshake that is too long"""
+    # Four records of 16 KiB. The first one announces a hello of 128 KiB, so OpenSSL would wait for more.
+    records = 4 * (bytes.fromhex("160301400001020000") + bytes(16 * 1024 - 4))
+    for port in (tls.port, *tls.orleans_ports):
+        with socket.create_connection((servers.HOST, port), zkwire.DEADLINE) as stranger:
+            with contextlib.suppress(ConnectionError):
+                stranger.sendall(records)
+                while stranger.recv(100):
+                    pass
+    for part in ("Orleans.Coord.Gateway", "Orleans.Connections.Security"):
+        suite.eventually(lambda: re.search(f"{part}.*handshake is too long", tls.server.log.read_text()), part)
+
+
 def main():
     logging.getLogger("kazoo").addHandler(logging.NullHandler())
     options = suite.arguments(__doc__).parse_args()
     report = suite.Report("tls")
     tests = [test_kazoo, test_kazoo_large, test_stranger, test_unified, test_openssl, test_log, test_java,
-             test_half_handshakes, test_no_download]
+             test_half_handshakes, test_no_download, test_long_handshake]
     if options.server != "coord":
         for test in tests:
             report.add("SKIP", test.__doc__, "our settings")

@@ -11,9 +11,7 @@ internal sealed class TlsAcceptor(ClientTlsOptions options, Action<string> compl
     // The first byte of TLS's hello. As the first byte of a frame's length it would mean hundreds of megabytes.
     private const byte HelloByte = 0x16;
 
-    // A handshake takes a processor for a millisecond or two. Thousands at once would keep all threads busy, and other
-    // clients waiting.
-    private static readonly SemaphoreSlim _turns = new(Math.Max(1, Environment.ProcessorCount / 2));
+    private static readonly SemaphoreSlim _turns = HandshakePace.NewTurns();
 
     private readonly TlsMaterial _material = new(options, complain);
 

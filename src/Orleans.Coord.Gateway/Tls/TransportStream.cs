@@ -1,25 +1,23 @@
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
-using System.Security.Authentication;
 
 namespace Orleans.Coord.Gateway;
 
 /// <summary>What TLS runs on.</summary>
 /// <param name="input">What the client sends.</param>
 /// <param name="socket">Takes what is written.</param>
-/// <param name="turns">
-/// Limits how many handshakes compute at the same time. TLS does so between two reads. Null for no limit.
-/// </param>
+/// <param name="turns">See <see cref="HandshakePace"/>.</param>
 internal sealed class TransportStream(Stream input, Socket socket, SemaphoreSlim? turns) : Stream
 {
     // TLS reads key updates in a loop without returning. Other sockets of this thread must not wait for that.
     private const int BytesInARow = 16 * 1024;
 
     private readonly Lock _lock = new();
-    private bool _shakesHands = true;
-    private bool _hasTurn;
 
-    // The bytes of the whole handshake. After it, the bytes that were read since the last wait.
+    // Null after the handshake.
+    private HandshakePace? _pace = new(turns);
+
+    // The bytes that were read since the last wait.
     private int _bytes;
     private bool _decrypts;
     private Action? _deferred;
@@ -45,7 +43,9 @@ internal sealed class TransportStream(Stream input, Socket socket, SemaphoreSlim
 
     /// <inheritdoc/>
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
-        _shakesHands ? ReadInTurnAsync(buffer, cancellationToken) : ReadRecordsAsync(buffer, cancellationToken);
+        _pace is { } pace
+            ? ReadInTurnAsync(pace, buffer, cancellationToken)
+            : ReadRecordsAsync(buffer, cancellationToken);
 
     /// <inheritdoc/>
     public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
@@ -61,7 +61,7 @@ internal sealed class TransportStream(Stream input, Socket socket, SemaphoreSlim
             ValueTask<int> sent = socket.SendAsync(buffer, SocketFlags.None, cancellationToken);
             if (!sent.IsCompleted)
             {
-                EndTurn();
+                _pace?.EndTurn();
             }
 
             buffer = buffer[await sent..];
@@ -95,8 +95,8 @@ internal sealed class TransportStream(Stream input, Socket socket, SemaphoreSlim
     /// <summary>The handshake is over. From now on there is no limit.</summary>
     public void EndHandshake()
     {
-        EndTurn();
-        (_shakesHands, _bytes) = (false, 0);
+        _pace?.EndTurn();
+        _pace = null;
     }
 
     /// <summary>TLS may decrypt from now on, until it reads again or <see cref="EndDecrypting"/> is called.</summary>
@@ -131,26 +131,13 @@ internal sealed class TransportStream(Stream input, Socket socket, SemaphoreSlim
         }
     }
 
-    // Waits for the client without a turn. So a client that says nothing more holds up nobody.
-    private async ValueTask<int> ReadInTurnAsync(Memory<byte> buffer, CancellationToken cancellationToken)
+    private async ValueTask<int> ReadInTurnAsync(
+        HandshakePace pace, Memory<byte> buffer, CancellationToken cancellationToken)
     {
-        EndTurn();
+        pace.EndTurn();
         int count = await input.ReadAsync(buffer, cancellationToken);
-        _bytes += count;
-        if (_bytes > CoordLimits.MaxTlsHandshakeBytes)
-        {
-            throw new AuthenticationException(
-                $"it sent more than {CoordLimits.MaxTlsHandshakeBytes} bytes, probably too many certificates");
-        }
-
-        // This thread may poll other clients' sockets.
-        await Task.Yield();
-        if (turns is not null)
-        {
-            await turns.WaitAsync(cancellationToken);
-            _hasTurn = true;
-        }
-
+        pace.Count(count);
+        await pace.BeginTurnAsync(cancellationToken);
         return count;
     }
 
@@ -170,14 +157,5 @@ internal sealed class TransportStream(Stream input, Socket socket, SemaphoreSlim
         _bytes += count;
         BeginDecrypting();
         return count;
-    }
-
-    private void EndTurn()
-    {
-        if (_hasTurn)
-        {
-            _hasTurn = false;
-            turns!.Release();
-        }
     }
 }

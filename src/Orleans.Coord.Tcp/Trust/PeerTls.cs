@@ -76,11 +76,10 @@ internal sealed class PeerTls(PeerCertificates certificates)
         }
     }
 
-    // A stranger chooses how long its certificates take to check. So their size is limited, and the thread that polls
-    // other sockets does not check them.
     private sealed class StrangerStream(Socket socket) : NetworkStream(socket, ownsSocket: true)
     {
-        private int _bytes;
+        // The port has only few strangers at a time, so they need not take turns.
+        private readonly HandshakePace _pace = new(turns: null);
 
         public bool IsTrusted { get; set; }
 
@@ -90,10 +89,9 @@ internal sealed class PeerTls(PeerCertificates certificates)
         private async ValueTask<int> ReadHandshakeAsync(Memory<byte> buffer, CancellationToken cancellationToken)
         {
             int count = await base.ReadAsync(buffer, cancellationToken);
-            _bytes += count;
-            await Task.Yield();
-            return _bytes <= CoordLimits.MaxTlsHandshakeBytes ? count
-                : throw new InvalidDataException("its TLS handshake is too long. Give it fewer certificates");
+            _pace.Count(count);
+            await _pace.BeginTurnAsync(cancellationToken);
+            return count;
         }
     }
 }

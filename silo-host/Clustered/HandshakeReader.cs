@@ -1,0 +1,56 @@
+using System.Buffers;
+using System.IO.Pipelines;
+
+namespace Orleans.Coord.SiloHost.Clustered;
+
+/// <summary>What TLS reads at one of Orleans' ports. Limits its handshake, and then only passes the bytes on.</summary>
+/// <param name="inner">What the other side sends.</param>
+/// <param name="turns">See <see cref="HandshakePace"/>.</param>
+/// <param name="closed">Cancelled when the connection ends, so that it leaves the line for a turn.</param>
+internal sealed class HandshakeReader(PipeReader inner, SemaphoreSlim turns, CancellationToken closed) : PipeReader
+{
+    // Null after the handshake.
+    private HandshakePace? _pace = new(turns);
+    private ReadOnlySequence<byte> _given;
+    private long _taken;
+
+    /// <summary>The handshake is over, or has failed. From now on there is no limit.</summary>
+    public void EndHandshake()
+    {
+        _pace?.EndTurn();
+        (_pace, _given) = (null, default);
+    }
+
+    public override ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default) =>
+        _pace is { } pace ? ReadInTurnAsync(pace, cancellationToken) : inner.ReadAsync(cancellationToken);
+
+    public override bool TryRead(out ReadResult result)
+    {
+        result = default;
+        return _pace is null && inner.TryRead(out result);
+    }
+
+    public override void AdvanceTo(SequencePosition consumed) => AdvanceTo(consumed, consumed);
+
+    public override void AdvanceTo(SequencePosition consumed, SequencePosition examined)
+    {
+        _taken = _pace is null ? 0 : _given.Slice(0, consumed).Length;
+        inner.AdvanceTo(consumed, examined);
+    }
+
+    public override void CancelPendingRead() => inner.CancelPendingRead();
+
+    public override void Complete(Exception? exception = null) => inner.Complete(exception);
+
+    // Only what TLS has taken counts, because a trusted client may send large calls right behind its handshake.
+    private async ValueTask<ReadResult> ReadInTurnAsync(HandshakePace pace, CancellationToken cancellationToken)
+    {
+        pace.EndTurn();
+        pace.Count(_taken);
+        ReadResult read = await inner.ReadAsync(cancellationToken);
+        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, closed);
+        await pace.BeginTurnAsync(patience.Token);
+        _given = read.Buffer;
+        return read;
+    }
+}

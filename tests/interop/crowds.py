@@ -149,7 +149,7 @@ def main():
     report = suite.Report("crowds")
     extra = [*SETTINGS, *options.set]
     attacks = [unread_output, unfinished_requests, all_watches, large_reads, lists_with_data, large_writes, words]
-    for name, members in (("one silo", [servers.Server("coord", extra)]), ("three silos", servers.silos(3, extra))):
+    for name, members in hostile.groups(extra):
         hostile.run_group(report, options.match, hostile.Group(name, members, long=True), attacks)
     sys.exit(report.finish())
 

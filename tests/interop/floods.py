@@ -12,9 +12,10 @@ import hostile
 import servers
 import suite
 import zkwire
+from hostile import check, create_with
 
 SECONDS = 3
-CHECK, GET_EPHEMERALS, CREATE_IF_NOT_EXISTS, PING = 13, 103, 502, 11
+GET_EPHEMERALS, CREATE_IF_NOT_EXISTS, PING = 103, 502, 11
 DEEP = "/deep" + "/d" * 250
 FLOODS = []
 
@@ -65,19 +66,6 @@ def send_for_a_while(batches):
 def ensure(client, path, data=b""):
     """Creates a znode. Returns False if another client has done that."""
     return client.call(zkwire.create(path, data)).error == 0
-
-
-def acl(entries):
-    return zkwire.vector([zkwire.integer(rights) + zkwire.text(scheme) + zkwire.text(identity)
-                          for rights, scheme, identity in entries])
-
-
-def create_with(operation, path, entries):
-    return operation, zkwire.text(path) + zkwire.buffer(b"") + acl(entries) + zkwire.integer(0)
-
-
-def check(path):
-    return CHECK, zkwire.text(path) + zkwire.integer(-1)
 
 
 @flood("pings")
@@ -288,7 +276,7 @@ def main():
     options = suite.arguments(__doc__.splitlines()[0]).parse_args()
     report = suite.Report("floods")
     extra = [servers.LONG_SESSIONS, *options.set]
-    for name, members in (("one silo", [servers.Server("coord", extra)]), ("three silos", servers.silos(3, extra))):
+    for name, members in hostile.groups(extra):
         hostile.run_group(report, options.match, hostile.Group(name, members, long=True, errands=ERRANDS),
                           [*FLOODS, unread_replies])
     sys.exit(report.finish())

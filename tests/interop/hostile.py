@@ -32,8 +32,8 @@ import suite
 import zkwire
 
 MULTI_READ, FILTERED_LIST, LIST_WITH_DATA, LIST_RECURSIVE, ADD_WATCH = 22, 500, 506, 507, 106
-REMOVE_RECURSIVE, RECONFIG = 503, 16
-BAD_ARGUMENTS, NOT_EMPTY, THROTTLED, AUTH_FAILED = -8, -111, -127, -115
+REMOVE_RECURSIVE, RECONFIG, CHECK = 503, 16, 13
+BAD_ARGUMENTS, NOT_EMPTY, INVALID_ACL, AUTH_FAILED, THROTTLED = -8, -111, -114, -115, -127
 
 
 def stated_mib(what="**all together**"):
@@ -73,7 +73,7 @@ class Group:
             for member in self.members:
                 member.wait_ready()
             self._pids = [member.pid for member in self.members]
-            self.neighbour = Neighbour(self.members[-1].port, self._errands)
+            self.neighbour = Neighbour(self.members[-1].port, self._errands, pause=0.02 if self.long else 0.1)
             yield self
         finally:
             for member in self.members:
@@ -116,11 +116,12 @@ class Neighbour:
 
     _count = itertools.count()
 
-    def __init__(self, port, errands=()):
+    def __init__(self, port, errands=(), pause=0.02):
         context = multiprocessing.get_context("fork")
         self.path = f"/neighbour-{port}-{next(self._count)}"
         self._acknowledged = context.Value("q", 0)
         self._errands = errands
+        self._pause = pause
         self._worst = context.Array("d", 1 + len(errands))
         self._stop = context.Event()
         self._failure = context.SimpleQueue()
@@ -138,7 +139,7 @@ class Neighbour:
                 steps = errand(zkwire.Client(port), f"{self.path}-{number}", port)
                 next(steps)
                 threading.Thread(target=self._repeat, args=(number, steps), daemon=True).start()
-            while not self._stop.wait(0.02):
+            while not self._stop.wait(self._pause):
                 self._step(client, self._acknowledged.value + 1)
             client.close()
         except Exception as failure:  # told by whoever asks
@@ -204,6 +205,19 @@ def auth(identity):
     return zkwire.AUTH, zkwire.integer(0) + zkwire.text("digest") + zkwire.buffer(identity)
 
 
+def acl(entries):
+    return zkwire.vector([zkwire.integer(rights) + zkwire.text(scheme) + zkwire.text(identity)
+                          for rights, scheme, identity in entries])
+
+
+def create_with(operation, path, entries):
+    return operation, zkwire.text(path) + zkwire.buffer(b"") + acl(entries) + zkwire.integer(0)
+
+
+def check(path):
+    return CHECK, zkwire.text(path) + zkwire.integer(-1)
+
+
 def set_watches(paths):
     return zkwire.SET_WATCHES, (struct.pack(">q", 0) + zkwire.vector([])
                                 + zkwire.vector([zkwire.text(path) for path in paths]) + zkwire.vector([]))
@@ -245,6 +259,53 @@ def attack_huge_reply(group):
     assert client.call(list_with_data("/many")).error == BAD_ARGUMENTS
     client.close()
     return f"{before} MiB before, {group.resident_mib()} after"
+
+
+def attack_long_paths(group):
+    """thousands of children under the longest path make no entry that cannot be applied"""
+    client = group.client()
+    assert client.call(zkwire.create("/" + "p" * 1_000_000)).error == BAD_ARGUMENTS
+    parent = "/" + "p" * 16_000
+    client.must(zkwire.create(parent))
+    portions = [[f"{parent}/{number}" for number in range(first, first + 60)] for first in range(0, 2160, 60)]
+    owner = group.client(1)
+    for paths in portions if group.long else portions[:12]:
+        owner.must(zkwire.multi(*(zkwire.create(path, b"", zkwire.EPHEMERAL) for path in paths)))
+    remove = REMOVE_RECURSIVE, zkwire.text(parent) + zkwire.integer(-1)
+    assert client.call(remove).error == NOT_EMPTY
+    owner.close()
+    suite.eventually(lambda: client.call(remove).error == 0, "the session's znodes to be gone")
+    client.close()
+    assert group.figure("coord_refused_writes") >= 2
+    suite.eventually(lambda: "too many znodes (MaxWriteZnodes)" in group.members[0].log.read_text(), "the log's reason")
+
+
+def attack_judgements(group):
+    """a client with many identities checks a znode with a long access control list, thousands of times in one multi"""
+    def create(entries):
+        listed = [(31, "digest", f"user{number}:" + "x" * 27) for number in range(entries)] + [(31, "world", "anyone")]
+        return create_with(zkwire.CREATE, "/judged", listed)
+
+    client = group.client()
+    assert client.call(create(16_000)).error == INVALID_ACL
+    client.must(create(900))
+    client.send(*(auth(b"other%d:secret" % number) for number in range(50)))
+    assert {client.receive_reply().error for _ in range(50)} == {0}
+    client.must(zkwire.multi(*[check("/judged")] * 19_000))
+    client.must(zkwire.delete("/judged"))
+    client.close()
+
+
+def attack_quota_statistics(group):
+    """a multi creates and deletes the statistics of a large subtree's quota, thousands of times"""
+    client = group.client()
+    fill(client, "/counted", 20_000 if group.long else 2000)
+    quota = "/zookeeper/quota/counted"
+    client.must(zkwire.create(quota))
+    client.must(zkwire.create(quota + "/zookeeper_limits", b"count=1000000"))
+    statistics = quota + "/zookeeper_stats"
+    client.must(zkwire.multi(*[zkwire.create(statistics), zkwire.delete(statistics)] * 4000))
+    client.close()
 
 
 def attack_long_work(group):
@@ -412,9 +473,7 @@ def attack_long_lists_watched(group):
     client.must(zkwire.create("/listed"))
     for name in "ab":
         entries = [(31, "digest", f"{name}{number}:" + "x" * 27) for number in range(900)] + [(31, "world", "anyone")]
-        acl = zkwire.vector([zkwire.integer(rights) + zkwire.text(scheme) + zkwire.text(identity)
-                             for rights, scheme, identity in entries])
-        client.must((zkwire.CREATE, zkwire.text(f"/listed/{name}") + zkwire.buffer(b"") + acl + zkwire.integer(0)))
+        client.must(create_with(zkwire.CREATE, f"/listed/{name}", entries))
     watchers = [group.client(number) for number in range(20)]
     for watcher in watchers:
         watcher.send(*(auth(b"user%d:secret" % number) for number in range(60)))
@@ -570,6 +629,12 @@ def attacks():
     return sorted(found, key=lambda attack: attack.__code__.co_firstlineno)
 
 
+def groups(extra):
+    """The names and members of the groups that take the long attacks."""
+    return (("one silo", [servers.Server("coord", extra)]), ("three members", servers.ensemble(3, extra)),
+            ("three silos", servers.silos(3, extra)))
+
+
 def run_group(report, match, group, among=None):
     chosen = [attack for attack in among or attacks() if match.lower() in f"{group.name}: {attack.__doc__}".lower()]
     if not chosen:
@@ -631,9 +696,9 @@ def _survived(group):
 
 # Attacks that need a server of their own.
 
-def test_few_descriptors():
+def test_few_descriptors(host="orleans"):
     """one silo with few descriptors: silent connections neither stop it nor keep clients out"""
-    with servers.Server("coord", ["Coord:SegmentBytes=4194304", "Coord:SnapshotLogBytes=1048576"],
+    with servers.Server("coord", ["Coord:SegmentBytes=4194304", "Coord:SnapshotLogBytes=1048576", f"Coord:Host={host}"],
                         descriptors=400) as server:
         client = zkwire.Client(server.port)
         silent = []
@@ -784,9 +849,9 @@ def test_secrets():
             process.wait(zkwire.DEADLINE)
 
 
-def test_removed_directory():
+def test_removed_directory(host="orleans"):
     """a silo whose data directory is removed acknowledges nothing more, and stops with a clear sentence"""
-    with servers.Server("coord") as server:
+    with servers.Server("coord", [f"Coord:Host={host}"]) as server:
         client = zkwire.Client(server.port)
         client.must(zkwire.create("/kept"))
         shutil.rmtree(server.data)
@@ -799,9 +864,20 @@ def test_removed_directory():
         assert "was deleted while this process wrote to it" in server.log_tail(), server.log_tail()
 
 
-def large_writes():
+def without_orleans():
+    """the standalone host withstands a lack of descriptors too, and notices a removed data directory"""
+    test_few_descriptors("standalone")
+    test_removed_directory("standalone")
+
+
+def large_writes_on_silos():
+    """three Orleans silos that allow 30 MiB: clients that write 29 MB each, again and again, cut nobody off"""
+    return large_writes(servers.silos)
+
+
+def large_writes(make=servers.ensemble):
     """three members that allow 30 MiB: clients that write 29 MB each, again and again, cut nobody off"""
-    group = Group("three members", servers.ensemble(3, [
+    group = Group("three members", make(3, [
         *SETTINGS, "Coord:MaxFrameBytes=31457280", "Coord:SegmentBytes=268435456"]), long=False)
     with group.running():
         clients = [group.client(number) for number in range(4)]
@@ -832,7 +908,7 @@ def test_large_frames():
 def main():
     parser = suite.arguments(__doc__.splitlines()[0])
     parser.add_argument("--long", action="store_true",
-                        help="more of everything, three members without Orleans, and replicas in PostgreSQL")
+                        help="more of everything, one silo, three members without Orleans, replicas in PostgreSQL")
     options = parser.parse_args()
     report = suite.Report("hostile")
     if options.server != "coord":
@@ -840,14 +916,14 @@ def main():
         print(suite.summary(0, 0, 1))
         sys.exit(0)
     extra = [*SETTINGS, *options.set]
-    run_group(report, options.match, Group("one silo", [servers.Server("coord", extra)], options.long))
     if options.long:
+        run_group(report, options.match, Group("one silo", [servers.Server("coord", extra)], options.long))
         run_group(report, options.match, Group("three members", servers.ensemble(3, extra), options.long))
     run_group(report, options.match, Group("three Orleans silos", servers.silos(3, extra), options.long))
     if options.long:
         run_in_database(report, options.match, extra)
-        suite.run_tests(report, options.match,
-                        [through_orleans, orleans_clients_that_do_not_read, orleans_floods, large_writes])
+        suite.run_tests(report, options.match, [through_orleans, orleans_clients_that_do_not_read, orleans_floods,
+                                                large_writes, large_writes_on_silos, without_orleans])
     suite.run_tests(report, options.match, suite.tests_of(sys.modules[__name__]))
     sys.exit(report.finish())
 

@@ -133,11 +133,14 @@ def on_each_server(options, report, run, **settings):
 class Writer(threading.Thread):
     """Creates numbered znodes through one member after the other in one session, and records the acknowledged ones."""
 
+    # With an earlier writer's names, a lost write would go unnoticed.
+    _count = itertools.count()
+
     def __init__(self, ensemble, start):
         super().__init__(daemon=True)
         self.ensemble = ensemble
         self.port = itertools.cycle(ensemble.ports[start:] + ensemble.ports[:start])
-        self.name_prefix = f"/w{start}-"
+        self.name_prefix = f"/w{next(self._count)}-"
         self.acknowledged = []
         self.problems = []
         self.stopping = False
@@ -165,8 +168,8 @@ class Writer(threading.Thread):
                         return
                     self.acknowledged.append(path)
                     number += 1
-                    # A write is under way most of the time, and the machine is left to the members.
-                    time.sleep(0.003)
+                    # At first a write is under way most of the time. Later, members that start need the machine.
+                    time.sleep(0.003 if number < 150 else 0.05)
             except (OSError, zkwire.Disconnected):
                 pass
             client.abort()
@@ -212,15 +215,22 @@ def test_modes(ensemble):
         client.close()
 
 
-def test_kill_leader(ensemble):
-    """kill -9 of the leader under load, three times: no session and no acknowledged write lost"""
+def test_kill_leader(ensemble, times=1):
+    """kill -9 of the leader under load: no session and no acknowledged write lost"""
     def disturb():
-        for _ in range(3):
+        for _ in range(times):
             ensemble.kill(ensemble.leader())
             ensemble.wait(ensemble.all_serve, "the killed member to come back")
     return under_load(ensemble, disturb)
 
 
+@suite.long_only
+def test_kill_leaders(ensemble):
+    """the same three times in a row"""
+    return test_kill_leader(ensemble, 3)
+
+
+@suite.long_only
 def test_kill_follower(ensemble):
     """kill -9 of a follower under load"""
     def disturb():
@@ -249,9 +259,11 @@ def test_stop_and_start_all(ensemble):
 
 
 def main():
-    options = suite.arguments(__doc__).parse_args()
+    parser = suite.arguments(__doc__)
+    parser.add_argument("--long", action="store_true", help="also more kills")
+    options = parser.parse_args()
     report = suite.Report("ensemble")
-    tests = [test for name, test in globals().items() if name.startswith("test_")]
+    tests = suite.tests_of(sys.modules[__name__], options.long)
     if options.server != "coord":
         for test in tests:
             report.add("SKIP", test.__doc__, "our own ensemble")

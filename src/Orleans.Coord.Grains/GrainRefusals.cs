@@ -34,7 +34,7 @@ public sealed partial class GrainRefusals
     /// <summary>Logs one that the replica counts itself.</summary>
     internal void Log(string reason)
     {
-        if (IsNews(reason))
+        if (IsNews(reason, MostLines))
         {
             Refused(Logger, reason);
         }
@@ -43,13 +43,14 @@ public sealed partial class GrainRefusals
     /// <summary>Logs that the replica has failed to serve a session. The replica counts that itself.</summary>
     internal void LogFault(string reason)
     {
-        if (IsNews(reason))
+        // Refusals cannot use up the lines for faults.
+        if (IsNews(reason, 2 * MostLines))
         {
             Fault(Logger, reason);
         }
     }
 
-    private bool IsNews(string reason)
+    private bool IsNews(string reason, int mostLines)
     {
         lock (_logged)
         {
@@ -59,7 +60,7 @@ public sealed partial class GrainRefusals
                 _logged.Clear();
             }
 
-            return _logged.Count < MostLines && _logged.Add(reason);
+            return _logged.Count < mostLines && _logged.Add(reason);
         }
     }
 

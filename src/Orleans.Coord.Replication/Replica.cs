@@ -55,12 +55,12 @@ public sealed class Replica
         _features = new FeatureAgreement(core, _links);
         _divergence = new DivergenceWatch(core, _links);
         var proposals = new Proposals(core, _features, _divergence, _forwarding);
-        _committed = new CommittedEntries(core, proposals, Apply);
+        var budget = new ReadBudget(core.Options.TurnWork);
+        _committed = new CommittedEntries(core, proposals, budget, Apply);
         _membership = new MembershipSteering(core, proposals, log.LastIndex);
         _reaping = new Reaping(core, proposals);
 
         var authenticator = new Authenticator(core.Options.Authentication, core.Options.PasswordSecret);
-        var budget = new ReadBudget(core.Options.TurnWork);
         var barriers = new Barriers(core);
         _table = new ClientTable(core);
         _table.NoteIdsInUse();

@@ -156,6 +156,21 @@ public sealed class PartsTests
     }
 
     [Fact]
+    public void Refused_requests_are_logged_once_in_a_row_and_leave_lines_for_faults()
+    {
+        var lines = new TestLog();
+        var log = new ConnectionLog(lines, maxLinesPerSecond: 4);
+        foreach (string reason in (string[])["one", "one", "two", "one", "two", "one"])
+        {
+            log.RequestRefused(_client, reason);
+        }
+
+        log.Fault(_client, "a defect");
+        Assert.Equal([124, 124, 118], lines.Lines.Select(line => line.Id));
+        Assert.True(lines.Has(124, "two"));
+    }
+
+    [Fact]
     public void Lines_that_nobody_wants_take_no_room_and_are_not_told_of()
     {
         var lines = new TestLog { Least = LogLevel.Information };

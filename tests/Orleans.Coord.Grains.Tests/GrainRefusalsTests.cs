@@ -22,6 +22,8 @@ public sealed class GrainRefusalsTests : ILogger
 
         Assert.Equal(2_000, refusals.Count);
         Assert.InRange(_lines.Count, 2, 200);
+        refusals.LogFault("a defect");
+        Assert.Equal(422, _lines[^1].Event);
     }
 
     [Theory]

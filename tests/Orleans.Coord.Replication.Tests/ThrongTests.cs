@@ -56,16 +56,18 @@ public sealed class ThrongTests
         var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 1_000_000 });
         TestClient[] clients = Join(silo, 200);
         TestClient grower = silo.Join();
+        TestClient honest = silo.Join();
         grower.AddCreate("/grows");
+        grower.AddCreate("/large", new string('x', 100_000));
         grower.Send();
 
         silo.AutoSync = false;
         grower.AddSet("/grows", new string('x', 100_000));
         grower.Send();
-        foreach (TestClient client in clients)
+        foreach (TestClient client in clients.Append(honest))
         {
             client.Add(OpCode.Check, Check);
-            client.AddGet("/grows");
+            client.AddGet(client == honest ? "/large" : "/grows");
             client.Add(OpCode.Check, Check);
             client.Send();
         }
@@ -73,7 +75,81 @@ public sealed class ThrongTests
         silo.Sync();
         Assert.InRange(clients.Sum(static client => client.Output.Length), 1_000_000, 10_000_000);
         Assert.Contains("between two writes", clients[^1].Closed, StringComparison.Ordinal);
-        Assert.Null(grower.Closed);
+        Assert.Equal((null, null), (grower.Closed, honest.Closed));
+    }
+
+    [Fact]
+    public void Small_reads_between_the_writes_of_many_sessions_take_several_turns_and_close_nobody()
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 200_000 });
+        TestClient[] clients = Join(silo, 100);
+        silo.AutoSync = false;
+        foreach (TestClient client in clients)
+        {
+            client.Add(OpCode.Check, Check);
+            Repeat(25, () => client.AddGet("/"));
+            client.Add(OpCode.Check, Check);
+            client.Send();
+        }
+
+        SyncOnce(silo);
+        Assert.InRange(Unapplied(silo), clients.Length, 2 * clients.Length);
+        silo.Sync();
+        Assert.Equal(0, Unapplied(silo));
+        Assert.All(clients, static client => Assert.Null(client.Closed));
+    }
+
+    [Fact]
+    public void A_line_of_writes_that_never_ends_leaves_time_for_other_sessions_that_wait()
+    {
+        const int Rounds = 20;
+        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 100_000, HeavyWriteZnodes = 400 });
+        TestClient[] clients = Join(silo, 200);
+        (TestClient large, TestClient other) = (silo.Join(), silo.Join());
+        silo.AutoSync = false;
+        large.Add(OpCode.Multi, w => Multi(w, 400, OpCode.Check, _ => Check(w)));
+        large.Send();
+        // The login waits for the write before it.
+        other.Add(OpCode.Check, Check);
+        other.AddAuth("digest", "user:secret");
+        other.Send();
+        foreach (TestClient client in clients)
+        {
+            Repeat(Rounds, () =>
+            {
+                client.Add(OpCode.Multi, w => Multi(w, 2, OpCode.Check, _ => Check(w)));
+                client.AddGet("/");
+            });
+            client.Send();
+        }
+
+        Repeat(6, () => SyncOnce(silo));
+        Assert.Equal(CoordErrorCode.Ok, other.Next().Code);
+        Assert.True(other.HasFrame);
+    }
+
+    [Fact]
+    public void The_identities_of_sessions_that_end_count_for_the_room_in_the_log()
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { HeavyWriteZnodes = 100 });
+        TestClient[] clients = Join(silo, 20);
+        foreach (TestClient client in clients)
+        {
+            client.AddAuth("digest", new string('u', 10_000) + ":secret");
+            Repeat(2, () => client.AddCreate("/owned-", mode: 3));
+            client.Send();
+        }
+
+        silo.AutoSync = false;
+        foreach (TestClient client in clients)
+        {
+            client.Add(OpCode.CloseSession);
+            client.Send();
+        }
+
+        Assert.InRange(Unapplied(silo), 1, 5);
+        silo.Sync();
+        Assert.Equal(0, silo.Replica.Machine.EphemeralCount);
     }
 
     [Fact]
@@ -91,8 +167,7 @@ public sealed class ThrongTests
             clients[i].Send();
         }
 
-        long token = silo.Store.Sync();
-        silo.RawTurn(replica => replica.Persisted(token));
+        SyncOnce(silo);
         Assert.InRange(Unapplied(silo), Room / 4, Room / 2);
         silo.Sync();
         Assert.All(clients, static client => Assert.Equal(CoordErrorCode.Ok, client.Next().Code));
@@ -157,6 +232,20 @@ public sealed class ThrongTests
 
     private static TestClient[] Join(TestSilo silo, int count) =>
         [.. Enumerable.Range(0, count).Select(_ => silo.Join())];
+
+    private static void SyncOnce(TestSilo silo)
+    {
+        long token = silo.Store.Sync();
+        silo.RawTurn(token == 0 ? static _ => { } : replica => replica.Persisted(token));
+    }
+
+    private static void Repeat(int times, Action action)
+    {
+        for (int i = 0; i < times; i++)
+        {
+            action();
+        }
+    }
 
     private static long Unapplied(TestSilo silo) =>
         silo.Replica.Raft.Log.LastIndex.Value - silo.Replica.Machine.LastApplied;

@@ -93,10 +93,14 @@ internal sealed class ConnectionLog(ILogger logger, int maxLinesPerSecond)
         }
     }
 
-    /// <summary>A limit refused a request. A client's row of them takes one line a second.</summary>
+    /// <summary>
+    /// A limit refused a request. A client's row of them takes one line a second. Half of the lines stay for closed
+    /// connections and faults.
+    /// </summary>
     public void RequestRefused(IPEndPoint client, string reason)
     {
-        if (_lastRefused != (client, reason) && MayWrite(LogLevel.Warning))
+        if (_lastRefused != (client, reason) && Volatile.Read(ref _lines) < maxLinesPerSecond / 2
+            && MayWrite(LogLevel.Warning))
         {
             _lastRefused = (client, reason);
             GatewayLog.RequestRefused(logger, client, reason);

@@ -43,6 +43,9 @@ internal struct PendingRequest
     /// <summary>What a large write counts for, in znodes; otherwise 0.</summary>
     public int Znodes;
 
+    /// <summary>What a read weighed when it came, in znodes; otherwise 0.</summary>
+    public int ReadWeight;
+
     /// <summary>Its record, without the header.</summary>
     public readonly ReadOnlyMemory<byte> Body => Frames.Bytes.Slice(
         Offset + WireFrames.RequestHeaderBytes, Length - WireFrames.RequestHeaderBytes);

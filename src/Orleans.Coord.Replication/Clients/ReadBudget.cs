@@ -43,6 +43,9 @@ internal sealed class ReadBudget(long turnWork)
     private long _sliceEnd;
     private long _sliceStart;
     private long _must;
+
+    // The same of the turns right before this one that such reads have used up.
+    private long _mustBefore;
     private long _modestEnd;
     private long _readyEnd;
     private long _resumedEnd;
@@ -74,8 +77,14 @@ internal sealed class ReadBudget(long turnWork)
     /// <summary>Whether this turn has time for sessions that waited for something else.</summary>
     public bool HasTimeToResume => HasTime(ref _resumedEnd, ResumedPart);
 
-    /// <summary>Whether reads that could not wait have taken so long that no large one may follow.</summary>
-    public bool IsMustSpent => _must > 3 * MustTurns * turnWork;
+    /// <summary>
+    /// Whether reads that could not wait have taken all that they may in this turn. Each further entry could force
+    /// more, so it waits for the next turn.
+    /// </summary>
+    public bool IsMustSpent => _must > MustTurns * turnWork;
+
+    /// <summary>Whether such reads have used up several turns in a row, while committed entries wait.</summary>
+    public bool IsBehindWithMust => _mustBefore > 2 * MustTurns * turnWork;
 
     /// <summary>What is left of the slice.</summary>
     public long Left => Math.Max(0, _sliceEnd - _spent);
@@ -86,6 +95,7 @@ internal sealed class ReadBudget(long turnWork)
         _spent = 0;
         _sliceEnd = 0;
         _served = null;
+        _mustBefore = IsMustSpent ? _mustBefore + _must : 0;
         _must = 0;
         _modestEnd = 0;
         _readyEnd = 0;
@@ -121,7 +131,7 @@ internal sealed class ReadBudget(long turnWork)
     {
         _must += work;
         long limit = MustTurns * turnWork;
-        return ofSession > limit || (_must > limit && ofSession > turnWork / FairPart);
+        return ofSession > limit || (_mustBefore + _must > limit && ofSession > turnWork / FairPart);
     }
 
     /// <summary>What a single read costs. Every other byte of its path may name a znode somewhere in memory.</summary>

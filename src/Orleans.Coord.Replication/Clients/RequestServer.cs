@@ -245,10 +245,9 @@ internal sealed class RequestServer(
                 return;
             }
 
-            if (must && budget.IsMustSpent
-                && core.Machine.WeightOfRead(head.Op, head.Body.Span) >= ReadBudget.LargeReadWeight)
+            if (must && budget.IsBehindWithMust && HasGrown(head))
             {
-                // Its znode has grown since it was weighed. Hundreds of such replies would take seconds to build.
+                // Hundreds of such replies would take seconds to build, and other clients' writes wait behind them.
                 table.Close(session, TooManyReads, ClosingKind.Limit);
                 return;
             }
@@ -420,7 +419,8 @@ internal sealed class RequestServer(
         else
         {
             budget.Spend(ReadBudget.CostOfWaiting);
-            session.NextWrite.ReadsBefore += core.Machine.WeightOfRead(request.Op, reader.Rest);
+            request.ReadWeight = core.Machine.WeightOfRead(request.Op, reader.Rest);
+            session.NextWrite.ReadsBefore += request.ReadWeight;
         }
 
         session.LongReads += request.IsLong ? 1 : 0;
@@ -508,6 +508,9 @@ internal sealed class RequestServer(
     private static bool NeedsQuorum(ClientSession session, OpCode op) =>
         Operation.Of(op).Kind is OperationKind.Write or OperationKind.Sync
         && !(session.IsLocal && op == OpCode.CloseSession);
+
+    private bool HasGrown(in PendingRequest read) =>
+        core.Machine.WeightOfRead(read.Op, read.Body.Span) >= (2L * read.ReadWeight) + ReadBudget.LargeReadWeight;
 
     private void JudgeMust(ClientSession session, long work, int bytes)
     {

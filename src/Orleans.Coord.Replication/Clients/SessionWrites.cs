@@ -75,14 +75,19 @@ internal sealed class SessionWrites(
     private int Weigh(ClientSession session, OpCode op, ReadOnlySpan<byte> body)
     {
         const int AnswerBytesPerZnode = 1024;
+        const int IdentityBytesPerZnode = 512;
         long answers = session.NextWrite.ReadsBefore;
         if (op == OpCode.Numbered && core.Machine.HasRun(session.Id, body, out int bytes))
         {
             answers += bytes / AnswerBytesPerZnode;
         }
 
-        long own = op == OpCode.CloseSession ? Math.Max(1, core.Machine.EphemeralCountOf(session.Id))
-            : core.Machine.WeightOf(op, body, session.Identities.Encoded.Length);
+        long own = core.Machine.WeightOf(op, body, session.Identities.Encoded.Length);
+        if (op == OpCode.CloseSession && core.Machine.EphemeralCountOf(session.Id) is > 1 and int ephemerals)
+        {
+            own = ephemerals + (session.Identities.Encoded.Length / IdentityBytesPerZnode);
+        }
+
         return (int)Math.Min(int.MaxValue, own + (answers < ReadBudget.LargeReadWeight ? 0 : answers));
     }
 

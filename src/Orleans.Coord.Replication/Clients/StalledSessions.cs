@@ -28,7 +28,12 @@ internal sealed class StalledSessions(ReadBudget budget, SessionWrites writes)
             return;
         }
 
-        ResumeLine(resume);
+        // The line may use up the time. Then the others get every other turn.
+        if (!AnyReady || turn % 2 == 0)
+        {
+            ResumeLine(resume);
+        }
+
         _resuming.AddRange(_stalled);
         _stalled.Clear();
         // The first round of a turn is free, so a turn without news ends. But one client can cause thousands of rounds.

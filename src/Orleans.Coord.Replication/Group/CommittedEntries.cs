@@ -10,8 +10,9 @@ namespace Orleans.Coord.Replication;
 /// </summary>
 /// <param name="core">What the replica's parts share.</param>
 /// <param name="proposals">Goes on with large commands once their first parts are applied.</param>
+/// <param name="reads">Counts the reads that must be answered between two entries.</param>
 /// <param name="apply">Applies an entry, or puts it off.</param>
-internal sealed class CommittedEntries(ReplicaCore core, Proposals proposals, Action<Entry> apply)
+internal sealed class CommittedEntries(ReplicaCore core, Proposals proposals, ReadBudget reads, Action<Entry> apply)
 {
     private const int BatchBytes = 1 << 20;
 
@@ -90,7 +91,7 @@ internal sealed class CommittedEntries(ReplicaCore core, Proposals proposals, Ac
     }
 
     // Whether this turn applies the next entry.
-    private bool MayApply => Any && !_isPutOff
+    private bool MayApply => Any && !_isPutOff && !reads.IsMustSpent
         && _spent < core.Options.ApplyWork * (_last.Value - core.Machine.LastApplied > MostLeft ? LongerTurns : 1);
 
     private void ApplySome()

@@ -74,17 +74,27 @@ internal sealed class ChangeHistory
     }
 
     /// <summary>
-    /// About how much history follows a zxid, in bytes. One write may have caused all of it, and an answer never
-    /// divides a write. The block with the zxid does not count, so a client that keeps up gets 0.
+    /// About how many bytes an answer can have at most. It never divides a write, however large that is. The block with
+    /// the zxid does not count, so a client that keeps up gets 0.
     /// </summary>
     public long BytesAfter(long since)
     {
-        long bytes = 0;
-        bool follows = false;
+        (long bytes, long looks, long last) = (0, 0, since);
         foreach (Block block in _blocks)
         {
-            bytes += follows ? block.UsedBytes : 0;
-            follows |= block.LastZxid > since;
+            if (since < Horizon || (looks >= _limits.MaxLooks && block.Records[0].Zxid > last))
+            {
+                break;
+            }
+
+            if (last > since)
+            {
+                bytes += block.UsedBytes;
+                looks += block.Records.Length;
+            }
+
+            // Beyond the limit, only the rest of one write follows.
+            last = looks - block.Records.Length < _limits.MaxLooks ? Math.Max(last, block.LastZxid) : last;
         }
 
         return bytes;

@@ -109,11 +109,12 @@ internal sealed class TreeReads(TreeCore core, VirtualNodes virtualNodes)
             return (int)(core.History.BytesAfter(reader.ReadLong()) / BytesPerZnode);
         }
 
-        bool mayBeLarge = op is OpCode.GetChildren or OpCode.GetChildren2 or OpCode.GetAcl
+        bool mayBeLarge = op is OpCode.GetChildren or OpCode.GetChildren2 or OpCode.GetAcl or OpCode.GetTurn
             || (op == OpCode.GetData && core.Tree.Root.Store.HasLargeBodies);
         return !mayBeLarge || virtualNodes.FindReadable(reader.ReadBuffer()) is not { } node ? 0
             : op == OpCode.GetData ? node.Data.Length / BytesPerZnode
             : op == OpCode.GetAcl ? node.Acl.Encoded.Length / BytesPerZnode
+            : node.ChildTable is { HasLongNames: true } ? node.ChildCount * (CoordLimits.MaxPathBytes / BytesPerZnode)
             : node.ChildCount / NamesPerZnode;
     }
 

@@ -40,8 +40,7 @@ def zookeeper():
 
 
 TARGETS = {
-    "coord": [("our ensemble of three", members), ("ZooKeeper", zookeeper)],
-    # With `--long` also one silo alone, which can do nothing that three cannot.
+    "coord": [("our ensemble of three", members)],
     "long": [("our silo", silo), ("our ensemble of three", members), ("ZooKeeper", zookeeper)],
     "zookeeper": [("ZooKeeper", zookeeper)],
     "orleans": [("three silos of an Orleans cluster", lambda: members("orleans"))],
@@ -68,7 +67,7 @@ def run_projects(address):
 
 def main():
     parser = suite.arguments(__doc__)
-    parser.add_argument("--long", action="store_true", help="also against one silo alone")
+    parser.add_argument("--long", action="store_true", help="also against one silo alone, and against ZooKeeper")
     options = parser.parse_args()
     report = suite.Report("dotnet")
     servers.build(*map(program_of, PROJECTS))

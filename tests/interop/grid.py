@@ -73,6 +73,7 @@ def test_leave(cluster):
         cluster.wait(lambda: silo.mode() == "observer", "the killed silo to serve again")
 
 
+@suite.long_only
 def test_replace(cluster):
     """a voter's machine is lost: it is removed, the observer promoted, under load; the lost one cannot come back"""
     with membership.Load(cluster):
@@ -92,6 +93,7 @@ def test_replace(cluster):
         lost.kill()
 
 
+@suite.long_only
 def test_new_quorum(cluster):
     """with the promoted one the group survives the loss of its leader"""
     with membership.Load(cluster):
@@ -104,9 +106,11 @@ def test_new_quorum(cluster):
 
 
 def main():
-    options = suite.arguments(__doc__).parse_args()
+    parser = suite.arguments(__doc__)
+    parser.add_argument("--long", action="store_true", help="also the loss of a voter, and then of the leader")
+    options = parser.parse_args()
     report = suite.Report("grid")
-    tests = suite.tests_of(sys.modules[__name__])
+    tests = suite.tests_of(sys.modules[__name__], options.long)
     lacking = postgres.not_ours(options.server)
     if lacking:
         for test in tests:

@@ -549,7 +549,7 @@ def attack_silent(group):
 
 def attack_sessions_left_behind(group):
     """a client that connects again and again, and never ends its sessions, keeps nobody out at any member"""
-    count = MAX_SESSIONS + 300
+    count = MAX_SESSIONS + (300 if group.long else 50)
     for _ in range(count):
         group.client().abort()
     for number in range(len(group.members)):
@@ -744,6 +744,7 @@ def test_few_descriptors_of_orleans():
         assert server.running, server.log_tail()
 
 
+@suite.long_only
 def test_strangers_at_orleans_ports():
     """connections that send one byte to Orleans' ports keep no restarted silo out of its cluster"""
     members = servers.silos(3, SETTINGS, descriptors=600)
@@ -826,7 +827,7 @@ def test_secrets():
     with tempfile.TemporaryDirectory(prefix="interop-") as folder:
         port = servers.free_port(3)
         process = subprocess.Popen(
-            ["./coord", "up", "--nodes", "3", "--port", str(port), "--data", folder,
+            ["./coord", "up", "--nodes", "3", "--port", str(port), "--data", folder, "--host", "standalone",
              "--set", "Coord:Sasl:Users:bob=a-secret-word", "--set", "Coord:TickTimeMs=1500"],
             cwd=servers.REPOSITORY, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
             text=True)
@@ -924,7 +925,7 @@ def main():
         run_in_database(report, options.match, extra)
         suite.run_tests(report, options.match, [through_orleans, orleans_clients_that_do_not_read, orleans_floods,
                                                 large_writes, large_writes_on_silos, without_orleans])
-    suite.run_tests(report, options.match, suite.tests_of(sys.modules[__name__]))
+    suite.run_tests(report, options.match, suite.tests_of(sys.modules[__name__], options.long))
     sys.exit(report.finish())
 
 

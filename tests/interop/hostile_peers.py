@@ -345,6 +345,7 @@ def test_data_of_a_group_alone(group):
         group.serve()
 
 
+@suite.long_only
 def test_other_list():
     """a member that begins with another list of members is refused by name"""
     with Keyed() as group:

@@ -227,6 +227,7 @@ def test_wiped_disk():
         client.close()
 
 
+@suite.long_only
 def test_peer_tls():
     """with certificates the members link; a member without one is refused"""
     with tempfile.TemporaryDirectory(prefix="interop-") as folder:
@@ -257,9 +258,11 @@ def _certificates(folder):
 
 
 def main():
-    options = suite.arguments(__doc__).parse_args()
+    parser = suite.arguments(__doc__)
+    parser.add_argument("--long", action="store_true", help="also TLS between the members")
+    options = parser.parse_args()
     report = suite.Report("membership")
-    tests = suite.tests_of(sys.modules[__name__])
+    tests = suite.tests_of(sys.modules[__name__], options.long)
     if options.server != "coord":
         for test in tests:
             report.add("SKIP", test.__doc__, "our own ensemble")

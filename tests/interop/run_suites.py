@@ -80,6 +80,8 @@ LONGER = {
     "hostile": ["--long"],
     "hostile-peers": ["--long"],
     "ensemble": ["--long"],
+    "grid": ["--long"],
+    "membership": ["--long"],
     "conformance-orleans": ["--sample", "1"],
     "chaos": ["--seconds", "460", "--links", "namespaces", "--links", "proxies"],
     "kazoo": ["--ensemble"],

@@ -100,6 +100,31 @@ public sealed class ThrongTests
     }
 
     [Fact]
+    public void A_client_that_reads_what_it_has_just_enlarged_is_not_closed_for_the_reads_of_others()
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 1_000_000 });
+        TestClient[] clients = Join(silo, 200);
+        TestClient own = silo.Join();
+        own.AddCreate("/own");
+        own.Send();
+        silo.AutoSync = false;
+        foreach (TestClient client in clients)
+        {
+            client.Add(OpCode.Check, Check);
+            Repeat(100, () => client.AddGet("/"));
+            client.Add(OpCode.Check, Check);
+            client.Send();
+        }
+
+        own.AddSet("/own", new string('x', 100_000));
+        own.AddGet("/own");
+        own.AddSet("/own", "small again");
+        own.Send();
+        silo.Sync();
+        Assert.All(clients.Append(own), static client => Assert.Null(client.Closed));
+    }
+
+    [Fact]
     public void A_line_of_writes_that_never_ends_leaves_time_for_other_sessions_that_wait()
     {
         const int Rounds = 20;

@@ -44,8 +44,8 @@ internal sealed class ReadBudget(long turnWork)
     private long _sliceStart;
     private long _must;
 
-    // The same of the turns right before this one that such reads have used up.
-    private long _mustBefore;
+    // The part of such reads whose znodes have grown, in a row of turns that such reads have used up.
+    private long _grown;
     private long _modestEnd;
     private long _readyEnd;
     private long _resumedEnd;
@@ -83,9 +83,6 @@ internal sealed class ReadBudget(long turnWork)
     /// </summary>
     public bool IsMustSpent => _must > MustTurns * turnWork;
 
-    /// <summary>Whether such reads have used up several turns in a row, while committed entries wait.</summary>
-    public bool IsBehindWithMust => _mustBefore > 2 * MustTurns * turnWork;
-
     /// <summary>What is left of the slice.</summary>
     public long Left => Math.Max(0, _sliceEnd - _spent);
 
@@ -95,7 +92,7 @@ internal sealed class ReadBudget(long turnWork)
         _spent = 0;
         _sliceEnd = 0;
         _served = null;
-        _mustBefore = IsMustSpent ? _mustBefore + _must : 0;
+        _grown = IsMustSpent ? _grown : 0;
         _must = 0;
         _modestEnd = 0;
         _readyEnd = 0;
@@ -131,7 +128,25 @@ internal sealed class ReadBudget(long turnWork)
     {
         _must += work;
         long limit = MustTurns * turnWork;
-        return ofSession > limit || (_mustBefore + _must > limit && ofSession > turnWork / FairPart);
+        return ofSession > limit || (_must > limit && ofSession > turnWork / FairPart);
+    }
+
+    /// <summary>
+    /// Records a read that cannot wait, before it is answered. The line of writes has made room only for its first
+    /// weight. Hundreds that have grown since would take seconds, while other clients' writes wait behind them.
+    /// </summary>
+    /// <param name="weighed">Its weight when it came, in znodes.</param>
+    /// <param name="weight">Its weight now.</param>
+    /// <returns>Whether too many have grown, so that this one must not be answered.</returns>
+    public bool HasGrownTooMuch(long weighed, long weight)
+    {
+        if (weight < (2 * weighed) + LargeReadWeight)
+        {
+            return false;
+        }
+
+        _grown += weight * LargeReplyBytes / LargeReadWeight;
+        return _grown > 3 * MustTurns * turnWork;
     }
 
     /// <summary>What a single read costs. Every other byte of its path may name a znode somewhere in memory.</summary>

@@ -245,9 +245,8 @@ internal sealed class RequestServer(
                 return;
             }
 
-            if (must && budget.IsBehindWithMust && HasGrown(head))
+            if (must && budget.HasGrownTooMuch(head.ReadWeight, core.Machine.WeightOfRead(head.Op, head.Body.Span)))
             {
-                // Hundreds of such replies would take seconds to build, and other clients' writes wait behind them.
                 table.Close(session, TooManyReads, ClosingKind.Limit);
                 return;
             }
@@ -508,9 +507,6 @@ internal sealed class RequestServer(
     private static bool NeedsQuorum(ClientSession session, OpCode op) =>
         Operation.Of(op).Kind is OperationKind.Write or OperationKind.Sync
         && !(session.IsLocal && op == OpCode.CloseSession);
-
-    private bool HasGrown(in PendingRequest read) =>
-        core.Machine.WeightOfRead(read.Op, read.Body.Span) >= (2L * read.ReadWeight) + ReadBudget.LargeReadWeight;
 
     private void JudgeMust(ClientSession session, long work, int bytes)
     {

@@ -232,9 +232,6 @@ public sealed class ClientPartsTests
         Assert.Equal(100, budget.Left);
         Assert.False(budget.IsTooMuch(work: 12_000, ofSession: 12_000));
         Assert.True(budget.IsTooMuch(work: 1, ofSession: 12_001));
-        // The entries that such reads have put off follow in the next turn. Then it is over.
-        budget.BeginTurn();
-        Assert.True(budget.IsTooMuch(work: 1, ofSession: 600));
         budget.BeginTurn();
         Assert.False(budget.IsTooMuch(work: 1, ofSession: 600));
     }

@@ -3,7 +3,8 @@ namespace System;
 /// <summary>Gives .NET 8 what spans have since .NET 9.</summary>
 internal static class SpanSplit
 {
-    public static List<Range> Split(this ReadOnlySpan<byte> text, byte separator)
+    public static List<Range> Split<T>(this ReadOnlySpan<T> text, T separator)
+        where T : IEquatable<T>
     {
         var parts = new List<Range>();
         int start = 0;

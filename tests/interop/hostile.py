@@ -23,6 +23,7 @@ import sys
 import tempfile
 import threading
 import time
+import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -412,6 +413,17 @@ def attack_watches(group):
         client.abort()
     for number in range(len(group.members)):
         suite.eventually(lambda: group.figure("watch_count", number) == 0, "the watches to be gone")
+
+
+def attack_long_report(group):
+    """the operator's list of watches ends at 16 MiB, however long the watched paths are"""
+    client = group.client()
+    for first in range(0, 1500, 50):
+        client.must(set_watches(f"/{number}" + "w" * 16_000 for number in range(first, first + 50)))
+    url = f"http://{zkwire.HOST}:{group.members[0].admin_port}/commands/watches"
+    with urllib.request.urlopen(url, timeout=zkwire.DEADLINE) as report:
+        assert 15 << 20 < len(report.read()) < 17 << 20
+    client.close()
 
 
 def attack_deep_znodes(group):

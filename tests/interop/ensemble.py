@@ -168,8 +168,8 @@ class Writer(threading.Thread):
                         return
                     self.acknowledged.append(path)
                     number += 1
-                    # At first a write is under way most of the time. Later, members that start need the machine.
-                    time.sleep(0.003 if number < 150 else 0.05)
+                    # A write is under way most of the time, and the machine is left to the members.
+                    time.sleep(0.003)
             except (OSError, zkwire.Disconnected):
                 pass
             client.abort()
@@ -226,7 +226,7 @@ def test_kill_leader(ensemble, times=1):
 
 @suite.long_only
 def test_kill_leaders(ensemble):
-    """the same three times in a row"""
+    """kill -9 of the leader under load, three times in a row"""
     return test_kill_leader(ensemble, 3)
 
 

@@ -74,7 +74,7 @@ class Group:
             for member in self.members:
                 member.wait_ready()
             self._pids = [member.pid for member in self.members]
-            self.neighbour = Neighbour(self.members[-1].port, self._errands, pause=0.02 if self.long else 0.1)
+            self.neighbour = Neighbour(self.members[-1].port, self._errands)
             yield self
         finally:
             for member in self.members:
@@ -117,12 +117,11 @@ class Neighbour:
 
     _count = itertools.count()
 
-    def __init__(self, port, errands=(), pause=0.02):
+    def __init__(self, port, errands=()):
         context = multiprocessing.get_context("fork")
         self.path = f"/neighbour-{port}-{next(self._count)}"
         self._acknowledged = context.Value("q", 0)
         self._errands = errands
-        self._pause = pause
         self._worst = context.Array("d", 1 + len(errands))
         self._stop = context.Event()
         self._failure = context.SimpleQueue()
@@ -140,7 +139,7 @@ class Neighbour:
                 steps = errand(zkwire.Client(port), f"{self.path}-{number}", port)
                 next(steps)
                 threading.Thread(target=self._repeat, args=(number, steps), daemon=True).start()
-            while not self._stop.wait(self._pause):
+            while not self._stop.wait(0.02):
                 self._step(client, self._acknowledged.value + 1)
             client.close()
         except Exception as failure:  # told by whoever asks
@@ -561,7 +560,7 @@ def attack_silent(group):
 
 def attack_sessions_left_behind(group):
     """a client that connects again and again, and never ends its sessions, keeps nobody out at any member"""
-    count = MAX_SESSIONS + (300 if group.long else 50)
+    count = MAX_SESSIONS + 300
     for _ in range(count):
         group.client().abort()
     for number in range(len(group.members)):
@@ -839,7 +838,7 @@ def test_secrets():
     with tempfile.TemporaryDirectory(prefix="interop-") as folder:
         port = servers.free_port(3)
         process = subprocess.Popen(
-            ["./coord", "up", "--nodes", "3", "--port", str(port), "--data", folder, "--host", "standalone",
+            ["./coord", "up", "--nodes", "3", "--port", str(port), "--data", folder,
              "--set", "Coord:Sasl:Users:bob=a-secret-word", "--set", "Coord:TickTimeMs=1500"],
             cwd=servers.REPOSITORY, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
             text=True)

@@ -8,7 +8,7 @@ namespace Orleans.Coord;
 internal sealed class HandshakePace(SemaphoreSlim? turns)
 {
     private long _bytes;
-    private int _hasTurn;
+    private bool _hasTurn;
 
     /// <summary>
     /// Makes the turns for one port. A handshake takes a processor for a millisecond or two. Thousands at once would
@@ -24,8 +24,8 @@ internal sealed class HandshakePace(SemaphoreSlim? turns)
         if (_bytes > CoordLimits.MaxTlsHandshakeBytes)
         {
             throw new IOException(
-                "its handshake is too long, probably because it has too many certificates. The limit is "
-                + $"{CoordLimits.MaxTlsHandshakeBytes} bytes");
+                $"its handshake is too long, over {CoordLimits.MaxTlsHandshakeBytes} bytes. Give it fewer "
+                + "certificates");
         }
     }
 
@@ -36,15 +36,16 @@ internal sealed class HandshakePace(SemaphoreSlim? turns)
         if (turns is not null)
         {
             await turns.WaitAsync(cancellationToken);
-            _hasTurn = 1;
+            _hasTurn = true;
         }
     }
 
     /// <summary>Call it before each wait for the other side. Then a silent stranger holds up nobody.</summary>
     public void EndTurn()
     {
-        if (Interlocked.Exchange(ref _hasTurn, 0) == 1)
+        if (_hasTurn)
         {
+            _hasTurn = false;
             turns!.Release();
         }
     }

@@ -22,32 +22,31 @@ public sealed class ThrongTests
         silo.AutoSync = false;
         foreach (TestClient client in clients)
         {
-            client.Add(OpCode.Check, Check);
-            client.Add(op, w =>
-            {
-                if (op == OpCode.GetChanges)
-                {
-                    w.WriteString("/");
-                    w.WriteInt(1);
-                    w.WriteLong(since);
-                }
-                else
-                {
-                    w.WriteInt((int)OpCode.GetData);
-                    w.WriteString("/large");
-                    w.WriteBool(false);
-                }
-            });
-            client.Add(OpCode.Check, Check);
-            client.Send();
+            SendBetweenWrites(client, () => client.Add(op, WriteRead));
         }
 
-        // A turn may write 8 MB of replies that can wait. These cannot, once their second write is in the log.
+        // All first writes are in the log, but only a few second ones. The other reads can still wait.
         Assert.InRange(Unapplied(silo), clients.Length, clients.Length + 4);
         silo.Sync();
         Assert.All(clients, static client => Assert.Equal(
             [CoordErrorCode.Ok, CoordErrorCode.Ok, CoordErrorCode.Ok],
             [client.Next().Code, client.Next().Code, client.Next().Code]));
+
+        void WriteRead(JuteWriter w)
+        {
+            if (op == OpCode.GetChanges)
+            {
+                w.WriteString("/");
+                w.WriteInt(1);
+                w.WriteLong(since);
+            }
+            else
+            {
+                w.WriteInt((int)OpCode.GetData);
+                w.WriteString("/large");
+                w.WriteBool(false);
+            }
+        }
     }
 
     [Fact]
@@ -66,10 +65,7 @@ public sealed class ThrongTests
         grower.Send();
         foreach (TestClient client in clients.Append(honest))
         {
-            client.Add(OpCode.Check, Check);
-            client.AddGet(client == honest ? "/large" : "/grows");
-            client.Add(OpCode.Check, Check);
-            client.Send();
+            SendBetweenWrites(client, () => client.AddGet(client == honest ? "/large" : "/grows"));
         }
 
         silo.Sync();
@@ -86,10 +82,7 @@ public sealed class ThrongTests
         silo.AutoSync = false;
         foreach (TestClient client in clients)
         {
-            client.Add(OpCode.Check, Check);
-            Repeat(25, () => client.AddGet("/"));
-            client.Add(OpCode.Check, Check);
-            client.Send();
+            SendBetweenWrites(client, () => Repeat(25, () => client.AddGet("/")));
         }
 
         SyncOnce(silo);
@@ -110,10 +103,7 @@ public sealed class ThrongTests
         silo.AutoSync = false;
         foreach (TestClient client in clients)
         {
-            client.Add(OpCode.Check, Check);
-            Repeat(100, () => client.AddGet("/"));
-            client.Add(OpCode.Check, Check);
-            client.Send();
+            SendBetweenWrites(client, () => Repeat(100, () => client.AddGet("/")));
         }
 
         own.AddSet("/own", new string('x', 100_000));
@@ -255,8 +245,29 @@ public sealed class ThrongTests
         Assert.Contains(nameof(CoordLimits.MaxChildren), Assert.Single(client.Refusals), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void The_end_of_a_session_that_takes_several_entries_is_not_a_refusal()
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { EntryLimits = new EntryLimits { Bytes = 1_000 } });
+        TestClient client = silo.Join();
+        Repeat(3, () => client.AddCreate("/owned-", new string('x', 600), mode: 3));
+        client.Add(OpCode.CloseSession);
+        client.Send();
+        silo.Pass(1_000);
+        Assert.Equal((0, 0), (silo.Replica.Machine.EphemeralCount, silo.Replica.Counters.RefusedWrites));
+        Assert.Empty(client.Refusals);
+    }
+
     private static TestClient[] Join(TestSilo silo, int count) =>
         [.. Enumerable.Range(0, count).Select(_ => silo.Join())];
+
+    private static void SendBetweenWrites(TestClient client, Action addReads)
+    {
+        client.Add(OpCode.Check, Check);
+        addReads();
+        client.Add(OpCode.Check, Check);
+        client.Send();
+    }
 
     private static void SyncOnce(TestSilo silo)
     {

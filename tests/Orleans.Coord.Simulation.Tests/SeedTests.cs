@@ -83,7 +83,7 @@ public sealed class SeedTests(ITestOutputHelper output)
         ];
         Assert.All(limits, code => Assert.InRange(refusals.GetValueOrDefault(code), HostileSeeds, int.MaxValue));
         Assert.True(longEnds > HostileSeeds);
-        // Faults make some runs miss a limit: the request is lost, or the disks are full.
+        // Not every run reaches every limit. For instance, a fault may lose the request.
         Assert.All(_limits, limit => Assert.InRange(
             reasons.Count(reason => reason.Contains(limit, StringComparison.Ordinal)), HostileSeeds / 2, HostileSeeds));
     }

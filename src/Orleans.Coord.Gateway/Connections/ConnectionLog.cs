@@ -94,8 +94,8 @@ internal sealed class ConnectionLog(ILogger logger, int maxLinesPerSecond)
     }
 
     /// <summary>
-    /// A limit refused a request. A client's row of them takes one line a second. Half of the lines stay for closed
-    /// connections and faults.
+    /// A limit refused a request. Repeats for the same client are logged once a second. Refusals may use only half of
+    /// the lines, so that closed connections and faults are still logged.
     /// </summary>
     public void RequestRefused(IPEndPoint client, string reason)
     {

@@ -329,7 +329,7 @@ internal sealed class Answers(
         if (code == CoordErrorCode.ThrottledOp)
         {
             core.Counters.RefusedWatches++;
-            session.Connection.Refused("there is no room for more watches, of its session or of all");
+            session.Connection.Refused("its session or this silo has no room for more watches");
         }
     }
 

@@ -44,8 +44,10 @@ internal sealed class ReadBudget(long turnWork)
     private long _sliceStart;
     private long _must;
 
-    // The part of such reads whose znodes have grown, in a row of turns that such reads have used up.
+    // The work for reads between two writes that have grown since they were weighed. It adds up over the turns, as
+    // long as reads between two writes fill each of them.
     private long _grown;
+
     private long _modestEnd;
     private long _readyEnd;
     private long _resumedEnd;
@@ -78,8 +80,8 @@ internal sealed class ReadBudget(long turnWork)
     public bool HasTimeToResume => HasTime(ref _resumedEnd, ResumedPart);
 
     /// <summary>
-    /// Whether reads that could not wait have taken all that they may in this turn. Each further entry could force
-    /// more, so it waits for the next turn.
+    /// Whether reads between two writes have used up their part of this turn. Further entries then wait for the next
+    /// turn, because each could bring more such reads.
     /// </summary>
     public bool IsMustSpent => _must > MustTurns * turnWork;
 
@@ -132,8 +134,8 @@ internal sealed class ReadBudget(long turnWork)
     }
 
     /// <summary>
-    /// Records a read that cannot wait, before it is answered. The line of writes has made room only for its first
-    /// weight. Hundreds that have grown since would take seconds, while other clients' writes wait behind them.
+    /// Judges a read between two writes, before it is answered. Its znode may have grown since the read was weighed.
+    /// Hundreds of such reads would take seconds, and other clients' writes would wait behind them.
     /// </summary>
     /// <param name="weighed">Its weight when it came, in znodes.</param>
     /// <param name="weight">Its weight now.</param>

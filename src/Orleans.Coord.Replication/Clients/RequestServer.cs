@@ -142,7 +142,7 @@ internal sealed class RequestServer(
         table.Writes.End(session, request);
         Invariant.Check(request.Kind == PendingKind.Write && request.Ticket == (ulong)command.Position);
         session.ProgressMs = core.Now.MonotonicMs;
-        if (core.Result.Refusal is { } refusal && command.Op != OpCode.CloseSession)
+        if (core.Result.Refusal is { } refusal)
         {
             core.Counters.RefusedWrites++;
             session.Connection.Refused(refusal);

@@ -36,7 +36,8 @@ internal sealed class StalledSessions(ReadBudget budget, SessionWrites writes)
 
         _resuming.AddRange(_stalled);
         _stalled.Clear();
-        // The first round of a turn is free, so a turn without news ends. But one client can cause thousands of rounds.
+        // One client can cause thousands of rounds in a turn, so they count as work. The first one does not. Otherwise
+        // many waiting sessions would always ask for another turn.
         long cost = turn == _turn ? ReadBudget.CostOfRetry : 0;
         _turn = turn;
         // Starts with another session each time, because there may be room for only some of them. Sessions that the
@@ -61,7 +62,7 @@ internal sealed class StalledSessions(ReadBudget budget, SessionWrites writes)
         _resuming.Clear();
     }
 
-    // Only the first session in the line for writes may pass. A round in another order would pass only a few.
+    // Only the first session in the line for writes may pass. So this asks them in the order of the line.
     private void ResumeLine(Action<ClientSession> resume)
     {
         int count = _stalled.Count;

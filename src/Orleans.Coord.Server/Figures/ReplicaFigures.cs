@@ -110,7 +110,7 @@ internal static class ReplicaFigures
                 "attaches", "Connect requests with an unknown session or a wrong password.",
                 counters.RefusedAttaches),
             Refusal("commands", "Writes refused because they were too large for the log.", counters.RefusedCommands),
-            Refusal("writes", "Writes refused because of another limit.", counters.RefusedWrites),
+            Refusal("writes", "Writes refused by a limit when they were applied.", counters.RefusedWrites),
             new("coord_request_pauses", Counter, "Requests that continued in a later turn.", counters.Pauses),
             new("coord_request_faults", Counter, "Requests that failed because of a bug in the silo.", counters.Faults),
             new(

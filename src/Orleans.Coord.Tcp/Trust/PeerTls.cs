@@ -78,7 +78,7 @@ internal sealed class PeerTls(PeerCertificates certificates)
 
     private sealed class StrangerStream(Socket socket) : NetworkStream(socket, ownsSocket: true)
     {
-        // The port has only few strangers at a time, so they need not take turns.
+        // The port has only a few strangers at a time, so they need not take turns.
         private readonly HandshakePace _pace = new(turns: null);
 
         public bool IsTrusted { get; set; }

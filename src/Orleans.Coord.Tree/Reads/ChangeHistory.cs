@@ -74,15 +74,22 @@ internal sealed class ChangeHistory
     }
 
     /// <summary>
-    /// About how many bytes an answer can have at most. It never divides a write, however large that is. The block with
-    /// the zxid does not count, so a client that keeps up gets 0.
+    /// Estimates the largest answer for the changes after a zxid, in bytes. An answer never divides a write, however
+    /// large that is. The first block with such changes does not count, so a client that keeps up gets 0.
     /// </summary>
     public long BytesAfter(long since)
     {
+        if (since < Horizon)
+        {
+            return 0;
+        }
+
         (long bytes, long looks, long last) = (0, 0, since);
         foreach (Block block in _blocks)
         {
-            if (since < Horizon || (looks >= _limits.MaxLooks && block.Records[0].Zxid > last))
+            // Once an answer has enough, only the rest of its last write follows.
+            bool enough = looks >= _limits.MaxLooks;
+            if (enough && block.Records[0].Zxid > last)
             {
                 break;
             }
@@ -93,8 +100,7 @@ internal sealed class ChangeHistory
                 looks += block.Records.Length;
             }
 
-            // Beyond the limit, only the rest of one write follows.
-            last = looks - block.Records.Length < _limits.MaxLooks ? Math.Max(last, block.LastZxid) : last;
+            last = enough ? last : Math.Max(last, block.LastZxid);
         }
 
         return bytes;

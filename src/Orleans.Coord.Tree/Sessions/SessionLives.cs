@@ -78,6 +78,8 @@ internal sealed class SessionLives(TreeCore core, ZnodeWrites writes, Quotas quo
             quotas.Leave(node, node.Data.Length);
         }
 
+        // Nothing is refused here. What does not fit is deleted by the next entry.
+        budget.Refusal = null;
         quotas.EndRun();
         result.SessionId = session.Id;
         if (core.Tree.EphemeralsOf(session.Id)?.Count > keep)

@@ -130,23 +130,28 @@ internal sealed class ZnodeCreation(TreeCore core, Quotas quotas, AclWrites acls
     private bool IsTooLong(ReadOnlySpan<byte> path)
     {
         EntryLimits limits = core.Budget.Limits;
-        bool isTooLong = path.Length > limits.PathBytes
-            || (path.Length / 2 > limits.PathNames && path.Count((byte)'/') > limits.PathNames);
-        return isTooLong && Refuse(WriteRefusals.Path);
+        if (path.Length > limits.PathBytes
+            || (path.Length / 2 > limits.PathNames && path.Count((byte)'/') > limits.PathNames))
+        {
+            core.Budget.Refusal = WriteRefusals.Path;
+            return true;
+        }
+
+        return false;
     }
 
     private bool HasTooMany(long sessionId, ZnodeKind kind, Znode parent)
     {
         EntryLimits limits = core.Budget.Limits;
-        return (parent.ChildCount >= limits.Children && Refuse(WriteRefusals.Children))
-            || (kind == ZnodeKind.Ephemeral && core.Tree.EphemeralsOf(sessionId)?.Count >= limits.SessionEphemerals
-                && Refuse(WriteRefusals.Ephemerals));
-    }
+        bool isFull = parent.ChildCount >= limits.Children;
+        if (isFull
+            || (kind == ZnodeKind.Ephemeral && core.Tree.EphemeralsOf(sessionId)?.Count >= limits.SessionEphemerals))
+        {
+            core.Budget.Refusal = isFull ? WriteRefusals.Children : WriteRefusals.Ephemerals;
+            return true;
+        }
 
-    private bool Refuse(string why)
-    {
-        core.Budget.Refusal = why;
-        return true;
+        return false;
     }
 
     /// <summary>

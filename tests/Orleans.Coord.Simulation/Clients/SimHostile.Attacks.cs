@@ -34,7 +34,7 @@ internal sealed partial class SimHostile
 
     private void Attack()
     {
-        // At first it tries everything once, so that each run meets each limit.
+        // At first it tries everything once, so that most runs reach each limit.
         switch (_tried < Attacks ? _tried++ : _random.OneIn(2) ? _favourite : _random.Below(Attacks))
         {
             case 0:
@@ -234,7 +234,7 @@ internal sealed partial class SimHostile
         Send(OpCode.Multi, Sets());
     }
 
-    // Fills one folder, in about three times.
+    // Three of these fill one folder.
     private void Crowd()
     {
         Send(OpCode.Create, RequestBody.Create(Folder + "/c", ""));

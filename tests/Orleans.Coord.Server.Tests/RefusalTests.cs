@@ -41,6 +41,17 @@ public sealed class RefusalTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    public async Task A_lock_counts_as_lost_if_its_znode_cannot_be_watched_and_can_still_be_released()
+    {
+        CoordHandle held = await new CoordLock(_owner, "/lock").AcquireAsync();
+        string znode = "/lock/" + Assert.Single((await _owner.GetChildrenAsync("/lock")).Names);
+        await _owner.SetAclAsync(znode, [new Acl(Permissions.Admin, "world", "anyone")]);
+        await Eventually.TrueAsync(() => held.HandleLostToken.IsCancellationRequested, "the loss to be told");
+        await held.DisposeAsync();
+        Assert.Null(await _owner.ExistsAsync(znode));
+    }
+
+    [Fact]
     public async Task A_latch_stands_again()
     {
         await using CoordLeaderLatch latch = _source.StartLeaderLatch("/latch", "me");

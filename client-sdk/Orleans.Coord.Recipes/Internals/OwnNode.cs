@@ -83,9 +83,15 @@ internal static class OwnNode
     {
         // What an earlier connection sent may still be on its way to the current server.
         await client.SyncAsync(path).ConfigureAwait(false);
+        if (data is not { } expected)
+        {
+            // This needs no right to read. So a lock can be released even if its znode has lost that right.
+            return await client.ExistsAsync(path).ConfigureAwait(false) is { } stat
+                && stat.EphemeralOwner == client.SessionId ? new CreatedZnode(path, stat) : null;
+        }
+
         ZnodeData? node = await client.TryGetAsync(path).ConfigureAwait(false);
-        return node?.Stat.EphemeralOwner == client.SessionId
-            && (data is not { } expected || expected.Span.SequenceEqual(node.Data.Span))
+        return node?.Stat.EphemeralOwner == client.SessionId && expected.Span.SequenceEqual(node.Data.Span)
             ? new CreatedZnode(path, node.Stat)
             : null;
     }

@@ -19,17 +19,12 @@ namespace Orleans.Coord.SiloHost.Clustered;
 /// <param name="logger">Learns why a client was disconnected.</param>
 internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILogger logger)
 {
-    // Each client that does not read also occupies a buffer for its output.
-    private const int MaxNotReading = 1_000;
-
-    // Many clients may connect at once, after a restart.
-    private const int MaxStrangers = 1_000;
     private const int KeptForSilos = 256;
     private const int MaxGreetingBytes = 2048;
 
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(5);
 
-    private readonly Strangers<ConnectionContext> _strangers = new(MaxStrangers);
+    private readonly Strangers<ConnectionContext> _strangers = new(CoordLimits.MaxOrleansStrangers);
     private int _count;
     private int _clients;
     private int _notReading;
@@ -183,7 +178,7 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
     }
 
     private int LongestSeconds(int notReading) =>
-        notReading > MaxNotReading || replicas.HasManyUnsentAnswers ? 5 : 30;
+        notReading > CoordLimits.MaxOrleansClientsNotReading || replicas.HasManyUnsentAnswers ? 5 : 30;
 
     private static async Task<bool> IsDoneAsync(Task written)
     {

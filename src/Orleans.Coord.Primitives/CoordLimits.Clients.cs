@@ -25,9 +25,25 @@ public static partial class CoordLimits
     [Limit(LimitTopic.Clients, "", "Further requests of the session wait")]
     public const int MaxPendingRequests = 16_384;
 
+    /// <summary>Syncs and linearizable reads of one member's clients that wait for the leader.</summary>
+    [Limit(LimitTopic.Clients, "", "Further ones wait, except in sessions that have none under way")]
+    public const int MaxWaitingSyncs = 2_048;
+
     /// <summary>Pings of one session that wait for the leader.</summary>
     [Limit(LimitTopic.Clients, "", "Further requests of the session wait")]
     public const int MaxWaitingPings = 64;
+
+    /// <summary>Total size of the events, and of the answers to writes, that one turn sends to all clients.</summary>
+    [Limit(LimitTopic.Clients, "bytes", "Connections with more than an equal share are closed")]
+    public const long MaxTurnOutputBytes = 256 << 20;
+
+    /// <summary>Memory for all replies that take several turns, as a multiple of <c>MaxReplyBytes</c>.</summary>
+    [Limit(LimitTopic.Clients, "", "The connection with the largest one is closed")]
+    public const int MaxUnfinishedReplies = 8;
+
+    /// <summary>Connections to the admin port.</summary>
+    [Limit(LimitTopic.Clients, "", "The oldest one is closed")]
+    public const int MaxAdminConnections = 100;
 
     /// <summary>Size of one write in the log: the request, the caller's identities and what the member adds.</summary>
     [Limit(LimitTopic.Requests, "bytes", "`BADARGUMENTS`")]
@@ -47,6 +63,22 @@ public static partial class CoordLimits
     /// </summary>
     [Limit(LimitTopic.Clients, "", "The stream is refused, and the client opens another connection")]
     public const int MaxSessionStreams = 64;
+
+    /// <summary>Unread output of one session over Orleans: the largest reply, and what a turn may add.</summary>
+    [Limit(LimitTopic.Clients, "bytes", "The connection is closed")]
+    public const long MaxGrainOutputBytes = 96 << 20;
+
+    /// <summary>Callers of one silo's znode grains that have different credentials.</summary>
+    [Limit(LimitTopic.Clients, "", "A new one replaces the one that has been idle longest; else `THROTTLEDOP`")]
+    public const int MaxGrainCallers = 256;
+
+    /// <summary>Connections to Orleans' ports that have not identified themselves yet.</summary>
+    [Limit(LimitTopic.Clients, "", "The oldest connection of the address with the most connections is closed")]
+    public const int MaxOrleansStrangers = 1_000;
+
+    /// <summary>Orleans clients that do not read their answers.</summary>
+    [Limit(LimitTopic.Clients, "", "They are disconnected after 5 s instead of 30")]
+    public const int MaxOrleansClientsNotReading = 1_000;
 
     /// <summary>Members that one <c>reconfig</c> request can name: those that join, and those that leave.</summary>
     [Limit(LimitTopic.Requests, "", "`BADARGUMENTS`")]

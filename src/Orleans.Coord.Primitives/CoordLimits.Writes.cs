@@ -76,6 +76,14 @@ public static partial class CoordLimits
     [Limit(LimitTopic.State, "bytes", "`THROTTLEDOP` for sessions with more than an equal share")]
     public const long MaxResultBytes = 256 << 20;
 
+    /// <summary>How far the number of a session's write may be above its lowest unanswered one.</summary>
+    [Limit(LimitTopic.State, "", "`BADARGUMENTS`")]
+    public const int MaxSessionResults = 1024;
+
+    /// <summary>Total size of the results of numbered writes that are kept for one session.</summary>
+    [Limit(LimitTopic.State, "bytes", "`THROTTLEDOP` for further numbered writes")]
+    public const int MaxSessionResultBytes = 4 << 20;
+
     /// <summary>
     /// If the leader's clock is behind the newest entry by less than this, the time of new entries does not go back. A
     /// larger difference means that an earlier clock ran far ahead.
@@ -95,8 +103,9 @@ public static partial class CoordLimits
 
     /// <summary>
     /// Total size of concurrent small writes of one member's clients: those of a single znode and at most 4 KiB, with
-    /// the client's identities. Each counts for at least 256 bytes. Sessions with no write under way may use as much
-    /// again, and never wait with a write of up to 1 KiB. In a group of several members, each has half of it.
+    /// the client's identities, and 64 bytes for each read that waits before it. Each counts for at least 256 bytes.
+    /// Sessions with no write under way may use as much again, and never wait with a write of up to 1 KiB. In a group
+    /// of several members, each has half of it.
     /// </summary>
     [Limit(LimitTopic.Clients, "bytes", "Further writes wait")]
     public const int MaxPendingWriteBytes = 512 << 10;

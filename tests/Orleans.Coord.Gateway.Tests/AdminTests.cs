@@ -34,7 +34,7 @@ public sealed class AdminTests
         var silent = new List<TcpClient>();
         try
         {
-            for (int i = 0; i < 2 * AdminWire.MaxCallers; i++)
+            for (int i = 0; i < 2 * CoordLimits.MaxAdminConnections; i++)
             {
                 var one = new TcpClient();
                 silent.Add(one);

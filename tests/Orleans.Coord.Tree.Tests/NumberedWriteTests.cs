@@ -106,19 +106,19 @@ public sealed class NumberedWriteTests
     public void As_many_as_the_window_holds_are_kept()
     {
         _grid.Create("/a");
-        for (int number = 1; number <= KeptResults.MaxCount; number++)
+        for (int number = 1; number <= CoordLimits.MaxSessionResults; number++)
         {
             Assert.Equal(CoordErrorCode.Ok, Send(number, 1, OpCode.SetData, Body.SetData("/a", [1], -1)));
         }
 
-        for (int number = 1; number <= KeptResults.MaxCount; number++)
+        for (int number = 1; number <= CoordLimits.MaxSessionResults; number++)
         {
             Assert.Equal(CoordErrorCode.Ok, Send(number, 1, OpCode.SetData, Body.SetData("/a", [1], -1)));
             var reader = new JuteReader(_grid.Result.Body.Written);
             Assert.Equal(number, reader.ReadStat().Version);
         }
 
-        Assert.Equal(KeptResults.MaxCount, _grid.Stat("/a").Version);
+        Assert.Equal(CoordLimits.MaxSessionResults, _grid.Stat("/a").Version);
     }
 
     [Fact]

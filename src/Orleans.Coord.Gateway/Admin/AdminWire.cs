@@ -20,9 +20,6 @@ namespace Orleans.Coord.Gateway;
 /// </param>
 internal sealed class AdminWire(GatewayOptions options, ConnectionLog log, Action<string> complain)
 {
-    /// <summary>The most connections at a time.</summary>
-    public const int MaxCallers = 100;
-
     // An HTTP client cannot guess from a closed connection that it should have used TLS.
     private static readonly byte[] _useTls =
     [
@@ -35,7 +32,7 @@ internal sealed class AdminWire(GatewayOptions options, ConnectionLog log, Actio
         tls with { ClientCertificates = ClientCertificates.None, AuthoritiesFile = null }, complain);
 
     // If there are too many connections, the oldest is closed, so that nobody can keep a probe out.
-    private readonly ConnectionTable _callers = new(MaxCallers, maxPerAddress: 0);
+    private readonly ConnectionTable _callers = new(CoordLimits.MaxAdminConnections, maxPerAddress: 0);
 
     /// <summary>Serves a connection until it ends.</summary>
     /// <param name="connection">The connection.</param>

@@ -11,10 +11,6 @@ internal sealed class OutputLog(SharedMemory<OutputLog> all, Action evicted) : I
     /// <summary>Above this, nothing more is produced until the client has confirmed half of it.</summary>
     public const long PauseBytes = 4L << 20;
 
-    // Room for the largest reply, and for what a turn may add. A client that leaves more than this unread is
-    // disconnected, as at the gateway.
-    private const long MaxBytes = 96L << 20;
-
     private readonly Lock _lock = new();
     private readonly Action _evicted = evicted;
     private readonly Queue<SessionOutput> _kept = [];
@@ -43,7 +39,7 @@ internal sealed class OutputLog(SharedMemory<OutputLog> all, Action evicted) : I
         lock (_lock)
         {
             long bytes = _bytes + frames.Length;
-            if (_ended || bytes > MaxBytes)
+            if (_ended || bytes > CoordLimits.MaxGrainOutputBytes)
             {
                 return false;
             }

@@ -10,9 +10,6 @@ namespace Orleans.Coord.Grains.Znodes;
 /// </summary>
 internal sealed class CallerSessions : IDisposable
 {
-    // Made-up credentials must not fill the memory, or the log with sessions. A new caller takes the place of the one
-    // that has been idle longest. If none is idle, it is refused.
-    private const int MaxCallers = 256;
     private const int MaxSchemeChars = 64;
     private const int MaxSecretBytes = 4_096;
     private const long MinIdleMs = 1_000;
@@ -71,7 +68,7 @@ internal sealed class CallerSessions : IDisposable
                 ObjectDisposedException.ThrowIf(_disposed, this);
                 if (!_callers.TryGetValue(key, out CallerSession? caller))
                 {
-                    gone = _callers.Count < MaxCallers ? null : TakeIdle();
+                    gone = _callers.Count < CoordLimits.MaxGrainCallers ? null : TakeIdle();
                     _callers.Add(key, caller = new CallerSession(_replicas, credentials));
                 }
 
@@ -148,7 +145,7 @@ internal sealed class CallerSessions : IDisposable
             throw new ZnodeException(
                 CoordErrorCode.ThrottledOp,
                 CallerCredentials.ContextKey,
-                $"{MaxCallers} callers with other credentials use this silo now; try again");
+                $"{CoordLimits.MaxGrainCallers} callers with other credentials use this silo now; try again");
         }
 
         _callers.Remove(longest.Key);

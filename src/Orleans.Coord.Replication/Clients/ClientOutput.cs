@@ -8,12 +8,6 @@ namespace Orleans.Coord.Replication;
 /// </summary>
 internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLinks links)
 {
-    // What entries may send to all clients together in one turn: events and the answers to writes.
-    private const long MaxTurnBytes = 256 << 20;
-
-    // The unfinished replies of all clients together may take as much memory as this many replies of the largest size.
-    private const int MaxUnfinishedReplies = 8;
-
     private const string OverrunReason =
         "one write triggered too many of its watches; it can set them again";
 
@@ -117,7 +111,7 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
     {
         table.UnfinishedBytes += bytes - session.UnfinishedBytes;
         session.UnfinishedBytes = bytes;
-        long most = (long)MaxUnfinishedReplies * core.Options.MaxReplyBytes;
+        long most = (long)CoordLimits.MaxUnfinishedReplies * core.Options.MaxReplyBytes;
         if (table.UnfinishedBytes <= most)
         {
             return true;
@@ -137,7 +131,8 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
     {
         _turnBytes += bytes + WireFrames.ReplyHeaderBytes;
         int own = session.Connection.Output.Length;
-        if (own > MaxOutputBytes || (_turnBytes > MaxTurnBytes && own > MaxTurnBytes / Math.Max(1, table.Count)))
+        const long Most = CoordLimits.MaxTurnOutputBytes;
+        if (own > MaxOutputBytes || (_turnBytes > Most && own > Most / Math.Max(1, table.Count)))
         {
             table.Close(session, $"it has {own} bytes of events and answers in one turn", ClosingKind.Limit);
         }

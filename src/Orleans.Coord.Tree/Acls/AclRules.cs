@@ -83,10 +83,10 @@ internal static class AclRules
     /// </summary>
     /// <param name="encoded">The jute vector from the request; well-formed.</param>
     /// <param name="identities">The caller's encoded identities.</param>
-    /// <param name="limits">How long it may become.</param>
+    /// <param name="budget">Says how long it may become.</param>
     /// <param name="output">Receives the resolved vector. It must be empty.</param>
     public static CoordErrorCode Resolve(
-        ReadOnlySpan<byte> encoded, ReadOnlySpan<byte> identities, EntryLimits limits, JuteWriter output)
+        ReadOnlySpan<byte> encoded, ReadOnlySpan<byte> identities, EntryBudget budget, JuteWriter output)
     {
         var reader = new JuteReader(encoded);
         int count = reader.ReadCount(MinEntryBytes);
@@ -111,10 +111,10 @@ internal static class AclRules
             }
 
             CoordErrorCode code = noScheme ? CoordErrorCode.InvalidAcl
-                : scheme.SequenceEqual("auth"u8) ? ExpandAuth(permissions, identities, limits, output, ref resolved)
+                : scheme.SequenceEqual("auth"u8) ? ExpandAuth(permissions, identities, budget, output, ref resolved)
                 : noId ? CoordErrorCode.MarshallingError
                 : !IsValid(scheme, id, identities) ? CoordErrorCode.InvalidAcl
-                : Append(permissions, scheme, id, limits, output, ref resolved);
+                : Append(permissions, scheme, id, budget, output, ref resolved);
             if (code != CoordErrorCode.Ok)
             {
                 return code;
@@ -127,7 +127,7 @@ internal static class AclRules
     }
 
     private static CoordErrorCode ExpandAuth(
-        int permissions, ReadOnlySpan<byte> identities, EntryLimits limits, JuteWriter output, ref int resolved)
+        int permissions, ReadOnlySpan<byte> identities, EntryBudget budget, JuteWriter output, ref int resolved)
     {
         int before = resolved;
         CoordErrorCode code = CoordErrorCode.Ok;
@@ -138,7 +138,7 @@ internal static class AclRules
             ReadOnlySpan<byte> id = reader.ReadString();
             if (!reader.Failed && IsAuthenticated(scheme))
             {
-                code = Append(permissions, scheme, id, limits, output, ref resolved);
+                code = Append(permissions, scheme, id, budget, output, ref resolved);
             }
         }
 
@@ -146,12 +146,13 @@ internal static class AclRules
     }
 
     private static CoordErrorCode Append(
-        int permissions, ReadOnlySpan<byte> scheme, ReadOnlySpan<byte> id, EntryLimits limits, JuteWriter output,
+        int permissions, ReadOnlySpan<byte> scheme, ReadOnlySpan<byte> id, EntryBudget budget, JuteWriter output,
         ref int resolved)
     {
         long length = (long)output.Length + MinEntryBytes + scheme.Length + id.Length;
-        if (length > limits.AclBytes || resolved >= limits.AclEntries)
+        if (length > budget.Limits.AclBytes || resolved >= budget.Limits.AclEntries)
         {
+            budget.Refusal = WriteRefusals.Acl;
             return CoordErrorCode.InvalidAcl;
         }
 

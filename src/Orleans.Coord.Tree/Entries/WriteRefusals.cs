@@ -12,6 +12,9 @@ internal static class WriteRefusals
     public const string Judgements =
         $"its write needs too many comparisons with access control lists ({nameof(CoordLimits.MaxWriteJudgements)})";
 
+    public const string Acl = "its access control list is too long "
+        + $"({nameof(CoordLimits.MaxAclEntries)}, {nameof(CoordLimits.MaxAclBytes)})";
+
     public const string AclBytes =
         $"its write names too many access control lists ({nameof(CoordLimits.MaxWriteAclBytes)})";
 

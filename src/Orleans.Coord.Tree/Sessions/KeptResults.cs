@@ -20,14 +20,6 @@ internal sealed record KeptState(long Lowest, long Last, KeptResult[] Results);
 /// </summary>
 internal sealed class KeptResults
 {
-    /// <summary>
-    /// How far a number may be above the lowest unanswered one. It is also the most results that are kept.
-    /// </summary>
-    public const int MaxCount = 1024;
-
-    /// <summary>If the kept bodies have more bytes than this, the session's next write is refused.</summary>
-    public const int MaxBytes = 4 << 20;
-
     private const int BytesPerResult = 64;
     private const int FewResults = 16;
 
@@ -57,7 +49,8 @@ internal sealed class KeptResults
     /// <summary>The highest number that ran.</summary>
     public long Last { get; private set; }
 
-    public bool IsFull => _bytes >= MaxBytes || _results.Count >= MaxCount;
+    public bool IsFull =>
+        _bytes >= CoordLimits.MaxSessionResultBytes || _results.Count >= CoordLimits.MaxSessionResults;
 
     /// <summary>About how many bytes they take.</summary>
     public long Weight => _bytes + ((long)_results.Count * BytesPerResult);

@@ -25,6 +25,7 @@ internal sealed class SnapshotReader
     private AclList? _acl;
     private Received[] _received = new Received[16];
     private int _count;
+    private long _dataBytes;
     private bool _hasRoot;
     private bool _ended;
 
@@ -34,6 +35,9 @@ internal sealed class SnapshotReader
 
     /// <summary>The feature level. Snapshots from before feature levels name none, and have this one.</summary>
     public byte FeatureLevel { get; private set; } = FeatureLevels.Extensions;
+
+    /// <summary>About the memory of the znodes so far.</summary>
+    public long MemoryBytes => _dataBytes + _tree.Acls.Bytes + ((long)ZnodeTree.BytesPerZnode * _count);
 
     public SnapshotHeader Header => _header ?? throw Bad("it has no header");
 
@@ -198,7 +202,8 @@ internal sealed class SnapshotReader
             before = result.Number;
         }
 
-        Require(state.Lowest > 0 && state.Results.Length <= KeptResults.MaxCount, "kept results are malformed");
+        Require(
+            state.Lowest > 0 && state.Results.Length <= CoordLimits.MaxSessionResults, "kept results are malformed");
         Sessions.RestoreResults(session, state);
     }
 
@@ -221,6 +226,7 @@ internal sealed class SnapshotReader
         }
 
         int position = _count++;
+        _dataBytes += record.Name.Length + record.Data.Length;
         int table = record.ParentSlot != -1 && _positions.TryGet(record.ParentSlot, out int parent)
             ? TableBelow(parent)
             : Outside;

@@ -71,7 +71,7 @@ internal sealed class AclWrites(TreeCore core)
         }
 
         _acl.Clear();
-        CoordErrorCode code = AclRules.Resolve(encoded, identities, core.Budget.Limits, _acl);
+        CoordErrorCode code = AclRules.Resolve(encoded, identities, core.Budget, _acl);
         if (code != CoordErrorCode.Ok)
         {
             return code;

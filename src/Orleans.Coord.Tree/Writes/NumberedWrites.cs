@@ -35,7 +35,7 @@ internal sealed class NumberedWrites(TreeCore core, WriteRequests requests)
             return CoordErrorCode.MarshallingError;
         }
 
-        bool isValid = lowest >= 1 && lowest <= number && number - lowest < KeptResults.MaxCount
+        bool isValid = lowest >= 1 && lowest <= number && number - lowest < CoordLimits.MaxSessionResults
             && Operation.Of(op).MayBeNumbered;
         if (!isValid || !core.Sessions.TryGet(command.SessionId, out Session? session))
         {

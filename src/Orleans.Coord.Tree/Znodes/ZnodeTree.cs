@@ -7,6 +7,9 @@ namespace Orleans.Coord.Tree;
 /// </summary>
 internal sealed partial class ZnodeTree
 {
+    /// <summary>What a znode counts for in <see cref="MemoryBytes"/>, besides its path and data.</summary>
+    public const int BytesPerZnode = 200;
+
     /// <summary>The root's path hash. All others derive from it.</summary>
     public const ulong RootHash = 0x5EED_0000_0000_0004;
 
@@ -57,7 +60,7 @@ internal sealed partial class ZnodeTree
     public long RecordBytes => _store.Bytes;
 
     /// <summary>See <see cref="CoordStateMachine.MemoryBytes"/>.</summary>
-    public long MemoryBytes => DataSize + Acls.Bytes + _store.DepartedBytes + (200L * Count);
+    public long MemoryBytes => DataSize + Acls.Bytes + _store.DepartedBytes + ((long)BytesPerZnode * Count);
 
     /// <summary>The znode with this slot.</summary>
     public Znode? this[int slot] => _store.Has(slot) ? new Znode(_store, slot) : null;

@@ -234,7 +234,8 @@ public sealed partial class CoordStateMachine
         result.Refusal = Budget.Refusal;
         _sessions.EndWatches(result);
         Budget.Visits += Watches.EndEntry();
-        result.Work = ReadWork.OfEntry(Budget, result.Events.Count) + ReadWork.Bytes(result.Body.Length);
+        result.Work = ReadWork.OfEntry(Budget, result.Events.Count)
+            + ReadWork.Bytes(command.Body.Length + Joined.Length + result.Body.Length);
         _core.Triggers.Clear();
         Tree.EndEntry();
         if (DigestLog.IsDue(index))

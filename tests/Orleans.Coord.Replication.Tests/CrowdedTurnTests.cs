@@ -103,7 +103,7 @@ public sealed class CrowdedTurnTests
     [Fact]
     public void A_crowd_that_has_asked_for_little_and_now_begins_long_reads_lets_the_others_pass()
     {
-        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 200_000 });
+        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 400_000 });
         var turn = new OpenTurn();
         TestClient[] clients = turn.Join(silo);
         turn.Run(silo, clients, client =>
@@ -111,7 +111,7 @@ public sealed class CrowdedTurnTests
             // The first ones use the turn up, so that the others have to wait before they have done anything.
             _ = client == clients[^1] ? client.AddGet("/") : client.Add(OpCode.MultiRead, static w =>
             {
-                for (int i = 0; i < 500; i++)
+                for (int i = 0; i < 4_000; i++)
                 {
                     MultiHeader.Write(w, OpCode.GetData, done: false);
                     WatchedPathRequest.Write(w, "/", watch: false);
@@ -156,6 +156,44 @@ public sealed class CrowdedTurnTests
         Assert.InRange(silo.Replica.Counters.Pauses - pauses, 50, 60);
         silo.Sync();
         Assert.All(clients, client => Assert.Equal(CoordErrorCode.Ok, client.Next().Code));
+    }
+
+    [Fact]
+    public void A_multi_read_that_is_longer_than_a_turn_still_ends_in_its_first_slice()
+    {
+        var silo = new TestSilo();
+        TestClient client = silo.Join();
+        client.Add(OpCode.MultiRead, static w =>
+        {
+            for (int i = 0; i < 6_000; i++)
+            {
+                MultiHeader.Write(w, OpCode.GetData, done: false);
+                WatchedPathRequest.Write(w, "/", watch: false);
+            }
+
+            MultiHeader.Write(w, OpCode.Error, done: true);
+        });
+        client.Send();
+        Assert.Equal((CoordErrorCode.Ok, 0), (client.Next().Code, silo.Replica.Counters.Pauses));
+    }
+
+    [Fact]
+    public void Few_syncs_wait_for_the_leader_and_those_of_other_clients_pass_a_flood()
+    {
+        var group = new TestGroup(3);
+        TestMember leader = group.StartAll();
+        (TestClient greedy, TestClient other) = (group.Join(leader), group.Join(leader));
+        group.Loses = static (_, _, _) => true;
+        for (int i = 0; i < 10_000; i++)
+        {
+            greedy.AddSync("/");
+            greedy.Send();
+        }
+
+        Assert.Equal(CoordLimits.MaxWaitingSyncs, ((ClientSession)greedy.Attachment!).Barriers);
+        other.AddSync("/");
+        other.Send();
+        Assert.Equal(1, ((ClientSession)other.Attachment!).Barriers);
     }
 
     [Theory]

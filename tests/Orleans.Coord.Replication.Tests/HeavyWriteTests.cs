@@ -119,7 +119,8 @@ public sealed class HeavyWriteTests
     [InlineData(1_500, 1, 3_000)]
     public void Others_pass_thousands_of_small_writes(int writes, int dataBytes, int identityBytes)
     {
-        var silo = new TestSilo();
+        // One turn is long enough to fill the room.
+        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 8_000_000 });
         TestClient greedy = silo.Join();
         TestClient other = silo.Join();
         if (identityBytes > 0)

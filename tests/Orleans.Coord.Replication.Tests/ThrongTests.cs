@@ -52,7 +52,7 @@ public sealed class ThrongTests
     [Fact]
     public void Reads_between_two_writes_are_not_all_answered_if_their_znode_has_grown()
     {
-        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 1_000_000 });
+        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 250_000 });
         TestClient[] clients = Join(silo, 200);
         TestClient grower = silo.Join();
         TestClient honest = silo.Join();
@@ -77,7 +77,7 @@ public sealed class ThrongTests
     [Fact]
     public void Small_reads_between_the_writes_of_many_sessions_take_several_turns_and_close_nobody()
     {
-        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 200_000 });
+        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 50_000 });
         TestClient[] clients = Join(silo, 100);
         silo.AutoSync = false;
         foreach (TestClient client in clients)
@@ -92,10 +92,80 @@ public sealed class ThrongTests
         Assert.All(clients, static client => Assert.Null(client.Closed));
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void Few_writes_are_under_way_if_many_small_reads_wait_before_each(int znodes)
+    {
+        const int Reads = 200;
+        var silo = new TestSilo();
+        TestClient[] clients = Join(silo, 30);
+        silo.AutoSync = false;
+        foreach (TestClient client in clients)
+        {
+            Repeat(10, () =>
+            {
+                client.Add(OpCode.Multi, w => Multi(w, znodes, OpCode.Check, _ => Check(w)));
+                Repeat(Reads, () => client.AddGet("/"));
+            });
+            client.Send();
+        }
+
+        while (silo.Replica.WantsTurn)
+        {
+            silo.RawTurn(static _ => { });
+        }
+
+        // No read waits before the first write of each client.
+        Assert.InRange((Unapplied(silo) - clients.Length) * Reads, Reads, 32_000);
+        silo.Sync();
+        Assert.All(clients, static client => Assert.Equal((0, null), (client.Unreleased, client.Closed)));
+    }
+
+    [Fact]
+    public void No_limit_refuses_multis_of_ten_thousand_creates_or_a_list_of_a_hundred_thousand_children()
+    {
+        var silo = new TestSilo();
+        TestClient client = silo.Join();
+        client.AddCreate("/a");
+        client.Send();
+        foreach (TestClient writer in Join(silo, 10))
+        {
+            writer.Add(OpCode.Multi, static w => Multi(
+                w, 10_000, OpCode.Create, _ => TestClient.WriteCreate(w, "/a/child-", mode: 2)));
+            writer.Send();
+        }
+
+        client.Add(OpCode.GetChildren, static w => WatchedPathRequest.Write(w, "/a", watch: false));
+        client.Send();
+        client.Next();
+        Assert.Equal(100_000, new JuteReader(client.Next().Body).ReadInt());
+    }
+
+    [Fact]
+    public void Multis_that_overwrite_large_data_and_fail_share_a_turn()
+    {
+        var silo = new TestSilo();
+        TestClient client = silo.Join();
+        client.AddCreate("/large", new string('x', 1_000_000));
+        client.Send();
+        silo.AutoSync = false;
+        Repeat(500, () => client.Add(OpCode.Multi, static w => Multi(w, 2, OpCode.SetData, i =>
+        {
+            w.WriteString(i == 0 ? "/large" : "/none");
+            w.WriteBuffer([]);
+            w.WriteInt(-1);
+        })));
+        client.Send();
+        Assert.Equal(500, Unapplied(silo));
+        SyncOnce(silo);
+        Assert.Equal(0, Unapplied(silo));
+    }
+
     [Fact]
     public void A_client_that_reads_what_it_has_just_enlarged_is_not_closed_for_the_reads_of_others()
     {
-        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 1_000_000 });
+        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 250_000 });
         TestClient[] clients = Join(silo, 200);
         TestClient own = silo.Join();
         own.AddCreate("/own");
@@ -243,6 +313,27 @@ public sealed class ThrongTests
             Enumerable.Range(0, 4).Select(_ => client.Next().Code));
         Assert.Equal(1, silo.Replica.Counters.RefusedWrites);
         Assert.Contains(nameof(CoordLimits.MaxChildren), Assert.Single(client.Refusals), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_log_tells_an_access_control_list_that_is_too_long_from_one_that_is_invalid()
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { EntryLimits = new EntryLimits { AclEntries = 1 } });
+        TestClient client = silo.Join();
+        string[][] lists = [["no colon"], ["a:b", "c:d"]];
+        foreach (string[] ids in lists)
+        {
+            client.Add(OpCode.SetAcl, w =>
+            {
+                w.WriteString("/");
+                w.WriteAcl([.. ids.Select(id => new Acl(Permissions.All, "digest", id))]);
+                w.WriteInt(-1);
+            });
+        }
+
+        client.Send();
+        Assert.All(lists, _ => Assert.Equal(CoordErrorCode.InvalidAcl, client.Next().Code));
+        Assert.Contains(nameof(CoordLimits.MaxAclEntries), Assert.Single(client.Refusals), StringComparison.Ordinal);
     }
 
     [Fact]

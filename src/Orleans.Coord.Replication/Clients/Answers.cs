@@ -60,7 +60,7 @@ internal sealed class Answers(
     /// Continues a request that is answered in slices. Returns true once it is answered, or if the connection was
     /// closed.
     /// </summary>
-    public bool ContinueLong(ClientSession session, in PendingRequest request, long allowance)
+    public bool ContinueLong(ClientSession session, in PendingRequest request, bool mustEnd)
     {
         ReadOnlyMemory<byte> body = request.Body;
         OpCode op = request.Op;
@@ -70,6 +70,8 @@ internal sealed class Answers(
             body = body[sizeof(int)..];
         }
 
+        long allowance = mustEnd ? long.MaxValue
+            : op == OpCode.MultiRead && session.LongRead is null ? budget.LeftForMultiRead : budget.Left;
         LongRead read = session.LongRead ??= new LongRead(
             op, body, session.Id, session.Identities, BeginReply(), core.Options.MaxReplyBytes);
 

@@ -169,8 +169,8 @@ internal struct NextWrite
     /// <summary>About how many znodes it changes; 0 until that is known.</summary>
     public int Znodes;
 
-    /// <summary>The weight of the reads that have come since the last write, and have had to wait.</summary>
-    public long ReadsBefore;
+    /// <summary>The reads that have come since the last write, and have had to wait.</summary>
+    public (long Count, long Weight) ReadsBefore;
 
     /// <summary>A numbered write up to this number repeats one that this connection has sent to the log.</summary>
     public long RepeatsUpTo;

@@ -7,8 +7,10 @@ namespace Orleans.Coord.Replication;
 /// </summary>
 internal sealed class ReadBudget(long turnWork)
 {
-    /// <summary>The length of one turn, about 8 ms.</summary>
-    public const long DefaultTurnWork = 8_000_000;
+    /// <summary>
+    /// The length of one turn, about 2 ms. It is short, because a write in a group waits for six turns or more.
+    /// </summary>
+    public const long DefaultTurnWork = 2_000_000;
 
     /// <summary>What it costs to receive a request that waits for the leader, or for an earlier request.</summary>
     public const long CostOfWaiting = 1_000;
@@ -20,7 +22,7 @@ internal sealed class ReadBudget(long turnWork)
     public const int LargeReadWeight = 16;
 
     // What a session still gets in a turn that others have used up.
-    private const int FreshPart = 40;
+    private const int FreshPart = 10;
 
     // How long a turn may become because sessions come into it that it has no time for.
     private const int CrowdedTurns = 2;
@@ -32,8 +34,11 @@ internal sealed class ReadBudget(long turnWork)
 
     // What reads may take if they must be answered before the next write is applied, and the share that one session
     // certainly gets.
-    private const int MustTurns = 3;
-    private const int FairPart = 8;
+    private const int MustTurns = 12;
+    private const int FairPart = 2;
+
+    // The longest slice. A multiRead gets it, because it shows one moment only if it ends in its first slice.
+    private const int LongTurns = 4;
 
     private const int LargeReplyBytes = 64 << 10;
 
@@ -88,6 +93,9 @@ internal sealed class ReadBudget(long turnWork)
     /// <summary>What is left of the slice.</summary>
     public long Left => Math.Max(0, _sliceEnd - _spent);
 
+    /// <summary>What a multiRead may take before it pauses for the first time.</summary>
+    public long LeftForMultiRead => IsTurnSpent || ServesModest ? Left : (LongTurns * turnWork) - _spent;
+
     /// <summary>A turn begins.</summary>
     public void BeginTurn()
     {
@@ -119,8 +127,8 @@ internal sealed class ReadBudget(long turnWork)
     public bool IsModest(ClientSession session) => session.SliceWork < _freshWork;
 
     /// <summary>Estimates the work of a slice that begins with a large read. The weight is in znodes.</summary>
-    public long Estimate(int requestBytes, long weight) =>
-        Math.Clamp(CostOf(requestBytes, 0) + (weight * LargeReplyBytes / LargeReadWeight), _freshWork, turnWork);
+    public long Estimate(int requestBytes, long weight) => Math.Clamp(
+        CostOf(requestBytes, 0) + (weight * LargeReplyBytes / LargeReadWeight), _freshWork, LongTurns * turnWork);
 
     /// <summary>Records work that could not wait.</summary>
     /// <param name="work">How much.</param>

@@ -259,8 +259,7 @@ internal sealed class RequestServer(
             }
 
             (long before, int written) = (budget.Spent, session.Connection.Output.Length);
-            long allowance = must ? long.MaxValue : budget.Left;
-            if (session.Pending.Head.IsLong && !answers.ContinueLong(session, session.Pending.Head, allowance))
+            if (session.Pending.Head.IsLong && !answers.ContinueLong(session, session.Pending.Head, mustEnd: must))
             {
                 _paused.Pause(session);
                 return;
@@ -398,7 +397,7 @@ internal sealed class RequestServer(
                 return true;
             }
 
-            if (answers.ContinueLong(session, request, budget.Left))
+            if (answers.ContinueLong(session, request, mustEnd: false))
             {
                 return true;
             }
@@ -408,7 +407,7 @@ internal sealed class RequestServer(
 
         if (session.Pending.Count == 0)
         {
-            (session.ProgressMs, session.NextWrite.ReadsBefore) = (core.Now.MonotonicMs, 0);
+            (session.ProgressMs, session.NextWrite.ReadsBefore) = (core.Now.MonotonicMs, default);
         }
 
         if (request.Kind == PendingKind.Write)
@@ -419,7 +418,8 @@ internal sealed class RequestServer(
         {
             budget.Spend(ReadBudget.CostOfWaiting);
             request.ReadWeight = core.Machine.WeightOfRead(request.Op, reader.Rest);
-            session.NextWrite.ReadsBefore += request.ReadWeight;
+            session.NextWrite.ReadsBefore.Count++;
+            session.NextWrite.ReadsBefore.Weight += request.ReadWeight;
         }
 
         session.LongReads += request.IsLong ? 1 : 0;
@@ -461,6 +461,8 @@ internal sealed class RequestServer(
 
                 session.HasSentLast = request.Op == OpCode.CloseSession;
                 break;
+            case OperationKind.Sync when session.Barriers > 0 && barriers.Count >= CoordLimits.MaxWaitingSyncs:
+                return Step.Wait;
             case OperationKind.Sync when !(Plants.Built && core.Has(ReplicaFaults.SyncAtOnce))
                 && !(request.Op == OpCode.LinearizableRead && Plants.Built && core.Has(ReplicaFaults.ReadLocally)):
                 request.Kind = PendingKind.Barrier;

@@ -18,6 +18,9 @@ internal sealed class SessionWrites(
     // A write counts for at least this.
     private const int MinBytes = 256;
 
+    // Each read that waits before a write counts for this. The replica must answer it before it applies the write.
+    private const int BytesPerRead = 64;
+
     // Even if there is no room, a session that has nothing under way may send a write of this size.
     private const int TinyBytes = 1024;
 
@@ -42,10 +45,10 @@ internal sealed class SessionWrites(
         }
 
         ref int znodes = ref session.NextWrite.Znodes;
-        if (session.Pending.Count == 0 && session.NextWrite.ReadsBefore > 0)
+        if (session.Pending.Count == 0 && session.NextWrite.ReadsBefore.Count > 0)
         {
             // The write may have been heavy only because of the reads before it.
-            (znodes, session.NextWrite.ReadsBefore) = (IsHeavy(znodes) ? 0 : znodes, 0);
+            (znodes, session.NextWrite.ReadsBefore) = (IsHeavy(znodes) ? 0 : znodes, default);
         }
 
         bool hasWaited = znodes > 0;
@@ -75,8 +78,8 @@ internal sealed class SessionWrites(
     private int Weigh(ClientSession session, OpCode op, ReadOnlySpan<byte> body)
     {
         const int AnswerBytesPerZnode = 1024;
-        const int IdentityBytesPerZnode = 512;
-        long answers = session.NextWrite.ReadsBefore;
+        const int BytesPerZnode = 512;
+        long answers = session.NextWrite.ReadsBefore.Weight;
         if (op == OpCode.Numbered && core.Machine.HasRun(session.Id, body, out int bytes))
         {
             answers += bytes / AnswerBytesPerZnode;
@@ -85,10 +88,11 @@ internal sealed class SessionWrites(
         long own = core.Machine.WeightOf(op, body, session.Identities.Encoded.Length);
         if (op == OpCode.CloseSession && core.Machine.EphemeralCountOf(session.Id) is > 1 and int ephemerals)
         {
-            own = ephemerals + (session.Identities.Encoded.Length / IdentityBytesPerZnode);
+            own = ephemerals + (session.Identities.Encoded.Length / BytesPerZnode);
         }
 
-        return (int)Math.Min(int.MaxValue, own + (answers < ReadBudget.LargeReadWeight ? 0 : answers));
+        own += answers < ReadBudget.LargeReadWeight ? 0 : answers;
+        return (int)Math.Min(int.MaxValue, own + (own > 1 ? BytesOfReads(session) / BytesPerZnode : 0));
     }
 
     private static bool IsRepeat(ClientSession session, OpCode op, ReadOnlySpan<byte> body) =>
@@ -128,7 +132,11 @@ internal sealed class SessionWrites(
 
     // The identities go into the log with each write.
     private static int BytesOf(ClientSession session, ReadOnlySpan<byte> body) =>
-        Math.Max(MinBytes, session.Identities.Encoded.Length + body.Length);
+        Math.Max(MinBytes, session.Identities.Encoded.Length + body.Length + BytesOfReads(session));
+
+    // Some of the reads may have been answered meanwhile.
+    private static int BytesOfReads(ClientSession session) =>
+        BytesPerRead * (int)Math.Min(session.NextWrite.ReadsBefore.Count, session.Pending.Count);
 
     /// <summary>Proposes a session's next write. Returns false if there is no room.</summary>
     public bool TryPropose(ClientSession session, ref PendingRequest request, ReadOnlySpan<byte> body)
@@ -155,7 +163,6 @@ internal sealed class SessionWrites(
         request.Frames.HasWrites = true;
         request.Ticket = (ulong)position;
         session.LastPosition = position;
-        session.NextWrite.ReadsBefore = 0;
         if (request.Op == OpCode.Numbered)
         {
             session.NextWrite.RepeatsUpTo = Math.Max(session.NextWrite.RepeatsUpTo, new JuteReader(body).ReadLong());
@@ -163,7 +170,7 @@ internal sealed class SessionWrites(
 
         int bytes = BytesOf(session, body);
         request.Bytes = session.NextWrite.Znodes == 1 && HasRoom(session, bytes) ? bytes : 0;
-        session.NextWrite.Znodes = 0;
+        (session.NextWrite.Znodes, session.NextWrite.ReadsBefore) = (0, default);
         return true;
     }
 

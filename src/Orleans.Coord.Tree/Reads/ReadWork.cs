@@ -34,9 +34,10 @@ internal static class ReadWork
         20 + ((list.Index is null ? 10 : 40) * AclRules.CostOf(list, who.Encoded));
 
     /// <summary>The cost of an entry that used part of its budget, with its watch events.</summary>
+    /// <remarks>Large data that it replaces costs nothing, because that is neither copied nor hashed again.</remarks>
     public static long OfEntry(EntryBudget used, int events) =>
-        Request + (800 * used.Znodes) + used.Bytes + (10 * used.Judgements) + (Event * (long)events)
-        + (4 * Visit * used.Visits) + (2 * used.AclBytes);
+        Request + (800 * used.Znodes) + Math.Min(used.Bytes, 2 * CellArena.MaxCellBytes * used.Znodes)
+        + (10 * used.Judgements) + (Event * (long)events) + (4 * Visit * used.Visits) + (2 * used.AclBytes);
 
     /// <summary>Copying bytes into a reply that grows, and from there into the output.</summary>
     public static long Bytes(int count) => count;

@@ -223,10 +223,10 @@ public sealed class ClientPartsTests
     {
         PartsOfOne parts = PartsOfOne.Follower();
         (ClientSession session, _) = parts.Join();
-        var budget = new ReadBudget(4_000);
+        var budget = new ReadBudget(1_000);
         budget.BeginTurn();
         budget.BeginSlice(session);
-        budget.Spend(4_000);
+        budget.Spend(1_000);
         Assert.True(budget.IsSliceSpent && budget.IsTurnSpent);
         budget.BeginSlice(session);
         Assert.Equal(100, budget.Left);

@@ -11,14 +11,6 @@ public sealed class SeedTests(ITestOutputHelper output)
     // A clock, a thread or random numbers in the core would soon make one of these differ.
     private const int OneInSoManyRunsTwice = 10;
 
-    // What the reasons for refusals and cuts say.
-    private static readonly string[] _limits =
-    [
-        "MaxWriteZnodes", "MaxWriteBytes", "MaxWriteJudgements", "MaxWriteAclBytes", "MaxPathBytes", "MaxChildren",
-        "MaxSessionEphemerals", "MaxResultBytes", "MaxReplyBytes", "more watches", "identities",
-        "too many of its watches", "between two writes",
-    ];
-
     [Fact]
     public void Every_seed_is_safe_and_live_and_a_second_run_is_the_same()
     {
@@ -53,7 +45,6 @@ public sealed class SeedTests(ITestOutputHelper output)
     {
         var failures = new System.Collections.Concurrent.ConcurrentBag<string>();
         var refusals = new System.Collections.Concurrent.ConcurrentDictionary<CoordErrorCode, int>();
-        var reasons = new System.Collections.Concurrent.ConcurrentBag<string>();
         int longEnds = 0;
         var options = new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount };
         Parallel.For(1, HostileSeeds + 1, options, seed =>
@@ -70,11 +61,9 @@ public sealed class SeedTests(ITestOutputHelper output)
             }
 
             Interlocked.Add(ref longEnds, outcome.Figures.LongEnds);
-            outcome.Figures.Limits.ToList().ForEach(reasons.Add);
         });
         output.WriteLine(string.Join(", ", refusals.Select(pair => $"{pair.Key} {pair.Value}")));
         output.WriteLine($"{longEnds} ends went on");
-        output.WriteLine(string.Join('\n', reasons.CountBy(reason => reason)));
         Assert.Empty(failures);
         CoordErrorCode[] limits =
         [
@@ -83,9 +72,6 @@ public sealed class SeedTests(ITestOutputHelper output)
         ];
         Assert.All(limits, code => Assert.InRange(refusals.GetValueOrDefault(code), HostileSeeds, int.MaxValue));
         Assert.True(longEnds > HostileSeeds);
-        // Not every run reaches every limit. For instance, a fault may lose the request.
-        Assert.All(_limits, limit => Assert.InRange(
-            reasons.Count(reason => reason.Contains(limit, StringComparison.Ordinal)), HostileSeeds / 2, HostileSeeds));
     }
 
     [Fact]

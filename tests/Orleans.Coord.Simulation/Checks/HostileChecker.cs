@@ -22,6 +22,9 @@ internal sealed class HostileChecker
     private readonly Dictionary<long, int> _changed = [];
     private readonly Dictionary<int, (CoordStateMachine Machine, long Applied)> _turns = [];
 
+    // The work of all entries up to each index, without their watch events.
+    private readonly Dictionary<long, long> _workUpTo = [];
+
     public HostileChecker(SimWorld world)
     {
         _world = world;
@@ -33,28 +36,32 @@ internal sealed class HostileChecker
     /// <summary>Sessions of hostile clients that ended over several entries.</summary>
     public int LongEnds { get; private set; }
 
-    /// <summary>The reasons for which a limit has refused or cut a hostile client.</summary>
-    public HashSet<string> Limits { get; } = [];
+    /// <summary>The limits that no hostile client has reached yet.</summary>
+    public List<string> Unmet { get; } = [.. SimHostile.AllLimits];
 
     /// <summary>How often hostile clients were refused, by code.</summary>
     public IReadOnlyDictionary<CoordErrorCode, int> Refusals => _refusals;
 
     public void OnRefused(CoordErrorCode code) => _refusals[code] = _refusals.GetValueOrDefault(code) + 1;
 
-    public void OnLimit(string reason) => Limits.Add(reason);
+    public void OnLimit(string reason) => Unmet.RemoveAll(limit => reason.Contains(limit, StringComparison.Ordinal));
 
     /// <summary>Checks what one turn has written to one client.</summary>
     public static void OnOutput(ReadOnlySpan<byte> frames)
     {
         // Its own slice, and the reads that could not wait because a write followed them.
-        const int MostTurns = 6;
+        const int MostTurns = 18;
         const int LeastWork = 600;
         int count = FrameDecoder.Scan(frames, 0, int.MaxValue).Frames;
         Unless(count * LeastWork < MostTurns * SimOptions.TinyTurnWork, "a client got too many answers in one turn");
     }
 
     /// <summary>Applies a committed entry that holds no command.</summary>
-    public void Pass(long index) => _machine.Advance(index);
+    public void Pass(long index)
+    {
+        _machine.Advance(index);
+        _workUpTo[index] = _workUpTo.GetValueOrDefault(index - 1);
+    }
 
     /// <summary>
     /// Applies a committed entry; tells what it did, each change with whether all may see it, and whether it is an end
@@ -63,7 +70,13 @@ internal sealed class HostileChecker
     public (List<ModelChange> Changes, bool IsEndUnfinished) Apply(long index, ReadOnlySpan<byte> payload)
     {
         _machine.Apply(index, payload, _result);
-        LongEnds += _result.IsEndUnfinished ? 1 : 0;
+        _workUpTo[index] = _workUpTo.GetValueOrDefault(index - 1) + _result.Work;
+        if (_result.IsEndUnfinished)
+        {
+            LongEnds++;
+            OnLimit(nameof(CoordLimits.MaxEndZnodes));
+        }
+
         List<ModelChange> changes = ChangesOf(index, _super);
         if (changes.Count > 0)
         {
@@ -94,7 +107,12 @@ internal sealed class HostileChecker
     public void AfterTurn(SimProcess process)
     {
         CoordStateMachine machine = process.Replica.Machine;
-        CheckTurn(process.Id, machine);
+        CheckTurn(process.Id, machine, process.Replica.Raft.Log.Commit.Value);
+        if (process.Replica.Counters.Pauses > 0)
+        {
+            Unmet.Remove(SimHostile.TurnWork);
+        }
+
         // A full store, and then an equal share of it for each; and each may go beyond its share once.
         const int OneResult = 1000;
         long most = (2 * SimOptions.TinyLimits.ResultBytes) + (machine.Sessions.Count * OneResult);
@@ -115,7 +133,7 @@ internal sealed class HostileChecker
     }
 
     // A turn applies entries until its work is used up. So all but the last one must fit into it.
-    private void CheckTurn(int member, CoordStateMachine machine)
+    private void CheckTurn(int member, CoordStateMachine machine, long commit)
     {
         // No change of a znode takes less.
         const int LeastWork = 500;
@@ -130,6 +148,12 @@ internal sealed class HostileChecker
             Unless(
                 changed * LeastWork < SimOptions.TinyApplyWork,
                 $"member {member} applied entry {machine.LastApplied} in a turn that had changed {changed} znodes");
+            long work = _workUpTo.GetValueOrDefault(machine.LastApplied) - _workUpTo.GetValueOrDefault(last.Applied);
+            // The turn has used up its work, and left entries for the next one.
+            if (work >= SimOptions.TinyApplyWork && commit > machine.LastApplied)
+            {
+                Unmet.Remove(SimHostile.ApplyWork);
+            }
         }
 
         _turns[member] = (machine, machine.LastApplied);

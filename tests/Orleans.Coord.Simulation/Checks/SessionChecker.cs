@@ -35,7 +35,9 @@ internal sealed class SessionChecker(SimWorld world)
     }
 
     private void Check(SimClient client) => SimViolationException.Unless(
-        client.SaidGoodbye || client.IsSilent || client.BelievesUntilUs <= world.NowUs, "session lifetime",
+        client.SaidGoodbye || client.IsSilent || client.BelievesUntilUs <= world.NowUs
+            || (client.Locality.IsLost && world.Model.IsAnothers(client.SessionId, client.Password)),
+        "session lifetime",
         $"session 0x{client.SessionId:x} has ended, but client {client.Id} may rely on it until "
         + $"{client.BelievesUntilUs} us");
 }

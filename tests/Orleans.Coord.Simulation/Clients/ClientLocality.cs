@@ -26,6 +26,9 @@ internal sealed class ClientLocality
     /// <summary>Whether its member may be the only one to know its session.</summary>
     public bool MayBeLocal => _client.World.Options.LocalSessions && !IsKnownToAll;
 
+    /// <summary>Whether that member has ended since, so that the session may be lost.</summary>
+    public bool IsLost => MayBeLocal && _home is { IsAlive: false };
+
     /// <summary>Whether that member, in the life in which it gave the session, must still know it.</summary>
     public bool MustBeKnownTo(SimProcess process) => process == _home && _client.Believes && !_client.SaidGoodbye;
 

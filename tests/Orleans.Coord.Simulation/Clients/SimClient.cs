@@ -25,7 +25,6 @@ internal sealed partial class SimClient : ISimClient
     private readonly Queue<long> _pingsSentUs = new();
     private readonly JuteWriter _frames = new();
     private SimConnection? _connection;
-    private byte[] _password = new byte[CoordLimits.PasswordBytes];
     private long _lastZxid;
     private long _connectSentUs;
     private long _connectNotBeforeUs;
@@ -85,6 +84,9 @@ internal sealed partial class SimClient : ISimClient
 
     /// <summary>The session it has, or has had last; 0 before the first.</summary>
     public long SessionId { get; private set; }
+
+    /// <summary>The password of its session.</summary>
+    public byte[] Password { get; private set; } = new byte[CoordLimits.PasswordBytes];
 
     /// <summary>Until when it may rely on its session, virtual time.</summary>
     public long BelievesUntilUs { get; private set; }
@@ -247,7 +249,7 @@ internal sealed partial class SimClient : ISimClient
         _connection = new SimConnection(World, this, process);
         World.Connected(_connection);
         World.Trace.Add(NowUs, TraceKind.Connects, 100 + Id, process.Id, SessionId);
-        _connection.Connect(new ConnectRequest(0, _lastZxid, TimeoutMs, SessionId, _password, false, true));
+        _connection.Connect(new ConnectRequest(0, _lastZxid, TimeoutMs, SessionId, Password, false, true));
     }
 
     private void Welcome(ReadOnlySpan<byte> frame)
@@ -269,7 +271,7 @@ internal sealed partial class SimClient : ISimClient
         SimViolationException.Unless(
             SessionId == 0 || session == SessionId, "session", $"client {Id} was given another session");
         bool isNew = SessionId == 0;
-        (SessionId, _password) = (session, password);
+        (SessionId, Password) = (session, password);
         _welcomed = true;
         SaidGoodbye = false;
         Numbers.OnWelcomed();
@@ -372,7 +374,7 @@ internal sealed partial class SimClient : ISimClient
     private void LoseSession()
     {
         SessionId = 0;
-        _password = new byte[CoordLimits.PasswordBytes];
+        Password = new byte[CoordLimits.PasswordBytes];
         _lastZxid = 0;
         BelievesUntilUs = 0;
         SaidGoodbye = false;

@@ -23,7 +23,7 @@ internal sealed partial class SimHostile
         Send(OpCode.Create, RequestBody.Create(Deep, ""));
         for (int i = _random.Below(3); i > 0; i--)
         {
-            Frame(-4, OpCode.Auth, RequestBody.Auth("digest", "u" + i + ":p"));
+            LogIn(i);
         }
 
         if (_random.OneIn(2))
@@ -34,7 +34,13 @@ internal sealed partial class SimHostile
 
     private void Attack()
     {
-        // At first it tries everything once, so that most runs reach each limit.
+        if (_world.IsHealed && _world.Harm!.Unmet is { Count: > 0 } unmet)
+        {
+            Provoke(_random.PickOf(unmet));
+            return;
+        }
+
+        // At first it tries everything once, so that most limits are reached while there are faults.
         switch (_tried < Attacks ? _tried++ : _random.OneIn(2) ? _favourite : _random.Below(Attacks))
         {
             case 0:
@@ -56,13 +62,15 @@ internal sealed partial class SimHostile
                 Remove();
                 break;
             case 7:
-                NameLists();
+                int entries = _random.Between(1, Limits.AclEntries + 2);
+                Send(OpCode.Create, WithList(Name(), entries));
+                NameLists(Deep, entries);
                 break;
             case 8:
-                Judge();
+                Judge([Name(), Name(), Name(), Name()]);
                 break;
             case 9 or 10:
-                Number();
+                Number(_random.Between(1, 4));
                 break;
             case 11:
                 Large();
@@ -74,21 +82,16 @@ internal sealed partial class SimHostile
                 WatchAll();
                 break;
             case 14:
-                ReadMuch();
+                ReadMuch(isBetweenWrites: _favourite != 9 && _random.OneIn(2));
                 break;
             case 15:
-                Send(OpCode.MultiRead, RequestBody.Multi([.. Enumerable.Repeat(
-                    (OpCode.GetData, RequestBody.Read(Folder, watch: false)), _random.Between(100, 130))]));
+                AskForLongReply();
                 break;
             case 16:
-                for (int i = 0; i <= SimOptions.TinyWatches; i++)
-                {
-                    Send(OpCode.Exists, RequestBody.Read($"{Folder}/none{i}", watch: true));
-                }
-
+                WatchMany();
                 break;
             case 17 when _favourite != 9:
-                Frame(-4, OpCode.Auth, RequestBody.Auth("digest", Repeat("u", CoordLimits.MaxIdentitiesBytes) + ":p"));
+                NameLongIdentity();
                 break;
             default:
                 // Who loves to keep results keeps its session, too.
@@ -102,6 +105,22 @@ internal sealed partial class SimHostile
                 }
 
                 break;
+        }
+    }
+
+    private void LogIn(int user) => Frame(-4, OpCode.Auth, RequestBody.Auth("digest", "u" + user + ":p"));
+
+    private void NameLongIdentity() =>
+        Frame(-4, OpCode.Auth, RequestBody.Auth("digest", Repeat("u", CoordLimits.MaxIdentitiesBytes) + ":p"));
+
+    private void AskForLongReply() => Send(OpCode.MultiRead, RequestBody.Multi([.. Enumerable.Repeat(
+        (OpCode.GetData, RequestBody.Read(Folder, watch: false)), _random.Between(100, 130))]));
+
+    private void WatchMany()
+    {
+        for (int i = 0; i <= SimOptions.TinyWatches; i++)
+        {
+            Send(OpCode.Exists, RequestBody.Read($"{Folder}/none{i}", watch: true));
         }
     }
 
@@ -121,9 +140,8 @@ internal sealed partial class SimHostile
     }
 
     // Enough for many turns. Between two writes they cannot wait for another turn.
-    private void ReadMuch()
+    private void ReadMuch(bool isBetweenWrites)
     {
-        bool isBetweenWrites = _favourite != 9 && _random.OneIn(2);
         byte[] read = RequestBody.Read(Folder, watch: false);
         for (int i = 0; i < 450; i++)
         {
@@ -164,18 +182,13 @@ internal sealed partial class SimHostile
         }
     }
 
-    // One list that may be too long, and several that may be too much together.
-    private void NameLists()
-    {
-        int entries = _random.Between(1, Limits.AclEntries + 2);
-        Send(OpCode.Create, WithList(Name(), entries));
-        Send(OpCode.Multi, RequestBody.Multi([.. Enumerable.Range(0, Limits.Znodes).Select(
-            i => (OpCode.CreateIfNotExists, WithList($"{Deep}/{i}", entries)))]));
-    }
+    // Several lists that may be too much together.
+    private void NameLists(string folder, int entries) => Send(OpCode.Multi, RequestBody.Multi(
+        [.. Enumerable.Range(0, Limits.Znodes).Select(
+            i => (OpCode.CreateIfNotExists, WithList($"{folder}/{i}", entries)))]));
 
-    private void Judge()
+    private void Judge(string[] names)
     {
-        string[] names = [Name(), Name(), Name(), Name()];
         foreach (string name in names)
         {
             Send(OpCode.Create, WithList(name, Limits.AclEntries - 1));
@@ -186,9 +199,9 @@ internal sealed partial class SimHostile
         Send(OpCode.Multi, RequestBody.Multi([.. checks, .. checks, .. checks]));
     }
 
-    private void Number()
+    private void Number(int times)
     {
-        for (int i = _random.Between(1, 4); i > 0; i--)
+        for (int i = 0; i < times; i++)
         {
             var w = new JuteWriter(512);
             w.WriteLong(++_number);

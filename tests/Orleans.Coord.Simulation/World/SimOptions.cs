@@ -221,9 +221,10 @@ public sealed record SimOptions
     internal bool HasOperator => Faults.HasFlag(Faults.Membership);
 
     /// <summary>
-    /// Larger commands take several entries: in some seeds almost all commands, in the others none.
+    /// Larger commands take several entries: in some seeds almost all commands, in the others none. Such a write
+    /// is alone in its session, so hostile clients need a little more room for reads between two writes.
     /// </summary>
-    internal int EntryBytes => Pipeline == 8 && SnapshotBytes == 2000 ? 100 : int.MaxValue;
+    internal int EntryBytes => Pipeline != 8 || SnapshotBytes != 2000 ? int.MaxValue : Hostiles > 0 ? 300 : 100;
 
     /// <summary>Changes that a member keeps at least.</summary>
     internal int HistoryFloor => Hostiles > 0
@@ -255,7 +256,7 @@ public sealed record SimOptions
     internal static long TinyApplyWork => 3_000;
 
     /// <summary>What requests may take of a turn, where hostile clients are.</summary>
-    internal static long TinyTurnWork => 40_000;
+    internal static long TinyTurnWork => 10_000;
 
     /// <summary>The longest reply, where hostile clients are.</summary>
     internal static int TinyReplyBytes => 8_000;

@@ -82,7 +82,7 @@ public sealed class SimWorld
     public SimFigures Figures => new(
         Log.Applied, Log.Elections, Replies.Checked, Replies.Repeated, Registers.Operations, Locks.Taken, Changes.Told,
         Changes.Lost, Trace.Count, NowUs / 1000, Harm?.Refusals ?? new Dictionary<CoordErrorCode, int>(),
-        Harm?.LongEnds ?? 0, Harm?.Limits ?? []);
+        Harm?.LongEnds ?? 0);
 
     internal SimScheduler Time { get; } = new();
 
@@ -178,6 +178,11 @@ public sealed class SimWorld
             RunUntil(SimTimes.RecoverMs, "the group to be as it is wanted", IsAsWanted);
         }
 
+        if (Harm is { Unmet.Count: > 0 })
+        {
+            RunUntil(SimTimes.RecoverMs, "hostile clients to reach each limit", () => IsLost || Harm.Unmet.Count == 0);
+        }
+
         Trace.Add(NowUs, TraceKind.Phase, 0, 0, 0, "clients fall quiet");
         foreach (SimClient client in Clients)
         {
@@ -223,6 +228,7 @@ public sealed class SimWorld
             text.AppendLine(hostile.ToString());
         }
 
+        text.Append(Harm is { Unmet.Count: > 0 } ? $"limits not reached yet: {string.Join(", ", Harm.Unmet)}\n" : "");
         return text.ToString();
     }
 
@@ -355,8 +361,7 @@ public sealed class SimWorld
 /// <param name="VirtualMs">Virtual time.</param>
 /// <param name="Refusals">How often hostile clients were refused, by code.</param>
 /// <param name="LongEnds">Entries after which the end of a session went on.</param>
-/// <param name="Limits">The reasons for which a limit has refused or cut a hostile client.</param>
 public readonly record struct SimFigures(
     long Entries, int Elections, int Replies, int Repeats, int RegisterOps, int LocksTaken, int Changes,
     int HistoriesLost, long Events, long VirtualMs,
-    IReadOnlyDictionary<CoordErrorCode, int> Refusals, int LongEnds, IReadOnlyCollection<string> Limits);
+    IReadOnlyDictionary<CoordErrorCode, int> Refusals, int LongEnds);

@@ -1,0 +1,108 @@
+using Orleans.Coord.Jute;
+using Orleans.Coord.Tree;
+
+namespace Orleans.Coord.Simulation;
+
+/// <content>
+/// For each limit, requests that are sure to reach it once the faults are over. Random attacks reach most limits before
+/// that, but a fault may lose the request, or another limit may refuse it first.
+/// </content>
+internal sealed partial class SimHostile
+{
+    /// <summary>The limit on the entries that one turn applies.</summary>
+    public const string ApplyWork = nameof(ApplyWork);
+
+    /// <summary>The limit on the requests that one turn serves.</summary>
+    public const string TurnWork = nameof(TurnWork);
+
+    // Random attacks leave this folder alone.
+    private const string Calm = Folder + "/p";
+
+    private static readonly (string Limit, Action<SimHostile> Provoke)[] _provocations =
+    [
+        (nameof(CoordLimits.MaxWriteZnodes), hostile => hostile.SetMany(Limits.Znodes + 1, bytes: 0)),
+        (nameof(CoordLimits.MaxWriteBytes), hostile => hostile.SetMany(3, (int)Limits.Bytes / 2)),
+        (nameof(CoordLimits.MaxWriteJudgements), hostile => hostile.JudgeMany()),
+        (nameof(CoordLimits.MaxWriteAclBytes), hostile => hostile.NameManyLists()),
+        (nameof(CoordLimits.MaxAclEntries), hostile => hostile.NameLongList()),
+        (nameof(CoordLimits.MaxPathBytes), hostile => hostile.Send(OpCode.Create, RequestBody.Create(Long(1), ""))),
+        (nameof(CoordLimits.MaxChildren), hostile => hostile.Crowd()),
+        (nameof(CoordLimits.MaxSessionEphemerals), hostile => hostile.Own()),
+        (nameof(CoordLimits.MaxEndZnodes), hostile => hostile.OwnAndLeave()),
+        (nameof(CoordLimits.MaxResultBytes), hostile => hostile.Number(times: 10)),
+        ("MaxReplyBytes", hostile => hostile.AskForLongReply()),
+        ("more watches", hostile => hostile.WatchMany()),
+        ("identities", hostile => hostile.NameLongIdentity()),
+        ("too many of its watches", hostile => hostile.FireMany()),
+        ("between two writes", hostile => hostile.ReadLongPathBetweenWrites()),
+        (TurnWork, hostile => hostile.ReadMuch(isBetweenWrites: false)),
+        (ApplyWork, hostile => hostile.SetOften()),
+    ];
+
+    /// <summary>The limits that each run must reach. Each is a part of the reason that its refusal gives.</summary>
+    public static IEnumerable<string> AllLimits => _provocations.Select(each => each.Limit);
+
+    private void Provoke(string limit)
+    {
+        Send(OpCode.Create, RequestBody.Create(Calm, ""));
+        Array.Find(_provocations, each => each.Limit == limit).Provoke(this);
+    }
+
+    private void SetMany(int count, int bytes) => Send(OpCode.Multi, RequestBody.Multi(
+        [.. Enumerable.Repeat((OpCode.SetData, RequestBody.Set(Calm, new string('x', bytes), -1)), count)]));
+
+    private void SetOften()
+    {
+        for (int i = 0; i < 5 * Limits.Znodes; i++)
+        {
+            Send(OpCode.SetData, RequestBody.Set(Calm, "", -1));
+        }
+    }
+
+    // Many reads would take several turns, and a fast disk finishes the first write meanwhile.
+    private void ReadLongPathBetweenWrites()
+    {
+        Send(OpCode.SetData, RequestBody.Set(Calm, "", -1));
+        Send(OpCode.Exists, RequestBody.Read(Long(20_000), watch: false));
+        Send(OpCode.SetData, RequestBody.Set(Calm, "", -1));
+    }
+
+    private void JudgeMany()
+    {
+        LogIn(1);
+        Judge([.. Enumerable.Range(0, Limits.Znodes).Select(i => $"{Calm}/judged{i}")]);
+    }
+
+    private void NameManyLists()
+    {
+        LogIn(1);
+        NameLists(Calm, Limits.AclEntries - 1);
+    }
+
+    private void NameLongList()
+    {
+        LogIn(1);
+        Send(OpCode.Create, WithList(Calm + "/listed", Limits.AclEntries + 1));
+    }
+
+    private void Own() => Send(OpCode.Multi, Creates(Limits.Znodes, flags: 3, Calm));
+
+    private void OwnAndLeave()
+    {
+        Own();
+        Send(OpCode.CloseSession, []);
+    }
+
+    // Each change is an event of the child, and one of its parent.
+    private void FireMany()
+    {
+        Watch(Calm, recursive: true);
+        Watch(Calm, recursive: false);
+        (OpCode, byte[])[] pair =
+        [
+            (OpCode.Create, RequestBody.Create(Calm + "/f", "")),
+            (OpCode.Delete, RequestBody.Versioned(Calm + "/f", -1)),
+        ];
+        Send(OpCode.Multi, RequestBody.Multi([.. Enumerable.Repeat(pair, Limits.Znodes / 2).SelectMany(ops => ops)]));
+    }
+}

@@ -73,6 +73,22 @@ public sealed class UntrueMessageTests
     }
 
     [Fact]
+    public void A_guest_does_not_take_the_place_of_a_leader_that_is_heard()
+    {
+        Term term = Term;
+        LogIndex last = _follower.Replica.Raft.Log.LastIndex;
+        Entry[] entries = [new Entry(last.Next, term.Next, EntryKind.NoOp, default)];
+        foreach (TestMember member in new[] { _follower, _leader })
+        {
+            Envelope(member, _stranger, EnvelopeKind.Raft, Bytes(
+                new Append(_stranger, member.Id, term.Next, last, term, last.Next, entries)));
+            Assert.Equal((term, last), (member.Replica.Raft.Term, member.Replica.Raft.Log.LastIndex));
+        }
+
+        AssertWrites();
+    }
+
+    [Fact]
     public void Two_leaders_may_begin_the_same_snapshot_in_one_turn()
     {
         var metadata = new SnapshotMetadata(

@@ -115,6 +115,10 @@ internal sealed class Elections(
                 return true;
             case RequestVote { IsTransfer: false } when HearsLeader:
                 return false;
+            case var _ when HearsLeader && core.Configuration.Contains(core.Id)
+                && !core.Configuration.Contains(message.From):
+                // A guest may be a new member that leads by now. If so, the old leader soon falls silent.
+                return false;
             case Append or Heartbeat or InstallSnapshot:
                 BecomeFollower(message.Term, message.From);
                 return true;

@@ -328,7 +328,7 @@ public sealed class Replica
     public void SnapshotSoon() => _snapshots.TakeSoon();
 
     /// <summary>The oldest entry that <see cref="ReadApplied"/> can read.</summary>
-    public LogIndex FirstReadable => _log.FirstIndex;
+    public LogIndex FirstReadable => LogIndex.Max(_log.FirstIndex, _snapshots.Installed.Next);
 
     /// <summary>Reads applied entries for a backup, as <see cref="ILogStore.Read"/> does.</summary>
     public void ReadApplied(LogIndex from, LogIndex to, int maxBytes, List<Entry> entries)

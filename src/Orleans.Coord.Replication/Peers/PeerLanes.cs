@@ -24,11 +24,13 @@ internal sealed class PeerLanes(IPeerTransport transport, byte level, Func<int> 
     /// <summary>Members whose waiting envelopes are lost, as when a link breaks. The caller clears the list.</summary>
     public List<ReplicaId> Lost => _lost;
 
+    /// <summary>Whether a large envelope is on its way to a member.</summary>
+    public bool IsBusy(ReplicaId to) => _senders.TryGetValue(to, out PieceSender? sender) && sender.IsBusy;
+
     /// <summary>Sends what must keep its order. Splits it if it is large and the member knows pieces.</summary>
     public void SendInOrder(ReplicaId to, ReadOnlySpan<byte> envelope, bool knowsPieces, long nowMs)
     {
-        bool isBusy = _senders.TryGetValue(to, out PieceSender? sender) && sender.IsBusy;
-        if (!isBusy && (envelope.Length <= PieceSender.MaxWholeBytes || !knowsPieces))
+        if (!IsBusy(to) && (envelope.Length <= PieceSender.MaxWholeBytes || !knowsPieces))
         {
             transport.Send(to, envelope);
         }

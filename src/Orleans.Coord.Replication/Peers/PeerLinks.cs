@@ -48,6 +48,12 @@ internal sealed class PeerLinks
     /// <summary>Sends a message of the consensus core.</summary>
     public void SendRaft(Message message)
     {
+        if (message is InstallSnapshot && _lanes!.IsBusy(message.To))
+        {
+            // The leader repeats a chunk until it is answered. On a slow link, the copies would fill the lane.
+            return;
+        }
+
         MessageCodec.Write(message, Begin(EnvelopeKind.Raft).Body);
         if (message is Append or InstallSnapshot)
         {

@@ -41,6 +41,9 @@ internal sealed class SnapshotDuty(
     private long _appliedMs;
     private long _lastSnapshotBytes;
 
+    /// <summary>The last entry of the newest snapshot from a leader. The log restarts after it.</summary>
+    public LogIndex Installed { get; private set; }
+
     /// <summary>Whether the next slice of a snapshot can be written.</summary>
     public bool WantsTurn =>
         _snapshot is not null && _snapshotWriter!.PendingBytes < SnapshotMaxPendingBytes && _slices < SlicesDue;
@@ -333,7 +336,7 @@ internal sealed class SnapshotDuty(
             ? received
             : TreeLoader.Load(core.Options, snapshots, metadata);
         _bytesSinceSnapshot = 0;
-        _previousSnapshot = metadata.Index;
+        _previousSnapshot = Installed = metadata.Index;
         // Events for watches, and moves of sessions, were skipped. Clients arm their watches again when they reconnect.
         if (Plants.Built && core.Has(ReplicaFaults.KeepClients))
         {

@@ -62,6 +62,8 @@ internal sealed class Archiver : IAsyncDisposable
     /// <summary>The progress of the backups.</summary>
     public IEnumerable<Figure> Figures => _progress.Figures;
 
+    private bool IsLogLarge => _host.Directory.LogBytes > _settings.MaxLogBytes;
+
     /// <summary>Starts to write backups.</summary>
     /// <param name="host">The running replica.</param>
     /// <param name="snapshots">Takes its snapshots.</param>
@@ -158,7 +160,7 @@ internal sealed class Archiver : IAsyncDisposable
             _progress.Reached(archived);
             if (duty != Duty.None)
             {
-                await GoOnAsync(own, archived);
+                await GoOnAsync(own, archived, applied);
             }
         }
     }
@@ -209,13 +211,15 @@ internal sealed class Archiver : IAsyncDisposable
         return (ArchiveLine.Of([piece.Name, snapshot.Name])[0], piece.Last);
     }
 
-    private async Task GoOnAsync(ArchiveLine own, long archived)
+    // Newer entries wait for the next look. Otherwise steady writes would never leave time for a snapshot.
+    private async Task GoOnAsync(ArchiveLine own, long archived, long applied)
     {
-        while (await PutPieceAsync(own.Name, archived + 1) is { } piece)
+        while (archived < applied && await PutPieceAsync(own.Name, archived + 1) is { } piece)
         {
             archived = piece.Last;
             _progress.Reached(archived);
-            await KeepLogFromAsync(archived - Kept);
+            // The store may be slower than the writers.
+            await (archived < applied && IsLogLarge ? ReleaseLogIfLargeAsync() : KeepLogFromAsync(archived - Kept));
         }
 
         var interval = TimeSpan.FromMilliseconds(_settings.SnapshotIntervalMs);
@@ -331,7 +335,7 @@ internal sealed class Archiver : IAsyncDisposable
 
     private async Task ReleaseLogIfLargeAsync()
     {
-        if (_host.Directory.LogBytes > _settings.MaxLogBytes && !_isLogLetGo)
+        if (IsLogLarge && !_isLogLetGo)
         {
             _isLogLetGo = true;
             BackupLog.LogLetGo(_logger, _host.Directory.LogBytes, _settings.To);

@@ -29,9 +29,9 @@ internal static partial class BackupLog
 
     [LoggerMessage(
         454, LogLevel.Warning,
-        "The backup to {To} cannot be written, and the log kept for it has grown to {Bytes} bytes. The silo no longer "
-        + "keeps this log (Coord:Backup:MaxLogBytes). When the backup works again, it begins a new line, and the time "
-        + "in between cannot be restored")]
+        "The backup to {To} fails or is too slow, and the log kept for it has grown to {Bytes} bytes. The silo no "
+        + "longer keeps this log (Coord:Backup:MaxLogBytes). When the backup works again, it begins a new line, and "
+        + "the time in between cannot be restored")]
     public static partial void LogLetGo(ILogger logger, long bytes, string to);
 
     [LoggerMessage(

@@ -23,8 +23,8 @@ internal sealed class BackupSettings
     public int KeepDays { get; set; } = 14;
 
     [Setting(
-        "How much log a member keeps for the backup while the backup cannot be written. Beyond this limit, the backup "
-        + "gets a gap",
+        "How much log a member keeps for the backup while the backup cannot be written, or is too slow. Beyond this "
+        + "limit, the backup gets a gap",
         Min = 64L << 20, Max = 1L << 40, Unit = "bytes")]
     public long MaxLogBytes { get; set; } = 1L << 30;
 

@@ -114,6 +114,26 @@ public sealed class BackupTests : IDisposable
     }
 
     [Fact]
+    public async Task Snapshots_are_taken_even_if_something_is_written_during_each_upload()
+    {
+        using var slow = new SlowStore(_folder.FullName);
+        await using var silo = new TestEnsemble(1, Settings(("SnapshotIntervalMs", "100")))
+        {
+            Environment = new SiloEnvironment { OpenBackups = _ => slow },
+        };
+        await silo.StartAndServeAsync();
+        using var client = Writer.Connect(silo, 1);
+        using var during = Writer.Connect(silo, 1);
+        int writes = 0;
+        slow.DuringUpload = () => during.Create($"/n{writes++}");
+        slow.GoOn();
+        client.Create("/first");
+        await Eventually.TrueAsync(
+            async () => await LinesAsync() is [{ Snapshots.Count: > 2 }], "further snapshots");
+        await silo.StopAsync(1);
+    }
+
+    [Fact]
     public async Task Members_share_one_line_and_another_one_goes_on_when_a_member_stops()
     {
         await using var ensemble = new TestEnsemble(3, Settings());
@@ -174,6 +194,8 @@ public sealed class BackupTests : IDisposable
 
         public int Looks { get; private set; }
 
+        public Action? DuringUpload { get; set; }
+
         public Task HasSnapshot => _hasSnapshot.Task.Soon();
 
         public void GoOn() => _goOn.TrySetResult();
@@ -192,6 +214,7 @@ public sealed class BackupTests : IDisposable
                 await _goOn.Task.WaitAsync(cancellationToken);
             }
 
+            DuringUpload?.Invoke();
             await _folder.PutAsync(name, content, cancellationToken);
         }
 

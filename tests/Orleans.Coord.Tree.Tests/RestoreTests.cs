@@ -151,8 +151,9 @@ public sealed class RestoreTests
         byte[] chunk = [.. Enumerable.Range(0, bytes).Select(i => (byte)(i * 31))];
         byte[][] parts = [.. SnapshotParts.Cut([chunk, new byte[] { 1 }, chunk]).Select(part => part.ToArray())];
         Assert.All(parts[..^1], part => Assert.Equal(SnapshotParts.PartBytes, part.Length));
-        Assert.Equal([chunk, [1], chunk], SnapshotParts.Join(parts).Select(joined => joined.ToArray()));
         Assert.Throws<SnapshotFormatException>(() => SnapshotParts.Join([parts[0][..3]]).Count());
+        Assert.Equal([chunk, [1], chunk], SnapshotParts.Join(parts).Select(joined => joined.ToArray()));
+        Assert.All(parts, Assert.Empty);
     }
 
     // A snapshot this small is one part: cut finer, it is many.

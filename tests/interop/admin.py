@@ -193,7 +193,7 @@ def test_waiting(folder):
 
 
 def test_refusals(folder):
-    """refused without permission, with wrong bytes, with another ensemble's snapshot, and too often"""
+    """refused without permission, with wrong or too many bytes, with another ensemble's snapshot, and too often"""
     with servers.Server("coord", [], super_digest=DIGEST) as server:
         for authorization, status in ((None, 401), ("digest", 401), ("x509", 401), ("digest bob:pw", 403), ("ip", 403)):
             for method, command in (("GET", "snapshot"), ("POST", "restore")):
@@ -209,6 +209,17 @@ def test_refusals(folder):
             status, answer = restore(server, damaged)
             assert status == 409 and "cannot be restored" in answer["error"], answer
         assert _snapshot_for_owner_of_root(server) == 200
+    with servers.Server("coord", [servers.WITHOUT_ORLEANS, FREELY], super_digest=DIGEST) as server:
+        client = zkwire.Client(server.port)
+        for number in range(4):
+            client.must(zkwire.create(f"/{number}", bytes(900_000)))
+        client.close()
+        content, _ = take(server)
+        server.stop()
+        server._extra.append("Coord:MaxTreeBytes=2000000")
+        server.start()
+        status, answer = restore(server, content)
+        assert status == 409 and "Coord:MaxTreeBytes" in answer["error"], answer
 
 
 def _snapshot_for_owner_of_root(server):

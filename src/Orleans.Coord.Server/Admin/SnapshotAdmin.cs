@@ -8,7 +8,7 @@ using Orleans.Coord.Wal;
 namespace Orleans.Coord.Server.Admin;
 
 /// <summary>Takes snapshots for the admin server, and restores them through the log.</summary>
-internal sealed class SnapshotAdmin(ReplicaPump pump, DataDirectory directory, IDisk disk, long reserveBytes)
+internal sealed class SnapshotAdmin(ReplicaPump pump, DataDirectory directory, IDisk disk, CoordSettings settings)
     : ISnapshotAdmin
 {
     private const int CopyBytes = 1 << 20;
@@ -76,7 +76,7 @@ internal sealed class SnapshotAdmin(ReplicaPump pump, DataDirectory directory, I
         while ((read = await snapshot.ReadAtLeastAsync(buffer, CopyBytes, false, cancellationToken)) > 0)
         {
             // The snapshot needs its space twice: here and in the log.
-            if (disk.FreeBytes(directory.Path) < reserveBytes + file.Length + CopyBytes)
+            if (disk.FreeBytes(directory.Path) < settings.DiskReserveBytes + file.Length + CopyBytes)
             {
                 return new RestoreResult(0, "The disk does not have enough space for the snapshot and its copy in the "
                     + "log.");
@@ -93,7 +93,20 @@ internal sealed class SnapshotAdmin(ReplicaPump pump, DataDirectory directory, I
         CoordStateMachine machine;
         try
         {
-            machine = CoordStateMachine.Restore(SnapshotFile.ReadChunks(copy, disk));
+            var intake = new SnapshotIntake();
+            long most = settings.UsableTreeBytes;
+            foreach (ReadOnlyMemory<byte> chunk in SnapshotFile.ReadChunks(copy, disk))
+            {
+                intake.Add(chunk.Span);
+                // Each member has the old tree and the new one at the same time.
+                if (intake.MemoryBytes > most)
+                {
+                    return new RestoreResult(0, $"The snapshot's tree takes more than {most >> 20} MiB. Give all "
+                        + "members more memory, or raise Coord:MaxTreeBytes. Nothing was restored.");
+                }
+            }
+
+            machine = intake.Finish();
         }
         catch (Exception e) when (e is StorageException or SnapshotFormatException or FeatureLevelException)
         {

@@ -7,6 +7,9 @@ public sealed class SnapshotIntake
 {
     private readonly SnapshotReader _reader = new();
 
+    /// <summary>At most the <see cref="CoordStateMachine.MemoryBytes"/> of the znodes that have come so far.</summary>
+    public long MemoryBytes => _reader.MemoryBytes;
+
     /// <summary>Takes the next chunk.</summary>
     /// <exception cref="SnapshotFormatException">The chunk is not valid.</exception>
     /// <exception cref="FeatureLevelException">The snapshot has a feature level that this version does not

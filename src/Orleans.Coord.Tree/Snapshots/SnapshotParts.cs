@@ -40,9 +40,12 @@ public static class SnapshotParts
         }
     }
 
-    /// <summary>Puts the parts together to the chunks that they were cut from.</summary>
+    /// <summary>
+    /// Puts the parts together to the chunks that they were cut from. It empties each part's place once it is read,
+    /// because the memory may not suffice for the parts and two trees.
+    /// </summary>
     /// <exception cref="SnapshotFormatException">The parts end within a chunk.</exception>
-    internal static IEnumerable<ReadOnlyMemory<byte>> Join(IReadOnlyList<byte[]> parts)
+    internal static IEnumerable<ReadOnlyMemory<byte>> Join(IList<byte[]> parts)
     {
         var reader = new Reader(parts);
         byte[] length = new byte[sizeof(int)];
@@ -74,7 +77,7 @@ public static class SnapshotParts
         }
     }
 
-    private sealed class Reader(IReadOnlyList<byte[]> parts)
+    private sealed class Reader(IList<byte[]> parts)
     {
         private int _part;
         private int _offset;
@@ -98,7 +101,7 @@ public static class SnapshotParts
                 _offset += taken;
                 if (taken == part.Length)
                 {
-                    _part++;
+                    parts[_part++] = [];
                     _offset = 0;
                 }
             }

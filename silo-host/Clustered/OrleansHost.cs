@@ -13,7 +13,6 @@ using Orleans.Coord.Grains.Links;
 using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Tcp;
-using Orleans.Coord.Wal;
 using Orleans.Networking.Shared;
 
 namespace Orleans.Coord.SiloHost.Clustered;
@@ -42,7 +41,7 @@ internal sealed class OrleansHost : ISiloHost
     private int _siloPort;
     private int _clientPort;
     private ReplicaStore? _store;
-    private ReplicaStorage? _storage;
+    private PeerAdmission? _admission;
     private StandIns? _standIns;
     private Roster? _roster;
     private IHost? _host;
@@ -84,16 +83,18 @@ internal sealed class OrleansHost : ISiloHost
     public IReadOnlyList<ReplicaId> Voters =>
         _settings.VoterIds.Contains(_settings.Replica) ? _settings.VoterIds : [];
 
-    public IPeerTransport? OpenLinks(ReplicaHost replica, PeerMemory? memory, Beginning beginning)
+    public IPeerTransport? OpenLinks(ReplicaHost replica, PeerMemory memory, Beginning beginning)
     {
         if (!_settings.IsGrouped)
         {
             return null;
         }
 
-        if (memory is null)
+        if (_settings.IsInGrainStorage)
         {
-            return _grainLinks = new GrainPeerTransport(_settings.Replica, _loggers);
+            _grainLinks = new GrainPeerTransport(_settings.Replica, _loggers);
+            _admission = new PeerAdmission(memory, _grainLinks);
+            return _grainLinks;
         }
 
         _siloLinks = SiloLinks.Listen(_settings, _security.Tls, replica, memory, beginning, _loggers);
@@ -120,16 +121,16 @@ internal sealed class OrleansHost : ISiloHost
 
         await JoinAsync();
         _store = new ReplicaStore(_host!.Services, _settings, _loggers);
-        (_, _storage) = _store.Of(_settings.Replica);
-        return _storage;
+        (_, ReplicaStorage storage) = _store.Of(_settings.Replica);
+        return storage;
     }
 
     public async Task StartAsync(ReplicaHost replica)
     {
-        DataDirectory directory = replica.Directory;
-        PeerAdmission? admission = _storage is null ? null : new(_storage, _grainLinks);
+        // Before the replica hears from anybody, because its log then changes.
+        PeerIdentity identity = PeerAdmission.IdentityOf(replica.Directory);
         _replicas.Add(new LocalReplica(
-            _settings.Replica, replica.Pump, replica.Pump, (peer, data) => admission?.Admit(peer, data) == true)
+            _settings.Replica, replica.Pump, replica.Pump, (peer, data) => _admission?.Admit(peer, data) == true)
         {
             LargeBuffers = LargeBuffers.Shared,
             Describe = Describe,
@@ -139,8 +140,7 @@ internal sealed class OrleansHost : ISiloHost
             await JoinAsync();
         }
 
-        _grainLinks?.Start(
-            _host!.Services, new ReplicaData(directory.Incarnation, directory.Generation), replica.Pump);
+        _grainLinks?.Start(_host!.Services, identity, replica.Pump);
         if (!_settings.IsGrouped)
         {
             return;

@@ -1,4 +1,4 @@
-using Orleans.Coord.Grains;
+using System.Collections.Concurrent;
 using Orleans.Coord.Grains.Links;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Wal;
@@ -7,14 +7,37 @@ namespace Orleans.Coord.SiloHost.Clustered;
 
 /// <summary>
 /// Decides from which members a replica accepts messages. A member must have the same data as when the replica first
-/// met it, must be the process that opened these data last, and must not be removed.
+/// met it, and no old copy of them. It must be the process that opened these data last, and must not be removed.
 /// </summary>
-internal sealed class PeerAdmission(ReplicaStorage storage, GrainPeerTransport? links)
+internal sealed class PeerAdmission(PeerMemory memory, GrainPeerTransport links)
 {
-    private readonly PeerRegistry _registry = new(storage.Path, storage.Disk);
+    // Each call of a member comes here, and the memory may wait for the database.
+    private readonly ConcurrentDictionary<ReplicaId, PeerIdentity> _welcome = [];
+    private readonly Lock _judging = new();
+
+    /// <summary>What a member says about the data that it has just opened.</summary>
+    public static PeerIdentity IdentityOf(DataDirectory directory) => new(
+        directory.Incarnation, directory.Generation, Run: (ulong)Random.Shared.NextInt64(1, long.MaxValue),
+        directory.Log.LastIndex.Value);
 
     /// <summary>Whether to take envelopes from a member.</summary>
-    public bool Admit(ReplicaId peer, ReplicaData data) =>
-        links?.IsRefused(peer) != true
-        && _registry.Judge(peer, new PeerIdentity(data.Incarnation, data.Generation, 0, 0)) == PeerJudgement.Welcome;
+    public bool Admit(ReplicaId peer, PeerIdentity shown) => !links.IsRefused(peer)
+        && ((_welcome.TryGetValue(peer, out PeerIdentity known) && known == shown) || Judge(peer, shown));
+
+    private bool Judge(ReplicaId peer, PeerIdentity shown)
+    {
+        lock (_judging)
+        {
+            // A member names its log as it was when its run began. It may have committed much more since.
+            bool isKnownRun = memory.Find(peer)?.Run == shown.Run;
+            bool isWelcome = memory.Judge(peer, isKnownRun ? shown with { LastIndex = long.MaxValue } : shown)
+                == PeerJudgement.Welcome;
+            if (isWelcome)
+            {
+                _welcome[peer] = shown;
+            }
+
+            return isWelcome;
+        }
+    }
 }

@@ -188,11 +188,12 @@ internal sealed partial class StandIns : IAsyncDisposable
             IReadOnlyList<ReplicaId> voters = FirstVoters.Settle(
                 storage.Path, storage.Disk, _settings.VoterIds.Contains(id) ? _settings.VoterIds : []);
             var links = new GrainPeerTransport(id, _loggers);
-            var admission = new PeerAdmission(storage, links);
-            host.Start(ReplicaHost.OptionsOf(_settings, id, voters), links);
-            _running.Add(id, new Running(host, disk, links, Environment.TickCount64));
-            _local.Add(new LocalReplica(id, host.Pump, host.Pump, admission.Admit));
-            links.Start(_silo, new ReplicaData(host.Directory.Incarnation, host.Directory.Generation), host.Pump);
+            var memory = new PeerMemory(storage);
+            PeerIdentity identity = PeerAdmission.IdentityOf(host.Directory);
+            host.Start(ReplicaHost.OptionsOf(_settings, id, voters) with { PeerMemory = memory }, links);
+            _running.Add(id, new Running(host, disk, links, memory, Environment.TickCount64));
+            _local.Add(new LocalReplica(id, host.Pump, host.Pump, new PeerAdmission(memory, links).Admit));
+            links.Start(_silo, identity, host.Pump);
             Runs(_logger, id);
         }
 #pragma warning disable CA1031 // Whatever went wrong, this silo's own replica is not affected.
@@ -236,6 +237,7 @@ internal sealed partial class StandIns : IAsyncDisposable
         await running.Host.HandOverAsync();
         running.Links.Stop();
         running.Disk.StopWaiting();
+        running.Memory.Dispose();
         await running.Host.DisposeAsync();
         _store.Release(running.Disk);
         Stopped(_logger, id, reason);
@@ -264,7 +266,8 @@ internal sealed partial class StandIns : IAsyncDisposable
     private static partial void Failed(ILogger logger, Exception exception);
 
     // Times are those of Environment.TickCount64.
-    private sealed record Running(ReplicaHost Host, RecordDisk Disk, GrainPeerTransport Links, long Since);
+    private sealed record Running(
+        ReplicaHost Host, RecordDisk Disk, GrainPeerTransport Links, PeerMemory Memory, long Since);
 
     private sealed record Trouble(string Reason, long NotBefore, TimeSpan Pause);
 }

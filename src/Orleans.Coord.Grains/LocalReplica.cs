@@ -9,7 +9,7 @@ namespace Orleans.Coord.Grains;
 /// <param name="Peers">The same mailbox, for the other members' envelopes.</param>
 /// <param name="Admit">Whether to take envelopes from a member with this data.</param>
 public sealed record LocalReplica(
-    ReplicaId Id, ICoordFrontend Frontend, IPeerObserver Peers, Func<ReplicaId, ReplicaData, bool> Admit)
+    ReplicaId Id, ICoordFrontend Frontend, IPeerObserver Peers, Func<ReplicaId, PeerIdentity, bool> Admit)
 {
     /// <summary>
     /// What <see cref="IReplicaGrain.DescribeAsync"/> says about it. Empty if this silo runs it for another one.
@@ -19,10 +19,3 @@ public sealed record LocalReplica(
     /// <summary>Its <see cref="ReplicaOptions.LargeBuffers"/>. Connections exchange buffers with it.</summary>
     public ArrayPool<byte>? LargeBuffers { get; init; }
 }
-
-/// <summary>Distinguishes one member's data from another's.</summary>
-/// <param name="Incarnation">Drawn when the data were made. Another incarnation under the same id means other
-/// data.</param>
-/// <param name="Generation">Rises each time the data are opened. A lower generation belongs to a process that has lost
-/// them since.</param>
-public readonly record struct ReplicaData(ulong Incarnation, long Generation);

@@ -85,6 +85,24 @@ public sealed class ReplicaGrainTests(TestGrid grid)
     }
 
     [Fact]
+    public async Task Each_damaged_batch_of_envelopes_is_counted()
+    {
+        const int Batches = 200;
+        var random = new SplitMix64(1);
+        long before = await UntrueAsync();
+        for (int i = 0; i < Batches; i++)
+        {
+            // A length that is incomplete, or too long for what follows.
+            byte[] end = [0, 0, 0, 200, .. Enumerable.Range(0, 20).Select(_ => (byte)random.Next())];
+            await Grains.GetGrain<IReplicaGrain>(1).ReceiveAsync(202, 9, 1, end[..(1 + random.Below(end.Length))]);
+        }
+
+        Assert.Equal(Batches, await UntrueAsync() - before);
+
+        Task<long> UntrueAsync() => grid.Members[0].Replica.AskAsync(static replica => replica.UntrueMessages);
+    }
+
+    [Fact]
     public async Task A_call_to_a_replica_that_no_silo_owns_fails() =>
         await Assert.ThrowsAsync<SiloUnavailableException>(
             () => Grains.GetGrain<IReplicaGrain>(77).ReceiveAsync(1, 1, 1, []));

@@ -77,7 +77,7 @@ internal sealed class TestMember : ISiloHost
 
     public bool? IsLinkedTo(ReplicaId member) => null;
 
-    public IPeerTransport? OpenLinks(ReplicaHost replica, PeerMemory? memory, Beginning beginning) => _links;
+    public IPeerTransport? OpenLinks(ReplicaHost replica, PeerMemory memory, Beginning beginning) => _links;
 
     public ReplicaHost Replica => _replica!;
 
@@ -94,7 +94,7 @@ internal sealed class TestMember : ISiloHost
     /// <summary>The member's silo is up: link it to the others.</summary>
     public void Join(IServiceProvider silo)
     {
-        _links.Start(silo, new ReplicaData(Incarnation, _replica!.Directory.Generation), _replica.Pump);
+        _links.Start(silo, new PeerIdentity(Incarnation, _replica!.Directory.Generation, 0, 0), _replica.Pump);
         _joined.SetResult();
     }
 

@@ -123,6 +123,41 @@ def test_one_left(silos, _):
         client.close()
 
 
+def test_rolled_back(silos, database):
+    """a replica whose rows are put back to an old copy is refused by name, and serves again with its newest rows"""
+    def restart(sql):
+        for process in silos.processes.values():
+            process.terminate()
+        for process in silos.processes.values():
+            process.wait(servers.STOP_DEADLINE)
+        database.query(sql)
+        for number in list(silos.processes):
+            silos.start(number)
+
+    def keep(name):
+        return f"CREATE TABLE {name} AS SELECT * FROM coord_record WHERE key LIKE '3/%';"
+
+    def put_back(name):
+        return f"DELETE FROM coord_record WHERE key LIKE '3/%'; INSERT INTO coord_record SELECT * FROM {name};"
+
+    restart(keep("old"))
+    silos.wait(silos.all_serve, "all silos to serve again")
+    client = zkwire.Client(silos.ports[2])
+    client.must(zkwire.create("/acknowledged"))
+    client.close()
+    refusals = silos.logged("refuses replica 3, because it has seen other or newer data")
+    restart(keep("newest") + put_back("old"))
+    silos.wait(lambda: silos.logged("refuses replica 3, because it has seen other or newer data") > refusals
+               and {silos.mode(1), silos.mode(2)} == {"leader", "follower"}, "the refusal")
+    assert silos.mode(3) is None
+    restart(put_back("newest"))
+    silos.wait(silos.all_serve, "all silos to serve again")
+    client = zkwire.Client(silos.ports[2])
+    client.must(zkwire.sync("/"))
+    client.must(zkwire.get("/acknowledged"))
+    client.close()
+
+
 def test_freeze(silos, _):
     """SIGSTOP of the leader's silo under load until another silo replaces it: it then exits and is restarted"""
     def disturb():

@@ -49,6 +49,10 @@ class Postgres:
     def setting(self, database="postgres"):
         return f"Coord:Database=Host=127.0.0.1;Port={self.port};Username=coord;Database={database};Timeout=30"
 
+    def query(self, text):
+        subprocess.run([PROGRAMS / "psql", "--host=127.0.0.1", f"--port={self.port}", "--username=coord", "--quiet",
+                        "--set=ON_ERROR_STOP=1", f"--command={text}", "postgres"], check=True)
+
     def _run(self, program, *options):
         command = [PROGRAMS / program, f"--pgdata={self.folder}/data", *options]
         if os.geteuid() == 0:

@@ -28,7 +28,7 @@ public sealed class GrainPeerTransport(ReplicaId self, ILoggerFactory loggers) :
     /// <param name="silo">The services of this member's silo, which has joined its cluster.</param>
     /// <param name="data">This member's data.</param>
     /// <param name="observer">Is told about members that cannot be reached.</param>
-    public void Start(IServiceProvider silo, ReplicaData data, IPeerObserver observer)
+    public void Start(IServiceProvider silo, PeerIdentity data, IPeerObserver observer)
     {
         var grains = silo.GetRequiredService<IGrainFactory>();
         var silos = silo.GetRequiredService<ReplicaSilos>();

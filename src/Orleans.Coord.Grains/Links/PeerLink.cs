@@ -10,7 +10,7 @@ namespace Orleans.Coord.Grains.Links;
 /// one before. So envelopes arrive in order, calls carry batches under load, and a failed call reveals a broken link.
 /// </summary>
 internal sealed class PeerLink(
-    (ReplicaId Id, ReplicaData Data) self,
+    (ReplicaId Id, PeerIdentity Data) self,
     ReplicaId peer,
     IGrainFactory grains,
     ReplicaSilos silos,
@@ -24,6 +24,7 @@ internal sealed class PeerLink(
     private static readonly TimeSpan _retryDelay = TimeSpan.FromMilliseconds(50);
 
     private readonly Lock _lock = new();
+    private readonly long[] _run = [(long)self.Data.Run, self.Data.LastIndex];
     private readonly JuteWriter _turn = new();
     private readonly JuteWriter _pending = new();
     private IReplicaGrain? _grain;
@@ -121,6 +122,7 @@ internal sealed class PeerLink(
 
     private async Task SendQueuedAsync()
     {
+        RequestContext.Set(ReplicaGrain.RunKey, _run);
         while (TakeQueued() is { } batch)
         {
             Task gone = Volatile.Read(ref _gone).Task;

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Orleans.Coord.Grains.Placement;
+using Orleans.Coord.Replication;
 using Orleans.GrainDirectory;
 
 namespace Orleans.Coord.Grains.Links;
@@ -11,6 +12,12 @@ namespace Orleans.Coord.Grains.Links;
 internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas)
     : IGrainBase, IReplicaGrain, IIncomingGrainCallFilter
 {
+    /// <summary>
+    /// The entry of the request context with the sender's run, and the last index of its log when that began. They are
+    /// no parameters, because older silos do not know them.
+    /// </summary>
+    public const string RunKey = "coord.run";
+
     public IGrainContext GrainContext { get; } = context;
 
     /// <summary>Only silos speak for members. Their calls come from the client that each silo has inside.</summary>
@@ -29,7 +36,9 @@ internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas
             throw new ReplicaRefusedException($"No other member of replica {local.Id}'s group has the id {from}.");
         }
 
-        if (!local.Admit(sender, new ReplicaData(incarnation, generation)))
+        (long run, long lastIndex) =
+            RequestContext.Get(RunKey) is long[] { Length: 2 } two ? (two[0], two[1]) : default;
+        if (!local.Admit(sender, new PeerIdentity(incarnation, generation, (ulong)run, lastIndex)))
         {
             throw new ReplicaRefusedException(
                 $"Replica {local.Id} refuses replica {sender}, because it has seen other or newer data of it, or "
@@ -54,11 +63,13 @@ internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas
     private static void Deliver(LocalReplica local, ReplicaId sender, byte[] envelopes)
     {
         ReadOnlyMemory<byte> rest = envelopes;
-        while (rest.Length >= sizeof(int))
+        while (!rest.IsEmpty)
         {
-            int length = BinaryPrimitives.ReadInt32BigEndian(rest.Span);
-            if (length <= 0 || length > rest.Length - sizeof(int))
+            if (!BinaryPrimitives.TryReadInt32BigEndian(rest.Span, out int length)
+                || length <= 0 || length > rest.Length - sizeof(int))
             {
+                // The replica counts and logs what is not an envelope.
+                local.Peers.Received(sender, default);
                 return;
             }
 

@@ -76,14 +76,14 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
         observer.Subscribe("Orleans.Coord.Serving", ServiceLifecycleStage.Active, ServeAsync, LeaveAsync);
     }
 
-    public IPeerTransport? OpenLinks(ReplicaHost replica, PeerMemory? memory, Beginning beginning)
+    public IPeerTransport? OpenLinks(ReplicaHost replica, PeerMemory memory, Beginning beginning)
     {
         if (!_settings.IsGrouped)
         {
             return null;
         }
 
-        _links = SiloLinks.Listen(_settings, _security.Tls, replica, memory!, beginning, _loggers);
+        _links = SiloLinks.Listen(_settings, _security.Tls, replica, memory, beginning, _loggers);
         return _links;
     }
 

@@ -51,12 +51,10 @@ internal interface ISiloHost : IAsyncDisposable
     /// Makes the links to the other members; null for a group of one. They drop what is sent before the start.
     /// </summary>
     /// <param name="replica">The replica, which receives the messages.</param>
-    /// <param name="memory">
-    /// What this member remembers about the others' data; null if the data are in grain storage.
-    /// </param>
+    /// <param name="memory">What this member remembers about the others' data.</param>
     /// <param name="beginning">How this member's data began.</param>
     /// <exception cref="StartupException">Its port is not available.</exception>
-    IPeerTransport? OpenLinks(ReplicaHost replica, PeerMemory? memory, Beginning beginning);
+    IPeerTransport? OpenLinks(ReplicaHost replica, PeerMemory memory, Beginning beginning);
 
     /// <summary>Connects a replica, whose data this process owns, to the other members.</summary>
     /// <exception cref="StartupException">This silo cannot join them.</exception>

@@ -5,12 +5,12 @@ using Orleans.Coord.Wal;
 namespace Orleans.Coord.Server.Silo;
 
 /// <summary>
-/// What this member remembers about the other members' data. Changes are on the disk within a second.
+/// What this member remembers about the other members' data. Changes are on the disk within a second, or in a
+/// database within ten.
 /// </summary>
 internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IDisposable
 {
-    private static readonly TimeSpan _saveEvery = TimeSpan.FromSeconds(1);
-
+    private readonly TimeSpan _saveEvery;
     private readonly PeerRegistry _registry;
 
     // Not a Timer, which throws if a late report changes it after it is disposed.
@@ -21,6 +21,7 @@ internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IDisposable
     /// <exception cref="StorageException">It cannot be read.</exception>
     public PeerMemory(ReplicaStorage storage)
     {
+        _saveEvery = TimeSpan.FromSeconds(storage.Disk is RecordDisk ? 10 : 1);
         _registry = new PeerRegistry(storage.Path, storage.Disk);
         _saver = TimeProvider.System.CreateTimer(
             _ => Save(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
@@ -34,6 +35,9 @@ internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IDisposable
             _saver.Change(_saveEvery, Timeout.InfiniteTimeSpan);
         }
     }
+
+    /// <inheritdoc cref="PeerRegistry.Find"/>
+    public PeerIdentity? Find(ReplicaId member) => _registry.Find(member);
 
     public PeerJudgement Judge(ReplicaId member, in PeerIdentity shown) => _registry.Judge(member, shown);
 

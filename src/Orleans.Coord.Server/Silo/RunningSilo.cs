@@ -18,13 +18,13 @@ internal sealed class RunningSilo : IAsyncDisposable
     private readonly ISiloHost _host;
     private readonly ReplicaHost _replica;
     private readonly GatewayServer? _gateway;
-    private readonly PeerMemory? _memory;
+    private readonly PeerMemory _memory;
     private readonly Oversight _oversight;
     private readonly SiloEnvironment _environment;
     private readonly string? _pidFile;
 
     private RunningSilo(
-        ISiloHost host, ReplicaHost replica, GatewayServer? gateway, PeerMemory? memory, Oversight oversight,
+        ISiloHost host, ReplicaHost replica, GatewayServer? gateway, PeerMemory memory, Oversight oversight,
         SiloEnvironment environment, string? folder)
     {
         _host = host;
@@ -86,10 +86,10 @@ internal sealed class RunningSilo : IAsyncDisposable
             bool isFirstRun = !FirstVoters.IsSettled(storage.Path, storage.Disk)
                 || replica.Directory.Log.LastIndex.Value == 0;
             IReadOnlyList<ReplicaId> voters = FirstVoters.Settle(storage.Path, storage.Disk, host.Voters);
-            memory = storage.Disk is RecordDisk ? null : new PeerMemory(storage);
+            memory = new PeerMemory(storage);
             // It takes snapshots for operators and backups. They are files, so they need a disk.
             SnapshotAdmin? snapshots = storage.Disk is NativeDisk
-                ? new(replica.Pump, replica.Directory, storage.Disk, settings.DiskReserveBytes)
+                ? new(replica.Pump, replica.Directory, storage.Disk, settings)
                 : null;
             GatewayServer? gateway = environment.HasGateway
                 ? SiloGateway.Create(settings, host, replica, storage, snapshots, folder, loggers)
@@ -174,7 +174,7 @@ internal sealed class RunningSilo : IAsyncDisposable
         await _oversight.DisposeAsync();
         await (_gateway?.DisposeAsync() ?? default);
         await _host.StopAsync();
-        _memory?.Dispose();
+        _memory.Dispose();
         await _replica.DisposeAsync();
         if (File.Exists(_pidFile))
         {

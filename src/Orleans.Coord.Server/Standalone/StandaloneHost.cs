@@ -51,7 +51,7 @@ internal sealed class StandaloneHost : ISiloHost
         Peers = _members.Others(_settings.Replica),
     };
 
-    public IPeerTransport? OpenLinks(ReplicaHost replica, PeerMemory? memory, Beginning beginning)
+    public IPeerTransport? OpenLinks(ReplicaHost replica, PeerMemory memory, Beginning beginning)
     {
         if (_members is null)
         {
@@ -76,7 +76,7 @@ internal sealed class StandaloneHost : ISiloHost
                 Tls = _security.Tls,
                 Key = _security.Key,
             },
-            memory!,
+            memory,
             _loggers);
     }
 

@@ -47,6 +47,7 @@ def stated_mib(what="**all together**"):
 # a busy machine. It is far less than the stated sum, because no attack reaches all limits at once.
 MAX_RESIDENT_MIB = 1500
 MAX_SESSIONS = 600
+DEFAULT_ELECTIONS = "Coord:ElectionTimeoutMs=400"
 SETTINGS = [
     servers.LONG_SESSIONS,
     f"Coord:MaxSessions={MAX_SESSIONS}",
@@ -882,16 +883,68 @@ def without_orleans():
     test_removed_directory("standalone")
 
 
+def few_descriptors_in_groups():
+    """three members and three silos with few descriptors: silent connections stop none, and cut nobody off"""
+    settings = [*SETTINGS, "Coord:SegmentBytes=4194304", "Coord:SnapshotLogBytes=1048576"]
+    waits = []
+    for make in (servers.ensemble, servers.silos):
+        group = Group("three", make(3, settings, descriptors=600), long=False)
+        with group.running(), contextlib.ExitStack() as silent:
+            client = group.client()
+            client.must(zkwire.create("/written"))
+            for number in range(2400):
+                with contextlib.suppress(OSError):
+                    silent.enter_context(socket.create_connection((zkwire.HOST, group.port(number)), timeout=4))
+            # Enough for several files of the log.
+            for _ in range(24):
+                client.must(zkwire.put("/written", bytes(900_000)))
+            for number in range(3):
+                group.client(number).close()
+            group.check_alive()
+            group.neighbour.end()
+            waits.append(group.neighbour.take_worst())
+    return "; ".join(waits)
+
+
+def removed_directory_in_groups():
+    """one of three members or silos loses its data directory: it stops and says why, and the others go on"""
+    for make in (servers.ensemble, servers.silos):
+        group = Group("three", make(3, SETTINGS), long=False)
+        with group.running():
+            group.neighbour.end()
+            loser, other = group.members[1], group.members[2]
+            client = zkwire.Client(other.port)
+            shutil.rmtree(loser.data)
+            with contextlib.suppress(zkwire.Disconnected):
+                client.must(zkwire.create("/written"))
+            suite.eventually(lambda: not loser.running, "the member to stop")
+            assert "was deleted while this process wrote to it" in loser.log_tail(), loser.log_tail()
+            suite.eventually(lambda: _takes_a_write(other), "the others to go on")
+
+
+def _takes_a_write(member):
+    try:
+        return zkwire.Client(member.port).call(zkwire.create("/after", flags=zkwire.SEQUENTIAL)).error == 0
+    except (zkwire.Disconnected, OSError):
+        return False
+
+
+def large_writes_on_one_silo():
+    """one silo that allows 30 MiB: clients write 29 MB each, again and again, and can read it"""
+    return large_writes(lambda _, extra: servers.silos(1, extra))
+
+
 def large_writes_on_silos():
-    """three Orleans silos that allow 30 MiB: clients that write 29 MB each, again and again, cut nobody off"""
+    """three Orleans silos that allow 30 MiB: clients that write 29 MB each, again and again, cause no election"""
     return large_writes(servers.silos)
 
 
 def large_writes(make=servers.ensemble):
-    """three members that allow 30 MiB: clients that write 29 MB each, again and again, cut nobody off"""
+    """three members that allow 30 MiB: clients that write 29 MB each, again and again, cause no election"""
     group = Group("three members", make(3, [
-        *SETTINGS, "Coord:MaxFrameBytes=31457280", "Coord:SegmentBytes=268435456"]), long=False)
+        *SETTINGS, DEFAULT_ELECTIONS, "Coord:MaxFrameBytes=31457280", "Coord:SegmentBytes=268435456"]), long=False)
     with group.running():
+        term = group.figure("coord_term")
         clients = [group.client(number) for number in range(4)]
         for number, client in enumerate(clients):
             client.must(zkwire.create(f"/large-{number}"))
@@ -900,6 +953,9 @@ def large_writes(make=servers.ensemble):
                 client.send(zkwire.put(f"/large-{number}", bytes(29_000_000)))
             for client in clients:
                 assert client.receive_reply().error == 0
+        for number, client in enumerate(clients):
+            assert zkwire.read_data(client.must(zkwire.get(f"/large-{number}")))[0] == bytes(29_000_000)
+        assert group.figure("coord_term") == term
         group.check_alive()
         group.neighbour.end()
         return f"{group.neighbour.take_worst()}, the longest turn {group.longest_turn()} ms"
@@ -935,7 +991,9 @@ def main():
     if options.long:
         run_in_database(report, options.match, extra)
         suite.run_tests(report, options.match, [through_orleans, orleans_clients_that_do_not_read, orleans_floods,
-                                                large_writes, large_writes_on_silos, without_orleans])
+                                                large_writes_on_one_silo, large_writes, large_writes_on_silos,
+                                                without_orleans, few_descriptors_in_groups,
+                                                removed_directory_in_groups])
     suite.run_tests(report, options.match, suite.tests_of(sys.modules[__name__], options.long))
     sys.exit(report.finish())
 

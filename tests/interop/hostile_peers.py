@@ -216,6 +216,10 @@ def test_strangers(group):
         assert b"coord" not in answer
         stranger.sendall(os.urandom(300))
         assert _rest(stranger) == b""
+    _return_through_silent(group, silo)
+
+
+def _return_through_silent(group, silo):
     silent = [socket.create_connection((servers.HOST, other.peer_port), timeout=DEADLINE)
               for _ in range(100) for other in group.silos.values()]
     try:
@@ -487,6 +491,13 @@ def test_rolled_back_silo():
 def test_forged_messages_to_silos():
     """without a key, a client with the protocol cannot stop a silo of an Orleans cluster, change the term or write"""
     _forge(Silos())
+
+
+@suite.long_only
+def test_strangers_at_silos():
+    """hundreds of silent connections do not keep a silo of an Orleans cluster from linking again"""
+    with Silos().begin() as group:
+        _return_through_silent(group, group.follower())
 
 
 @suite.long_only

@@ -201,6 +201,10 @@ public sealed class RaftNode
     /// </summary>
     public bool IsCaughtUp(ReplicaId id) => _leadership.IsCaughtUp(id);
 
+    /// <summary>Whether this member leads, and another one that answers has not reached its newest snapshot.</summary>
+    public bool IsAnyBeforeSnapshot =>
+        _core.Leads && _core.Tracker.Peers.Any(peer => peer.IsActive && peer.Match < _core.Snapshot.Index);
+
     /// <summary>How far the other member's log is known to match; 0 unless this member leads.</summary>
     public LogIndex MatchOf(ReplicaId id) => _core.PeerOf(id)?.Match ?? default;
 

@@ -198,11 +198,11 @@ public sealed class CrowdedTurnTests
 
     [Theory]
     [InlineData(OpCode.Ping, 64)]
-    [InlineData(OpCode.Sync, 10_000)]
+    [InlineData(OpCode.Sync, 1_000)]
     public void A_flood_of_questions_for_the_leader_takes_many_turns(OpCode op, int mostInTurn)
     {
         const int Questions = 20_000;
-        var group = new TestGroup(3);
+        var group = new TestGroup(3, options: TestSilo.DefaultOptions with { TurnWork = 500_000 });
         TestMember leader = group.StartAll();
         TestClient client = group.Join(leader);
         for (int i = 0; i < Questions; i++)

@@ -233,6 +233,7 @@ public sealed class GroupTests
         {
             SnapshotLogBytes = 3_000,
             SnapshotSliceZnodes = 20,
+            Raft = TestSilo.DefaultOptions.Raft with { SnapshotChunkBytes = 1000 },
         });
         foreach (TestMember member in group.Members)
         {

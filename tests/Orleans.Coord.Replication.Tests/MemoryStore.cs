@@ -32,6 +32,9 @@ internal sealed class MemoryStore : ILogStore, ISnapshotStore
     /// <summary>Whether there is no space for a snapshot.</summary>
     public bool IsFull { get; set; }
 
+    /// <summary>Whether all chunks of a snapshot still wait for the disk.</summary>
+    public bool IsSlow { get; set; }
+
     /// <summary>Whether no snapshot can be read.</summary>
     public bool IsDamaged { get; set; }
 
@@ -165,7 +168,7 @@ internal sealed class MemoryStore : ILogStore, ISnapshotStore
     {
         private readonly List<ReadOnlyMemory<byte>> _chunks = [];
 
-        public long PendingBytes => 0;
+        public long PendingBytes => store.IsSlow ? _chunks.Sum(static chunk => (long)chunk.Length) : 0;
 
         public void Write(ReadOnlySpan<byte> chunk) => _chunks.Add(chunk.ToArray());
 

@@ -222,46 +222,6 @@ public sealed class PieceTests
     }
 
     [Fact]
-    public void A_snapshot_with_a_large_znode_crosses_a_slow_link_once()
-    {
-        const int Large = 8 << 20;
-        (TestGroup group, TestMember behind) = LeaveBehind(Large);
-        group.FarMs[behind.Id] = 200;
-        // Pieces keep their order, as on a real link.
-        group.MaxDelayMs = 1;
-        long sent = 0;
-        group.Loses = (_, to, bytes) =>
-        {
-            sent += to == behind.Id ? bytes.Length : 0;
-            return false;
-        };
-        behind.Start();
-        group.RunUntil(() => behind.Replica.Machine.MemoryBytes > Large, "the snapshot");
-        Assert.InRange(sent, Large, Large * 3 / 2);
-    }
-
-    [Fact]
-    public void A_backup_reads_no_log_in_the_turn_in_which_a_snapshot_replaces_it()
-    {
-        (TestGroup group, TestMember behind) = LeaveBehind(dataBytes: 100_000);
-        behind.Start();
-        behind.IsStarved = true;
-        group.RunUntil(
-            () =>
-            {
-                long token = behind.Store.Sync();
-                behind.Turn(token == 0 ? static _ => { } : replica => replica.Persisted(token));
-                return behind.Store.Finished.Count > 0;
-            },
-            "the snapshot");
-        behind.Turn(replica =>
-        {
-            replica.SnapshotPersisted(behind.Store.Finished.Dequeue());
-            Assert.Equal(replica.Machine.LastApplied + 1, replica.FirstReadable.Value);
-        });
-    }
-
-    [Fact]
     public void A_member_of_the_version_before_gets_it_whole()
     {
         var group = new TestGroup(3, 13, TestSilo.DefaultOptions with { SendPieces = false });
@@ -293,26 +253,6 @@ public sealed class PieceTests
         client.Send();
         Assert.Equal(CoordErrorCode.BadArguments, group.Next(client).Code);
         Assert.Equal(CoordErrorCode.Ok, group.Next(client).Code);
-    }
-
-    // A group with a member that is down, and that needs a snapshot to catch up.
-    private static (TestGroup Group, TestMember Behind) LeaveBehind(int dataBytes)
-    {
-        var group = new TestGroup(3, 14);
-        TestMember leader = group.StartAll();
-        TestMember behind = group.Follower(leader);
-        behind.Crash();
-        TestClient client = group.Join(leader, timeoutMs: 30_000);
-        for (int i = 0; i < 3; i++)
-        {
-            client.AddCreate("/" + i, new string('x', i == 0 ? dataBytes : 0));
-            client.Send();
-            Assert.Equal(CoordErrorCode.Ok, group.Next(client).Code);
-            leader.Turn(static replica => replica.SnapshotSoon());
-            group.Run(2000);
-        }
-
-        return (group, behind);
     }
 
     private static byte[] Envelope(int bytes, byte seed = 1)

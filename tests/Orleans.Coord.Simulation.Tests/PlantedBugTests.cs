@@ -14,13 +14,13 @@ public sealed class PlantedBugTests
         { PlantedBug.KeepConflict, 5 },
         { PlantedBug.CommitUnmatched, 54 },
         { PlantedBug.CountLearners, 1801 },
-        { PlantedBug.SkipJoint, 62 },
+        { PlantedBug.SkipJoint, 147 },
         { PlantedBug.ReadEarly, 1 },
         { PlantedBug.SyncAtOnce, 3 },
         { PlantedBug.GrantNothing, 14 },
         { PlantedBug.GrantLittle, 1 },
         { PlantedBug.EventsLate, 1 },
-        { PlantedBug.KeepClients, 557 },
+        { PlantedBug.KeepClients, 511 },
         { PlantedBug.IgnoreTouches, 63 },
         { PlantedBug.NeverResend, 5 },
         { PlantedBug.ReadLocally, 1 },
@@ -50,7 +50,7 @@ public sealed class PlantedBugTests
         { PlantedBug.DropHardState, 19 },
         { PlantedBug.TrimUncovered, 3 },
         { PlantedBug.TrustOldCopy, 64 },
-        { PlantedBug.KeepOlder, 233 },
+        { PlantedBug.KeepOlder, 2982 },
     };
 
     [Theory]

@@ -56,6 +56,9 @@ internal sealed class Progress(ReplicaId id, LogIndex next)
     /// <summary>Ticks since the host was last asked for a piece of the snapshot.</summary>
     public int SnapshotWaitTicks { get; set; }
 
+    /// <summary>How often the current piece was sent again, up to a small limit.</summary>
+    public int SnapshotRepeats { get; set; }
+
     public void BecomeProbe(LogIndex next)
     {
         Invariant.Check(next > Match);
@@ -86,6 +89,7 @@ internal sealed class Progress(ReplicaId id, LogIndex next)
         Snapshot = snapshot;
         SnapshotOffset = 0;
         SnapshotWaitTicks = 0;
+        SnapshotRepeats = 0;
         Invariant.Check(State == ProgressState.Snapshot);
     }
 

@@ -117,7 +117,7 @@ internal sealed class Elections(
                 return false;
             case var _ when HearsLeader && core.Configuration.Contains(core.Id)
                 && !core.Configuration.Contains(message.From):
-                // A guest may be a new member that leads by now. If so, the old leader soon falls silent.
+                // Ignore the guest. If it is a new member that really leads, the old leader soon falls silent.
                 return false;
             case Append or Heartbeat or InstallSnapshot:
                 BecomeFollower(message.Term, message.From);

@@ -6,6 +6,8 @@ namespace Orleans.Coord.Consensus;
 /// </summary>
 internal sealed class SnapshotSender(RaftCore core, Outbox outbox)
 {
+    private const int MostDoublings = 2;
+
     private readonly List<SnapshotRead> _wanted = [];
 
     public void Start(Progress peer)
@@ -54,21 +56,23 @@ internal sealed class SnapshotSender(RaftCore core, Outbox outbox)
         bool isAnswer = peer.Snapshot?.Index == response.Index && response.NextOffset != peer.SnapshotOffset;
         if (isAnswer)
         {
-            peer.SnapshotOffset = response.NextOffset;
+            (peer.SnapshotOffset, peer.SnapshotRepeats) = (response.NextOffset, 0);
             AskForChunk(peer);
         }
     }
 
     /// <summary>
-    /// A piece or its answer was lost, or the follower is slow: send the same piece again after a while.
+    /// A piece or its answer was lost, or the follower is slow: send the same piece again after a while. The wait
+    /// grows, so that the copies do not fill a slow link.
     /// </summary>
     public void Tick(int ticks)
     {
         foreach (Progress peer in core.Tracker.Peers)
         {
             if (peer.State == ProgressState.Snapshot
-                && (peer.SnapshotWaitTicks += ticks) >= core.Options.ElectionTicks)
+                && (peer.SnapshotWaitTicks += ticks) >= core.Options.ElectionTicks << peer.SnapshotRepeats)
             {
+                peer.SnapshotRepeats = Math.Min(peer.SnapshotRepeats + 1, MostDoublings);
                 AskForChunk(peer);
             }
         }

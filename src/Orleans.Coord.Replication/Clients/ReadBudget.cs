@@ -94,7 +94,7 @@ internal sealed class ReadBudget(long turnWork)
     public long Left => Math.Max(0, _sliceEnd - _spent);
 
     /// <summary>What a multiRead may take before it pauses for the first time.</summary>
-    public long LeftForMultiRead => IsTurnSpent || ServesModest ? Left : (LongTurns * turnWork) - _spent;
+    public long LeftForMultiRead => ServesModest ? Left : Math.Max(Left, (LongTurns * turnWork) - _spent);
 
     /// <summary>A turn begins.</summary>
     public void BeginTurn()

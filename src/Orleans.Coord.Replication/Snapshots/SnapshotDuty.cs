@@ -22,6 +22,10 @@ internal sealed class SnapshotDuty(
     private const int QuietMs = 5_000;
     private const int LeastShare = 8;
 
+    // A new snapshot deletes the older one and its log. So it waits for a member that still needs them, until the log
+    // has this many times its usual size.
+    private const int MostShares = 8;
+
     private readonly JuteWriter _chunk = new(64 << 10);
     private readonly Dictionary<ReplicaId, SnapshotFeed> _feeds = [];
     private SnapshotMetadata? _own;
@@ -32,6 +36,9 @@ internal sealed class SnapshotDuty(
     private SnapshotMetadata? _inbound;
     private ISnapshotWriter? _inboundWriter;
     private SnapshotIntake? _intake;
+
+    // The leader sends the next chunk once this one is confirmed. That waits while the disk is behind.
+    private SnapshotChunk? _unconfirmed;
 
     // The state of a snapshot that came whole and is not durable yet.
     private CoordStateMachine? _received;
@@ -49,7 +56,7 @@ internal sealed class SnapshotDuty(
         _snapshot is not null && _snapshotWriter!.PendingBytes < SnapshotMaxPendingBytes && _slices < SlicesDue;
 
     /// <summary>Whether a snapshot is being written, so that the replica needs a turn now and then.</summary>
-    public bool IsWriting => _snapshot is not null;
+    public bool IsWriting => _snapshot is not null || _unconfirmed is not null;
 
     /// <summary>The snapshot that this member is writing of its own tree; null for none.</summary>
     public SnapshotMetadata? Own => _own;
@@ -94,8 +101,9 @@ internal sealed class SnapshotDuty(
         if (IsSame(_inbound, metadata))
         {
             // It may have arrived twice, from two leaders. One is enough.
+            CoordStateMachine? received = _received;
             GiveUpInbound();
-            Install(metadata);
+            Install(metadata, received);
             return;
         }
 
@@ -151,7 +159,8 @@ internal sealed class SnapshotDuty(
         long share = Math.Min(1 + ((core.Now.MonotonicMs - _appliedMs) / QuietMs), LeastShare);
         long threshold = Math.Max(core.Options.SnapshotLogBytes, _lastSnapshotBytes) / share;
         // A member that is still catching up has no time for it, so it serves sooner.
-        bool isDue = core.CanServe && _bytesSinceSnapshot >= threshold;
+        bool isDue = core.CanServe && _bytesSinceSnapshot >= threshold
+            && (_bytesSinceSnapshot / MostShares >= threshold || !core.Raft.IsAnyBeforeSnapshot);
         if (busy || !(_snapshotAsked || isDue))
         {
             return;
@@ -227,7 +236,7 @@ internal sealed class SnapshotDuty(
         }
     }
 
-    /// <summary>Chunks of a snapshot came from the leader.</summary>
+    /// <summary>Takes the chunks of a snapshot that came from the leader in this turn, if any.</summary>
     public void Receive(SnapshotChunk[] chunks)
     {
         foreach (SnapshotChunk chunk in chunks)
@@ -261,7 +270,13 @@ internal sealed class SnapshotDuty(
                 _inboundWriter = null;
             }
 
-            core.Raft.SnapshotChunkTaken(chunk);
+            _unconfirmed = chunk;
+        }
+
+        if (_unconfirmed is { } written && (_inboundWriter?.PendingBytes ?? 0) < SnapshotMaxPendingBytes)
+        {
+            _unconfirmed = null;
+            core.Raft.SnapshotChunkTaken(written);
             core.RaftHasWork = true;
         }
     }
@@ -318,13 +333,11 @@ internal sealed class SnapshotDuty(
     private void GiveUpInbound()
     {
         _inboundWriter?.Abort();
-        (_inbound, _inboundWriter, _intake) = (null, null, null);
+        (_inbound, _inboundWriter, _intake, _unconfirmed, _received) = (null, null, null, null, null);
     }
 
-    private void Install(SnapshotMetadata metadata)
+    private void Install(SnapshotMetadata metadata, CoordStateMachine? received)
     {
-        CoordStateMachine? received = _received;
-        _received = null;
         core.RaftHasWork = true;
         if (!core.Raft.SnapshotInstalled(metadata))
         {
@@ -356,7 +369,9 @@ internal sealed class SnapshotDuty(
         }
 
         CloseFeed(read.To);
-        feed = new SnapshotFeed(read.Snapshot.Index, snapshots.ReadChunks(read.Snapshot).GetEnumerator());
+        feed = new SnapshotFeed(
+            read.Snapshot.Index, snapshots.ReadChunks(read.Snapshot).GetEnumerator(),
+            core.Options.Raft.SnapshotChunkBytes);
         _feeds.Add(read.To, feed);
         return feed.TryMoveTo(read.Offset) ? feed : null;
     }

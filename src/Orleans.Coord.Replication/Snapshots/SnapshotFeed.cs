@@ -4,7 +4,11 @@ namespace Orleans.Coord.Replication;
 /// Reads a snapshot for one follower, piece by piece. It keeps the current piece, because a slow follower, or one that
 /// is gone, gets the same piece again and again.
 /// </summary>
-internal sealed class SnapshotFeed(LogIndex index, IEnumerator<ReadOnlyMemory<byte>> chunks) : IDisposable
+/// <param name="index">The snapshot's last entry.</param>
+/// <param name="chunks">Its chunks.</param>
+/// <param name="pieceBytes">Small chunks share a piece up to this size, because each piece takes a round trip.</param>
+internal sealed class SnapshotFeed(LogIndex index, IEnumerator<ReadOnlyMemory<byte>> chunks, int pieceBytes)
+    : IDisposable
 {
     private bool _more = chunks.MoveNext();
     private long _start = -1;
@@ -27,9 +31,16 @@ internal sealed class SnapshotFeed(LogIndex index, IEnumerator<ReadOnlyMemory<by
     {
         while (_end <= offset && _more)
         {
-            Chunk = chunks.Current.ToArray();
-            (_start, _end) = (_end, _end + Chunk.Length);
-            _more = chunks.MoveNext();
+            byte[] piece = GC.AllocateUninitializedArray<byte>(Math.Max(pieceBytes, chunks.Current.Length));
+            int length = 0;
+            for (; _more && chunks.Current.Length <= piece.Length - length; _more = chunks.MoveNext())
+            {
+                chunks.Current.CopyTo(piece.AsMemory(length));
+                length += chunks.Current.Length;
+            }
+
+            Chunk = piece.AsMemory(0, length);
+            (_start, _end) = (_end, _end + length);
         }
 
         return _start == offset;

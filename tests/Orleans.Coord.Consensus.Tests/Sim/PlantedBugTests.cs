@@ -7,11 +7,11 @@ namespace Orleans.Coord.Consensus.Tests.Sim;
 public sealed class PlantedBugTests
 {
     [Theory]
-    [InlineData((int)RaftFaults.CommitOldTerm, 328)]
+    [InlineData((int)RaftFaults.CommitOldTerm, 433)]
     [InlineData((int)RaftFaults.VoteTwice, 10)]
     [InlineData((int)RaftFaults.PromiseEarly, 9)]
     [InlineData((int)RaftFaults.VoteForStaleLog, 0)]
-    [InlineData((int)RaftFaults.CountLearners, 7)]
+    [InlineData((int)RaftFaults.CountLearners, 11)]
     [InlineData((int)RaftFaults.KeepConflict, 1)]
     [InlineData((int)RaftFaults.StaleRead, 290)]
     [InlineData((int)RaftFaults.SkipJoint, 8)]

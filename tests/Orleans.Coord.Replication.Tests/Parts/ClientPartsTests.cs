@@ -240,7 +240,7 @@ public sealed class ClientPartsTests
     public void A_snapshot_is_fed_to_its_end_and_each_piece_as_often_as_it_is_wanted()
     {
         using var feed = new SnapshotFeed(
-            new LogIndex(4), new List<ReadOnlyMemory<byte>> { new byte[3], new byte[2] }.GetEnumerator());
+            new LogIndex(4), new List<ReadOnlyMemory<byte>> { new byte[3], new byte[2] }.GetEnumerator(), 4);
         Assert.True(feed.TryMoveTo(0) && feed.TryMoveTo(0));
         Assert.Equal((3, false), (feed.Chunk.Length, feed.IsLast));
         Assert.True(feed.TryMoveTo(3) && feed.TryMoveTo(3));

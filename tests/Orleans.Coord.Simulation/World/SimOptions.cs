@@ -293,6 +293,7 @@ public sealed record SimOptions
             ElectionTicks = 8,
             HeartbeatTicks = 2,
             MaxAppendBytes = AppendBytes,
+            SnapshotChunkBytes = 64 * SnapshotSlice,
             MaxWindowBytes = WindowBytes,
             MaxUnappliedBytes = WindowBytes,
             Faults = Bug.InRaft(),

@@ -1,0 +1,125 @@
+namespace Orleans.Coord.Replication.Tests;
+
+/// <summary>A member that needs a snapshot gets it, even if its link or its disk is slow.</summary>
+public sealed class CatchingUpTests
+{
+    [Fact]
+    public void A_snapshot_with_a_large_znode_crosses_a_slow_link_once()
+    {
+        const int Large = 8 << 20;
+        (TestGroup group, TestMember behind) = LeaveBehind(znodes: 1, Large);
+        group.FarMs[behind.Id] = 200;
+        // Pieces keep their order, as on a real link.
+        group.MaxDelayMs = 1;
+        long sent = 0;
+        group.Loses = (_, to, bytes) =>
+        {
+            sent += to == behind.Id ? bytes.Length : 0;
+            return false;
+        };
+        behind.Start();
+        group.RunUntil(() => behind.Replica.Machine.MemoryBytes > Large, "the snapshot");
+        Assert.InRange(sent, Large, Large * 3 / 2);
+    }
+
+    [Fact]
+    public void A_backup_reads_no_log_in_the_turn_in_which_a_snapshot_replaces_it()
+    {
+        (TestGroup group, TestMember behind) = LeaveBehind(znodes: 1, dataBytes: 100_000);
+        behind.Start();
+        behind.IsStarved = true;
+        group.RunUntil(
+            () =>
+            {
+                long token = behind.Store.Sync();
+                behind.Turn(token == 0 ? static _ => { } : replica => replica.Persisted(token));
+                return behind.Store.Finished.Count > 0;
+            },
+            "the snapshot");
+        behind.Turn(replica =>
+        {
+            replica.SnapshotPersisted(behind.Store.Finished.Dequeue());
+            Assert.Equal(replica.Machine.LastApplied + 1, replica.FirstReadable.Value);
+        });
+    }
+
+    [Fact]
+    public void A_member_confirms_no_more_of_a_snapshot_than_its_disk_has_nearly_written()
+    {
+        (TestGroup group, TestMember behind) = LeaveBehind(znodes: 20, dataBytes: 1_000_000);
+        behind.Store.IsSlow = true;
+        behind.Start();
+        group.Run(5000);
+        Assert.InRange(behind.Replica.Machine.MemoryBytes, 0, 1_000_000);
+        behind.Store.IsSlow = false;
+        group.RunUntil(() => behind.Replica.CanServe, "the member to serve");
+    }
+
+    [Fact]
+    public void Small_chunks_of_a_snapshot_share_a_round_trip()
+    {
+        (TestGroup group, TestMember behind) = LeaveBehind(
+            znodes: 100, dataBytes: 1000, TestSilo.DefaultOptions with { SnapshotSliceZnodes = 1 });
+        group.FarMs[behind.Id] = 50;
+        long start = group.NowMs;
+        behind.Start();
+        group.RunUntil(() => behind.Replica.CanServe, "the member to serve");
+        Assert.InRange(group.NowMs - start, 0, 4000);
+    }
+
+    [Fact]
+    public void A_distant_member_catches_up_although_snapshots_are_due_faster_than_one_reaches_it()
+    {
+        (TestGroup group, TestMember behind) = LeaveBehind(
+            znodes: 20, dataBytes: 200_000, TestSilo.DefaultOptions with { SnapshotLogBytes = 1 << 20 });
+        group.FarMs[behind.Id] = 100;
+        group.MaxDelayMs = 1;
+        TestClient client = group.Join(group.Leader!);
+        behind.Start();
+        // A snapshot is due every 1.3 s, and takes 4 s on its way.
+        for (int step = 0; step < 400 && !behind.Replica.CanServe; step++)
+        {
+            client.AddSet("/0", new string('y', 150_000));
+            client.Send();
+            group.Run(50);
+        }
+
+        Assert.True(behind.Replica.CanServe);
+    }
+
+    [Fact]
+    public void A_piece_that_is_not_answered_is_repeated_less_and_less_often()
+    {
+        const int Ms = 20_000;
+        (TestGroup group, TestMember behind) = LeaveBehind(znodes: 1, dataBytes: 100_000);
+        int copies = 0;
+        group.Loses = (_, to, bytes) => to == behind.Id && bytes.Length > 100_000 && ++copies > 0;
+        behind.Start();
+        group.Run(Ms);
+        Assert.InRange(copies, 3, Ms / (group.Options.Raft.ElectionTicks * 50) / 2);
+    }
+
+    // A group with a member that is down, and that needs a snapshot to catch up.
+    private static (TestGroup Group, TestMember Behind) LeaveBehind(
+        int znodes, int dataBytes, ReplicaOptions? options = null)
+    {
+        var group = new TestGroup(3, 14, options);
+        TestMember leader = group.StartAll();
+        TestMember behind = group.Follower(leader);
+        behind.Crash();
+        TestClient client = group.Join(leader, timeoutMs: 30_000);
+        for (int i = 0; i < znodes + 2; i++)
+        {
+            client.AddCreate("/" + i, new string('x', i < znodes ? dataBytes : 0));
+            client.Send();
+            Assert.Equal(CoordErrorCode.Ok, group.Next(client).Code);
+            if (i >= znodes - 1)
+            {
+                leader.Turn(static replica => replica.SnapshotSoon());
+                group.Run(2000);
+            }
+        }
+
+        return (group, behind);
+    }
+}

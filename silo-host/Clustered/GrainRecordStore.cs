@@ -20,22 +20,20 @@ internal sealed class GrainRecordStore(IGrainStorage storage, ReplicaId replica)
     public void CreateAll(IReadOnlyList<(string Name, ReadOnlyMemory<byte> Bytes)> records) =>
         Wait(() => Task.WhenAll(records.Select(record => WriteAsync(record.Name, record.Bytes, null))));
 
-    // Reads the etag first. Deleted records are never changed, so if the etag does not match, another owner was faster.
-    public void Delete(string name)
-    {
-        GrainState<RecordBytes> state = Call(name, null, storage.ReadStateAsync);
-        if (!state.RecordExists)
-        {
-            return;
-        }
+    public void DeleteAll(IReadOnlyList<string> names) => Wait(() => Task.WhenAll(names.Select(DeleteAsync)));
 
+    // Reads the etag first. Deleted records are never changed, so if the etag does not match, another owner was faster.
+    private async Task<GrainState<RecordBytes>> DeleteAsync(string name)
+    {
+        GrainState<RecordBytes> state = await CallAsync(name, null, storage.ReadStateAsync);
         try
         {
-            Call(name, state, storage.ClearStateAsync);
+            return state.RecordExists ? await CallAsync(name, state, storage.ClearStateAsync) : state;
         }
         catch (RecordConflictException)
         {
             // It is gone, as it should be.
+            return state;
         }
     }
 
@@ -53,10 +51,6 @@ internal sealed class GrainRecordStore(IGrainStorage storage, ReplicaId replica)
         GrainState<RecordBytes> state = await CallAsync(name, null, storage.ReadStateAsync);
         return state.RecordExists ? new StoredRecord(state.State!.Bytes, state.ETag!) : null;
     }
-
-    private GrainState<RecordBytes> Call(
-        string name, GrainState<RecordBytes>? state, Func<string, GrainId, IGrainState<RecordBytes>, Task> operation) =>
-        Wait(() => CallAsync(name, state, operation));
 
     // Callers wait, as they do for a disk. What they wait for must not need their thread's scheduler.
     private static T Wait<T>(Func<Task<T>> work) => Task.Run(work).GetAwaiter().GetResult();

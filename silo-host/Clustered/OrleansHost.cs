@@ -127,7 +127,7 @@ internal sealed class OrleansHost : ISiloHost
 
     public async Task StartAsync(ReplicaHost replica)
     {
-        // Before the replica hears from anybody, because its log then changes.
+        // Read this first. The log changes once the replica hears from others.
         PeerIdentity identity = PeerAdmission.IdentityOf(replica.Directory);
         _replicas.Add(new LocalReplica(
             _settings.Replica, replica.Pump, replica.Pump, (peer, data) => _admission?.Admit(peer, data) == true)

@@ -11,7 +11,7 @@ namespace Orleans.Coord.SiloHost.Clustered;
 /// </summary>
 internal sealed class PeerAdmission(PeerMemory memory, GrainPeerTransport links)
 {
-    // Each call of a member comes here, and the memory may wait for the database.
+    // Every call checks this first, because a judgement may wait for the database.
     private readonly ConcurrentDictionary<ReplicaId, PeerIdentity> _welcome = [];
     private readonly Lock _judging = new();
 
@@ -29,7 +29,9 @@ internal sealed class PeerAdmission(PeerMemory memory, GrainPeerTransport links)
         lock (_judging)
         {
             // A member names its log as it was when its run began. It may have committed much more since.
-            bool isKnownRun = memory.Find(peer)?.Run == shown.Run;
+            // An older version that stood in for this replica has noted no run.
+            bool isKnownRun = memory.Find(peer) is { } known
+                && (known.Run == 0 ? known.Generation == shown.Generation : known.Run == shown.Run);
             bool isWelcome = memory.Judge(peer, isKnownRun ? shown with { LastIndex = long.MaxValue } : shown)
                 == PeerJudgement.Welcome;
             if (isWelcome)

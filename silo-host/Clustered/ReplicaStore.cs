@@ -12,7 +12,7 @@ internal sealed partial class ReplicaStore(IServiceProvider silo, CoordSettings 
     private const string ProviderName = "coord";
 
     private readonly ILogger _logger = loggers.CreateLogger("Orleans.Coord.Storage");
-    private readonly List<RecordDisk> _disks = [];
+    private readonly Dictionary<RecordDisk, ReplicaId> _disks = [];
     private readonly HashSet<ReplicaId> _waiting = [];
 
     /// <summary>Whether the database answered the last request of a replica of this silo.</summary>
@@ -60,7 +60,7 @@ internal sealed partial class ReplicaStore(IServiceProvider silo, CoordSettings 
         });
         lock (_disks)
         {
-            _disks.Add(disk);
+            _disks.Add(disk, replica);
         }
 
         return (disk, new ReplicaStorage(disk, $"/{settings.ClusterId}/replica-{replica}"));
@@ -71,7 +71,7 @@ internal sealed partial class ReplicaStore(IServiceProvider silo, CoordSettings 
     {
         lock (_disks)
         {
-            _disks.Remove(disk);
+            _ = _disks.Remove(disk, out ReplicaId replica) && _waiting.Remove(replica);
         }
 
         disk.Dispose();
@@ -82,7 +82,7 @@ internal sealed partial class ReplicaStore(IServiceProvider silo, CoordSettings 
     {
         lock (_disks)
         {
-            _disks.ForEach(disk => disk.StopWaiting());
+            _disks.Keys.ToList().ForEach(disk => disk.StopWaiting());
         }
     }
 
@@ -90,7 +90,7 @@ internal sealed partial class ReplicaStore(IServiceProvider silo, CoordSettings 
     {
         lock (_disks)
         {
-            _disks.ForEach(disk => disk.Dispose());
+            _disks.Keys.ToList().ForEach(disk => disk.Dispose());
         }
     }
 

@@ -15,6 +15,8 @@ namespace Orleans.Coord.SiloHost.Clustered;
 /// </summary>
 internal sealed partial class StandIns : IAsyncDisposable
 {
+    private const string NoMemory = "this silo has too little memory for another tree";
+
     // When a whole cluster starts, its silos come one after the other.
     private static readonly TimeSpan _patienceAtStart = TimeSpan.FromSeconds(5);
 
@@ -139,11 +141,27 @@ internal sealed partial class StandIns : IAsyncDisposable
             }
         }
 
-        foreach (ReplicaId id in mine.Where(id => !_running.ContainsKey(id) && IsDue(id)))
+        // A silo may come back while the replica before it recovers.
+        foreach (ReplicaId id in mine.Where(
+            id => !_running.ContainsKey(id) && IsDue(id) && _silos.StandInFor(id) == _local.OwnId))
         {
-            // Not on this thread, because recovering the data means waiting.
-            await Task.Run(() => Run(id));
+            if (await HasMemoryAsync())
+            {
+                // Not on this thread, because recovering the data means waiting.
+                await Task.Run(() => Run(id));
+            }
+            else if (Postpone(id, NoMemory))
+            {
+                NotRun(_logger, id, NoMemory);
+            }
         }
+    }
+
+    // Each replica has its own tree. Together they may take four fifths of the memory, as two trees of one member may.
+    private async Task<bool> HasMemoryAsync()
+    {
+        long tree = await _own.AskAsync(static replica => replica.Machine.MemoryBytes).WaitAsync(_stop.Token);
+        return tree * (_running.Count + 2) <= GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 5 * 4;
     }
 
     // The voters that this silo must run for others, by the membership of group and cluster.
@@ -200,7 +218,7 @@ internal sealed partial class StandIns : IAsyncDisposable
         catch (Exception e)
 #pragma warning restore CA1031
         {
-            host?.Directory.Dispose();
+            host?.DisposeAsync().AsTask().GetAwaiter().GetResult();
             _store.Release(disk);
             if (!_stop.IsCancellationRequested && Postpone(id, e.Message))
             {

@@ -144,8 +144,8 @@ public sealed class GrainRecordStoreTests(SiloWithDatabase silo) : IClassFixture
         Assert.Throws<RecordConflictException>(() => store.Write("r", new byte[] { 4 }, first));
         Assert.Equal(new StoredRecord(default, second).Etag, store.Read("r")!.Value.Etag);
         Assert.Equal([2, 3], store.Read("r")!.Value.Bytes.ToArray());
-        store.Delete("r");
-        store.Delete("r");
+        store.DeleteAll(["r"]);
+        store.DeleteAll(["r"]);
         Assert.Null(store.Read("r"));
     }
 
@@ -158,7 +158,7 @@ public sealed class GrainRecordStoreTests(SiloWithDatabase silo) : IClassFixture
         {
             string name = $"gone-{i}";
             stores[0].Write(name, new byte[] { 1 }, null);
-            await Task.WhenAll(stores.Select(store => Task.Run(() => store.Delete(name))));
+            await Task.WhenAll(stores.Select(store => Task.Run(() => store.DeleteAll([name]))));
             Assert.Null(stores[1].Read(name));
         }
     }

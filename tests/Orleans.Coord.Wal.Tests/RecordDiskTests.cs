@@ -134,6 +134,38 @@ public sealed class RecordDiskTests
     }
 
     [Fact]
+    public void A_store_counts_as_back_even_if_only_its_answer_was_lost()
+    {
+        bool isAway = false;
+        using var disk = new RecordDisk(_records, "patient", error => isAway = error is not null) { FirstPauseMs = 0 };
+        disk.TryLock("/", out _);
+        _records.FailEvery = 5;
+        for (int i = 0; i < 100; i++)
+        {
+            disk.Create("/" + i).Sync();
+            Assert.False(isAway);
+        }
+    }
+
+    [Theory]
+    [InlineData(100, 1)]
+    [InlineData(5000, 10)]
+    public void Blocks_are_deleted_as_fast_as_they_are_written_once_many_are_left(int blocks, int atOnce)
+    {
+        using RecordDisk disk = _records.Disk();
+        disk.TryLock("/", out _);
+        IDiskFile file = disk.Create("/large");
+        byte[] bytes = new byte[blocks * disk.BlockBytes];
+        Array.Fill(bytes, (byte)1);
+        file.Write(0, bytes);
+        file.Sync();
+        disk.Delete("/large");
+        disk.SyncDirectory("/");
+        _records.AssertNothingIsLeftBehind(disk);
+        Assert.Equal(atOnce, _records.MostDeletedAtOnce);
+    }
+
+    [Fact]
     public async Task A_process_that_ends_does_not_wait_for_a_store_that_is_away()
     {
         Recorder recorder = new();
@@ -246,6 +278,6 @@ public sealed class RecordDiskTests
 
         public string Write(string name, ReadOnlyMemory<byte> bytes, string? etag) => inner.Write(name, bytes, etag);
 
-        public void Delete(string name) => inner.Delete(name);
+        public void DeleteAll(IReadOnlyList<string> names) => inner.DeleteAll(names);
     }
 }

@@ -45,14 +45,15 @@ class Silos(ensemble.Ensemble):
                 process.kill()
         shutil.rmtree(self.folder, ignore_errors=True)
 
-    def start(self, number):
+    def start(self, number, **environment):
         voters = ",".join(str(n) for n in range(1, ensemble.MEMBERS + 1))
         with open(self.log_of(number), "ab") as log:
             self.processes[number] = subprocess.Popen(
                 ["./coord", "up", "--host", "orleans", "--port", str(self.ports[number - 1]),
                  "--data", str(self.data / str(number)), "--set", f"Coord:ReplicaId={number}",
                  "--set", f"Coord:Voters={voters}", *self.options],
-                cwd=servers.REPOSITORY, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+                cwd=servers.REPOSITORY, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                env={**os.environ, **environment})
 
     def end(self, number, how=signal.SIGKILL):
         """Ends a silo; returns its process's code."""
@@ -145,11 +146,15 @@ def test_rolled_back(silos, database):
     client = zkwire.Client(silos.ports[2])
     client.must(zkwire.create("/acknowledged"))
     client.close()
-    refusals = silos.logged("refuses replica 3, because it has seen other or newer data")
-    restart(keep("newest") + put_back("old"))
-    silos.wait(lambda: silos.logged("refuses replica 3, because it has seen other or newer data") > refusals
-               and {silos.mode(1), silos.mode(2)} == {"leader", "follower"}, "the refusal")
-    assert silos.mode(3) is None
+    # Members report twice a second what they have committed.
+    time.sleep(3)
+    # At its second start, the copy has been opened more often than the newest rows. Then only its log gives it away.
+    for sql in (keep("newest") + put_back("old"), "SELECT"):
+        restart(sql)
+        refusals = silos.logged("refuses replica 3, because it has seen other or newer data")
+        silos.wait(lambda: silos.logged("refuses replica 3, because it has seen other or newer data") > refusals
+                   and {silos.mode(1), silos.mode(2)} == {"leader", "follower"}, "the refusal")
+        assert silos.mode(3) not in ("leader", "follower")
     restart(put_back("newest"))
     silos.wait(silos.all_serve, "all silos to serve again")
     client = zkwire.Client(silos.ports[2])
@@ -199,6 +204,22 @@ def test_stop(silos, _):
     client.close()
     left = [name for number in silos.processes for name in os.listdir(silos.data / str(number))]
     assert left == ["silo.pid"] * ensemble.MEMBERS, left
+
+
+def test_little_memory(silos, _):
+    """the last silo runs only as many replicas as its memory has room for, and serves"""
+    silos.end(1, signal.SIGTERM)
+    silos.start(1, DOTNET_GCHeapHardLimit=f"{400 << 20:x}")
+    silos.wait(silos.all_serve, "the small silo to serve")
+    client = zkwire.Client(silos.ports[0])
+    # 120 MB. Four fifths of the memory have room for two such trees.
+    for number in range(240):
+        client.must(zkwire.create(f"/large-{number}", bytes(500_000)))
+    client.close()
+    silos.until_stand_in(2, lambda: silos.end(2))
+    silos.end(3)
+    silos.wait(lambda: silos.logged("too little memory for another tree") and silos.mode(1), "the last silo to serve")
+    zkwire.Client(silos.ports[0]).must(zkwire.create("/with-two-of-three"))
 
 
 def main():

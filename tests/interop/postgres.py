@@ -51,7 +51,8 @@ class Postgres:
 
     def query(self, text):
         subprocess.run([PROGRAMS / "psql", "--host=127.0.0.1", f"--port={self.port}", "--username=coord", "--quiet",
-                        "--set=ON_ERROR_STOP=1", f"--command={text}", "postgres"], check=True)
+                        "--set=ON_ERROR_STOP=1", f"--command={text}", "postgres"],
+                       check=True, stdout=subprocess.DEVNULL)
 
     def _run(self, program, *options):
         command = [PROGRAMS / program, f"--pgdata={self.folder}/data", *options]

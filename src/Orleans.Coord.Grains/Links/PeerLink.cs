@@ -32,6 +32,7 @@ internal sealed class PeerLink(
     private bool _sending;
     private bool _stopped;
     private bool _broken;
+    private string? _refusal;
     private int _isChecking;
     private TaskCompletionSource _gone = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -199,10 +200,12 @@ internal sealed class PeerLink(
             }
         }
 
-        if (!_broken)
+        // A refusal says what to do. So it is logged even if the link was already down for another reason.
+        string? refusal = (exception as ReplicaRefusedException)?.Message;
+        if (!_broken || (refusal is not null && refusal != _refusal))
         {
-            _broken = true;
-            LinkLog.Down(logger, peer, exception.Message);
+            (_broken, _refusal) = (true, refusal);
+            LinkLog.Down(logger, peer, exception.Message.TrimEnd('.'));
         }
 
         observer.Unreachable(peer);

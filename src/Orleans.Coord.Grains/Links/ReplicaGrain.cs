@@ -13,8 +13,8 @@ internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas
     : IGrainBase, IReplicaGrain, IIncomingGrainCallFilter
 {
     /// <summary>
-    /// The entry of the request context with the sender's run, and the last index of its log when that began. They are
-    /// no parameters, because older silos do not know them.
+    /// This key of the request context has the sender's run, and its last index at the start of that run. Older silos
+    /// would not understand new parameters.
     /// </summary>
     public const string RunKey = "coord.run";
 

@@ -35,8 +35,8 @@ public interface IRecordStore
         }
     }
 
-    /// <summary>Removes a record. Does nothing if it does not exist.</summary>
-    void Delete(string name);
+    /// <summary>Removes those of the records that exist. A store behind a network should do it at once.</summary>
+    void DeleteAll(IReadOnlyList<string> names);
 }
 
 /// <summary>A record as it was read.</summary>

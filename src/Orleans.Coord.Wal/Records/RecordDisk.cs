@@ -20,6 +20,9 @@ public sealed class RecordDisk : IDisk, IDisposable
     // No client waits for a snapshot, but all wait for the log, which shares the database with it.
     private const int OtherBlocksAtOnce = 2;
 
+    // Blocks are deleted one by one, so that the log hardly waits for it. With this many left, that is too slow.
+    private const int ManyToDelete = 4096;
+
     private readonly IRecordStore _store;
     private readonly string _owner;
     private readonly Action<Exception?> _availability;
@@ -255,19 +258,24 @@ public sealed class RecordDisk : IDisk, IDisposable
     internal bool DeleteSome()
     {
         BlockRun run;
+        int atOnce;
         lock (Gate)
         {
             if (!_deletions.TryPeek(out run))
             {
                 return false;
             }
+
+            atOnce = _deletions.Sum(static one => one.Count) < ManyToDelete ? 1 : BlocksAtOnce + OtherBlocksAtOnce;
         }
 
         try
         {
-            for (long k = 0; k < run.Count && !IsLost; k++)
+            for (long k = 0; k < run.Count && !IsLost; k += atOnce)
             {
-                _store.Delete((run.First with { Number = run.First.Number + k }).Name);
+                long first = run.First.Number + k;
+                _store.DeleteAll([.. Enumerable.Range(0, (int)Math.Min(atOnce, run.Count - k))
+                    .Select(i => (run.First with { Number = first + i }).Name)]);
             }
         }
         catch (IOException)
@@ -489,6 +497,12 @@ public sealed class RecordDisk : IDisk, IDisposable
                 }
 
                 return answer;
+            }
+            catch (RecordConflictException) when (told)
+            {
+                // That is an answer too.
+                _availability(null);
+                throw;
             }
             catch (IOException e) when (e is not DiskException)
             {

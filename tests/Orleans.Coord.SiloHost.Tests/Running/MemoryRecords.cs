@@ -43,12 +43,12 @@ internal sealed class MemoryRecords : IRecordStore
         }
     }
 
-    public void Delete(string name)
+    public void DeleteAll(IReadOnlyList<string> names)
     {
         Answer();
         lock (_gate)
         {
-            _records.Remove(name);
+            names.ToList().ForEach(name => _records.Remove(name));
         }
     }
 

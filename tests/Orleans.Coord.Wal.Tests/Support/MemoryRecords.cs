@@ -47,6 +47,9 @@ internal sealed class MemoryRecords(ulong seed) : IRecordStore
     /// <summary>The most records that it was given at once.</summary>
     internal int MostAtOnce { get; private set; }
 
+    /// <summary>The most records that it was asked to delete at once.</summary>
+    internal int MostDeletedAtOnce { get; private set; }
+
     public StoredRecord? Read(string name) => ReadAll([name])[0];
 
     public IReadOnlyList<StoredRecord?> ReadAll(IReadOnlyList<string> names)
@@ -81,7 +84,14 @@ internal sealed class MemoryRecords(ulong seed) : IRecordStore
         }
     }
 
-    public void Delete(string name) => Change(() => _records.Remove(name));
+    public void DeleteAll(IReadOnlyList<string> names)
+    {
+        MostDeletedAtOnce = Math.Max(MostDeletedAtOnce, names.Count);
+        foreach (string name in names)
+        {
+            Change(() => _records.Remove(name));
+        }
+    }
 
     /// <summary>Once all garbage is deleted, only blocks that a file has are there.</summary>
     internal void AssertNothingIsLeftBehind(RecordDisk disk)

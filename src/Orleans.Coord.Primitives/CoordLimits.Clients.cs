@@ -69,7 +69,7 @@ public static partial class CoordLimits
     public const long MaxGrainOutputBytes = 96 << 20;
 
     /// <summary>Callers of one silo's znode grains that have different credentials.</summary>
-    [Limit(LimitTopic.Clients, "", "A new one replaces the one that has been idle longest; else `THROTTLEDOP`")]
+    [Limit(LimitTopic.Clients, "", "A new one replaces the longest idle one. If none is idle, it gets `THROTTLEDOP`")]
     public const int MaxGrainCallers = 256;
 
     /// <summary>Connections to Orleans' ports that have not identified themselves yet.</summary>

@@ -90,27 +90,20 @@ internal sealed class SnapshotAdmin(ReplicaPump pump, DataDirectory directory, I
 
     private async Task<RestoreResult?> CheckAsync(string copy)
     {
-        CoordStateMachine machine;
+        CoordStateMachine? machine;
         try
         {
-            var intake = new SnapshotIntake();
-            long most = settings.UsableTreeBytes;
-            foreach (ReadOnlyMemory<byte> chunk in SnapshotFile.ReadChunks(copy, disk))
-            {
-                intake.Add(chunk.Span);
-                // Each member has the old tree and the new one at the same time.
-                if (intake.MemoryBytes > most)
-                {
-                    return new RestoreResult(0, $"The snapshot's tree takes more than {most >> 20} MiB. Give all "
-                        + "members more memory, or raise Coord:MaxTreeBytes. Nothing was restored.");
-                }
-            }
-
-            machine = intake.Finish();
+            machine = ReadIfItFits(copy);
         }
         catch (Exception e) when (e is StorageException or SnapshotFormatException or FeatureLevelException)
         {
             return new RestoreResult(0, $"What was sent cannot be restored. {e.Message}");
+        }
+
+        if (machine is null)
+        {
+            return new RestoreResult(0, $"The snapshot's tree takes more than {settings.UsableTreeBytes >> 20} MiB. "
+                + "Give all members more memory, or raise Coord:MaxTreeBytes. Nothing was restored.");
         }
 
         (bool leads, ReplicaId leader, bool fits) = await pump.AskAsync(replica => (
@@ -125,6 +118,24 @@ internal sealed class SnapshotAdmin(ReplicaPump pump, DataDirectory directory, I
                 + "--from-snapshot."
             : null;
         return refusal is null ? null : new RestoreResult(0, refusal);
+    }
+
+    // Stops early if the tree is too large, because this member has its own tree in memory too.
+    private CoordStateMachine? ReadIfItFits(string copy)
+    {
+        long most = settings.UsableTreeBytes;
+        var intake = new SnapshotIntake();
+        foreach (ReadOnlyMemory<byte> chunk in SnapshotFile.ReadChunks(copy, disk))
+        {
+            intake.Add(chunk.Span);
+            if (intake.MemoryBytes > most)
+            {
+                return null;
+            }
+        }
+
+        CoordStateMachine machine = intake.Finish();
+        return machine.MemoryBytes <= most ? machine : null;
     }
 
     private async Task<RestoreResult> ProposeAsync(string copy)

@@ -39,6 +39,7 @@ internal sealed class Archiver : IAsyncDisposable
     private bool _isFailing;
     private bool _isLogLetGo;
     private long _nextLineMs;
+    private long _piecesBytes;
 
     private Archiver(
         ReplicaHost host, ISnapshotAdmin snapshots, IBackupStore store, BackupSettings settings, ILogger logger) =>
@@ -61,8 +62,6 @@ internal sealed class Archiver : IAsyncDisposable
 
     /// <summary>The progress of the backups.</summary>
     public IEnumerable<Figure> Figures => _progress.Figures;
-
-    private bool IsLogLarge => _host.Directory.LogBytes > _settings.MaxLogBytes;
 
     /// <summary>Starts to write backups.</summary>
     /// <param name="host">The running replica.</param>
@@ -214,12 +213,14 @@ internal sealed class Archiver : IAsyncDisposable
     // Newer entries wait for the next look. Otherwise steady writes would never leave time for a snapshot.
     private async Task GoOnAsync(ArchiveLine own, long archived, long applied)
     {
+        _piecesBytes = 0;
         while (archived < applied && await PutPieceAsync(own.Name, archived + 1) is { } piece)
         {
             archived = piece.Last;
             _progress.Reached(archived);
-            // The store may be slower than the writers.
-            await (archived < applied && IsLogLarge ? ReleaseLogIfLargeAsync() : KeepLogFromAsync(archived - Kept));
+            // If the store is slower than the writers, each look finds more to do.
+            bool isFarBehind = archived < applied && _piecesBytes > _settings.MaxLogBytes;
+            await (isFarBehind ? ReleaseLogIfLargeAsync() : KeepLogFromAsync(archived - Kept));
         }
 
         var interval = TimeSpan.FromMilliseconds(_settings.SnapshotIntervalMs);
@@ -246,6 +247,7 @@ internal sealed class Archiver : IAsyncDisposable
             return null;
         }
 
+        _piecesBytes += entries.Sum(static entry => (long)entry.Payload.Length);
         long last = entries[^1].Index.Value;
         KeyValuePair<long, ulong>[] digests = [];
         LogMark mark = await AskAsync(replica =>
@@ -335,7 +337,7 @@ internal sealed class Archiver : IAsyncDisposable
 
     private async Task ReleaseLogIfLargeAsync()
     {
-        if (IsLogLarge && !_isLogLetGo)
+        if (_host.Directory.LogBytes > _settings.MaxLogBytes && !_isLogLetGo)
         {
             _isLogLetGo = true;
             BackupLog.LogLetGo(_logger, _host.Directory.LogBytes, _settings.To);

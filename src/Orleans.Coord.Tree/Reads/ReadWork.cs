@@ -34,7 +34,7 @@ internal static class ReadWork
         20 + ((list.Index is null ? 10 : 40) * AclRules.CostOf(list, who.Encoded));
 
     /// <summary>The cost of an entry that used part of its budget, with its watch events.</summary>
-    /// <remarks>Large data that it replaces costs nothing, because that is neither copied nor hashed again.</remarks>
+    /// <remarks>Replacing large data costs nothing: the entry neither copies nor hashes the old data.</remarks>
     public static long OfEntry(EntryBudget used, int events) =>
         Request + (800 * used.Znodes) + Math.Min(used.Bytes, 2 * CellArena.MaxCellBytes * used.Znodes)
         + (10 * used.Judgements) + (Event * (long)events) + (4 * Visit * used.Visits) + (2 * used.AclBytes);

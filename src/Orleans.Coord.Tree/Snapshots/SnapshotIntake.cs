@@ -7,7 +7,7 @@ public sealed class SnapshotIntake
 {
     private readonly SnapshotReader _reader = new();
 
-    /// <summary>At most the <see cref="CoordStateMachine.MemoryBytes"/> of the znodes that have come so far.</summary>
+    /// <summary>A lower bound for <see cref="CoordStateMachine.MemoryBytes"/> of the znodes read so far.</summary>
     public long MemoryBytes => _reader.MemoryBytes;
 
     /// <summary>Takes the next chunk.</summary>

@@ -40,10 +40,7 @@ public static class SnapshotParts
         }
     }
 
-    /// <summary>
-    /// Puts the parts together to the chunks that they were cut from. It empties each part's place once it is read,
-    /// because the memory may not suffice for the parts and two trees.
-    /// </summary>
+    /// <summary>Joins the parts into chunks. It frees each part after reading it, to leave room for the tree.</summary>
     /// <exception cref="SnapshotFormatException">The parts end within a chunk.</exception>
     internal static IEnumerable<ReadOnlyMemory<byte>> Join(IList<byte[]> parts)
     {

@@ -36,7 +36,7 @@ internal sealed class SnapshotReader
     /// <summary>The feature level. Snapshots from before feature levels name none, and have this one.</summary>
     public byte FeatureLevel { get; private set; } = FeatureLevels.Extensions;
 
-    /// <summary>About the memory of the znodes so far.</summary>
+    /// <inheritdoc cref="SnapshotIntake.MemoryBytes"/>
     public long MemoryBytes => _dataBytes + _tree.Acls.Bytes + ((long)ZnodeTree.BytesPerZnode * _count);
 
     public SnapshotHeader Header => _header ?? throw Bad("it has no header");

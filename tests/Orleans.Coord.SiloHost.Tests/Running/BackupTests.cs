@@ -134,6 +134,27 @@ public sealed class BackupTests : IDisposable
     }
 
     [Fact]
+    public async Task A_store_that_is_too_slow_does_not_keep_the_log_for_ever()
+    {
+        using var slow = new SlowStore(_folder.FullName);
+        await using var silo = new TestEnsemble(1, Settings(("MaxLogBytes", "67108864")))
+        {
+            Environment = new SiloEnvironment { OpenBackups = _ => slow },
+        };
+        await silo.StartAndServeAsync();
+        using var client = Writer.Connect(silo, 1);
+        client.Create("/first");
+        await slow.HasSnapshot;
+        for (int i = 0; i < 90; i++)
+        {
+            client.Create($"/n{i}", 1_000_000);
+        }
+
+        slow.GoOn();
+        await Eventually.TrueAsync(() => silo.Told(1, 454).Any(), "the log to be let go");
+    }
+
+    [Fact]
     public async Task Members_share_one_line_and_another_one_goes_on_when_a_member_stops()
     {
         await using var ensemble = new TestEnsemble(3, Settings());

@@ -205,6 +205,9 @@ public sealed class RaftNode
     public bool IsAnyBeforeSnapshot =>
         _core.Leads && _core.Tracker.Peers.Any(peer => peer.IsActive && peer.Match < _core.Snapshot.Index);
 
+    /// <summary>Whether this member leads, and refuses proposals because too many entries wait for its disk.</summary>
+    public bool IsDiskBehind => _core.Leads && _leaderLog.IsDiskBehind;
+
     /// <summary>How far the other member's log is known to match; 0 unless this member leads.</summary>
     public LogIndex MatchOf(ReplicaId id) => _core.PeerOf(id)?.Match ?? default;
 

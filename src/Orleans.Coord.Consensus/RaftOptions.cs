@@ -26,6 +26,9 @@ public sealed record RaftOptions
     /// <summary>Bytes of proposed and not yet committed entries above which a leader refuses proposals.</summary>
     public long MaxUncommittedBytes { get; init; } = 64 * 1024 * 1024;
 
+    /// <summary>Bytes of entries that may wait for a leader's own disk; above them, it refuses proposals.</summary>
+    public long MaxUnstableBytes { get; init; } = CoordLimits.MaxUnsyncedBytes;
+
     /// <summary>About how many bytes of a snapshot the host supplies for one message.</summary>
     public int SnapshotChunkBytes { get; init; } = 256 * 1024;
 

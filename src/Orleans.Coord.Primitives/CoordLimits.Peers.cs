@@ -11,6 +11,12 @@ public static partial class CoordLimits
     [Limit(LimitTopic.Members, "bytes", "Further messages are dropped and counted, and the sender repeats them")]
     public const int MaxQueuedPeerBytes = 256 << 20;
 
+    /// <summary>
+    /// Entries that wait for the leader's own disk. If it is slow or full, the others commit them alone.
+    /// </summary>
+    [Limit(LimitTopic.Members, "bytes", "Writes wait, and the leader hands over to another member")]
+    public const long MaxUnsyncedBytes = 128 << 20;
+
     /// <summary>Connections to the port for members that have not authenticated yet.</summary>
     [Limit(LimitTopic.Members, "", "The oldest connection of the address with the most connections is closed")]
     public const int MaxStrangers = 64;

@@ -43,14 +43,22 @@ public sealed class CatchingUpTests
         });
     }
 
-    [Fact]
-    public void A_member_confirms_no_more_of_a_snapshot_than_its_disk_has_nearly_written()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_member_confirms_no_more_of_a_snapshot_than_its_disk_has_nearly_written(bool leaderCrashes)
     {
         (TestGroup group, TestMember behind) = LeaveBehind(znodes: 20, dataBytes: 1_000_000);
         behind.Store.IsSlow = true;
         behind.Start();
         group.Run(5000);
-        Assert.InRange(behind.Replica.Machine.MemoryBytes, 0, 1_000_000);
+        Assert.InRange(behind.Store.WaitingBytes, 8 << 20, 11 << 20);
+        if (leaderCrashes)
+        {
+            group.Leader!.Crash();
+            group.Run(5000);
+        }
+
         behind.Store.IsSlow = false;
         group.RunUntil(() => behind.Replica.CanServe, "the member to serve");
     }

@@ -35,6 +35,9 @@ internal sealed class MemoryStore : ILogStore, ISnapshotStore
     /// <summary>Whether all chunks of a snapshot still wait for the disk.</summary>
     public bool IsSlow { get; set; }
 
+    /// <summary>The bytes of all chunks that were written while it was slow.</summary>
+    public long WaitingBytes { get; private set; }
+
     /// <summary>Whether no snapshot can be read.</summary>
     public bool IsDamaged { get; set; }
 
@@ -170,7 +173,11 @@ internal sealed class MemoryStore : ILogStore, ISnapshotStore
 
         public long PendingBytes => store.IsSlow ? _chunks.Sum(static chunk => (long)chunk.Length) : 0;
 
-        public void Write(ReadOnlySpan<byte> chunk) => _chunks.Add(chunk.ToArray());
+        public void Write(ReadOnlySpan<byte> chunk)
+        {
+            _chunks.Add(chunk.ToArray());
+            store.WaitingBytes += store.IsSlow ? chunk.Length : 0;
+        }
 
         public void Commit()
         {

@@ -32,6 +32,45 @@ public sealed class UpkeepTests
     }
 
     [Fact]
+    public void A_disk_that_stays_nearly_full_gets_further_snapshots_after_deletes()
+    {
+        var silo = new TestSilo();
+        TestClient client = silo.Join();
+        client.AddCreate("/large", new string('x', 100_000));
+        client.Send();
+        silo.Turn(static replica => replica.DiskLow(true));
+        client.AddDelete("/large");
+        client.Send();
+        client.Next();
+        long deleted = client.Next().Zxid;
+        Assert.InRange(silo.Store.Latest!.Index.Value, 1, deleted - 1);
+        silo.Pass(61_000);
+        Assert.InRange(silo.Store.Latest.Index.Value, deleted, long.MaxValue);
+    }
+
+    [Fact]
+    public void A_leader_whose_disk_hangs_keeps_few_entries_for_it_and_hands_over()
+    {
+        var group = new TestGroup(3, options: TestSilo.DefaultOptions with
+        {
+            Raft = TestSilo.DefaultOptions.Raft with { MaxUnstableBytes = 1_000_000 },
+        });
+        TestMember leader = group.StartAll();
+        TestClient client = group.Join(group.Follower(leader));
+        leader.IsDiskStuck = true;
+        for (int i = 0; i < 50; i++)
+        {
+            client.AddSet("/", new string('x', 100_000));
+            client.Send();
+            Assert.Equal(CoordErrorCode.Ok, group.Next(client).Code);
+            Consensus.RaftLog log = leader.Replica.Raft.Log;
+            Assert.True(group.Leader != leader || log.LastIndex - log.Stable <= 12);
+        }
+
+        Assert.NotEqual(leader, group.WaitForLeader());
+    }
+
+    [Fact]
     public void A_lone_member_without_work_sleeps()
     {
         var silo = new TestSilo();

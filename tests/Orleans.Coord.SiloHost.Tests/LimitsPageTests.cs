@@ -111,6 +111,9 @@ public sealed partial class LimitsPageTests
             ("three kinds of grains: `MaxGrains`, 4 KiB each", 3 * CoordLimits.MaxGrains * (4L << 10)),
             ("messages from members that wait: `MaxQueuedPeerBytes`", CoordLimits.MaxQueuedPeerBytes),
             ("incomplete ones: 4 times `MaxPeerMessageBytes`", 4L * CoordLimits.MaxPeerMessageBytes),
+            (
+                "entries that wait for the disk (`MaxUnsyncedBytes`), or to be applied",
+                CoordLimits.MaxUnsyncedBytes + new Consensus.RaftOptions().MaxUnappliedBytes),
             ("one write and one reply in progress", CoordLimits.MaxWriteBytes + settings.MaxReplyBytes),
         ];
         long sum = parts.Sum(part => part.Bytes);

@@ -6,7 +6,30 @@ namespace Orleans.Coord.Consensus;
 /// </summary>
 internal sealed class LeaderLog(RaftCore core, LeaderTransfer transfer)
 {
+    // What an entry takes in memory besides its payload.
+    private const int EntryBytes = 64;
+    private const int Marks = 64;
+
+    // The bytes that were appended up to some of the entries that are not durable here.
+    private readonly Queue<(LogIndex Index, long Bytes)> _marks = new();
+    private long _appendedBytes;
+    private long _markedBytes;
+    private long _durableBytes;
     private long _uncommittedBytes;
+
+    /// <summary>See <see cref="RaftNode.IsDiskBehind"/>.</summary>
+    public bool IsDiskBehind
+    {
+        get
+        {
+            while (_marks.TryPeek(out (LogIndex Index, long Bytes) mark) && mark.Index <= core.Log.Stable)
+            {
+                _durableBytes = _marks.Dequeue().Bytes;
+            }
+
+            return _appendedBytes - _durableBytes > core.Options.MaxUnstableBytes;
+        }
+    }
 
     /// <summary>See <see cref="RaftNode.Propose"/>.</summary>
     public ProposeResult Propose(ReadOnlyMemory<byte> payload)
@@ -41,7 +64,8 @@ internal sealed class LeaderLog(RaftCore core, LeaderTransfer transfer)
     /// <summary>This member leads from now on. Its first entry is empty, and commits all that came before.</summary>
     public void BeginTerm()
     {
-        _uncommittedBytes = 0;
+        _marks.Clear();
+        (_appendedBytes, _markedBytes, _durableBytes, _uncommittedBytes) = (0, 0, 0, 0);
         Append(EntryKind.NoOp, default);
     }
 
@@ -77,7 +101,7 @@ internal sealed class LeaderLog(RaftCore core, LeaderTransfer transfer)
         }
 
         bool tooMuch = _uncommittedBytes > 0 && _uncommittedBytes + bytes > core.Options.MaxUncommittedBytes;
-        return tooMuch ? ProposeStatus.TooMuchInFlight : ProposeStatus.Accepted;
+        return tooMuch || IsDiskBehind ? ProposeStatus.TooMuchInFlight : ProposeStatus.Accepted;
     }
 
     private ProposeResult Refused(ProposeStatus status)
@@ -93,6 +117,13 @@ internal sealed class LeaderLog(RaftCore core, LeaderTransfer transfer)
         LogIndex index = core.Log.LastIndex.Next;
         core.Log.Append(new Entry(index, core.Term, kind, payload));
         _uncommittedBytes += payload.Length;
+        _appendedBytes += EntryBytes + payload.Length;
+        if (_appendedBytes - _markedBytes >= core.Options.MaxUnstableBytes / Marks)
+        {
+            _markedBytes = _appendedBytes;
+            _marks.Enqueue((index, _appendedBytes));
+        }
+
         return index;
     }
 

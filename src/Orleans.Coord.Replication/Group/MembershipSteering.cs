@@ -19,6 +19,7 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
     private EnsembleConfig _ensemble = core.Machine.Ensemble;
     private QuorumConfig? _linkedFor;
     private long _handedOverFor;
+    private long _nextHandOverMs = long.MinValue;
     private EnsembleConfig? _judgedBy;
     private bool _isRemoved;
 
@@ -161,9 +162,19 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
         }
     }
 
-    /// <summary>Takes the next step from the present group to the wanted one, if one is possible now.</summary>
+    /// <summary>
+    /// Takes the next step from the present group to the wanted one, if one is possible now. A leader whose disk holds
+    /// up the group hands over first.
+    /// </summary>
     public void Reconcile()
     {
+        if (core.Raft.IsDiskBehind && core.Now.MonotonicMs >= _nextHandOverMs)
+        {
+            // Each attempt delays the check of the quorum, so there is time for that in between.
+            _nextHandOverMs = core.Now.MonotonicMs + (3L * core.Options.Raft.ElectionTicks * core.Options.TickMs);
+            HandOver(static _ => true);
+        }
+
         EnsembleConfig wanted = core.Machine.Ensemble;
         if (wanted.IsEmpty || !core.Raft.HasCommittedInTerm || IsChangeUnderWay)
         {

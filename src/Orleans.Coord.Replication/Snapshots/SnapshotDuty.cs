@@ -26,6 +26,9 @@ internal sealed class SnapshotDuty(
     // has this many times its usual size.
     private const int MostShares = 8;
 
+    // A disk that is nearly full gets room only from snapshots, and deletes add too little log to make one due.
+    private const int LowDiskEveryMs = 60_000;
+
     private readonly JuteWriter _chunk = new(64 << 10);
     private readonly Dictionary<ReplicaId, SnapshotFeed> _feeds = [];
     private SnapshotMetadata? _own;
@@ -37,7 +40,7 @@ internal sealed class SnapshotDuty(
     private ISnapshotWriter? _inboundWriter;
     private SnapshotIntake? _intake;
 
-    // The leader sends the next chunk once this one is confirmed. That waits while the disk is behind.
+    // The leader waits for this chunk's confirmation. This member delays it while the disk is behind.
     private SnapshotChunk? _unconfirmed;
 
     // The state of a snapshot that came whole and is not durable yet.
@@ -156,12 +159,7 @@ internal sealed class SnapshotDuty(
         CloseFeedsUnlessLeading();
         GiveUpOvertaken();
         bool busy = _own is not null || _inbound is not null || core.Machine.IsCollecting;
-        long share = Math.Min(1 + ((core.Now.MonotonicMs - _appliedMs) / QuietMs), LeastShare);
-        long threshold = Math.Max(core.Options.SnapshotLogBytes, _lastSnapshotBytes) / share;
-        // A member that is still catching up has no time for it, so it serves sooner.
-        bool isDue = core.CanServe && _bytesSinceSnapshot >= threshold
-            && (_bytesSinceSnapshot / MostShares >= threshold || !core.Raft.IsAnyBeforeSnapshot);
-        if (busy || !(_snapshotAsked || isDue))
+        if (busy || !(_snapshotAsked || IsDue()))
         {
             return;
         }
@@ -279,6 +277,21 @@ internal sealed class SnapshotDuty(
             core.Raft.SnapshotChunkTaken(written);
             core.RaftHasWork = true;
         }
+    }
+
+    private bool IsDue()
+    {
+        long nowMs = core.Now.MonotonicMs;
+        long usual = Math.Max(core.Options.SnapshotLogBytes, _lastSnapshotBytes);
+        if (_bytesSinceSnapshot / MostShares >= usual
+            || (core.IsDiskLow && _bytesSinceSnapshot > 0 && nowMs - _begunMs >= LowDiskEveryMs))
+        {
+            return true;
+        }
+
+        // A member that is still catching up has no time for it, so it serves sooner.
+        long share = Math.Min(1 + ((nowMs - _appliedMs) / QuietMs), LeastShare);
+        return core.CanServe && _bytesSinceSnapshot >= usual / share && !core.Raft.IsAnyBeforeSnapshot;
     }
 
     // Says why a snapshot cannot be loaded. Nothing of it is kept, because the next start would load it as the newest

@@ -101,7 +101,7 @@ internal static partial class SiloLog
 
     [LoggerMessage(
         350, LogLevel.Warning,
-        "A sync of the log has taken {Milliseconds} ms and is still running. Until it ends, no write is acknowledged. "
+        "A sync of the log has taken {Milliseconds} ms and is still running. Writes may wait until it ends. "
         + "The disk of {Path} is busy, slow or broken: check its load and the kernel's messages")]
     public static partial void SyncHangs(ILogger logger, long milliseconds, string path);
 

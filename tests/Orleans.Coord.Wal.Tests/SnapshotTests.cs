@@ -91,6 +91,19 @@ public sealed class SnapshotTests
             _rig.Disk.Delete(Assert.Single(_rig.Disk.Files, path => path.Contains("/old-", StringComparison.Ordinal)));
     }
 
+    [Theory]
+    [InlineData("open")]
+    [InlineData("syncdir")]
+    public void Old_files_go_without_a_file_descriptor(string operation)
+    {
+        // So large that it is shortened before it is deleted.
+        _rig.AppendEach(1, 100).Snapshot(10, chunks: 2_200).Snapshot(20).Snapshot(30);
+        _rig.Disk.Fault = (name, _) => name == operation ? DiskError.NoDescriptor : null;
+        _rig.BeQuiet();
+        Assert.Null(_rig.Recorder.Error);
+        Assert.DoesNotContain(_rig.Disk.Files, path => path.Contains("/old-", StringComparison.Ordinal));
+    }
+
     [Fact]
     public void Old_files_go_when_the_directory_is_quiet_or_the_disk_fills_up()
     {

@@ -15,7 +15,9 @@ internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IDisposable
 
     // Not a Timer, which throws if a late report changes it after it is disposed.
     private readonly ITimer _saver;
-    private int _isSaveDue;
+
+    // Reports that are not saved yet. Only one save runs at a time, because a disk that hangs would block them all.
+    private int _unsaved;
 
     /// <summary>Reads what the disk has.</summary>
     /// <exception cref="StorageException">It cannot be read.</exception>
@@ -24,13 +26,13 @@ internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IDisposable
         _saveEvery = TimeSpan.FromSeconds(storage.Disk is RecordDisk ? 10 : 1);
         _registry = new PeerRegistry(storage.Path, storage.Disk);
         _saver = TimeProvider.System.CreateTimer(
-            _ => Save(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            _ => SaveReports(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
     public void Committed(ReplicaId member, long index)
     {
         _registry.Committed(member, index);
-        if (Interlocked.Exchange(ref _isSaveDue, 1) == 0)
+        if (Interlocked.Increment(ref _unsaved) == 1)
         {
             _saver.Change(_saveEvery, Timeout.InfiniteTimeSpan);
         }
@@ -47,9 +49,18 @@ internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IDisposable
         Save();
     }
 
+    private void SaveReports()
+    {
+        int reports = Volatile.Read(ref _unsaved);
+        Save();
+        if (Interlocked.Add(ref _unsaved, -reports) > 0)
+        {
+            _saver.Change(_saveEvery, Timeout.InfiniteTimeSpan);
+        }
+    }
+
     private void Save()
     {
-        Volatile.Write(ref _isSaveDue, 0);
         try
         {
             _registry.Save();

@@ -166,7 +166,13 @@ internal sealed class Handshake(
             return verdict;
         }
 
-        lock (_registryLock)
+        // If the disk hangs, each new attempt of a member would block another thread.
+        if (!_registryLock.TryEnter(TimeSpan.FromSeconds(2)))
+        {
+            throw new IOException("this member cannot note the connection, because its disk does not answer");
+        }
+
+        try
         {
             return registry.Judge(hello.From, hello.Data) switch
             {
@@ -174,6 +180,10 @@ internal sealed class Handshake(
                 PeerJudgement.OldCopy when hello.Version != Hello.OlderVersion => Verdict.OldCopy,
                 _ => Verdict.OtherIncarnation,
             };
+        }
+        finally
+        {
+            _registryLock.Exit();
         }
     }
 

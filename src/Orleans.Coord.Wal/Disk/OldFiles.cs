@@ -120,18 +120,18 @@ internal sealed class OldFiles
         return true;
     }
 
-    // Returns false if an operator has deleted the file.
+    // Returns false if an operator has deleted the file, or there is no descriptor left. Deleting it needs none.
     private bool TryShorten(string path, long bytes)
     {
-        _disk.SyncDirectory(_directory);
         try
         {
+            _disk.SyncDirectory(_directory);
             using IDiskFile file = _disk.Open(path);
             file.Truncate(bytes);
             file.Sync();
             return true;
         }
-        catch (DiskException e) when (e.Error == DiskError.NotFound)
+        catch (DiskException e) when (e.IsShortage || e.Error == DiskError.NotFound)
         {
             return false;
         }

@@ -29,7 +29,7 @@ internal sealed class PeerAdmission(PeerMemory memory, GrainPeerTransport links)
         lock (_judging)
         {
             // A member names its log as it was when its run began. It may have committed much more since.
-            // An older version that stood in for this replica has noted no run.
+            // Older versions do not record the run. Then the generation decides.
             bool isKnownRun = memory.Find(peer) is { } known
                 && (known.Run == 0 ? known.Generation == shown.Generation : known.Run == shown.Run);
             bool isWelcome = memory.Judge(peer, isKnownRun ? shown with { LastIndex = long.MaxValue } : shown)

@@ -42,11 +42,12 @@ internal sealed partial class ReplicaStore(IServiceProvider silo, CoordSettings 
     {
         var records = new GrainRecordStore(silo.GetRequiredKeyedService<IGrainStorage>(ProviderName), replica);
         string owner = $"silo {settings.ReplicaId} (process {Environment.ProcessId} on {Environment.MachineName})";
-        var disk = new RecordDisk(records, owner, error =>
+        RecordDisk disk = null!;
+        disk = new RecordDisk(records, owner, error =>
         {
             lock (_disks)
             {
-                _ = error is null ? _waiting.Remove(replica) : _waiting.Add(replica);
+                _ = error is null ? _waiting.Remove(replica) : _disks.ContainsKey(disk) && _waiting.Add(replica);
             }
 
             if (error is null)

@@ -134,6 +134,10 @@ internal sealed partial class StandIns : IAsyncDisposable
             {
                 await StopAsync(id, "another silo runs it now");
             }
+            else if (!await HasMemoryAsync(_running.Count))
+            {
+                await StopAsync(id, NoMemory);
+            }
             else
             {
                 // It serves no clients. A member that does is a better leader.
@@ -141,11 +145,11 @@ internal sealed partial class StandIns : IAsyncDisposable
             }
         }
 
-        // A silo may come back while the replica before it recovers.
+        // Checks again, because a silo may have returned while the previous replica was recovering.
         foreach (ReplicaId id in mine.Where(
             id => !_running.ContainsKey(id) && IsDue(id) && _silos.StandInFor(id) == _local.OwnId))
         {
-            if (await HasMemoryAsync())
+            if (await HasMemoryAsync(_running.Count + 1))
             {
                 // Not on this thread, because recovering the data means waiting.
                 await Task.Run(() => Run(id));
@@ -158,10 +162,11 @@ internal sealed partial class StandIns : IAsyncDisposable
     }
 
     // Each replica has its own tree. Together they may take four fifths of the memory, as two trees of one member may.
-    private async Task<bool> HasMemoryAsync()
+    private async Task<bool> HasMemoryAsync(int standIns)
     {
         long tree = await _own.AskAsync(static replica => replica.Machine.MemoryBytes).WaitAsync(_stop.Token);
-        return tree * (_running.Count + 2) <= GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 5 * 4;
+        return Math.Min(tree, _settings.UsableTreeBytes) * (1 + standIns)
+            <= GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 5 * 4;
     }
 
     // The voters that this silo must run for others, by the membership of group and cluster.

@@ -154,12 +154,18 @@ public sealed class RecordDiskTests
     {
         using RecordDisk disk = _records.Disk();
         disk.TryLock("/", out _);
-        IDiskFile file = disk.Create("/large");
-        byte[] bytes = new byte[blocks * disk.BlockBytes];
+        // Two files grow in turn, so that few blocks of one have consecutive numbers.
+        IDiskFile[] files = [disk.Create("/a"), disk.Create("/b")];
+        byte[] bytes = new byte[5 * disk.BlockBytes];
         Array.Fill(bytes, (byte)1);
-        file.Write(0, bytes);
-        file.Sync();
-        disk.Delete("/large");
+        for (int i = 0; i < blocks / 5; i++)
+        {
+            files[i % 2].Write((long)i / 2 * bytes.Length, bytes);
+            files[i % 2].Sync();
+        }
+
+        disk.Delete("/a");
+        disk.Delete("/b");
         disk.SyncDirectory("/");
         _records.AssertNothingIsLeftBehind(disk);
         Assert.Equal(atOnce, _records.MostDeletedAtOnce);

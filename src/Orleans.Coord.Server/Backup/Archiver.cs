@@ -39,7 +39,9 @@ internal sealed class Archiver : IAsyncDisposable
     private bool _isFailing;
     private bool _isLogLetGo;
     private long _nextLineMs;
-    private long _piecesBytes;
+
+    // An estimate of the log that came after the newest piece.
+    private long _backlogBytes;
 
     private Archiver(
         ReplicaHost host, ISnapshotAdmin snapshots, IBackupStore store, BackupSettings settings, ILogger logger) =>
@@ -213,13 +215,12 @@ internal sealed class Archiver : IAsyncDisposable
     // Newer entries wait for the next look. Otherwise steady writes would never leave time for a snapshot.
     private async Task GoOnAsync(ArchiveLine own, long archived, long applied)
     {
-        _piecesBytes = 0;
         while (archived < applied && await PutPieceAsync(own.Name, archived + 1) is { } piece)
         {
             archived = piece.Last;
             _progress.Reached(archived);
-            // If the store is slower than the writers, each look finds more to do.
-            bool isFarBehind = archived < applied && _piecesBytes > _settings.MaxLogBytes;
+            // If the store is slower than the writers, the backlog keeps growing.
+            bool isFarBehind = _backlogBytes > _settings.MaxLogBytes;
             await (isFarBehind ? ReleaseLogIfLargeAsync() : KeepLogFromAsync(archived - Kept));
         }
 
@@ -247,12 +248,13 @@ internal sealed class Archiver : IAsyncDisposable
             return null;
         }
 
-        _piecesBytes += entries.Sum(static entry => (long)entry.Payload.Length);
+        long entryBytes = entries.Sum(static entry => (long)entry.Payload.Length) / entries.Count;
         long last = entries[^1].Index.Value;
         KeyValuePair<long, ulong>[] digests = [];
         LogMark mark = await AskAsync(replica =>
         {
             digests = DigestsOf(replica, first, last);
+            _backlogBytes = (replica.Machine.LastApplied - last) * entryBytes;
             return LogMark.At(replica, last);
         });
         var file = new ArchiveFile(line, first, last, mark.Time, mark.Hash);

@@ -35,7 +35,7 @@ public interface IRecordStore
         }
     }
 
-    /// <summary>Removes those of the records that exist. A store behind a network should do it at once.</summary>
+    /// <summary>Removes those records that exist. A store behind a network should do it in parallel.</summary>
     void DeleteAll(IReadOnlyList<string> names);
 }
 

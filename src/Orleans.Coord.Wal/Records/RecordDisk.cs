@@ -20,7 +20,7 @@ public sealed class RecordDisk : IDisk, IDisposable
     // No client waits for a snapshot, but all wait for the log, which shares the database with it.
     private const int OtherBlocksAtOnce = 2;
 
-    // Blocks are deleted one by one, so that the log hardly waits for it. With this many left, that is too slow.
+    // Blocks are deleted one by one, so that the log is not delayed. From this backlog on, they are deleted in batches.
     private const int ManyToDelete = 4096;
 
     private readonly IRecordStore _store;
@@ -257,25 +257,20 @@ public sealed class RecordDisk : IDisk, IDisposable
     /// </summary>
     internal bool DeleteSome()
     {
-        BlockRun run;
+        const int MostRuns = 100;
+        BlockRun[] runs;
         int atOnce;
         lock (Gate)
         {
-            if (!_deletions.TryPeek(out run))
-            {
-                return false;
-            }
-
-            atOnce = _deletions.Sum(static one => one.Count) < ManyToDelete ? 1 : BlocksAtOnce + OtherBlocksAtOnce;
+            atOnce = _deletions.Sum(static run => run.Count) < ManyToDelete ? 1 : BlocksAtOnce + OtherBlocksAtOnce;
+            runs = [.. _deletions.Take(atOnce == 1 ? 1 : MostRuns)];
         }
 
         try
         {
-            for (long k = 0; k < run.Count && !IsLost; k += atOnce)
+            foreach (string[] names in runs.SelectMany(NamesOf).Chunk(atOnce).TakeWhile(_ => !IsLost))
             {
-                long first = run.First.Number + k;
-                _store.DeleteAll([.. Enumerable.Range(0, (int)Math.Min(atOnce, run.Count - k))
-                    .Select(i => (run.First with { Number = first + i }).Name)]);
+                _store.DeleteAll(names);
             }
         }
         catch (IOException)
@@ -285,11 +280,18 @@ public sealed class RecordDisk : IDisk, IDisposable
 
         lock (Gate)
         {
-            _deletions.Dequeue();
-            _garbage.Remove(run);
+            Array.ForEach(runs, _ => _garbage.Remove(_deletions.Dequeue()));
         }
 
-        return true;
+        return runs.Length > 0;
+    }
+
+    private static IEnumerable<string> NamesOf(BlockRun run)
+    {
+        for (long k = 0; k < run.Count; k++)
+        {
+            yield return (run.First with { Number = run.First.Number + k }).Name;
+        }
     }
 
     // Loads what the store contains.
@@ -500,7 +502,7 @@ public sealed class RecordDisk : IDisk, IDisposable
             }
             catch (RecordConflictException) when (told)
             {
-                // That is an answer too.
+                // A conflict shows that the store answers again.
                 _availability(null);
                 throw;
             }

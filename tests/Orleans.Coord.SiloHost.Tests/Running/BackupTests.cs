@@ -133,8 +133,10 @@ public sealed class BackupTests : IDisposable
         await silo.StopAsync(1);
     }
 
-    [Fact]
-    public async Task A_store_that_is_too_slow_does_not_keep_the_log_for_ever()
+    [Theory]
+    [InlineData(65, false)]
+    [InlineData(90, true)]
+    public async Task A_slow_store_keeps_the_log_only_while_its_backlog_is_small(int megabytes, bool letsGo)
     {
         using var slow = new SlowStore(_folder.FullName);
         await using var silo = new TestEnsemble(1, Settings(("MaxLogBytes", "67108864")))
@@ -145,13 +147,15 @@ public sealed class BackupTests : IDisposable
         using var client = Writer.Connect(silo, 1);
         client.Create("/first");
         await slow.HasSnapshot;
-        for (int i = 0; i < 90; i++)
+        long last = 0;
+        for (int i = 0; i < megabytes; i++)
         {
-            client.Create($"/n{i}", 1_000_000);
+            last = client.Create($"/n{i}", 1_000_000);
         }
 
         slow.GoOn();
-        await Eventually.TrueAsync(() => silo.Told(1, 454).Any(), "the log to be let go");
+        await BackedUpAsync(silo, 1, last);
+        Assert.Equal(letsGo, silo.Told(1, 454).Any());
     }
 
     [Fact]

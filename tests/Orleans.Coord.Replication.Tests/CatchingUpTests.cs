@@ -79,20 +79,23 @@ public sealed class CatchingUpTests
     public void A_distant_member_catches_up_although_snapshots_are_due_faster_than_one_reaches_it()
     {
         (TestGroup group, TestMember behind) = LeaveBehind(
-            znodes: 20, dataBytes: 200_000, TestSilo.DefaultOptions with { SnapshotLogBytes = 1 << 20 });
+            znodes: 20, dataBytes: 200_000,
+            TestSilo.DefaultOptions with { SnapshotLogBytes = 1 << 20, SnapshotSliceZnodes = 1 });
         group.FarMs[behind.Id] = 100;
         group.MaxDelayMs = 1;
         TestClient client = group.Join(group.Leader!);
         behind.Start();
         // A snapshot is due every 1.3 s, and takes 4 s on its way.
-        for (int step = 0; step < 400 && !behind.Replica.CanServe; step++)
+        for (int step = 0; step < 400 && Lag() > 20; step++)
         {
             client.AddSet("/0", new string('y', 150_000));
             client.Send();
             group.Run(50);
         }
 
-        Assert.True(behind.Replica.CanServe);
+        Assert.InRange(Lag(), 0, 20);
+
+        long Lag() => group.Leader!.Replica.Machine.LastApplied - behind.Replica.Machine.LastApplied;
     }
 
     [Fact]

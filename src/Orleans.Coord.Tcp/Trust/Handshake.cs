@@ -30,7 +30,9 @@ internal sealed class Handshake(
     private readonly Founders _founders = Founders.Of(options.Founders);
     private readonly ulong _run = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))) | 1;
     private readonly bool[] _speaksOlder = new bool[byte.MaxValue + 1];
-    private readonly Lock _registryLock = new();
+
+    // Not a Lock, because .NET 8 has none that can wait with a time-out.
+    private readonly object _registryLock = new();
 
     /// <summary>The address where this member listens, once it does.</summary>
     public ushort Port { get; set; }
@@ -167,7 +169,7 @@ internal sealed class Handshake(
         }
 
         // If the disk hangs, each new attempt of a member would block another thread.
-        if (!_registryLock.TryEnter(TimeSpan.FromSeconds(2)))
+        if (!Monitor.TryEnter(_registryLock, TimeSpan.FromSeconds(2)))
         {
             throw new IOException("this member cannot note the connection, because its disk does not answer");
         }
@@ -183,7 +185,7 @@ internal sealed class Handshake(
         }
         finally
         {
-            _registryLock.Exit();
+            Monitor.Exit(_registryLock);
         }
     }
 

@@ -15,7 +15,6 @@ internal sealed partial class Model
     private readonly Dictionary<long, ModelSession> _sessions = [];
     private readonly List<ModelResult> _results = [default];
     private readonly HashSet<long> _ended = [];
-    private readonly Dictionary<long, byte[]> _passwordHashes = [];
     private readonly Dictionary<(long SessionId, ulong BodyHash), Queue<long>> _requests = [];
     private readonly List<ModelChange> _changes = [];
     private long _index;
@@ -94,13 +93,6 @@ internal sealed partial class Model
     /// </summary>
     public void OnHostile(long sessionId) => _hostile.Add(sessionId);
 
-    /// <summary>
-    /// Whether the log has another client's session under an id. A local session is lost when its member ends, and the
-    /// log never knew its id. If the clock then goes back, another client may get that id, with another password.
-    /// </summary>
-    public bool IsAnothers(long sessionId, byte[] password) => _passwordHashes.TryGetValue(sessionId, out byte[]? hash)
-        && !hash.AsSpan().SequenceEqual(SessionTable.HashPassword(password));
-
     /// <summary>An entry brings its level and time. A clock far behind counts: the one before it was wrong.</summary>
     public void Stamp(in Command command)
     {
@@ -165,7 +157,6 @@ internal sealed partial class Model
         }
 
         _sessions.Add(command.SessionId, new ModelSession(command.SessionId, command.PasswordHash.ToArray()));
-        _passwordHashes[command.SessionId] = command.PasswordHash.ToArray();
         if (_ended.Remove(command.SessionId))
         {
             ForgetNumbers(command.SessionId);

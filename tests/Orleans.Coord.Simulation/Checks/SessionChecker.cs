@@ -1,3 +1,5 @@
+using Orleans.Coord.Tree;
+
 namespace Orleans.Coord.Simulation;
 
 /// <summary>
@@ -6,6 +8,17 @@ namespace Orleans.Coord.Simulation;
 /// </summary>
 internal sealed class SessionChecker(SimWorld world)
 {
+    private readonly Dictionary<long, byte[]> _passwordHashes = [];
+
+    /// <summary>The model is about to apply a command.</summary>
+    public void BeforeApply(in Command command)
+    {
+        if (command.Kind == CommandKind.CreateSession && !world.Model.Sessions.ContainsKey(command.SessionId))
+        {
+            _passwordHashes[command.SessionId] = command.PasswordHash.ToArray();
+        }
+    }
+
     /// <summary>An entry ended a session.</summary>
     public void OnEnded(long sessionId)
     {
@@ -34,9 +47,14 @@ internal sealed class SessionChecker(SimWorld world)
             $"client {client.Id} was refused its session 0x{client.SessionId:x}, which has not ended");
     }
 
+    // A local session is lost when its member ends, and the log never knew its id. If the clock then goes back, another
+    // client may get that id, with another password.
+    private bool HasLostItsId(SimClient client) =>
+        client.Locality.IsLost && _passwordHashes.TryGetValue(client.SessionId, out byte[]? hash)
+        && !hash.AsSpan().SequenceEqual(SessionTable.HashPassword(client.Password));
+
     private void Check(SimClient client) => SimViolationException.Unless(
-        client.SaidGoodbye || client.IsSilent || client.BelievesUntilUs <= world.NowUs
-            || (client.Locality.IsLost && world.Model.IsAnothers(client.SessionId, client.Password)),
+        client.SaidGoodbye || client.IsSilent || client.BelievesUntilUs <= world.NowUs || HasLostItsId(client),
         "session lifetime",
         $"session 0x{client.SessionId:x} has ended, but client {client.Id} may rely on it until "
         + $"{client.BelievesUntilUs} us");

@@ -298,6 +298,7 @@ public sealed class SimWorld
             return;
         }
 
+        Sessions.BeforeApply(command);
         long ended = Model.Apply(index, command, told.Changes, told.IsEndUnfinished);
         if (ended != 0)
         {

@@ -6,8 +6,8 @@ using Orleans.Coord.Wal;
 namespace Orleans.Coord.SiloHost.Clustered;
 
 /// <summary>
-/// Decides from which members a replica accepts messages. A member must have the same data as when the replica first
-/// met it, and no old copy of them. It must be the process that opened these data last, and must not be removed.
+/// Decides from which members a replica accepts messages. It refuses a member that was removed, that has other data
+/// than at first, or that has an old copy of its data. It admits only the process that opened the data last.
 /// </summary>
 internal sealed class PeerAdmission(PeerMemory memory, GrainPeerTransport links)
 {

@@ -12,8 +12,7 @@ internal sealed partial class ReplicaStore(IServiceProvider silo, CoordSettings 
     private const string ProviderName = "coord";
 
     private readonly ILogger _logger = loggers.CreateLogger("Orleans.Coord.Storage");
-    private readonly Dictionary<RecordDisk, ReplicaId> _disks = [];
-    private readonly HashSet<ReplicaId> _waiting = [];
+    private readonly List<RecordDisk> _disks = [];
 
     /// <summary>Whether the database answered the last request of a replica of this silo.</summary>
     public bool IsAnswering
@@ -22,7 +21,7 @@ internal sealed partial class ReplicaStore(IServiceProvider silo, CoordSettings 
         {
             lock (_disks)
             {
-                return _waiting.Count == 0;
+                return _disks.TrueForAll(static disk => disk.IsAnswering);
             }
         }
     }
@@ -42,14 +41,8 @@ internal sealed partial class ReplicaStore(IServiceProvider silo, CoordSettings 
     {
         var records = new GrainRecordStore(silo.GetRequiredKeyedService<IGrainStorage>(ProviderName), replica);
         string owner = $"silo {settings.ReplicaId} (process {Environment.ProcessId} on {Environment.MachineName})";
-        RecordDisk disk = null!;
-        disk = new RecordDisk(records, owner, error =>
+        var disk = new RecordDisk(records, owner, error =>
         {
-            lock (_disks)
-            {
-                _ = error is null ? _waiting.Remove(replica) : _disks.ContainsKey(disk) && _waiting.Add(replica);
-            }
-
             if (error is null)
             {
                 Back(_logger, replica);
@@ -61,7 +54,7 @@ internal sealed partial class ReplicaStore(IServiceProvider silo, CoordSettings 
         });
         lock (_disks)
         {
-            _disks.Add(disk, replica);
+            _disks.Add(disk);
         }
 
         return (disk, new ReplicaStorage(disk, $"/{settings.ClusterId}/replica-{replica}"));
@@ -72,7 +65,7 @@ internal sealed partial class ReplicaStore(IServiceProvider silo, CoordSettings 
     {
         lock (_disks)
         {
-            _ = _disks.Remove(disk, out ReplicaId replica) && _waiting.Remove(replica);
+            _disks.Remove(disk);
         }
 
         disk.Dispose();
@@ -83,7 +76,7 @@ internal sealed partial class ReplicaStore(IServiceProvider silo, CoordSettings 
     {
         lock (_disks)
         {
-            _disks.Keys.ToList().ForEach(disk => disk.StopWaiting());
+            _disks.ForEach(disk => disk.StopWaiting());
         }
     }
 
@@ -91,7 +84,7 @@ internal sealed partial class ReplicaStore(IServiceProvider silo, CoordSettings 
     {
         lock (_disks)
         {
-            _disks.Keys.ToList().ForEach(disk => disk.Dispose());
+            _disks.ForEach(disk => disk.Dispose());
         }
     }
 

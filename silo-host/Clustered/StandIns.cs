@@ -15,7 +15,7 @@ namespace Orleans.Coord.SiloHost.Clustered;
 /// </summary>
 internal sealed partial class StandIns : IAsyncDisposable
 {
-    private const string NoMemory = "this silo has too little memory for another tree";
+    private const string NoMemory = "this silo has too little memory for another tree; give it more";
 
     // When a whole cluster starts, its silos come one after the other.
     private static readonly TimeSpan _patienceAtStart = TimeSpan.FromSeconds(5);
@@ -161,7 +161,7 @@ internal sealed partial class StandIns : IAsyncDisposable
         }
     }
 
-    // Each replica has its own tree. Together they may take four fifths of the memory, as two trees of one member may.
+    // Each replica has its own tree. The trees together may take four fifths of the memory.
     private async Task<bool> HasMemoryAsync(int standIns)
     {
         long tree = await _own.AskAsync(static replica => replica.Machine.MemoryBytes).WaitAsync(_stop.Token);

@@ -202,8 +202,7 @@ public sealed class RaftNode
     public bool IsCaughtUp(ReplicaId id) => _leadership.IsCaughtUp(id);
 
     /// <summary>Whether this member leads, and another one that answers has not reached its newest snapshot.</summary>
-    public bool IsAnyBeforeSnapshot =>
-        _core.Leads && _core.Tracker.Peers.Any(peer => peer.IsActive && peer.Match < _core.Snapshot.Index);
+    public bool IsAnyBeforeSnapshot => _core.Leads && _core.Tracker.IsAnyActiveBefore(_core.Snapshot.Index);
 
     /// <summary>Whether this member leads, and refuses proposals because too many entries wait for its disk.</summary>
     public bool IsDiskBehind => _core.Leads && _leaderLog.IsDiskBehind;

@@ -27,7 +27,7 @@ public sealed record RaftOptions
     public long MaxUncommittedBytes { get; init; } = 64 * 1024 * 1024;
 
     /// <summary>Bytes of entries that may wait for a leader's own disk; above them, it refuses proposals.</summary>
-    public long MaxUnstableBytes { get; init; } = CoordLimits.MaxUnsyncedBytes;
+    public long MaxUnsyncedBytes { get; init; } = CoordLimits.MaxUnsyncedBytes;
 
     /// <summary>About how many bytes of a snapshot the host supplies for one message.</summary>
     public int SnapshotChunkBytes { get; init; } = 256 * 1024;

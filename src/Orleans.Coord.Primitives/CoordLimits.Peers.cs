@@ -12,7 +12,7 @@ public static partial class CoordLimits
     public const int MaxQueuedPeerBytes = 256 << 20;
 
     /// <summary>
-    /// Entries that wait for the leader's own disk. If it is slow or full, the others commit them alone.
+    /// Entries that wait for the leader's own disk. The other members can commit them without that disk.
     /// </summary>
     [Limit(LimitTopic.Members, "bytes", "Writes wait, and the leader hands over to another member")]
     public const long MaxUnsyncedBytes = 128 << 20;

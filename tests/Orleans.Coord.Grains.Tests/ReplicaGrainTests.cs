@@ -87,17 +87,15 @@ public sealed class ReplicaGrainTests(TestGrid grid)
     [Fact]
     public async Task Each_damaged_batch_of_envelopes_is_counted()
     {
-        const int Batches = 200;
-        var random = new SplitMix64(1);
+        // The length is incomplete, too long for what follows, zero or negative.
+        byte[][] batches = [[0], [0, 0, 0], [0, 0, 0, 200, 1, 2], [0, 0, 0, 0], [255, 255, 255, 255, 1]];
         long before = await UntrueAsync();
-        for (int i = 0; i < Batches; i++)
+        foreach (byte[] batch in batches)
         {
-            // A length that is incomplete, or too long for what follows.
-            byte[] end = [0, 0, 0, 200, .. Enumerable.Range(0, 20).Select(_ => (byte)random.Next())];
-            await Grains.GetGrain<IReplicaGrain>(1).ReceiveAsync(202, 9, 1, end[..(1 + random.Below(end.Length))]);
+            await Grains.GetGrain<IReplicaGrain>(1).ReceiveAsync(202, 9, 1, batch);
         }
 
-        Assert.Equal(Batches, await UntrueAsync() - before);
+        Assert.Equal(batches.Length, await UntrueAsync() - before);
 
         Task<long> UntrueAsync() => grid.Members[0].Replica.AskAsync(static replica => replica.UntrueMessages);
     }

@@ -46,7 +46,7 @@ public sealed class CatchingUpTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_member_confirms_no_more_of_a_snapshot_than_its_disk_has_nearly_written(bool leaderCrashes)
+    public void A_member_with_a_slow_disk_takes_a_snapshot_only_as_fast_as_it_writes(bool leaderCrashes)
     {
         (TestGroup group, TestMember behind) = LeaveBehind(znodes: 20, dataBytes: 1_000_000);
         behind.Store.IsSlow = true;

@@ -109,16 +109,7 @@ public sealed class CrowdedTurnTests
         turn.Run(silo, clients, client =>
         {
             // The first ones use the turn up, so that the others have to wait before they have done anything.
-            _ = client == clients[^1] ? client.AddGet("/") : client.Add(OpCode.MultiRead, static w =>
-            {
-                for (int i = 0; i < 4_000; i++)
-                {
-                    MultiHeader.Write(w, OpCode.GetData, done: false);
-                    WatchedPathRequest.Write(w, "/", watch: false);
-                }
-
-                MultiHeader.Write(w, OpCode.Error, done: true);
-            });
+            _ = client == clients[^1] ? client.AddGet("/") : AddMultiRead(client, 4_000);
             client.Send();
         });
         Assert.Equal(0, TurnsUntilAnswer(silo, clients[^1]));
@@ -163,16 +154,7 @@ public sealed class CrowdedTurnTests
     {
         var silo = new TestSilo();
         TestClient client = silo.Join();
-        client.Add(OpCode.MultiRead, static w =>
-        {
-            for (int i = 0; i < 6_000; i++)
-            {
-                MultiHeader.Write(w, OpCode.GetData, done: false);
-                WatchedPathRequest.Write(w, "/", watch: false);
-            }
-
-            MultiHeader.Write(w, OpCode.Error, done: true);
-        });
+        AddMultiRead(client, 6_000);
         client.Send();
         Assert.Equal((CoordErrorCode.Ok, 0), (client.Next().Code, silo.Replica.Counters.Pauses));
     }
@@ -248,6 +230,17 @@ public sealed class CrowdedTurnTests
         Array.ForEach(group.Members, static member => member.IsDiskStuck = false);
         Assert.All(clients, client => Assert.Equal(CoordErrorCode.Ok, group.Next(client).Code));
     }
+
+    private static int AddMultiRead(TestClient client, int gets) => client.Add(OpCode.MultiRead, w =>
+    {
+        for (int i = 0; i < gets; i++)
+        {
+            MultiHeader.Write(w, OpCode.GetData, done: false);
+            WatchedPathRequest.Write(w, "/", watch: false);
+        }
+
+        MultiHeader.Write(w, OpCode.Error, done: true);
+    });
 
     private static int TurnsUntilAnswer(TestSilo silo, TestClient client)
     {

@@ -53,7 +53,7 @@ public sealed class UpkeepTests
     {
         var group = new TestGroup(3, options: TestSilo.DefaultOptions with
         {
-            Raft = TestSilo.DefaultOptions.Raft with { MaxUnstableBytes = 1_000_000 },
+            Raft = TestSilo.DefaultOptions.Raft with { MaxUnsyncedBytes = 1_000_000 },
         });
         TestMember leader = group.StartAll();
         TestClient client = group.Join(group.Follower(leader));

@@ -126,6 +126,7 @@ public sealed class RecordDiskTests
         }
 
         Assert.Equal(long.MinValue, recorder.Token);
+        Assert.False(disk.IsAnswering);
         _records.IsAway = false;
         await writing;
         Assert.Equal(1, recorder.Token);
@@ -136,14 +137,13 @@ public sealed class RecordDiskTests
     [Fact]
     public void A_store_counts_as_back_even_if_only_its_answer_was_lost()
     {
-        bool isAway = false;
-        using var disk = new RecordDisk(_records, "patient", error => isAway = error is not null) { FirstPauseMs = 0 };
+        using RecordDisk disk = _records.Disk();
         disk.TryLock("/", out _);
         _records.FailEvery = 5;
         for (int i = 0; i < 100; i++)
         {
             disk.Create("/" + i).Sync();
-            Assert.False(isAway);
+            Assert.True(disk.IsAnswering);
         }
     }
 

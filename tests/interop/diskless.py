@@ -218,7 +218,8 @@ def test_little_memory(silos, _):
     client.close()
     silos.until_stand_in(2, lambda: silos.end(2))
     silos.end(3)
-    silos.wait(lambda: silos.logged("too little memory for another tree") and silos.mode(1), "the last silo to serve")
+    silos.wait(lambda: silos.logged("too little memory for another tree") and silos.mode(1) in ("leader", "follower"),
+               "the last silo to serve")
     zkwire.Client(silos.ports[0]).must(zkwire.create("/with-two-of-three"))
 
 

@@ -148,6 +148,20 @@ internal sealed class ProgressTracker(ReplicaId self)
     /// <summary>All members but this one, in ascending order.</summary>
     public List<Progress> Peers => _peers;
 
+    /// <summary>Whether a member that answers lacks an entry. Each turn may ask, so this allocates nothing.</summary>
+    public bool IsAnyActiveBefore(LogIndex index)
+    {
+        foreach (Progress peer in _peers)
+        {
+            if (peer.IsActive && peer.Match < index)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
     public Progress? Find(ReplicaId id) => _peers.Find(peer => peer.Id == id);
 
     /// <summary>Starts a term as its leader, which knows nothing about the others yet.</summary>

@@ -10,10 +10,10 @@ internal sealed class LeaderLog(RaftCore core, LeaderTransfer transfer)
     private const int EntryBytes = 64;
     private const int Marks = 64;
 
-    // The bytes that were appended up to some of the entries that are not durable here.
-    private readonly Queue<(LogIndex Index, long Bytes)> _marks = new();
+    // A few entries that are not durable here, each with the sum of all bytes up to it. They show how much is durable,
+    // without a record for every entry.
+    private readonly List<(LogIndex Index, long Bytes)> _marks = [];
     private long _appendedBytes;
-    private long _markedBytes;
     private long _durableBytes;
     private long _uncommittedBytes;
 
@@ -22,12 +22,13 @@ internal sealed class LeaderLog(RaftCore core, LeaderTransfer transfer)
     {
         get
         {
-            while (_marks.TryPeek(out (LogIndex Index, long Bytes) mark) && mark.Index <= core.Log.Stable)
+            while (_marks.Count > 0 && _marks[0].Index <= core.Log.Stable)
             {
-                _durableBytes = _marks.Dequeue().Bytes;
+                _durableBytes = _marks[0].Bytes;
+                _marks.RemoveAt(0);
             }
 
-            return _appendedBytes - _durableBytes > core.Options.MaxUnstableBytes;
+            return _appendedBytes - _durableBytes > core.Options.MaxUnsyncedBytes;
         }
     }
 
@@ -65,7 +66,7 @@ internal sealed class LeaderLog(RaftCore core, LeaderTransfer transfer)
     public void BeginTerm()
     {
         _marks.Clear();
-        (_appendedBytes, _markedBytes, _durableBytes, _uncommittedBytes) = (0, 0, 0, 0);
+        (_appendedBytes, _durableBytes, _uncommittedBytes) = (0, 0, 0);
         Append(EntryKind.NoOp, default);
     }
 
@@ -118,10 +119,10 @@ internal sealed class LeaderLog(RaftCore core, LeaderTransfer transfer)
         core.Log.Append(new Entry(index, core.Term, kind, payload));
         _uncommittedBytes += payload.Length;
         _appendedBytes += EntryBytes + payload.Length;
-        if (_appendedBytes - _markedBytes >= core.Options.MaxUnstableBytes / Marks)
+        long marked = _marks.Count > 0 ? _marks[^1].Bytes : _durableBytes;
+        if (_appendedBytes - marked >= core.Options.MaxUnsyncedBytes / Marks)
         {
-            _markedBytes = _appendedBytes;
-            _marks.Enqueue((index, _appendedBytes));
+            _marks.Add((index, _appendedBytes));
         }
 
         return index;

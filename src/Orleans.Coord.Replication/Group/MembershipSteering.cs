@@ -170,7 +170,7 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
     {
         if (core.Raft.IsDiskBehind && core.Now.MonotonicMs >= _nextHandOverMs)
         {
-            // Each attempt delays the check of the quorum, so there is time for that in between.
+            // Each attempt restarts the timer that checks the quorum. The pause lets that check happen.
             _nextHandOverMs = core.Now.MonotonicMs + (3L * core.Options.Raft.ElectionTicks * core.Options.TickMs);
             HandOver(static _ => true);
         }

@@ -22,9 +22,9 @@ internal sealed class SnapshotDuty(
     private const int QuietMs = 5_000;
     private const int LeastShare = 8;
 
-    // A new snapshot deletes the older one and its log. So it waits for a member that still needs them, until the log
-    // has this many times its usual size.
-    private const int MostShares = 8;
+    // A snapshot is put off while this member or another one catches up. It is taken anyway once the log has this many
+    // times its usual size.
+    private const int MostLogGrowth = 8;
 
     // A disk that is nearly full gets room only from snapshots, and deletes add too little log to make one due.
     private const int LowDiskEveryMs = 60_000;
@@ -283,13 +283,14 @@ internal sealed class SnapshotDuty(
     {
         long nowMs = core.Now.MonotonicMs;
         long usual = Math.Max(core.Options.SnapshotLogBytes, _lastSnapshotBytes);
-        if (_bytesSinceSnapshot / MostShares >= usual
+        if (_bytesSinceSnapshot / MostLogGrowth >= usual
             || (core.IsDiskLow && _bytesSinceSnapshot > 0 && nowMs - _begunMs >= LowDiskEveryMs))
         {
             return true;
         }
 
-        // A member that is still catching up has no time for it, so it serves sooner.
+        // A member that is still catching up serves sooner without a snapshot. And a leader's new snapshot would delete
+        // the log that a member behind it needs.
         long share = Math.Min(1 + ((nowMs - _appliedMs) / QuietMs), LeastShare);
         return core.CanServe && _bytesSinceSnapshot >= usual / share && !core.Raft.IsAnyBeforeSnapshot;
     }

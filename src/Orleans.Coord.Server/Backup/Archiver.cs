@@ -40,9 +40,6 @@ internal sealed class Archiver : IAsyncDisposable
     private bool _isLogLetGo;
     private long _nextLineMs;
 
-    // An estimate of the log that came after the newest piece.
-    private long _backlogBytes;
-
     private Archiver(
         ReplicaHost host, ISnapshotAdmin snapshots, IBackupStore store, BackupSettings settings, ILogger logger) =>
         (_host, _snapshots, _store, _settings, _logger) = (host, snapshots, store, settings, logger);
@@ -206,7 +203,7 @@ internal sealed class Archiver : IAsyncDisposable
             replica.KeepLogFrom(new LogIndex(from));
             return from;
         });
-        ArchiveFile piece = await PutPieceAsync(line, first)
+        (ArchiveFile piece, _) = await PutPieceAsync(line, first)
             ?? throw new BackupException("The log has no entries yet.");
         ArchiveFile snapshot = await PutSnapshotAsync(line);
         return (ArchiveLine.Of([piece.Name, snapshot.Name])[0], piece.Last);
@@ -215,12 +212,12 @@ internal sealed class Archiver : IAsyncDisposable
     // Newer entries wait for the next look. Otherwise steady writes would never leave time for a snapshot.
     private async Task GoOnAsync(ArchiveLine own, long archived, long applied)
     {
-        while (archived < applied && await PutPieceAsync(own.Name, archived + 1) is { } piece)
+        while (archived < applied && await PutPieceAsync(own.Name, archived + 1) is var (piece, backlogBytes))
         {
             archived = piece.Last;
             _progress.Reached(archived);
             // If the store is slower than the writers, the backlog keeps growing.
-            bool isFarBehind = _backlogBytes > _settings.MaxLogBytes;
+            bool isFarBehind = backlogBytes > _settings.MaxLogBytes;
             await (isFarBehind ? ReleaseLogIfLargeAsync() : KeepLogFromAsync(archived - Kept));
         }
 
@@ -235,7 +232,8 @@ internal sealed class Archiver : IAsyncDisposable
         await RemoveOldAsync(own);
     }
 
-    private async Task<ArchiveFile?> PutPieceAsync(string line, long first)
+    // Also estimates how much log has come after the piece. Returns null if there is nothing new.
+    private async Task<(ArchiveFile Piece, long BacklogBytes)?> PutPieceAsync(string line, long first)
     {
         List<Entry> entries = [];
         while (await AskAsync(replica => ReadSome(replica, first, entries)))
@@ -251,16 +249,17 @@ internal sealed class Archiver : IAsyncDisposable
         long entryBytes = entries.Sum(static entry => (long)entry.Payload.Length) / entries.Count;
         long last = entries[^1].Index.Value;
         KeyValuePair<long, ulong>[] digests = [];
+        long entriesAfter = 0;
         LogMark mark = await AskAsync(replica =>
         {
             digests = DigestsOf(replica, first, last);
-            _backlogBytes = (replica.Machine.LastApplied - last) * entryBytes;
+            entriesAfter = replica.Machine.LastApplied - last;
             return LogMark.At(replica, last);
         });
         var file = new ArchiveFile(line, first, last, mark.Time, mark.Hash);
         using MemoryStream content = new LogPiece(first, entries, digests).Encode();
         await PutAsync(file, content, _patience);
-        return file;
+        return (file, entriesAfter * entryBytes);
     }
 
     // Runs in the replica's turn. Returns whether this piece can take more entries.

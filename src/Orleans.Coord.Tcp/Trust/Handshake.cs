@@ -171,7 +171,7 @@ internal sealed class Handshake(
         // If the disk hangs, each new attempt of a member would block another thread.
         if (!Monitor.TryEnter(_registryLock, TimeSpan.FromSeconds(2)))
         {
-            throw new IOException("this member cannot note the connection, because its disk does not answer");
+            throw new IOException("this member's disk does not answer, so it cannot record the link. Check the disk");
         }
 
         try

@@ -58,11 +58,18 @@ public sealed class RecordDisk : IDisk, IDisposable
         ArgumentNullException.ThrowIfNull(store);
         _store = store;
         _owner = owner;
-        _availability = availability ?? (static _ => { });
+        _availability = error =>
+        {
+            IsAnswering = error is null;
+            availability?.Invoke(error);
+        };
     }
 
     /// <summary>Whether somebody else has taken over the disk. This owner then writes nothing more.</summary>
     public bool IsLost => _lost is not null;
+
+    /// <summary>Whether the store answered the last request.</summary>
+    public bool IsAnswering { get; private set; } = true;
 
     /// <summary>Size of a block.</summary>
     internal int BlockBytes { get; init; } = 64 << 10;
@@ -280,7 +287,11 @@ public sealed class RecordDisk : IDisk, IDisposable
 
         lock (Gate)
         {
-            Array.ForEach(runs, _ => _garbage.Remove(_deletions.Dequeue()));
+            foreach (BlockRun run in runs)
+            {
+                _deletions.Dequeue();
+                _garbage.Remove(run);
+            }
         }
 
         return runs.Length > 0;

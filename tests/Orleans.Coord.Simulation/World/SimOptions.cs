@@ -221,8 +221,8 @@ public sealed record SimOptions
     internal bool HasOperator => Faults.HasFlag(Faults.Membership);
 
     /// <summary>
-    /// Larger commands take several entries: in some seeds almost all commands, in the others none. Such a write
-    /// is alone in its session, so hostile clients need a little more room for reads between two writes.
+    /// Larger commands take several entries: in some seeds almost all commands, in the others none. A session sends
+    /// such a write alone. With hostile clients the limit is higher, so that reads can come between two small writes.
     /// </summary>
     internal int EntryBytes => Pipeline != 8 || SnapshotBytes != 2000 ? int.MaxValue : Hostiles > 0 ? 300 : 100;
 

@@ -101,6 +101,7 @@ public sealed record PeerTransportOptions
 
     /// <summary>
     /// The most lines per second about closed connections. The rest is only counted, so nobody can flood the log.
+    /// A quarter of them is kept for reasons that are new in that second.
     /// </summary>
     public int MaxLogLinesPerSecond { get; init; } = 20;
 

@@ -156,6 +156,24 @@ public sealed class PartsTests
     }
 
     [Fact]
+    public void A_flood_of_one_reason_hides_no_other_reason()
+    {
+        var lines = new TestLog();
+        var log = new ConnectionLog(lines, maxLinesPerSecond: 20);
+        for (int i = 0; i < 1000; i++)
+        {
+            log.HandshakeFailed(_client, "it hung up");
+        }
+
+        log.HandshakeFailed(_client, "its certificate has expired");
+        log.RequestRefused(_client, "too many watches");
+        log.NextSecond();
+        Assert.True(lines.Has(121, "has expired"));
+        Assert.True(lines.Has(124, "too many watches"));
+        Assert.True(lines.Has(115, "985 more lines"));
+    }
+
+    [Fact]
     public void Refused_requests_are_logged_once_in_a_row_and_leave_lines_for_faults()
     {
         var lines = new TestLog();

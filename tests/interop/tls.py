@@ -220,7 +220,7 @@ def main():
     options = suite.arguments(__doc__).parse_args()
     report = suite.Report("tls")
     tests = [test_kazoo, test_kazoo_large, test_stranger, test_unified, test_openssl, test_log, test_java,
-             test_half_handshakes, test_no_download, test_long_handshake]
+             test_no_download, test_half_handshakes, test_long_handshake]
     if options.server != "coord":
         for test in tests:
             report.add("SKIP", test.__doc__, "our settings")

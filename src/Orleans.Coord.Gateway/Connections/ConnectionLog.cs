@@ -9,13 +9,14 @@ namespace Orleans.Coord.Gateway;
 /// </summary>
 internal sealed class ConnectionLog(ILogger logger, int maxLinesPerSecond)
 {
-    private int _lines;
+    private readonly LogLines _lines = new(maxLinesPerSecond);
+    private readonly LogLines _refusals = new(maxLinesPerSecond / 2);
     private (IPEndPoint? Client, string? Reason) _lastRefused;
 
     /// <summary>A limit turned the client away.</summary>
     public void Refused(IPEndPoint client, string reason)
     {
-        if (MayWrite(LogLevel.Warning))
+        if (MayWrite(LogLevel.Warning, reason))
         {
             GatewayLog.Refused(logger, client, reason);
         }
@@ -24,7 +25,7 @@ internal sealed class ConnectionLog(ILogger logger, int maxLinesPerSecond)
     /// <summary>The client broke the protocol.</summary>
     public void Malformed(IPEndPoint client, string reason)
     {
-        if (MayWrite(LogLevel.Warning))
+        if (MayWrite(LogLevel.Warning, reason))
         {
             GatewayLog.Malformed(logger, client, reason);
         }
@@ -33,7 +34,7 @@ internal sealed class ConnectionLog(ILogger logger, int maxLinesPerSecond)
     /// <summary>The client spoke without TLS to a port for TLS only.</summary>
     public void WithoutTls(IPEndPoint client)
     {
-        if (MayWrite(LogLevel.Warning))
+        if (MayWrite(LogLevel.Warning, nameof(WithoutTls)))
         {
             GatewayLog.WithoutTls(logger, client);
         }
@@ -42,7 +43,7 @@ internal sealed class ConnectionLog(ILogger logger, int maxLinesPerSecond)
     /// <summary>The client spoke TLS to a port without TLS.</summary>
     public void WithTls(IPEndPoint client)
     {
-        if (MayWrite(LogLevel.Warning))
+        if (MayWrite(LogLevel.Warning, nameof(WithTls)))
         {
             GatewayLog.WithTls(logger, client);
         }
@@ -51,7 +52,7 @@ internal sealed class ConnectionLog(ILogger logger, int maxLinesPerSecond)
     /// <summary>The client and the silo did not agree on TLS.</summary>
     public void HandshakeFailed(IPEndPoint client, string reason)
     {
-        if (MayWrite(LogLevel.Warning))
+        if (MayWrite(LogLevel.Warning, reason))
         {
             GatewayLog.HandshakeFailed(logger, client, reason);
         }
@@ -60,7 +61,7 @@ internal sealed class ConnectionLog(ILogger logger, int maxLinesPerSecond)
     /// <summary>Somebody spoke without TLS to an admin port with TLS.</summary>
     public void AdminWithoutTls(IPEndPoint caller)
     {
-        if (MayWrite(LogLevel.Warning))
+        if (MayWrite(LogLevel.Warning, nameof(AdminWithoutTls)))
         {
             GatewayLog.AdminWithoutTls(logger, caller);
         }
@@ -69,7 +70,7 @@ internal sealed class ConnectionLog(ILogger logger, int maxLinesPerSecond)
     /// <summary>Somebody spoke TLS to an admin port without it.</summary>
     public void AdminWithTls(IPEndPoint caller)
     {
-        if (MayWrite(LogLevel.Warning))
+        if (MayWrite(LogLevel.Warning, nameof(AdminWithTls)))
         {
             GatewayLog.AdminWithTls(logger, caller);
         }
@@ -78,7 +79,7 @@ internal sealed class ConnectionLog(ILogger logger, int maxLinesPerSecond)
     /// <summary>The server closed the connection for a reason of its own.</summary>
     public void Closed(IPEndPoint client, string reason)
     {
-        if (MayWrite(LogLevel.Debug))
+        if (MayWrite(LogLevel.Debug, reason))
         {
             GatewayLog.Closed(logger, client, reason);
         }
@@ -87,20 +88,19 @@ internal sealed class ConnectionLog(ILogger logger, int maxLinesPerSecond)
     /// <summary>The client asked for more than a limit allows.</summary>
     public void OverLimit(IPEndPoint client, string reason)
     {
-        if (MayWrite(LogLevel.Warning))
+        if (MayWrite(LogLevel.Warning, reason))
         {
             GatewayLog.OverLimit(logger, client, reason);
         }
     }
 
     /// <summary>
-    /// A limit refused a request. Repeats for the same client are logged once a second. Refusals may use only half of
-    /// the lines, so that closed connections and faults are still logged.
+    /// A limit refused a request. Repeats for the same client are logged once a second. Refusals have lines of their
+    /// own, so that closed connections and faults are still logged.
     /// </summary>
     public void RequestRefused(IPEndPoint client, string reason)
     {
-        if (_lastRefused != (client, reason) && Volatile.Read(ref _lines) < maxLinesPerSecond / 2
-            && MayWrite(LogLevel.Warning))
+        if (_lastRefused != (client, reason) && logger.IsEnabled(LogLevel.Warning) && _refusals.MayWrite(reason))
         {
             _lastRefused = (client, reason);
             GatewayLog.RequestRefused(logger, client, reason);
@@ -110,7 +110,7 @@ internal sealed class ConnectionLog(ILogger logger, int maxLinesPerSecond)
     /// <summary>Serving the client failed.</summary>
     public void Fault(IPEndPoint client, string reason)
     {
-        if (MayWrite(LogLevel.Error))
+        if (MayWrite(LogLevel.Error, reason))
         {
             GatewayLog.ReplicaFault(logger, client, reason);
         }
@@ -125,7 +125,7 @@ internal sealed class ConnectionLog(ILogger logger, int maxLinesPerSecond)
     /// <summary>An unexpected exception ended the connection.</summary>
     public void Fault(IPEndPoint client, Exception exception)
     {
-        if (MayWrite(LogLevel.Error))
+        if (MayWrite(LogLevel.Error, exception.Message))
         {
             GatewayLog.Fault(logger, exception, client);
         }
@@ -135,14 +135,12 @@ internal sealed class ConnectionLog(ILogger logger, int maxLinesPerSecond)
     public void NextSecond()
     {
         _lastRefused = default;
-        int lines = Interlocked.Exchange(ref _lines, 0);
-        if (lines > maxLinesPerSecond)
+        if (_lines.NextSecond() + _refusals.NextSecond() is > 0 and int leftOut)
         {
-            GatewayLog.LeftOut(logger, lines - maxLinesPerSecond);
+            GatewayLog.LeftOut(logger, leftOut);
         }
     }
 
     // Lines below the log's level take no room from others, and do not count as left out.
-    private bool MayWrite(LogLevel level) =>
-        logger.IsEnabled(level) && Interlocked.Increment(ref _lines) <= maxLinesPerSecond;
+    private bool MayWrite(LogLevel level, string reason) => logger.IsEnabled(level) && _lines.MayWrite(reason);
 }

@@ -9,12 +9,12 @@ namespace Orleans.Coord.Tcp;
 /// </summary>
 internal sealed class StrangerLog(ILogger logger, int maxLinesPerSecond)
 {
-    private int _lines;
+    private readonly LogLines _lines = new(maxLinesPerSecond);
 
     /// <summary>The connection does not belong here.</summary>
     public void Refused(EndPoint? remote, string reason)
     {
-        if (MayWrite())
+        if (_lines.MayWrite(reason))
         {
             PeerLog.Refused(logger, remote, reason);
         }
@@ -23,7 +23,7 @@ internal sealed class StrangerLog(ILogger logger, int maxLinesPerSecond)
     /// <summary>The other side broke the protocol.</summary>
     public void Malformed(EndPoint? remote, string reason)
     {
-        if (MayWrite())
+        if (_lines.MayWrite(reason))
         {
             PeerLog.Malformed(logger, remote, reason);
         }
@@ -32,12 +32,9 @@ internal sealed class StrangerLog(ILogger logger, int maxLinesPerSecond)
     /// <summary>Called once a second. Reports how many lines were left out, and starts a new count.</summary>
     public void NextSecond()
     {
-        int lines = Interlocked.Exchange(ref _lines, 0);
-        if (lines > maxLinesPerSecond)
+        if (_lines.NextSecond() is > 0 and int leftOut)
         {
-            PeerLog.LeftOut(logger, lines - maxLinesPerSecond);
+            PeerLog.LeftOut(logger, leftOut);
         }
     }
-
-    private bool MayWrite() => Interlocked.Increment(ref _lines) <= maxLinesPerSecond;
 }

@@ -92,7 +92,7 @@ public sealed class ReplicaGrainTests(TestGrid grid)
         long before = await UntrueAsync();
         foreach (byte[] batch in batches)
         {
-            await Grains.GetGrain<IReplicaGrain>(1).ReceiveAsync(202, 9, 1, batch);
+            await Grains.GetGrain<IReplicaGrain>(1).ReceiveAsync(203, 9, 1, batch);
         }
 
         Assert.Equal(batches.Length, await UntrueAsync() - before);

@@ -1,9 +1,10 @@
 // An Orleans client that makes trouble, for the interop tests.
 //
-//     HostileGrains FOLDER SECONDS [ATTACK...]
+//     HostileGrains CLUSTER SECONDS [ATTACK...]
 //
-// FOLDER is where the silos find each other. Prints for each attack how its calls ended. The exit code is the number of
-// attacks that got an answer which does not tell what was wrong. WellBehaved is no attack, but a client beside them.
+// CLUSTER is where the silos find each other: a folder, or a connection string for PostgreSQL. Prints for each attack
+// how its calls ended. The exit code is the number of attacks that got an answer which does not tell what was wrong.
+// WellBehaved is no attack, but a client beside them.
 using System.Diagnostics;
 using System.Globalization;
 using Microsoft.Extensions.DependencyInjection;
@@ -18,8 +19,10 @@ async Task<IHost> ConnectAsync(Action<IClientBuilder>? configure = null)
     HostApplicationBuilder builder = Host.CreateApplicationBuilder();
     builder.Logging.SetMinimumLevel(LogLevel.Critical);
     builder.UseOrleansClient(client => client
-        .Configure<ClusterOptions>(options => options.ClusterId = options.ServiceId = "coord")
-        .UseFileClustering(args[0]));
+        .Configure<ClusterOptions>(options => options.ClusterId = options.ServiceId = "coord"));
+    builder.UseOrleansClient(client => _ = Directory.Exists(args[0])
+        ? client.UseFileClustering(args[0])
+        : client.UseAdoNetClustering(options => (options.Invariant, options.ConnectionString) = ("Npgsql", args[0])));
     builder.UseOrleansClient(configure ?? (_ => { }));
     IHost host = builder.Build();
     await host.StartAsync();

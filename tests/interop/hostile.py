@@ -668,7 +668,12 @@ def run_in_database(report, match, extra):
         code, text = postgres.coord("init-db", "--set", database.setting())
         assert code == 0, text
         stored = [*extra, database.setting(), "Coord:Storage=GrainStorage"]
-        run_group(report, match, Group(name, servers.silos(3, stored), long=False))
+
+        def forged_messages(group):
+            """an Orleans client poses as a member, and sends nonsense to the replicas' grains"""
+            return call_grains(database.setting().partition("=")[2], "Replicas", "Arguments", "Batches", "Keys")
+
+        run_group(report, match, Group(name, servers.silos(3, stored), long=False), [*attacks(), forged_messages])
 
 
 def _titled(attack, group):
@@ -776,16 +781,23 @@ def test_strangers_at_orleans_ports():
         members[0].wait_ready()
 
 
-def through_orleans():
-    """an Orleans client sends nonsense, floods of calls and endless streams: the silo lives, and says what was wrong"""
+def call_grains(cluster, *names):
+    """Runs attacks of an Orleans client, or all of them. Each refusal must say what was wrong."""
     program = servers.program_of("tests/Orleans.Coord.HostileGrains")
     servers.build(program)
+    done = subprocess.run(["dotnet", program, cluster, "1", *names], stdin=subprocess.DEVNULL,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    assert done.returncode == 0, done.stdout[-3000:]
+    count = done.stdout.count(" ms in ")
+    assert count >= (len(names) or 14), done.stdout
+    return f"{count} attacks"
+
+
+def through_orleans():
+    """an Orleans client sends nonsense, floods of calls and endless streams: the silo lives, and says what was wrong"""
     group = Group("one silo", servers.silos(1), long=True)
     with group.running():
-        done = subprocess.run(["dotnet", program, group.members[0].folder / "cluster", "1"], stdin=subprocess.DEVNULL,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-        assert done.returncode == 0, done.stdout[-3000:]
-        assert done.stdout.count(" in ") >= 14, done.stdout
+        call_grains(group.members[0].folder / "cluster")
         group.check_alive()
         path, value = group.neighbour.end()
         client = group.client()

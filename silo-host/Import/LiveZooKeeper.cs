@@ -180,7 +180,7 @@ internal sealed class LiveZooKeeper : IDisposable
         switch (op)
         {
             case OpCode.Exists:
-                Stat now = reader.ReadStat();
+                Stat now = LastStat(path, ref reader);
                 if (_refused.Contains(path))
                 {
                     TakeRefused(path, now);
@@ -197,7 +197,7 @@ internal sealed class LiveZooKeeper : IDisposable
             case OpCode.GetData:
                 ReadOnlySpan<byte> data = reader.ReadBuffer(out bool isNull);
                 byte[]? content = isNull ? null : data.ToArray();
-                Stat stat = reader.ReadStat();
+                Stat stat = LastStat(path, ref reader);
                 _halves[path] = (stat, content);
                 if (_seen.Add(path) && stat.NumChildren > 0)
                 {
@@ -211,6 +211,16 @@ internal sealed class LiveZooKeeper : IDisposable
                 break;
         }
     }
+
+    // Each answer ends with a stat.
+    private static Stat LastStat(string path, ref JuteReader reader)
+    {
+        Stat stat = reader.ReadStat();
+        return reader.Failed || !reader.Rest.IsEmpty ? throw NotValid(path) : stat;
+    }
+
+    private static StartupException NotValid(string path) =>
+        new($"The server's answer for {path} is not valid. Check that it is a ZooKeeper server, and the network.");
 
     private void TakeStat(string path, Stat stat)
     {
@@ -229,9 +239,14 @@ internal sealed class LiveZooKeeper : IDisposable
 
     private void TakeChildren(string path, ref JuteReader reader)
     {
-        for (int count = reader.ReadInt(); count > 0; count--)
+        for (int count = reader.ReadCount(sizeof(int)); count > 0; count--)
         {
             string child = Encoding.UTF8.GetString(reader.ReadString());
+            if (child.Length == 0 || child.Contains('/', StringComparison.Ordinal))
+            {
+                throw NotValid(path);
+            }
+
             string full = path == "/" ? "/" + child : path + "/" + child;
             if (IsWanted(full) && !ZooKeeperSnapshot.IsLeftBehind(Encoding.UTF8.GetBytes(full)))
             {
@@ -240,9 +255,10 @@ internal sealed class LiveZooKeeper : IDisposable
         }
 
         // The stat of a znode that is read for the first time is known already.
+        Stat stat = LastStat(path, ref reader);
         if (_seen.Add(path))
         {
-            TakeStat(path, reader.ReadStat() with { NumChildren = 0 });
+            TakeStat(path, stat with { NumChildren = 0 });
         }
 
         _progress.Show(_seen.Count, _seen.Count, _mirror.Expected);
@@ -308,7 +324,9 @@ internal sealed class LiveZooKeeper : IDisposable
             return;
         }
 
-        Stat stat = new JuteReader(body.AsSpan(body.Length - StatBytes)).ReadStat();
+        var reader = new JuteReader(body);
+        reader.SkipAcl();
+        Stat stat = LastStat(path, ref reader);
         bool isOne = stat.Aversion == half.Stat.Aversion && stat.Czxid == half.Stat.Czxid;
         byte[]? acl = body[..^StatBytes];
         if (IsMasked(acl))

@@ -140,7 +140,7 @@ internal sealed class ZooKeeperConnection : IDisposable
         LastZxid = Math.Max(LastZxid, reader.ReadLong());
         var code = (CoordErrorCode)reader.ReadInt();
         body = reader.Rest.ToArray();
-        return code;
+        return reader.Failed ? throw new IOException("it sent a frame that is too short for an answer") : code;
     }
 
     /// <summary>Ends the session, if the connection still allows it.</summary>

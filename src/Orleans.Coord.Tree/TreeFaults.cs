@@ -55,4 +55,7 @@ internal enum TreeFaults
 
     /// <summary>Lets a session's connection come back while the session is ending.</summary>
     ReviveEnding = 1 << 15,
+
+    /// <summary>Throws when an entry removes more znodes than it may, instead of refusing it.</summary>
+    ThrowInApply = 1 << 16,
 }

@@ -143,6 +143,37 @@ public sealed class FileMembershipTests : IDisposable
     }
 
     [Fact]
+    public async Task A_damaged_file_is_read_or_named()
+    {
+        const int Rounds = 1000;
+        StoredMembershipTable table = NewTable();
+        MembershipEntry entry = Entry(1, SiloStatus.Active);
+        entry.AddSuspector(Address(2), entry.StartTime);
+        await table.InsertRow(entry, (await table.ReadAll()).Version.Next());
+        string file = Path.Combine(_folder, "silos.json");
+        byte[] whole = await File.ReadAllBytesAsync(file);
+        var random = new SplitMix64(13);
+        int refused = 0;
+        string[] nulls = ["""{"Silos":null}""", """{"Silos":[null]}"""];
+        foreach (byte[] damaged in Enumerable.Repeat(whole, Rounds).Select(bytes => Corpus.Damage(random, bytes))
+            .Concat(nulls.Select(System.Text.Encoding.UTF8.GetBytes)))
+        {
+            await File.WriteAllBytesAsync(file, damaged);
+            try
+            {
+                await table.ReadRow(entry.SiloAddress);
+                await new StoredGatewayList(_files[0]).GetGateways();
+            }
+            catch (IOException e) when (e.Message.Contains(file, StringComparison.Ordinal))
+            {
+                refused++;
+            }
+        }
+
+        Assert.InRange(refused, Rounds / 10, Rounds - 1);
+    }
+
+    [Fact]
     public async Task Clients_are_told_of_active_silos_with_a_port_for_them()
     {
         StoredMembershipTable table = NewTable();

@@ -122,6 +122,25 @@ public sealed class AuthenticationTests
     }
 
     [Fact]
+    public void A_damaged_response_logs_in_nobody_else_and_is_no_fault()
+    {
+        const int Rounds = 3000;
+        var random = new SplitMix64(13);
+        byte[] whole = Encoding.UTF8.GetBytes(Response("bob", "pw", "nonce"));
+        int refused = 0;
+        for (int round = 0; round < Rounds; round++)
+        {
+            var exchange = new DigestMd5Exchange(_users.SaslUsers, "nonce");
+            exchange.Next([]);
+            bool isRefused = exchange.Next(Corpus.Damage(random, whole)) is null;
+            Assert.Equal(isRefused ? null : "bob", exchange.User);
+            refused += isRefused ? 1 : 0;
+        }
+
+        Assert.InRange(refused, Rounds / 2, Rounds - 1);
+    }
+
+    [Fact]
     public void A_failed_login_where_sasl_is_required_says_so()
     {
         TestClient client = SiloWith(_users with { RequiredSchemes = ["sasl"] }).Join();

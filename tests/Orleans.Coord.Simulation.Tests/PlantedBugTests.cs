@@ -43,6 +43,7 @@ public sealed class PlantedBugTests
         { PlantedBug.IgnoreBudget, 1 },
         { PlantedBug.KeepAllResults, 5 },
         { PlantedBug.ReviveEnding, 1 },
+        { PlantedBug.ThrowInApply, 1 },
         { PlantedBug.SkipSync, 1 },
         { PlantedBug.CutDamagedTail, 56 },
         { PlantedBug.RenameBeforeSync, 3 },
@@ -59,7 +60,9 @@ public sealed class PlantedBugTests
     {
         SimOutcome planted = SimRun.Once(seed, bug);
         Assert.True(
-            planted.Error is SimViolationException or InvariantException,
+            bug == PlantedBug.ThrowInApply
+                ? planted.Error is OverflowException
+                : planted.Error is SimViolationException or InvariantException,
             $"{bug} went unseen under seed {seed}: {planted.Summary}");
         SimOutcome clean = SimRun.Once(seed, hostile: bug.NeedsHostiles());
         Assert.True(clean.Failure is null, clean.Failure);

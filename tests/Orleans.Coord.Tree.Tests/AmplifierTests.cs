@@ -243,6 +243,25 @@ public sealed class AmplifierTests
     }
 
     [Fact]
+    public void A_list_that_finds_nothing_holds_the_children_that_it_has_not_looked_at()
+    {
+        var grid = new Harness();
+        grid.Create("/p");
+        grid.Multi([.. Enumerable.Range(0, Children).Select(i => (OpCode.Create, Body.Create($"/p/{i}", null, 0)))]);
+        byte[] ephemerals = [.. Body.PathWatch("/p", watch: false), 2];
+        var read = new LongRead(OpCode.FilteredList, ephemerals, 0, grid.Who, grid.Reply, LongName);
+        Assert.False(read.Run(grid.Machine, allowance: 1));
+        Assert.InRange(read.HeldBytes, Children * sizeof(int), 4 * Children * sizeof(int));
+        int least = read.HeldBytes;
+        while (!read.Run(grid.Machine, allowance: 1))
+        {
+            least = read.HeldBytes;
+        }
+
+        Assert.InRange(least, 0, Children);
+    }
+
+    [Fact]
     public void Deleted_children_count_as_memory_while_an_unfinished_list_contains_them()
     {
         var grid = new Harness();

@@ -83,6 +83,20 @@ public sealed class HiddenCostTests
     }
 
     [Fact]
+    public void The_folders_above_a_path_that_is_too_long_for_a_znode_are_not_searched_for_watches()
+    {
+        string folder = "/" + new string('p', CoordLimits.MaxPathBytes);
+        for (int session = 1; session <= 100; session++)
+        {
+            _grid.AddWatch(folder, mode: 1, session);
+            _grid.AddWatch("/short", mode: 1, session);
+        }
+
+        Assert.Equal(100, _grid.Machine.Watches.WatchersOf("/short/a/b"u8));
+        Assert.Equal(0, _grid.Machine.Watches.WatchersOf(System.Text.Encoding.UTF8.GetBytes(folder + "/a/b")));
+    }
+
+    [Fact]
     public void A_short_list_of_long_names_is_read_in_slices()
     {
         byte[] list = Body.PathWatch("/", watch: false);

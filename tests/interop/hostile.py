@@ -33,7 +33,7 @@ import suite
 import zkwire
 
 MULTI_READ, FILTERED_LIST, LIST_WITH_DATA, LIST_RECURSIVE, ADD_WATCH = 22, 500, 506, 507, 106
-REMOVE_RECURSIVE, RECONFIG, CHECK = 503, 16, 13
+REMOVE_RECURSIVE, RECONFIG, CHECK, NUMBERED = 503, 16, 13, 1001
 BAD_ARGUMENTS, NOT_EMPTY, INVALID_ACL, AUTH_FAILED, THROTTLED = -8, -111, -114, -115, -127
 
 
@@ -198,6 +198,16 @@ def lists(path, count, which=1):
     return MULTI_READ, one * count + zkwire.integer(-1) + b"\1" + zkwire.integer(-1)
 
 
+def recursive_lists(path, count):
+    one = struct.pack(">ib", LIST_RECURSIVE, 0) + zkwire.integer(-1) + zkwire.text(path) + zkwire.integer(-1)
+    return MULTI_READ, one * count + zkwire.integer(-1) + b"\1" + zkwire.integer(-1)
+
+
+def numbered(number, request):
+    """A write whose sender confirms no answer, so that the servers must keep all of them."""
+    return NUMBERED, struct.pack(">qqi", number, 1, request[0]) + request[1]
+
+
 def list_with_data(path):
     return LIST_WITH_DATA, zkwire.text(path) + b"\0\0\1\1"
 
@@ -274,6 +284,9 @@ def attack_long_paths(group):
         owner.must(zkwire.multi(*(zkwire.create(path, b"", zkwire.EPHEMERAL) for path in paths)))
     remove = REMOVE_RECURSIVE, zkwire.text(parent) + zkwire.integer(-1)
     assert client.call(remove).error == NOT_EMPTY
+    assert client.call(recursive_lists(parent, 4)).error == BAD_ARGUMENTS
+    if group.long:
+        assert client.call((LIST_RECURSIVE, zkwire.text(parent) + zkwire.integer(-1))).error == BAD_ARGUMENTS
     owner.close()
     suite.eventually(lambda: client.call(remove).error == 0, "the session's znodes to be gone")
     client.close()
@@ -327,6 +340,40 @@ def attack_long_work(group):
         assert len(client.receive_reply().body) > 20_000
     client.close()
     return f"{count} lists in {seconds:.1f} s"
+
+
+def attack_held_children(group):
+    """hundreds of lists that find nothing, each of another state of a large folder, hold bounded memory"""
+    client = group.client()
+    count = 400_000 if group.long else 2000
+    fill(client, "/held", count)
+    # It fails, but each list before it has to keep the children as they were.
+    change = zkwire.multi(*(zkwire.delete(f"/held/{number:06}") for number in range(0, count, 100)), check("/none"))
+    readers = []
+    for _ in range(130 if group.long else 10):
+        readers.append(group.client())
+        readers[-1].send(lists("/held", 10_000, which=2))
+        client.call(change)
+    if group.long:
+        suite.eventually(lambda: "the unfinished replies of all clients" in group.members[0].log.read_text(), "a limit")
+    for reader in readers:
+        reader.abort()
+    client.close()
+
+
+def attack_long_watched_paths(group):
+    """hundreds of recursive watches with paths of a megabyte do not make a write below them slow"""
+    watchers = [group.client() for _ in range(16)]
+    for watcher in watchers:
+        watcher.call(zkwire.exists("/none", watch=True))
+    path = "/" + "x" * 1_000_000
+    for depth in range(255 if group.long else 10):
+        watchers[0].must((ADD_WATCH, zkwire.text(path + "/a" * depth) + zkwire.integer(1)))
+    for watcher in watchers[1:]:
+        watcher.send((REMOVE_RECURSIVE, zkwire.text(path + "/a" * 256) + zkwire.integer(-1)))
+    assert {watcher.receive_reply().error for watcher in watchers[1:]} == {0}
+    for watcher in watchers:
+        watcher.close()
 
 
 def attack_identities(group):
@@ -388,7 +435,7 @@ def attack_not_reading(group):
         hogs.append(hog)
     time.sleep(3)
     after = group.resident_mib()
-    assert after < before + 600, f"{before} MiB before, {after} MiB after"
+    assert after < before + 300, f"{before} MiB before, {after} MiB after"
     # Who reads late gets everything, in order, unless it was let go.
     with contextlib.suppress(zkwire.Disconnected, ConnectionError):
         for _ in range(500):
@@ -396,6 +443,29 @@ def attack_not_reading(group):
     for hog in hogs:
         hog.abort()
     return f"{before} MiB before, {after} MiB with 30 of them"
+
+
+def attack_kept_results(group):
+    """sessions that never confirm the answers to their numbered writes share a limit, and a newcomer has room"""
+    write = zkwire.multi(*[zkwire.put("/hoarded", b"")] * 3000)
+    hoarders = [group.client(number) for number in range(70 if group.long else 1)]
+    hoarders[0].must(zkwire.create("/hoarded"))
+    kept = []
+    for hoarder in hoarders:
+        kept.append(0)
+        for number in range(1, 100):
+            reply = hoarder.call(numbered(number, write))
+            if reply.error:
+                break
+            kept[-1] += len(reply.body)
+        assert reply.error == THROTTLED, reply.error
+    if group.long:
+        assert kept[-1] < kept[0], kept
+    newcomer = group.client()
+    newcomer.must(numbered(1, write))
+    for client in (newcomer, *hoarders):
+        client.close()
+    return f"{sum(kept) >> 20} MiB of answers"
 
 
 def attack_watches(group):

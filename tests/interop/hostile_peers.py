@@ -286,7 +286,7 @@ def test_nodes_make_a_key():
 
 
 def test_forged_messages():
-    """without a key, a client with the protocol cannot stop a member, change the term or write"""
+    """without a key, a client with the protocol cannot stop a member, make the term leap or write"""
     _forge(Keyed(key=False))
 
 
@@ -301,6 +301,7 @@ def _forge(members):
             for number in others:
                 say(silo, number, incarnations[number],
                     heartbeat(number, silo.number, 2 ** 62 - 2), b"\x01", bytes(40), os.urandom(200),
+                    bytes([FORWARD, LEVEL]) + struct.pack(">i", 60) + b"\x3f" * 60,
                     *[heartbeat(number, silo.number, t) for t in range(term, term + 4)])
             say(silo, 9, 77, forged_delete("/kept"), heartbeat(9, silo.number, 2 ** 61), port=1)
             say(silo, others[0], incarnations[others[0]], forged_delete("/kept"))
@@ -310,6 +311,15 @@ def _forge(members):
             assert read(silo, "/kept") == b"x"
         write(follower, "/after")
         assert any(silo.says("That is impossible") for silo in group.silos.values())
+        for silo in group.silos.values():
+            silo.kill()
+        for silo in group.silos.values():
+            silo.start()
+        group.serve()
+        for silo in group.silos.values():
+            assert read(silo, "/after") == b"x"
+            # Heartbeats of the next few terms can be true, and so can elections.
+            assert _term(silo) < 1000, _term(silo)
 
 
 def _incarnation(silo):
@@ -489,7 +499,7 @@ def test_rolled_back_silo():
 
 @suite.long_only
 def test_forged_messages_to_silos():
-    """without a key, a client with the protocol cannot stop a silo of an Orleans cluster, change the term or write"""
+    """without a key, a client with the protocol cannot stop a silo of an Orleans cluster, make the term leap or write"""
     _forge(Silos())
 
 

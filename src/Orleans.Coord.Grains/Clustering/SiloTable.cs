@@ -15,8 +15,11 @@ internal sealed class SiloTable
 
     /// <summary>Reads a table. No bytes give an empty one.</summary>
     /// <exception cref="JsonException">The bytes are not a table.</exception>
-    public static SiloTable Parse(ReadOnlySpan<byte> json) =>
-        json.IsEmpty ? new() : JsonSerializer.Deserialize<SiloTable>(json, _format) ?? new();
+    public static SiloTable Parse(ReadOnlySpan<byte> json)
+    {
+        SiloTable table = json.IsEmpty ? new() : JsonSerializer.Deserialize<SiloTable>(json, _format) ?? new();
+        return table.Silos?.TrueForAll(IsValid) == true ? table : throw new JsonException("A silo's row is not valid.");
+    }
 
     /// <summary>Declares silos dead whose processes are gone.</summary>
     /// <param name="isGone">Whether a silo's process is gone. Called for silos that are not dead in the table.</param>
@@ -36,6 +39,23 @@ internal sealed class SiloTable
 
     /// <summary>The table in JSON.</summary>
     public byte[] ToBytes() => JsonSerializer.SerializeToUtf8Bytes(this, _format);
+
+    // JSON may have null anywhere.
+    private static bool IsValid(SiloRow? row) =>
+        row is { Name: not null, Suspects: not null, GatewayPort: >= 0 and <= ushort.MaxValue }
+        && IsAddress(row.Address) && row.Suspects.TrueForAll(static vote => IsAddress(vote?.By));
+
+    private static bool IsAddress(string? text)
+    {
+        try
+        {
+            return text is not null && SiloAddress.FromParsableString(text) is not null;
+        }
+        catch (Exception e) when (e is FormatException or OverflowException or ArgumentException)
+        {
+            return false;
+        }
+    }
 }
 
 /// <summary>One silo of the table.</summary>

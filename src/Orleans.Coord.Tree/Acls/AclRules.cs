@@ -152,7 +152,7 @@ internal static class AclRules
         long length = (long)output.Length + MinEntryBytes + scheme.Length + id.Length;
         if (length > budget.Limits.AclBytes || resolved >= budget.Limits.AclEntries)
         {
-            budget.Refusal = WriteRefusals.Acl;
+            budget.Refusal = length > budget.Limits.AclBytes ? WriteRefusals.LongAcl : WriteRefusals.AclEntries;
             return CoordErrorCode.InvalidAcl;
         }
 

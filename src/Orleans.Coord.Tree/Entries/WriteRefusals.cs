@@ -12,14 +12,17 @@ internal static class WriteRefusals
     public const string Judgements =
         $"its write needs too many comparisons with access control lists ({nameof(CoordLimits.MaxWriteJudgements)})";
 
-    public const string Acl = "its access control list is too long "
-        + $"({nameof(CoordLimits.MaxAclEntries)}, {nameof(CoordLimits.MaxAclBytes)})";
+    public const string AclEntries =
+        $"its access control list has too many entries ({nameof(CoordLimits.MaxAclEntries)})";
+
+    public const string LongAcl = $"its access control list is too long ({nameof(CoordLimits.MaxAclBytes)})";
 
     public const string AclBytes =
         $"its write names too many access control lists ({nameof(CoordLimits.MaxWriteAclBytes)})";
 
-    public const string Path =
-        $"its path is too long or too deep ({nameof(CoordLimits.MaxPathBytes)}, {nameof(CoordLimits.MaxPathNames)})";
+    public const string LongPath = $"its path is too long ({nameof(CoordLimits.MaxPathBytes)})";
+
+    public const string DeepPath = $"its path is too deep ({nameof(CoordLimits.MaxPathNames)})";
 
     public const string Children = $"the parent has too many children ({nameof(CoordLimits.MaxChildren)})";
 

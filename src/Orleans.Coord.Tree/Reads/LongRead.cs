@@ -52,8 +52,11 @@ public sealed partial class LongRead
     /// <summary>Ends with the reply's body, which is empty if <see cref="Code"/> is an error.</summary>
     public JuteWriter Reply { get; }
 
-    /// <summary>Bytes that the read keeps between two slices: its reply, and what it has collected for it.</summary>
-    public int HeldBytes => (int)Math.Min((long)Reply.Length + _collected, int.MaxValue);
+    /// <summary>
+    /// Bytes that the read keeps between two slices: its reply, what it has collected for it, and the children that it
+    /// has not looked at yet.
+    /// </summary>
+    public int HeldBytes => (int)Math.Min(_children.HeldBytes + Reply.Length + _collected, int.MaxValue);
 
     /// <summary>The reply's code, once the read is done.</summary>
     public CoordErrorCode Code { get; private set; }

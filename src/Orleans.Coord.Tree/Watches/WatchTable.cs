@@ -120,7 +120,9 @@ public sealed class WatchTable
         int folder = Math.Max(1, path.LastIndexOf((byte)'/'));
         int count = CountAt(path) + CountAt(path[..folder]);
         ulong hash = ZnodeTree.RootHash;
-        int names = _recursive.Count > 0 ? CoordLimits.MaxPathNames : 0;
+
+        // Each look-up hashes a folder's whole path. No new znode has a longer one than the limit.
+        int names = _recursive.Count > 0 && path.Length <= CoordLimits.MaxPathBytes ? CoordLimits.MaxPathNames : 0;
         for (int start = 1; names > 0 && start < path.Length; names--)
         {
             count += _recursive.ContainsKey(hash) ? CountAt(path[..Math.Max(1, start - 1)]) : 0;

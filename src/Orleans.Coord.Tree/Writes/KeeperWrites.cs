@@ -107,6 +107,11 @@ internal sealed class KeeperWrites(TreeCore core, ZnodeCreation creation, ZnodeW
         }
 
         long count = 1L + root.Below;
+        if (Plants.Built && core.Has(TreeFaults.ThrowInApply) && count > core.Budget.ZnodesLeft)
+        {
+            throw new OverflowException("planted");
+        }
+
         if (count > (uint)request.Number || core.Budget.IsTooMuch(count, bytes: 0))
         {
             return CoordErrorCode.NotEmpty;

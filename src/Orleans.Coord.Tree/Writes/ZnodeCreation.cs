@@ -133,7 +133,7 @@ internal sealed class ZnodeCreation(TreeCore core, Quotas quotas, AclWrites acls
         if (path.Length > limits.PathBytes
             || (path.Length / 2 > limits.PathNames && path.Count((byte)'/') > limits.PathNames))
         {
-            core.Budget.Refusal = WriteRefusals.Path;
+            core.Budget.Refusal = path.Length > limits.PathBytes ? WriteRefusals.LongPath : WriteRefusals.DeepPath;
             return true;
         }
 

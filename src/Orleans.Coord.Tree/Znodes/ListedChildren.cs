@@ -6,7 +6,10 @@ namespace Orleans.Coord.Tree;
 /// </summary>
 internal sealed class ListedChildren
 {
+    private const int BytesPerBucket = 16;
+
     private ReadOnlyMemory<int>[] _buckets = [];
+    private long _placesLeft;
     private ZnodeStore? _store;
     private ChildTable? _table;
     private DepartedChildren? _departed;
@@ -16,6 +19,9 @@ internal sealed class ListedChildren
 
     /// <summary>How many children had departed when the list began.</summary>
     public long Since { get; set; }
+
+    /// <summary>The memory that the list keeps for itself, if the table changes everywhere.</summary>
+    public long HeldBytes => (_placesLeft * sizeof(int)) + ((long)_buckets.Length * BytesPerBucket);
 
     /// <summary>A child that <see cref="Next"/> has returned.</summary>
     public ListedChild this[int slot] => new(new Znode(_store!, slot), _departed?.Find(slot, Since));
@@ -38,7 +44,8 @@ internal sealed class ListedChildren
                     Array.Resize(ref _buckets, Math.Max(1, 2 * _count));
                 }
 
-                _buckets[_count++] = bucket.Hold();
+                _buckets[_count] = bucket.Hold();
+                _placesLeft += _buckets[_count++].Length;
                 last = bucket;
             }
         }
@@ -59,6 +66,9 @@ internal sealed class ListedChildren
                     return child - 1;
                 }
             }
+
+            _placesLeft -= places.Length;
+            _buckets[_bucket] = default;
         }
 
         return -1;
@@ -80,6 +90,8 @@ internal sealed class ListedChildren
         _departed?.End(this);
         _departed = null;
         _table = null;
+        Array.Clear(_buckets, _bucket, _count - _bucket);
+        _placesLeft = 0;
         _count = _bucket = _place = 0;
     }
 }

@@ -10,6 +10,8 @@ namespace Orleans.Coord.Simulation;
 /// </summary>
 internal sealed class HostileChecker
 {
+    private static readonly byte[] _statistics = System.Text.Encoding.UTF8.GetBytes(SimHostile.Statistics);
+
     private readonly SimWorld _world;
     private readonly CoordStateMachine _machine = new();
     private readonly ApplyResult _result = new();
@@ -69,7 +71,17 @@ internal sealed class HostileChecker
     /// </summary>
     public (List<ModelChange> Changes, bool IsEndUnfinished) Apply(long index, ReadOnlySpan<byte> payload)
     {
+        Znode? statistics = _machine.Tree.Find(_statistics);
+        bool isQuotaTooLong = statistics?.Data.Length > SimOptions.TinyLimits.QuotaBytes;
+        int? version = statistics?.Version;
         _machine.Apply(index, payload, _result);
+        // Only a write below the quota replaces its statistics without a new version.
+        if (isQuotaTooLong && _machine.Tree.Find(_statistics) is { } counted && counted.Version == version
+            && counted.Data.Length <= SimOptions.TinyLimits.QuotaBytes)
+        {
+            OnLimit(nameof(CoordLimits.MaxQuotaBytes));
+        }
+
         _workUpTo[index] = _workUpTo.GetValueOrDefault(index - 1) + _result.Work;
         if (_result.IsEndUnfinished)
         {

@@ -227,8 +227,8 @@ internal sealed partial class SimHostile
 
     private void Count()
     {
-        byte[] stats = RequestBody.Create(Quota + "/zookeeper_stats", new string('9', _random.Below(40)));
-        byte[] gone = RequestBody.Versioned(Quota + "/zookeeper_stats", -1);
+        byte[] stats = RequestBody.Create(Statistics, new string('9', _random.Below(40)));
+        byte[] gone = RequestBody.Versioned(Statistics, -1);
         Send(OpCode.Create, RequestBody.Create(Quota, ""));
         Send(OpCode.Create, RequestBody.Create(Quota + "/zookeeper_limits", new string(',', _random.Below(80))));
         Send(OpCode.Multi, RequestBody.Multi(
@@ -277,7 +277,7 @@ internal sealed partial class SimHostile
     private static byte[] Sets() =>
         RequestBody.Multi([.. Enumerable.Repeat((OpCode.SetData, RequestBody.Set(Deep, "", -1)), Limits.Znodes)]);
 
-    private static byte[] WithList(string path, int entries)
+    private static byte[] WithList(string path, int entries, string user = "a")
     {
         var w = new JuteWriter(128);
         w.WriteString(path);
@@ -287,7 +287,7 @@ internal sealed partial class SimHostile
         {
             w.WriteInt((int)Permissions.All);
             w.WriteString(i == 0 ? "auth" : "digest");
-            w.WriteString("a" + i + path[^1] + ":p");
+            w.WriteString(user + i + path[^1] + ":p");
         }
 
         w.WriteInt(0);

@@ -15,6 +15,9 @@ internal sealed partial class SimHostile
     /// <summary>The limit on the requests that one turn serves.</summary>
     public const string TurnWork = nameof(TurnWork);
 
+    /// <summary>The statistics of the quota of <see cref="Folder"/>.</summary>
+    public const string Statistics = Quota + "/zookeeper_stats";
+
     // Random attacks leave this folder alone.
     private const string Calm = Folder + "/p";
 
@@ -26,6 +29,9 @@ internal sealed partial class SimHostile
         (nameof(CoordLimits.MaxWriteAclBytes), hostile => hostile.NameManyLists()),
         (nameof(CoordLimits.MaxAclEntries), hostile => hostile.NameLongList()),
         (nameof(CoordLimits.MaxPathBytes), hostile => hostile.Send(OpCode.Create, RequestBody.Create(Long(1), ""))),
+        (nameof(CoordLimits.MaxPathNames), hostile => hostile.GoDeep()),
+        (nameof(CoordLimits.MaxAclBytes), hostile => hostile.NameLongUser()),
+        (nameof(CoordLimits.MaxQuotaBytes), hostile => hostile.WriteLongQuota()),
         (nameof(CoordLimits.MaxChildren), hostile => hostile.Crowd()),
         (nameof(CoordLimits.MaxSessionEphemerals), hostile => hostile.Own()),
         (nameof(CoordLimits.MaxEndZnodes), hostile => hostile.OwnAndLeave()),
@@ -83,6 +89,31 @@ internal sealed partial class SimHostile
     {
         LogIn(1);
         Send(OpCode.Create, WithList(Calm + "/listed", Limits.AclEntries + 1));
+    }
+
+    private void NameLongUser()
+    {
+        LogIn(1);
+        Send(OpCode.Create, WithList(Calm + "/listed", entries: 2, user: Repeat("a", Limits.AclBytes)));
+    }
+
+    private void GoDeep()
+    {
+        for (int names = 1; names < Limits.PathNames; names++)
+        {
+            Send(OpCode.Create, RequestBody.Create(Calm + Repeat("/y", names), ""));
+        }
+    }
+
+    // A write below a quota reads its statistics.
+    private void WriteLongQuota()
+    {
+        Send(OpCode.Create, RequestBody.Create(Quota, ""));
+        Send(OpCode.Create, RequestBody.Create(Quota + "/zookeeper_limits", ""));
+        Send(OpCode.Create, RequestBody.Create(Statistics, ""));
+        Send(OpCode.SetData, RequestBody.Set(Statistics, Repeat(",", Limits.QuotaBytes + 1), -1));
+        Send(OpCode.SetData, RequestBody.Set(Calm, "a", -1));
+        Send(OpCode.SetData, RequestBody.Set(Calm, "", -1));
     }
 
     private void Own() => Send(OpCode.Multi, Creates(Limits.Znodes, flags: 3, Calm));

@@ -49,6 +49,7 @@ public enum PlantedBug
     IgnoreBudget,
     KeepAllResults,
     ReviveEnding,
+    ThrowInApply,
     SkipSync,
     CutDamagedTail,
     RenameBeforeSync,
@@ -66,7 +67,7 @@ public static class PlantedBugs
     /// <summary>Whether only hostile clients can bring it to light.</summary>
     public static bool NeedsHostiles(this PlantedBug bug) =>
         bug is PlantedBug.IgnoreBudget or PlantedBug.KeepAllResults or PlantedBug.ReviveEnding or PlantedBug.ApplyAll
-            or PlantedBug.ReadAll or PlantedBug.CutAll;
+            or PlantedBug.ReadAll or PlantedBug.CutAll or PlantedBug.ThrowInApply;
 
     internal static RaftFaults InRaft(this PlantedBug bug) => Named<RaftFaults>(bug);
 

@@ -16,7 +16,8 @@ internal sealed class LogLines(int perSecond)
     {
         lock (_reasons)
         {
-            if (_written < perSecond && (_reasons.Add(reason) || _written < perSecond - (perSecond / 4)))
+            bool isNew = _written < perSecond && _reasons.Add(WithoutNumbers(reason));
+            if (isNew || _written < perSecond - (perSecond / 4))
             {
                 _written++;
                 return true;
@@ -38,4 +39,7 @@ internal sealed class LogLines(int perSecond)
             return leftOut;
         }
     }
+
+    // A client can choose the lengths in a reason.
+    private static string WithoutNumbers(string reason) => string.Concat(reason.Where(static c => !char.IsDigit(c)));
 }

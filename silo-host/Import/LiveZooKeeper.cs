@@ -220,7 +220,7 @@ internal sealed class LiveZooKeeper : IDisposable
     }
 
     private static StartupException NotValid(string path) =>
-        new($"The server's answer for {path} is not valid. Check that it is a ZooKeeper server, and the network.");
+        new($"The server's answer for {path} is not valid. Check the network, and that the server is ZooKeeper.");
 
     private void TakeStat(string path, Stat stat)
     {

@@ -136,6 +136,29 @@ public sealed class LoadLimitTests
     }
 
     [Fact]
+    public void The_longest_request_that_is_not_large_counts_as_a_small_one()
+    {
+        var shared = new SharedIntake(maxRequests: 0, largeRequestBytes: 100_000, maxLargeBytes: 400_000);
+        Assert.False(shared.IsLarge(100_000));
+        shared.Enter(sizeof(int) + 100_000, frames: 1);
+        Assert.True(shared.IsFull);
+    }
+
+    [Fact]
+    public void Requests_just_below_the_large_ones_get_an_equal_share_once_too_many_wait()
+    {
+        var shared = new SharedIntake(maxRequests: 0, largeRequestBytes: 100_000, maxLargeBytes: 400_000);
+        int allowed = 0;
+        for (; allowed < 100 && shared.AllowsSmall(100_000, connections: 10); allowed++)
+        {
+            shared.Enter(100_000, frames: 1);
+        }
+
+        Assert.Equal((8, 1), (allowed, shared.RejectedLarge));
+        Assert.True(shared.AllowsSmall(40_000, connections: 10));
+    }
+
+    [Fact]
     public async Task The_room_of_a_large_request_that_never_came_whole_is_given_back()
     {
         await using GatewayFixture gateway = await GatewayFixture.StartAsync(new GatewayOptions

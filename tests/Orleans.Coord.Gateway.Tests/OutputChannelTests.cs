@@ -118,6 +118,24 @@ public sealed class OutputChannelTests : IDisposable
     }
 
     [Fact]
+    public async Task Short_replies_in_large_buffers_count_with_their_buffers_while_the_client_does_not_read()
+    {
+        const int Reply = 2_000_000;
+        const int Buffer = 16 << 20;
+        foreach (int length in (int[])[Reply, 20])
+        {
+            Write(Buffer, 1);
+            _channel.Turn.Truncate(length);
+            _channel.EndTurn(last: false);
+            _channel.Flush();
+        }
+
+        Assert.Equal(Buffer, _shared.Bytes);
+        await ReceiveAsync(Reply + 20);
+        await Eventually.TrueAsync(() => _shared.Bytes == 0, "all is given back");
+    }
+
+    [Fact]
     public void What_a_dead_channel_had_counts_no_more()
     {
         Write(100, 1);

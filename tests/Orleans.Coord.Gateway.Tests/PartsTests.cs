@@ -162,7 +162,7 @@ public sealed class PartsTests
         var log = new ConnectionLog(lines, maxLinesPerSecond: 20);
         for (int i = 0; i < 1000; i++)
         {
-            log.HandshakeFailed(_client, "it hung up");
+            log.HandshakeFailed(_client, $"it hung up after {i} bytes");
         }
 
         log.HandshakeFailed(_client, "its certificate has expired");

@@ -29,7 +29,8 @@ public sealed partial class LimitsPageTests
 
         Whatever clients and other members do, a silo with default settings needs at most this much memory besides its
         tree. It needs all of it only if all limits are reached at the same time. If a machine has less memory, lower
-        the settings. With TLS for clients, add 200 KiB for each of `MaxConnections`.
+        the settings. With TLS for clients, add 200 KiB for each of `MaxConnections`. While a snapshot is written, the
+        silo also keeps the old data of the znodes that change meanwhile.
 
         | What | MiB |
         |---|---:|
@@ -100,13 +101,15 @@ public sealed partial class LimitsPageTests
             ("their unanswered requests", settings.MaxUnsentBytes / 2),
             ("grain calls in progress", settings.MaxUnsentBytes),
             ("answers to grain calls that clients have not read", settings.MaxUnsentBytes),
-            ("requests: 2.25 times `MaxLargeRequestsBytes`", settings.MaxLargeRequestsBytes * 9 / 4),
+            ("requests: 5 times `MaxLargeRequestsBytes`", settings.MaxLargeRequestsBytes * 5),
+            ("replies that take several turns", (long)CoordLimits.MaxUnfinishedReplies * settings.MaxReplyBytes),
             ("watches: `MaxWatchBytes`", settings.MaxWatchBytes),
             ("results of numbered writes: `MaxResultBytes`", CoordLimits.MaxResultBytes),
             ("`MaxConnections`, 8 KiB each", settings.MaxConnections * (8L << 10)),
+            ("their requests that were read while others wait, 96 KiB each", settings.MaxConnections * (96L << 10)),
             (
-                "their identities: `MaxIdentitiesBytes` each",
-                (long)settings.MaxConnections * CoordLimits.MaxIdentitiesBytes),
+                "their identities: 3 times `MaxIdentitiesBytes` each",
+                3L * settings.MaxConnections * CoordLimits.MaxIdentitiesBytes),
             ("`MaxSessions`, 3 KiB each", settings.MaxSessions * (3L << 10)),
             ("three kinds of grains: `MaxGrains`, 4 KiB each", 3 * CoordLimits.MaxGrains * (4L << 10)),
             ("messages from members that wait: `MaxQueuedPeerBytes`", CoordLimits.MaxQueuedPeerBytes),

@@ -83,17 +83,164 @@ public sealed class HiddenCostTests
     }
 
     [Fact]
-    public void The_folders_above_a_path_that_is_too_long_for_a_znode_are_not_searched_for_watches()
+    public void Recursive_watches_at_many_long_folders_count_as_work()
     {
-        string folder = "/" + new string('p', CoordLimits.MaxPathBytes);
-        for (int session = 1; session <= 100; session++)
+        string path = "/" + new string('p', 10_000);
+        for (int depth = 0; depth < 100; depth++, path += "/a")
         {
-            _grid.AddWatch(folder, mode: 1, session);
-            _grid.AddWatch("/short", mode: 1, session);
+            _grid.Create(path);
+            _grid.AddWatch(path, Recursive, session: 1);
         }
 
-        Assert.Equal(100, _grid.Machine.Watches.WatchersOf("/short/a/b"u8));
-        Assert.Equal(0, _grid.Machine.Watches.WatchersOf(System.Text.Encoding.UTF8.GetBytes(folder + "/a/b")));
+        _grid.Create(path);
+        Assert.Single(_grid.Result.Events);
+        // Comparing the folders reads a megabyte.
+        Assert.InRange(_grid.Result.Work, 1_000_000, 2_000_000);
+    }
+
+    [Fact]
+    public void Watches_of_two_texts_with_the_same_hash_are_told_apart()
+    {
+        _grid.Create("/a");
+        _grid.AddWatch("Xa", Recursive, session: 1);
+        _grid.AddWatch("/a", Recursive, session: 2);
+        _grid.Create("/a/b");
+        Assert.Equal(["2 NodeCreated /a/b"], _grid.Events);
+        _grid.Machine.ForgetWatches(2);
+        _grid.Machine.ForgetWatches(1);
+        _grid.AddWatch("/a", Recursive, session: 3);
+        _grid.AddWatch("/a", Recursive, session: 4);
+        _grid.Machine.ForgetWatches(3);
+        _grid.Create("/a/c");
+        Assert.Equal(["4 NodeCreated /a/c"], _grid.Events);
+    }
+
+    [Fact]
+    public void Thousands_of_sessions_that_leave_together_lose_their_watches_bit_by_bit()
+    {
+        const int Sessions = 1000;
+        const int Each = 50;
+        for (int i = 0; i < Each; i++)
+        {
+            Watch($"/{i}", Sessions);
+        }
+
+        for (int session = 1; session <= Sessions; session++)
+        {
+            _grid.Machine.ForgetWatches(session);
+        }
+
+        Assert.InRange(_grid.Machine.Watches.Count, Sessions * Each / 2, Sessions * Each);
+        _grid.Create("/0");
+        Assert.Empty(_grid.Events);
+        _grid.Machine.Watches.RemoveSome(int.MaxValue);
+        Assert.Equal(0, _grid.Machine.Watches.Count);
+    }
+
+    [Fact]
+    public void The_history_costs_more_for_a_caller_with_a_long_identity()
+    {
+        const int Changes = 100;
+        Acl[] ListOf(int number) =>
+            [.. Enumerable.Range(0, 8).Select(i => new Acl(Permissions.All, "digest", $"user{number % 2}-{i}:x"))];
+        long since = _grid.Machine.LastApplied;
+        _grid.Multi([.. Enumerable.Range(0, Changes).Select(
+            i => (OpCode.Create, Body.Create($"/{i}", null, 0, ListOf(i))))]);
+        _grid.Who.Add("digest", new string('u', 16_000) + ":x");
+        long before = _grid.Machine.ExtraWork;
+        Assert.Equal(Ok, _grid.Read(OpCode.GetChanges, [.. Body.PathInt("/", 1), .. Body.Of(w => w.WriteLong(since))]));
+        // Each change hashes the identity.
+        Assert.InRange(_grid.Machine.ExtraWork - before, Changes * 10_000, Changes * 100_000);
+    }
+
+    [Fact]
+    public void A_recursive_list_of_a_small_folder_takes_little_memory()
+    {
+        _grid.Create("/f");
+        _grid.Create("/f/a");
+        byte[] request = Body.PathInt("/f", 10);
+        _grid.Read(OpCode.ListRecursive, request);
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        Assert.Equal(Ok, _grid.Read(OpCode.ListRecursive, request));
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 8 << 10);
+    }
+
+    [Fact]
+    public void An_unfinished_read_keeps_no_access_control_list_for_its_next_slice()
+    {
+        Acl[] list = [.. Enumerable.Range(0, 7).Select(i => new Acl(Permissions.All, "ip", $"127.0.0.{i}"))];
+        _grid.Create("/a", acl: list);
+        byte[] reads = Body.Multi([.. Enumerable.Repeat((OpCode.GetChildren, Body.PathWatch("/a", false)), 10)]);
+        long WorkOf(long allowance)
+        {
+            var read = new LongRead(OpCode.MultiRead, reads, 0, _grid.Who, new JuteWriter(), 10_000);
+            while (!read.Run(_grid.Machine, allowance))
+            {
+            }
+
+            return read.Work;
+        }
+
+        // It judges the list again.
+        Assert.True(WorkOf(allowance: 1) > WorkOf(long.MaxValue));
+    }
+
+    [Fact]
+    public void Access_control_lists_with_the_same_hash_are_kept_apart()
+    {
+        // Two of 32 bits are the same after about 80,000 tries.
+        var seen = new Dictionary<int, byte[]>();
+        byte[] second = [];
+        for (int i = 0; seen.TryAdd(BytesComparer.Instance.GetHashCode(second), second); i++)
+        {
+            second = Body.Of(w => Body.WriteAcl(w, new Acl(Permissions.All, "digest", $"user{i}:x")));
+        }
+
+        byte[][] both = [seen[BytesComparer.Instance.GetHashCode(second)], second];
+        foreach (int kept in (int[])[0, 1])
+        {
+            var table = new AclTable();
+            AclList[] lists = [table.Intern(both[0]), table.Intern(both[1])];
+            Assert.Equal(3, table.ToArray().Distinct().Count());
+            AclTable.Acquire(lists[kept]);
+            table.DropUnused();
+            Assert.Equal((lists[kept], null), (table.Find(both[kept]), table.Find(both[1 - kept])));
+            table.Release(lists[kept]);
+            table.DropUnused();
+            Assert.Equal([table.Open], table.ToArray());
+        }
+    }
+
+    [Fact]
+    public void Empty_containers_with_long_paths_are_found_a_few_at_a_time()
+    {
+        const int Containers = 100;
+        string folder = "/" + new string('p', 16_000);
+        _grid.Create(folder);
+        for (int i = 0; i < Containers; i++)
+        {
+            Assert.Equal(Ok, _grid.Write(OpCode.CreateContainer, Body.Create($"{folder}/{i}", null, 4)));
+            _grid.Create($"{folder}/{i}/a");
+            _grid.Delete($"{folder}/{i}/a");
+        }
+
+        List<byte[]> paths = [];
+        Assert.True(_grid.Machine.CollectReapable(0, max: 1024, paths));
+        Assert.InRange(paths.Count, 30, 40);
+        while (_grid.Machine.CollectReapable(0, max: 1024, paths))
+        {
+        }
+
+        Assert.Equal(Containers, paths.Select(path => Harness.Text(path)).Distinct().Count());
+    }
+
+    [Fact]
+    public void A_report_ignores_a_long_quota_right_after_a_start_too()
+    {
+        _grid.Create("/zookeeper/quota/q");
+        _grid.Create("/zookeeper/quota/q/zookeeper_limits", data: "count=5" + new string(',', 2000));
+        CoordStateMachine started = CoordStateMachine.Restore(Harness.Finish(_grid.Machine.BeginSnapshot()));
+        Assert.Equal(_grid.Machine.Quotas, started.Quotas);
     }
 
     [Fact]

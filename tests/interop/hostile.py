@@ -376,6 +376,24 @@ def attack_long_watched_paths(group):
         watcher.close()
 
 
+def attack_watched_folders(group):
+    """sessions watch each of 250 long folders above a znode, which is written again and again"""
+    folders = ["/" + "w" * 15_000 + "/a" * depth for depth in range(250 if group.long else 20)]
+    client = group.client(-1)
+    for folder in folders:
+        client.must(zkwire.create(folder))
+    watchers = [group.client(-1) for _ in range(15)]
+    for watcher in watchers:
+        watcher.send(*((ADD_WATCH, zkwire.text(folder) + zkwire.integer(1)) for folder in folders))
+        assert {watcher.receive_reply().error for _ in folders} == {0}
+    client.send(*[zkwire.put(folders[-1], b"")] * 120)
+    assert {client.receive_reply().error for _ in range(120)} == {0}
+    for watcher in watchers:
+        assert all(watcher.receive().xid == -1 for _ in range(120))
+        watcher.close()
+    client.close()
+
+
 def attack_identities(group):
     """a client cannot swell its writes by identities without end"""
     client = group.client()
@@ -586,6 +604,17 @@ def attack_growing_lists(group):
     client.must(zkwire.multi(*(create(number, 28) for number in range(8000))))
     client.must(zkwire.exists("/grown/7999"))
     client.must((REMOVE_RECURSIVE, zkwire.text("/grown") + zkwire.integer(-1)))
+    client.close()
+
+
+def attack_dropped_lists(group):
+    """a multi creates and deletes a znode with an access control list of 64 kB thousands of times, and fails"""
+    client = group.client()
+    client.send(auth(b"u" * 16_000 + b":secret"))
+    assert client.receive_reply().error == 0
+    create = create_with(zkwire.CREATE, "/a", [(rights, "auth", "") for rights in range(28, 32)])
+    client.call(zkwire.multi(*[create, zkwire.delete("/a")] * (9000 if group.long else 500), check("/none")))
+    assert client.call(zkwire.exists("/a")).error != 0
     client.close()
 
 

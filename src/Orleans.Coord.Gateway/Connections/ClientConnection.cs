@@ -344,10 +344,12 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
         }
 
         SharedIntake intake = _gateway.Intake;
-        if (intake.IsLarge(length) && !intake.TryEnterLarge(length, _gateway.Connections.Count))
+        if (intake.IsLarge(length)
+            ? !intake.TryEnterLarge(length, _gateway.Connections.Count)
+            : length > IntakeGate.FewBytes && !intake.AllowsSmall(length, _gateway.Connections.Count))
         {
             Malformed(
-                $"its request of {length} bytes exceeds the limit on large requests in progress "
+                $"its request of {length} bytes exceeds the limit on requests in progress "
                 + "(Coord:MaxLargeRequestsBytes)");
             return -1;
         }

@@ -15,7 +15,11 @@ internal sealed class OutputChannel(
     private readonly Lock _lock = new();
     private JuteWriter? _turn;
     private JuteWriter? _pending;
+
+    // The buffer that is being sent, if the client does not take it at once.
+    private JuteWriter? _stalled;
     private long _unsent;
+    private long _held;
     private bool _sending;
     private bool _full;
     private bool _last;
@@ -76,8 +80,8 @@ internal sealed class OutputChannel(
             }
             else
             {
-                Add(turn.Length);
                 _pending.WriteRaw(turn.Written);
+                Add(turn.Length);
                 pools.Return(turn);
             }
 
@@ -161,6 +165,12 @@ internal sealed class OutputChannel(
 
     private async Task FinishSendAsync(ValueTask send, JuteWriter buffer)
     {
+        lock (_lock)
+        {
+            _stalled = buffer;
+            Add(0);
+        }
+
         JuteWriter? next;
         try
         {
@@ -190,9 +200,15 @@ internal sealed class OutputChannel(
 
     private void Add(long bytes)
     {
-        shared.Change(owner, _unsent, _unsent + bytes);
         _unsent += bytes;
+        long held = _stalled is null || _dead ? _unsent : _unsent + Slack(_stalled) + Slack(_pending);
+        shared.Change(owner, _held, held);
+        _held = held;
     }
+
+    // A short reply may be in a large buffer that another client has left in the pool.
+    private static int Slack(JuteWriter? buffer) =>
+        buffer is null ? 0 : Math.Max(0, (buffer.Capacity / 2) - buffer.Length);
 
     private void Fail(Exception exception)
     {
@@ -209,6 +225,7 @@ internal sealed class OutputChannel(
         bool drained;
         lock (_lock)
         {
+            _stalled = null;
             if (!_dead)
             {
                 Add(-buffer.Length);

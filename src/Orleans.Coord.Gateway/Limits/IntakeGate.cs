@@ -17,7 +17,7 @@ internal sealed class IntakeGate(int maxBytes, int maxFrames, SharedIntake share
     // A connection with less than this under way does not wait for the others' requests. So one that asks for little
     // is served at once, however much the others ask.
     private const int FewFrames = 16;
-    private const int FewBytes = 16 * 1024;
+    internal const int FewBytes = 16 * 1024;
 
     private readonly Lock _lock = new();
 

@@ -1,3 +1,5 @@
+using Orleans.Coord.Jute;
+
 namespace Orleans.Coord.Gateway;
 
 /// <summary>
@@ -106,6 +108,21 @@ internal sealed class SharedIntake(int maxRequests, int largeRequestBytes, long 
     public bool IsLarge(int length) => largeRequestBytes > 0 && length > largeRequestBytes;
 
     /// <summary>
+    /// Whether a small request may be posted. Once waiting ones take twice the limit, a request above an equal share is
+    /// refused.
+    /// </summary>
+    public bool AllowsSmall(int length, int connections)
+    {
+        if (Volatile.Read(ref _smallBytes) / 2 < maxLargeBytes || length <= maxLargeBytes / Math.Max(1, connections))
+        {
+            return true;
+        }
+
+        Interlocked.Increment(ref _rejectedLarge);
+        return false;
+    }
+
+    /// <summary>
     /// Takes room for a large request. Returns false if there is none, and it needs more than an equal share.
     /// </summary>
     public bool TryEnterLarge(int length, int connections)
@@ -125,5 +142,6 @@ internal sealed class SharedIntake(int maxRequests, int largeRequestBytes, long 
     public void LeaveLarge(int length) => Invariant.Check(Interlocked.Add(ref _largeBytes, -length) >= 0);
 
     // A large request is a batch of its own.
-    private int SmallOf(int bytes, int frames) => frames == 1 && IsLarge(bytes) ? 0 : bytes;
+    private int SmallOf(int bytes, int frames) =>
+        frames == 1 && IsLarge(bytes - FrameDecoder.PrefixBytes) ? 0 : bytes;
 }

@@ -109,7 +109,7 @@ internal sealed class StoredMembershipTable(ISiloTableStore store) : IMembership
     private static SiloRow ToRow(MembershipEntry entry, int version) => new()
     {
         Address = entry.SiloAddress.ToParsableString(),
-        Name = entry.SiloName,
+        Name = entry.SiloName ?? "",
         HostName = entry.HostName,
         Status = entry.Status,
         GatewayPort = entry.ProxyPort,

@@ -105,7 +105,7 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
     /// connection with the largest one ends.
     /// </summary>
     /// <param name="session">The session that reads.</param>
-    /// <param name="bytes">What its reply has so far; 0 once it is done.</param>
+    /// <param name="bytes">What the read holds; 0 once it is done.</param>
     /// <returns>Whether the connection is still there.</returns>
     public bool KeepUnfinished(ClientSession session, int bytes)
     {

@@ -57,6 +57,8 @@ internal struct PendingRequest
 /// </summary>
 internal struct PendingQueue
 {
+    private const int SmallRing = 64;
+
     private PendingRequest[]? _ring;
     private int _head;
 
@@ -67,6 +69,9 @@ internal struct PendingQueue
 
     /// <summary>Requests waiting.</summary>
     public int Count { get; private set; }
+
+    /// <summary>How many requests fit into the ring.</summary>
+    public readonly int Capacity => _ring?.Length ?? 0;
 
     /// <summary>The oldest request. Only valid if <see cref="Count"/> is above 0.</summary>
     public readonly ref PendingRequest Head => ref this[0];
@@ -90,7 +95,7 @@ internal struct PendingQueue
         _ring ??= Rings.Rent(1);
         if (Count == _ring.Length)
         {
-            Grow();
+            MoveTo(2 * Count);
         }
 
         _ring[(_head + Count) & (_ring.Length - 1)] = request;
@@ -108,6 +113,10 @@ internal struct PendingQueue
         {
             Rings.Return(_ring);
             (_ring, _head) = (null, 0);
+        }
+        else if (_ring.Length > SmallRing && Count < _ring.Length / 4)
+        {
+            MoveTo(_ring.Length / 2);
         }
 
         return request;
@@ -139,16 +148,16 @@ internal struct PendingQueue
         return false;
     }
 
-    private void Grow()
+    private void MoveTo(int capacity)
     {
-        PendingRequest[] larger = Rings.Rent(_ring!.Length * 2);
+        PendingRequest[] next = Rings.Rent(capacity);
         for (int i = 0; i < Count; i++)
         {
-            larger[i] = _ring[(_head + i) & (_ring.Length - 1)];
+            next[i] = this[i];
         }
 
-        Rings.Return(_ring, clearArray: true);
-        _ring = larger;
+        Rings.Return(_ring!, clearArray: true);
+        _ring = next;
         _head = 0;
     }
 }

@@ -33,10 +33,11 @@ public sealed class SessionLeases
         lease.Generation = generation;
         lease.TimeoutMs = timeoutMs;
         lease.DeadlineMs = nowMs + timeoutMs;
-        if (!exists || lease.Expiring)
+        // A client may come back with a shorter time-out.
+        if (!exists || lease.Expiring || BucketOf(lease.DeadlineMs) < lease.Bucket)
         {
             lease.Expiring = false;
-            PutInBucket(sessionId, lease.DeadlineMs);
+            lease.Bucket = PutInBucket(sessionId, lease.DeadlineMs);
         }
     }
 
@@ -114,8 +115,7 @@ public sealed class SessionLeases
         generation = lease.Generation;
         if (isExpiring && lease.DeadlineMs > nowMs)
         {
-            _leases[sessionId] = lease with { Expiring = false };
-            PutInBucket(sessionId, lease.DeadlineMs);
+            _leases[sessionId] = lease with { Expiring = false, Bucket = PutInBucket(sessionId, lease.DeadlineMs) };
             return false;
         }
 
@@ -134,14 +134,15 @@ public sealed class SessionLeases
             long id = bucket[^1];
             bucket.RemoveAt(bucket.Count - 1);
             ref Lease lease = ref CollectionsMarshal.GetValueRefOrNullRef(_leases, id);
-            if (System.Runtime.CompilerServices.Unsafe.IsNullRef(ref lease) || lease.Expiring)
+            if (System.Runtime.CompilerServices.Unsafe.IsNullRef(ref lease) || lease.Expiring
+                || lease.Bucket != _nextBucket)
             {
                 continue;
             }
 
             if (lease.DeadlineMs > nowMs)
             {
-                PutInBucket(id, lease.DeadlineMs);
+                lease.Bucket = PutInBucket(id, lease.DeadlineMs);
                 continue;
             }
 
@@ -153,9 +154,12 @@ public sealed class SessionLeases
     }
 
     // A bucket holds the sessions whose deadline lies before its end, so it is checked once all of them have passed.
-    private void PutInBucket(long sessionId, long deadlineMs)
+    private long BucketOf(long deadlineMs) => (deadlineMs / _bucketMs) + 1;
+
+    // Returns the bucket's number.
+    private long PutInBucket(long sessionId, long deadlineMs)
     {
-        long number = (deadlineMs / _bucketMs) + 1;
+        long number = BucketOf(deadlineMs);
         if (_nextBucket == long.MinValue || number < _nextBucket || _buckets.Count == 0)
         {
             _nextBucket = number;
@@ -163,6 +167,7 @@ public sealed class SessionLeases
 
         ref List<long>? bucket = ref CollectionsMarshal.GetValueRefOrAddDefault(_buckets, number, out _);
         (bucket ??= []).Add(sessionId);
+        return number;
     }
 
     private struct Lease
@@ -170,6 +175,9 @@ public sealed class SessionLeases
         public int Generation;
         public int TimeoutMs;
         public long DeadlineMs;
+
+        // Its current bucket. Entries in other buckets are ignored.
+        public long Bucket;
         public bool Expiring;
     }
 }

@@ -64,7 +64,8 @@ internal static class WireFrames
         reply.PatchInt(XidOffset, xid);
         reply.PatchLong(ZxidOffset, zxid);
         EndReply(reply, 0, code);
-        if (output.Length == 0)
+        // A reply that was refused is short, but its buffer may be large. The client's output counts only the length.
+        if (output.Length == 0 && reply.Length >= reply.Capacity / 4)
         {
             output.Exchange(reply);
         }

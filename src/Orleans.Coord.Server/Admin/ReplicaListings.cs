@@ -76,7 +76,7 @@ internal sealed class ReplicaListings(ReplicaPump pump)
         var found = new List<byte[][]>();
         for (int paths = 0; paths < MostInTurn && found.Count < Math.Min(ids.Length, MostInTurn);)
         {
-            byte[][] watched = [.. replica.Machine.Watches.PathsOf(ids[found.Count])];
+            byte[][] watched = replica.Machine.Watches.PathsOf(ids[found.Count]);
             paths += watched.Length;
             found.Add(watched);
         }

@@ -317,7 +317,7 @@ internal sealed class CoordSettings
 
     [Setting(
         "The total size of all large requests in progress. Requests that have not arrived as a whole may take as much "
-        + "again, and small requests that wait a quarter of it",
+        + "again. Small requests that wait may take twice as much. Above a quarter, they are read more slowly",
         Min = 1, Unit = "bytes", ZooKeeper = "largeRequestMaxBytes")]
     [Limit(
         LimitTopic.Requests, "bytes",

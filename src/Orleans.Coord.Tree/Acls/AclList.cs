@@ -19,6 +19,7 @@ internal sealed class AclList
         Encoded = encoded;
         Entries = Parse(encoded);
         Hash = TreeHash.Bytes(encoded, HashSeed);
+        ContentHash = BytesComparer.Instance.GetHashCode(encoded);
         Index = Entries.Length < AclIndex.From ? null : new AclIndex(Entries);
         IsOpen = Entries.Length == 1 && Entries[0].Permissions == Permissions.All && AclRules.IsAnyone(Entries[0]);
     }
@@ -38,6 +39,12 @@ internal sealed class AclList
 
     /// <summary>For the digest.</summary>
     public ulong Hash { get; }
+
+    /// <summary>For the <see cref="AclTable"/>. It differs between processes, so no client can choose it.</summary>
+    public int ContentHash { get; }
+
+    /// <summary>The next list in the table with the same <see cref="ContentHash"/>.</summary>
+    public AclList? Alike { get; set; }
 
     /// <summary>Whether everybody may do everything. If so, checks do not look at the caller.</summary>
     public bool IsOpen { get; }

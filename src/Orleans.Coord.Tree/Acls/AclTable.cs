@@ -3,7 +3,8 @@ namespace Orleans.Coord.Tree;
 /// <summary>Keeps one copy of each access control list in use.</summary>
 internal sealed class AclTable
 {
-    private readonly Dictionary<byte[], AclList> _byContent = new(BytesComparer.Instance);
+    // By the hash of their content. Each list keeps that hash, because one write may drop thousands of long lists.
+    private readonly Dictionary<int, AclList> _byHash = [];
     private readonly Numbered<AclList> _byPlace = new();
     private readonly List<AclList> _unused = [];
     private long _lastId;
@@ -11,13 +12,13 @@ internal sealed class AclTable
     public AclTable()
     {
         Open = new AclList(++_lastId, AclRules.OpenEncoded);
-        _byContent.Add(Open.Encoded, Open);
+        Enter(Open);
     }
 
     /// <summary>The list that allows everything to everybody. It is never dropped.</summary>
     public AclList Open { get; }
 
-    public int Count => _byContent.Count;
+    public int Count { get; private set; }
 
     /// <summary>The bytes that the lists take in memory, roughly.</summary>
     public long Bytes { get; private set; }
@@ -26,8 +27,16 @@ internal sealed class AclTable
     public AclList this[int place] => place == 0 ? Open : _byPlace[place]!;
 
     /// <summary>The list with this content, if it is in use.</summary>
-    public AclList? Find(ReadOnlySpan<byte> encoded) =>
-        _byContent.BySpan().TryGetValue(encoded, out AclList? list) ? list : null;
+    public AclList? Find(ReadOnlySpan<byte> encoded)
+    {
+        AclList? list = _byHash.GetValueOrDefault(BytesComparer.Instance.GetHashCode(encoded));
+        while (list is not null && !encoded.SequenceEqual(list.Encoded))
+        {
+            list = list.Alike;
+        }
+
+        return list;
+    }
 
     /// <summary>
     /// The list with this content. If no znode uses it, it stays until the next <see cref="DropUnused"/>.
@@ -61,7 +70,7 @@ internal sealed class AclTable
         foreach (AclList list in _unused)
         {
             // A list that was released more than once appears more than once.
-            if (list.Users == 0 && !ReferenceEquals(list, Open) && _byContent.Remove(list.Encoded))
+            if (list.Users == 0 && !ReferenceEquals(list, Open) && TryRemove(list))
             {
                 _byPlace.Remove(list.Place);
                 Bytes -= list.Bytes;
@@ -72,7 +81,20 @@ internal sealed class AclTable
     }
 
     /// <summary>All lists at this moment. The lists themselves never change.</summary>
-    public AclList[] ToArray() => [.. _byContent.Values];
+    public AclList[] ToArray()
+    {
+        var all = new AclList[Count];
+        int count = 0;
+        foreach (AclList first in _byHash.Values)
+        {
+            for (AclList? list = first; list is not null; list = list.Alike)
+            {
+                all[count++] = list;
+            }
+        }
+
+        return all;
+    }
 
     /// <summary>
     /// At restore: adds a list under its old id. Returns null if that id or that content exists already.
@@ -84,7 +106,7 @@ internal sealed class AclTable
             return Open;
         }
 
-        if (id <= Open.Id || _byContent.BySpan().ContainsKey(encoded))
+        if (id <= Open.Id || Find(encoded) is not null)
         {
             return null;
         }
@@ -97,9 +119,45 @@ internal sealed class AclTable
     {
         var list = new AclList(id, encoded.ToArray(), _byPlace.NextNumber);
         _byPlace.Add(list);
-        _byContent.Add(list.Encoded, list);
+        Enter(list);
         _unused.Add(list);
         Bytes += list.Bytes;
         return list;
+    }
+
+    private void Enter(AclList list)
+    {
+        list.Alike = _byHash.GetValueOrDefault(list.ContentHash);
+        _byHash[list.ContentHash] = list;
+        Count++;
+    }
+
+    private bool TryRemove(AclList list)
+    {
+        AclList? before = null;
+        for (AclList? at = _byHash.GetValueOrDefault(list.ContentHash); at != list; (before, at) = (at, at.Alike))
+        {
+            if (at is null)
+            {
+                return false;
+            }
+        }
+
+        if (before is not null)
+        {
+            before.Alike = list.Alike;
+        }
+        else if (list.Alike is { } next)
+        {
+            _byHash[list.ContentHash] = next;
+        }
+        else
+        {
+            _byHash.Remove(list.ContentHash);
+        }
+
+        list.Alike = null;
+        Count--;
+        return true;
     }
 }

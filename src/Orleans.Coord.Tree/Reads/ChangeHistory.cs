@@ -172,9 +172,8 @@ internal sealed class ChangeHistory
         return true;
     }
 
-    // For a caller with one identity, a list of a hundred entries costs about as much as ten looks.
     private static int LooksOf(AclList list, ReadOnlySpan<byte> identities) =>
-        list.IsOpen ? 0 : list.Entries.Length * new JuteReader(identities).ReadInt() / 10;
+        list.IsOpen ? 0 : (int)(ReadWork.Judgement(list, identities) / ReadWork.Visit);
 
     private void End(JuteWriter reply, int start, long upTo, bool more)
     {
@@ -277,10 +276,10 @@ internal sealed class ChangeHistory
 
         public void Clear()
         {
+            Array.Clear(_records, 0, _count);
             _used = 0;
             _count = 0;
             _listBytes = 0;
-            Array.Clear(_records);
         }
 
         private int Weight(AclList acl) =>

@@ -140,7 +140,7 @@ internal sealed class LockTurns(TreeCore core)
     private bool MayRead(Znode znode, CallerIdentities who)
     {
         AclList acl = znode.Acl;
-        core.ExtraWork += acl.IsOpen ? 0 : ReadWork.Judgement(acl, who);
+        core.ExtraWork += acl.IsOpen ? 0 : ReadWork.Judgement(acl, who.Encoded);
         return acl.IsOpen || AclRules.Allows(acl, Permissions.Read, who.Encoded);
     }
 }

@@ -16,11 +16,11 @@ public sealed partial class LongRead
     private readonly CallerIdentities _who;
     private readonly int _start;
     private readonly int _maxReplyBytes;
-    private readonly Dictionary<AclList, bool> _judged = [];
     private readonly ListedChildren _children = new();
     private readonly PieceList<int> _listed = new();
     private readonly IEnumerator<int> _steps;
     private CoordStateMachine _machine;
+    private Dictionary<AclList, bool>? _judged;
     private CoordErrorCode _part;
     private long _allowed;
 
@@ -54,9 +54,11 @@ public sealed partial class LongRead
 
     /// <summary>
     /// Bytes that the read keeps between two slices: its reply, what it has collected for it, and the children that it
-    /// has not looked at yet.
+    /// has not looked at yet. Those count as one reply at most, so that a single list never reaches a limit.
     /// </summary>
-    public int HeldBytes => (int)Math.Min(_children.HeldBytes + Reply.Length + _collected, int.MaxValue);
+    public int HeldBytes => (int)Math.Min(
+        Math.Min(_children.HeldBytes, _maxReplyBytes) + Math.Max(Reply.Length, Reply.Capacity / 2) + _collected,
+        int.MaxValue);
 
     /// <summary>The reply's code, once the read is done.</summary>
     public CoordErrorCode Code { get; private set; }
@@ -94,6 +96,8 @@ public sealed partial class LongRead
         if (_steps.MoveNext())
         {
             _children.Keep();
+            // Do not keep replaced access control lists alive: no limit counts them.
+            _judged = null;
             return false;
         }
 
@@ -124,7 +128,7 @@ public sealed partial class LongRead
         return !IsTooLong;
     }
 
-    // Each list is judged once, however many znodes have it. A connection's identities do not change meanwhile.
+    // Each list is judged once in a slice, however many znodes have it.
     private bool MayRead(AclList acl)
     {
         const int MaxRemembered = 1024;
@@ -134,6 +138,7 @@ public sealed partial class LongRead
             return true;
         }
 
+        _judged ??= [];
         if (!_judged.TryGetValue(acl, out bool may))
         {
             if (_judged.Count == MaxRemembered)
@@ -141,7 +146,7 @@ public sealed partial class LongRead
                 _judged.Clear();
             }
 
-            Spend(ReadWork.Judgement(acl, _who));
+            Spend(ReadWork.Judgement(acl, _who.Encoded));
             may = AclRules.Allows(acl, Permissions.Read, _who.Encoded);
             _judged.Add(acl, may);
         }
@@ -241,7 +246,7 @@ public sealed partial class LongRead
             if (HasRoom(found?.Data.Length ?? 0))
             {
                 int before = Reply.Length;
-                Spend(found is { } one ? ReadWork.Judgement(one.Acl, _who) : 0);
+                Spend(found is { } one ? ReadWork.Judgement(one.Acl, _who.Encoded) : 0);
                 _part = _machine.ReadPath(part.Op, path, _who, Reply);
                 Spend(ReadWork.Bytes(Reply.Length - before));
             }

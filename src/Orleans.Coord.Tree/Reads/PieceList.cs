@@ -1,9 +1,10 @@
 namespace Orleans.Coord.Tree;
 
-/// <summary>A list in pieces. However long it grows, it is never copied, and no piece is a large object.</summary>
+/// <summary>A list in pieces. However long it grows, little is copied, and no piece is a large object.</summary>
 internal sealed class PieceList<T>
 {
     private const int PieceLength = 4096;
+    private const int FirstLength = 16;
 
     private readonly List<T[]> _pieces = [];
 
@@ -24,7 +25,12 @@ internal sealed class PieceList<T>
     {
         if (Count == _pieces.Count * PieceLength)
         {
-            _pieces.Add(new T[PieceLength]);
+            _pieces.Add(new T[Count == 0 ? FirstLength : PieceLength]);
+        }
+        else if (_pieces is [T[] first] && Count == first.Length)
+        {
+            Array.Resize(ref first, 2 * Count);
+            _pieces[0] = first;
         }
 
         _pieces[^1][Count++ % PieceLength] = item;

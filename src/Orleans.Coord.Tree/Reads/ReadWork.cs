@@ -30,8 +30,8 @@ internal static class ReadWork
         path.Length < 64 ? 0 : Visit * Math.Min(path.Count((byte)'/'), CoordLimits.MaxPathNames);
 
     /// <summary>Judging an access control list. A look-up in a long one costs more than a comparison.</summary>
-    public static long Judgement(AclList list, CallerIdentities who) =>
-        20 + ((list.Index is null ? 10 : 40) * AclRules.CostOf(list, who.Encoded));
+    public static long Judgement(AclList list, ReadOnlySpan<byte> identities) =>
+        20 + ((list.Index is null ? 10 : 40) * AclRules.CostOf(list, identities));
 
     /// <summary>The cost of an entry that used part of its budget, with its watch events.</summary>
     /// <remarks>Replacing large data costs nothing: the entry neither copies nor hashes the old data.</remarks>

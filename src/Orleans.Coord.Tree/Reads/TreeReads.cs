@@ -136,7 +136,7 @@ internal sealed class TreeReads(TreeCore core, VirtualNodes virtualNodes)
         if (op != OpCode.Exists && !acl.IsOpen)
         {
             Permissions wanted = op == OpCode.GetAcl ? Permissions.Read | Permissions.Admin : Permissions.Read;
-            core.ExtraWork += ReadWork.Judgement(acl, who);
+            core.ExtraWork += ReadWork.Judgement(acl, who.Encoded);
             if (!AclRules.Allows(acl, wanted, who.Encoded))
             {
                 return CoordErrorCode.NoAuth;

@@ -10,7 +10,7 @@ internal sealed class Audiences
     private const int Few = 16;
 
     private readonly List<Watcher> _few = [];
-    private Dictionary<(List<Watcher> All, WatchKinds Kinds), List<Watcher>>? _known;
+    private Dictionary<(WatchedPath All, WatchKinds Kinds), List<Watcher>>? _known;
     private int _questions;
 
     /// <summary>How often this entry has looked at a session that waits for other events.</summary>
@@ -20,16 +20,15 @@ internal sealed class Audiences
     public void Clear() => (_known, _questions, Passed) = (null, 0, 0);
 
     /// <summary>The sessions that have one of these kinds of watch. The list is valid until the next call.</summary>
-    /// <param name="path">The watched path.</param>
-    /// <param name="all">All sessions that watch it.</param>
+    /// <param name="all">All sessions that watch a path.</param>
     /// <param name="kinds">The kinds.</param>
-    public List<Watcher> Of(byte[] path, List<Watcher> all, WatchKinds kinds)
+    public List<Watcher> Of(WatchedPath all, WatchKinds kinds)
     {
         if (++_questions <= Few && all.Count <= Few)
         {
             _few.Clear();
             _few.AddRange(all);
-            return Keep(_few, path, kinds);
+            return Keep(_few, all, kinds);
         }
 
         _known ??= [];
@@ -44,10 +43,10 @@ internal sealed class Audiences
             return audience;
         }
 
-        return Keep(audience, path, kinds);
+        return Keep(audience, all, kinds);
     }
 
-    private List<Watcher> Keep(List<Watcher> audience, byte[] path, WatchKinds kinds)
+    private List<Watcher> Keep(List<Watcher> audience, WatchedPath path, WatchKinds kinds)
     {
         int kept = 0;
         for (int i = 0; i < audience.Count; i++)
@@ -60,7 +59,7 @@ internal sealed class Audiences
             }
         }
 
-        Passed += (long)(audience.Count - kept) * WatchTable.CostOf(path);
+        Passed += audience.Count - kept;
         audience.RemoveRange(kept, audience.Count - kept);
         return audience;
     }

@@ -20,13 +20,16 @@ public sealed class WatchTable
     private const int CostOfJudging = 4;
     private const int ManyJudged = 1024;
 
-    private readonly Dictionary<byte[], List<Watcher>> _byPath = new(BytesComparer.Instance);
+    // Thousands of connections may end in one turn. The watches beyond these wait for later turns.
+    private const int MostRemovedAtOnce = 10_000;
+
+    private readonly Dictionary<byte[], WatchedPath> _byPath = new(BytesComparer.Instance);
     private readonly Dictionary<long, Watcher> _bySession = [];
     private readonly Queue<Watcher> _leaving = [];
 
     // For each path's hash, the number of recursive watches there. So one pass over a znode's path finds those above
-    // it.
-    private readonly Dictionary<ulong, int> _recursive = new(BytesComparer.Instance);
+    // it. Paths may share a hash, so the guess must be checked.
+    private readonly Dictionary<ulong, (int Watches, WatchedPath? Guess)> _recursive = new(BytesComparer.Instance);
     private readonly WatchersAbove _above;
     private readonly Audiences _audiences = new();
 
@@ -37,6 +40,8 @@ public sealed class WatchTable
     private long _entry;
     private int _events;
     private int _share;
+    private long _visits;
+    private int _removedAtOnce;
 
     /// <summary>An empty table.</summary>
     public WatchTable() => _above = new WatchersAbove(FindRecursive);
@@ -73,15 +78,17 @@ public sealed class WatchTable
     /// <summary>The watched paths. Do not keep the list across a change.</summary>
     public IReadOnlyCollection<byte[]> Paths => _byPath.Keys;
 
-    /// <summary>A session's paths. Do not keep the list across a change.</summary>
-    public IReadOnlyCollection<byte[]> PathsOf(long sessionId) =>
-        _bySession.TryGetValue(sessionId, out Watcher? watcher) ? watcher.Paths.Keys : [];
+    /// <summary>A session's paths.</summary>
+    public byte[][] PathsOf(long sessionId) =>
+        _bySession.TryGetValue(sessionId, out Watcher? watcher)
+            ? [.. watcher.Paths.Keys.Select(static watched => watched.Path)]
+            : [];
 
     /// <summary>The sessions that watch a path, and with which kinds.</summary>
     public List<KeyValuePair<long, WatchKinds>> SessionsOf(byte[] path)
     {
         var sessions = new List<KeyValuePair<long, WatchKinds>>();
-        if (_byPath.TryGetValue(path, out List<Watcher>? watchers))
+        if (_byPath.TryGetValue(path, out WatchedPath? watchers))
         {
             foreach (Watcher watcher in watchers)
             {
@@ -90,7 +97,7 @@ public sealed class WatchTable
                     continue;
                 }
 
-                sessions.Add(new(watcher.SessionId, watcher.Paths[path].Kinds));
+                sessions.Add(new(watcher.SessionId, watcher.Paths[watchers].Kinds));
             }
         }
 
@@ -99,8 +106,8 @@ public sealed class WatchTable
 
     /// <summary>What a session has set at a path.</summary>
     public WatchKinds KindsOf(long sessionId, ReadOnlySpan<byte> path) =>
-        _bySession.TryGetValue(sessionId, out Watcher? watcher)
-        && watcher.Paths.BySpan().TryGetValue(path, out (WatchKinds Kinds, int) watch)
+        _bySession.TryGetValue(sessionId, out Watcher? watcher) && Find(path) is { } watched
+        && watcher.Paths.TryGetValue(watched, out (WatchKinds Kinds, int) watch)
             ? watch.Kinds
             : WatchKinds.None;
 
@@ -120,12 +127,11 @@ public sealed class WatchTable
         int folder = Math.Max(1, path.LastIndexOf((byte)'/'));
         int count = CountAt(path) + CountAt(path[..folder]);
         ulong hash = ZnodeTree.RootHash;
-
-        // Each look-up hashes a folder's whole path. No new znode has a longer one than the limit.
-        int names = _recursive.Count > 0 && path.Length <= CoordLimits.MaxPathBytes ? CoordLimits.MaxPathNames : 0;
+        int names = _recursive.Count > 0 ? CoordLimits.MaxPathNames : 0;
         for (int start = 1; names > 0 && start < path.Length; names--)
         {
-            count += _recursive.ContainsKey(hash) ? CountAt(path[..Math.Max(1, start - 1)]) : 0;
+            (int watches, WatchedPath? guess) = _recursive.GetValueOrDefault(hash);
+            count += Math.Max(watches, guess?.Count ?? 0);
             int length = path[start..].IndexOf((byte)'/');
             length = length < 0 ? path.Length - start : length;
             hash = TreeHash.Bytes(path.Slice(start, length), hash);
@@ -135,11 +141,13 @@ public sealed class WatchTable
         return count;
     }
 
-    /// <summary>Each step with a watch hashes its path. So the watch of a long path counts as several.</summary>
+    /// <summary>Setting and removing a watch hashes its path. So the watch of a long path counts as several.</summary>
     internal static int CostOf(ReadOnlySpan<byte> path) => 1 + (path.Length / BytesPerWatch);
 
-    private int CountAt(ReadOnlySpan<byte> path) =>
-        _byPath.BySpan().TryGetValue(path, out List<Watcher>? watchers) ? watchers.Count : 0;
+    private int CountAt(ReadOnlySpan<byte> path) => Find(path)?.Count ?? 0;
+
+    private WatchedPath? Find(ReadOnlySpan<byte> path) =>
+        _byPath.BySpan().TryGetValue(path, out WatchedPath? watched) ? watched : null;
 
     /// <summary>Whether a session may watch a path, which it may already do.</summary>
     public bool HasRoom(long sessionId, ReadOnlySpan<byte> path)
@@ -157,27 +165,24 @@ public sealed class WatchTable
         ref Watcher? watcher = ref CollectionsMarshal.GetValueRefOrAddDefault(_bySession, sessionId, out _);
         watcher ??= new Watcher(sessionId) { Who = who };
         watcher.Who = who;
-        var paths = watcher.Paths.BySpan();
-        if (paths.TryGetValue(path, out byte[]? key, out (WatchKinds Kinds, int Position) before))
+        if (Find(path) is not { } watched)
         {
-            watcher.Paths[key] = (before.Kinds | kinds, before.Position);
-        }
-        else
-        {
-            var byPath = _byPath.BySpan();
-            if (!byPath.TryGetValue(path, out key, out List<Watcher>? watchers))
-            {
-                key = path.ToArray();
-                _byPath.Add(key, watchers = new List<Watcher>(1));
-            }
-
-            watcher.Paths.Add(key, (kinds, watchers.Count));
-            watchers.Add(watcher);
-            watcher.Bytes += WatchBytes(key);
-            _bytes += WatchBytes(key);
+            watched = new WatchedPath(path.ToArray());
+            _byPath.Add(watched.Path, watched);
         }
 
-        CountChange(path, before.Kinds, before.Kinds | kinds);
+        ref (WatchKinds Kinds, int Position) watch =
+            ref CollectionsMarshal.GetValueRefOrAddDefault(watcher.Paths, watched, out bool isKnown);
+        if (!isKnown)
+        {
+            watch.Position = watched.Count;
+            watched.Add(watcher);
+            watcher.Bytes += WatchBytes(path);
+            _bytes += WatchBytes(path);
+        }
+
+        CountChange(watched, watch.Kinds, watch.Kinds | kinds);
+        watch.Kinds |= kinds;
     }
 
     /// <summary>Removes kinds. Returns false if none of them was set.</summary>
@@ -189,10 +194,7 @@ public sealed class WatchTable
             return false;
         }
 
-        Watcher watcher = _bySession[sessionId];
-        bool found = _byPath.BySpan().TryGetValue(path, out byte[]? key, out _);
-        Invariant.Check(found);
-        Update(watcher, key!, before, before & ~kinds);
+        Update(_bySession[sessionId], Find(path)!, before, before & ~kinds);
         return true;
     }
 
@@ -206,9 +208,9 @@ public sealed class WatchTable
         if (_bySession.Remove(sessionId, out Watcher? watcher))
         {
             watcher.HasLeft = true;
-            if (watcher.Bytes <= Few * BytesPerWatch)
+            if (watcher.Bytes <= Few * BytesPerWatch && _removedAtOnce < MostRemovedAtOnce)
             {
-                RemoveOf(watcher, int.MaxValue);
+                _removedAtOnce += RemoveOf(watcher, int.MaxValue);
             }
             else
             {
@@ -220,6 +222,7 @@ public sealed class WatchTable
     /// <summary>Removes watches of departed sessions, up to a number. One of a long path counts as several.</summary>
     public void RemoveSome(int most)
     {
+        _removedAtOnce = 0;
         while (most > 0 && _leaving.TryPeek(out Watcher? watcher))
         {
             most -= RemoveOf(watcher, most);
@@ -235,15 +238,15 @@ public sealed class WatchTable
         int removed = 0;
         // A dictionary may lose entries while it is enumerated. Each call starts from the beginning: skipping the
         // removed entries costs next to nothing beside the removals.
-        foreach ((byte[] path, (WatchKinds kinds, _)) in watcher.Paths)
+        foreach ((WatchedPath watched, (WatchKinds kinds, _)) in watcher.Paths)
         {
             if (removed >= most)
             {
                 break;
             }
 
-            Update(watcher, path, kinds, WatchKinds.None);
-            removed += CostOf(path);
+            Update(watcher, watched, kinds, WatchKinds.None);
+            removed += CostOf(watched.Path);
         }
 
         return removed;
@@ -274,12 +277,13 @@ public sealed class WatchTable
         _share = 1 + (MaxEvents / Math.Max(1, SessionCount));
     }
 
-    /// <summary>The entry has reported everything. Returns how often it has looked at a session in vain.</summary>
+    /// <summary>Ends the entry. Returns its work besides the events, in visits.</summary>
     internal long EndEntry()
     {
-        long passed = _audiences.Passed;
+        long visits = _audiences.Passed + _visits;
         _audiences.Clear();
-        return passed;
+        _visits = 0;
+        return visits;
     }
 
     /// <summary>
@@ -301,23 +305,23 @@ public sealed class WatchTable
 
         _trigger++;
         byte[]? shared = null;
-        bool isWatched = _byPath.BySpan().TryGetValue(path, out byte[]? key, out List<Watcher>? watchers);
+        WatchedPath? watched = Find(path);
         if (type != WatchEventType.NodeChildrenChanged)
         {
-            if (isWatched)
+            if (watched is not null)
             {
-                FireAt(type, key!, watchers!, DataKinds, WatchKinds.Data, acl, ref shared, result);
+                FireAt(type, watched, DataKinds, WatchKinds.Data, acl, ref shared, result);
             }
 
             FireRecursive(type, path, acl, ref shared, result);
         }
 
-        if (isWatched && type is (WatchEventType.NodeChildrenChanged or WatchEventType.NodeDeleted))
+        if (watched is not null && type is (WatchEventType.NodeChildrenChanged or WatchEventType.NodeDeleted))
         {
-            FireAt(type, key!, watchers!, ChildKinds, WatchKinds.Child, acl, ref shared, result);
+            FireAt(type, watched, ChildKinds, WatchKinds.Child, acl, ref shared, result);
         }
 
-        return isWatched;
+        return watched is not null;
     }
 
     private void FireRecursive(
@@ -350,17 +354,31 @@ public sealed class WatchTable
 
     private void FindRecursive(ReadOnlySpan<byte> folder, ulong hash, List<Watcher> found)
     {
-        if (_recursive.ContainsKey(hash)
-            && _byPath.BySpan().TryGetValue(folder, out byte[]? key, out List<Watcher>? watchers))
+        const int WatchersPerVisit = 8;
+        if (!_recursive.TryGetValue(hash, out (int Watches, WatchedPath? Guess) known))
         {
-            found.AddRange(_audiences.Of(key, watchers, WatchKinds.PersistentRecursive));
+            return;
+        }
+
+        _visits += CostOf(folder) - 1;
+        WatchedPath? watched = known.Guess is { } guess && folder.SequenceEqual(guess.Path) ? guess : Find(folder);
+        if (watched is null)
+        {
+            return;
+        }
+
+        List<Watcher> audience = _audiences.Of(watched, WatchKinds.PersistentRecursive);
+        found.AddRange(audience);
+        _visits += audience.Count / WatchersPerVisit;
+        if (known.Guess is null && audience.Count > 0)
+        {
+            _recursive[hash] = known with { Guess = watched };
         }
     }
 
     private void FireAt(
         WatchEventType type,
-        byte[] path,
-        List<Watcher> watchers,
+        WatchedPath watched,
         WatchKinds kinds,
         WatchKinds spent,
         AclList acl,
@@ -368,15 +386,15 @@ public sealed class WatchTable
         ApplyResult result)
     {
         // Goes backwards, because the last watcher is the cheapest to remove.
-        List<Watcher> audience = _audiences.Of(path, watchers, kinds);
+        List<Watcher> audience = _audiences.Of(watched, kinds);
         for (int i = audience.Count - 1; i >= 0; i--)
         {
             Watcher watcher = audience[i];
-            if (!IsOverrun(watcher, path, result))
+            if (!IsOverrun(watcher, watched.Path, result))
             {
-                Tell(watcher, type, path, acl, ref shared, result);
-                WatchKinds set = watcher.Paths[path].Kinds;
-                Update(watcher, path, set, set & ~spent);
+                Tell(watcher, type, watched.Path, acl, ref shared, result);
+                WatchKinds set = watcher.Paths[watched].Kinds;
+                Update(watcher, watched, set, set & ~spent);
             }
         }
     }
@@ -404,7 +422,7 @@ public sealed class WatchTable
         ref bool may = ref CollectionsMarshal.GetValueRefOrAddDefault(_judged, (watcher, acl), out bool isKnown);
         if (!isKnown)
         {
-            Charge(watcher, (int)(CostOfJudging * ReadWork.Judgement(acl, watcher.Who) / ReadWork.Event));
+            Charge(watcher, (int)(CostOfJudging * ReadWork.Judgement(acl, watcher.Who.Encoded) / ReadWork.Event));
             may = AclRules.Allows(acl, Permissions.Read, watcher.Who.Encoded);
         }
 
@@ -437,23 +455,23 @@ public sealed class WatchTable
         _events += events;
     }
 
-    private void Update(Watcher watcher, byte[] path, WatchKinds before, WatchKinds after)
+    private void Update(Watcher watcher, WatchedPath watched, WatchKinds before, WatchKinds after)
     {
         if (before == after)
         {
             return;
         }
 
-        CountChange(path, before, after);
+        CountChange(watched, before, after);
         if (after != WatchKinds.None)
         {
-            WatchOf(watcher, path).Kinds = after;
+            WatchOf(watcher, watched).Kinds = after;
             return;
         }
 
-        watcher.Paths.Remove(path, out (WatchKinds, int Position) removed);
-        watcher.Bytes -= WatchBytes(path);
-        _bytes -= WatchBytes(path);
+        watcher.Paths.Remove(watched, out (WatchKinds, int Position) removed);
+        watcher.Bytes -= WatchBytes(watched.Path);
+        _bytes -= WatchBytes(watched.Path);
         if (watcher.Paths.Count == 0 && !watcher.HasLeft)
         {
             _bySession.Remove(watcher.SessionId);
@@ -463,32 +481,31 @@ public sealed class WatchTable
             watcher.Paths.TrimExcess();
         }
 
-        List<Watcher> watchers = _byPath[path];
-        Invariant.Check(watchers[removed.Position] == watcher);
-        if (watchers[^1] != watcher)
+        Invariant.Check(watched[removed.Position] == watcher);
+        if (watched[^1] != watcher)
         {
-            watchers[removed.Position] = watchers[^1];
-            WatchOf(watchers[^1], path).Position = removed.Position;
+            watched[removed.Position] = watched[^1];
+            WatchOf(watched[^1], watched).Position = removed.Position;
         }
 
-        watchers.RemoveAt(watchers.Count - 1);
-        if (watchers.Count == 0)
+        watched.RemoveAt(watched.Count - 1);
+        if (watched.Count == 0)
         {
-            _byPath.Remove(path);
+            _byPath.Remove(watched.Path);
         }
-        else if (Sparse.Is(watchers.Count, watchers.Capacity))
+        else if (Sparse.Is(watched.Count, watched.Capacity))
         {
-            watchers.TrimExcess();
+            watched.TrimExcess();
         }
     }
 
-    private static ref (WatchKinds Kinds, int Position) WatchOf(Watcher watcher, byte[] path) =>
-        ref CollectionsMarshal.GetValueRefOrNullRef(watcher.Paths, path);
+    private static ref (WatchKinds Kinds, int Position) WatchOf(Watcher watcher, WatchedPath watched) =>
+        ref CollectionsMarshal.GetValueRefOrNullRef(watcher.Paths, watched);
 
     // Two table entries, a list of watchers, and the path, which all its watchers share.
     private static long WatchBytes(ReadOnlySpan<byte> path) => 250 + path.Length;
 
-    private void CountChange(ReadOnlySpan<byte> path, WatchKinds before, WatchKinds after)
+    private void CountChange(WatchedPath watched, WatchKinds before, WatchKinds after)
     {
         Count += Has(after, (WatchKinds)~0) - Has(before, (WatchKinds)~0);
         DataWatchCount += Has(after, DataKinds) - Has(before, DataKinds);
@@ -496,7 +513,7 @@ public sealed class WatchTable
         int recursive = Has(after, WatchKinds.PersistentRecursive) - Has(before, WatchKinds.PersistentRecursive);
         if (recursive != 0)
         {
-            CountRecursive(path, recursive);
+            CountRecursive(watched, recursive);
         }
 
         Invariant.Check(Count >= 0);
@@ -504,13 +521,16 @@ public sealed class WatchTable
         static int Has(WatchKinds kinds, WatchKinds wanted) => (kinds & wanted) != 0 ? 1 : 0;
     }
 
-    private void CountRecursive(ReadOnlySpan<byte> path, int more)
+    private void CountRecursive(WatchedPath watched, int more)
     {
-        ulong hash = HashOf(path);
-        ref int count = ref CollectionsMarshal.GetValueRefOrAddDefault(_recursive, hash, out _);
-        count += more;
-        Invariant.Check(count >= 0);
-        if (count == 0)
+        ulong hash = HashOf(watched.Path);
+        ref (int Watches, WatchedPath? Guess) known =
+            ref CollectionsMarshal.GetValueRefOrAddDefault(_recursive, hash, out _);
+        known.Watches += more;
+        Invariant.Check(known.Watches >= 0);
+        // The guess must not outlive its last watch.
+        known.Guess = more > 0 ? known.Guess ?? watched : known.Guess == watched ? null : known.Guess;
+        if (known.Watches == 0)
         {
             _recursive.Remove(hash);
         }

@@ -9,7 +9,7 @@ internal sealed class Watcher(long sessionId)
     public required CallerIdentities Who { get; set; }
 
     /// <summary>The paths. Each has the kinds set there, and this session's position among its watchers.</summary>
-    public Dictionary<byte[], (WatchKinds Kinds, int Position)> Paths { get; } = new(BytesComparer.Instance);
+    public Dictionary<WatchedPath, (WatchKinds Kinds, int Position)> Paths { get; } = [];
 
     /// <summary>Bytes that its watches take, estimated.</summary>
     public long Bytes { get; set; }

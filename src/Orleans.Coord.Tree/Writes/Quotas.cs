@@ -54,8 +54,11 @@ internal sealed class Quotas
             if (pathBytes < MostPathBytes && node.FindChild("zookeeper_limits"u8) is { } limitsNode)
             {
                 pathBytes += node.PathLength;
-                QuotaFigures limits = FiguresOf(limitsNode);
-                QuotaFigures usage = node.FindChild("zookeeper_stats"u8) is { } stats ? FiguresOf(stats) : default;
+                // The budget has no limits before the first entry after a start.
+                QuotaFigures limits = FiguresOf(limitsNode, CoordLimits.MaxQuotaBytes);
+                QuotaFigures usage = node.FindChild("zookeeper_stats"u8) is { } stats
+                    ? FiguresOf(stats, CoordLimits.MaxQuotaBytes)
+                    : default;
                 yield return new QuotaReport(
                     Encoding.UTF8.GetString(node.FullPath()["/zookeeper/quota".Length..]), usage.Count, usage.Bytes,
                     limits.CountHardLimit > -1 ? limits.CountHardLimit : limits.Count,
@@ -239,8 +242,10 @@ internal sealed class Quotas
     }
 
     // Clients may write anything there, and each write below the quota reads it. So it ignores long data.
-    private QuotaFigures FiguresOf(Znode node) =>
-        QuotaFigures.Parse(node.Data.Length > _core.Budget.Limits.QuotaBytes ? default : node.Data.Bytes);
+    private QuotaFigures FiguresOf(Znode node) => FiguresOf(node, _core.Budget.Limits.QuotaBytes);
+
+    private static QuotaFigures FiguresOf(Znode node, int mostBytes) =>
+        QuotaFigures.Parse(node.Data.Length > mostBytes ? default : node.Data.Bytes);
 
     private void SetStatistics(Znode stats, QuotaFigures usage) =>
         _core.Tree.SetStatistics(stats, usage.ToBytes());

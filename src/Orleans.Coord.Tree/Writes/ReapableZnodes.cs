@@ -17,9 +17,12 @@ internal sealed class ReapableZnodes(TreeCore core, ZnodeWrites writes)
     public bool Collect(long nowMs, int max, List<byte[]> paths)
     {
         const int LooksPerPath = 16;
+
+        // Other clients' writes wait behind these paths in the log.
+        const int MostBytes = 512 << 10;
         long looks = Math.Min(core.Tree.Reapable.Count, (long)max * LooksPerPath);
         _left = _left > 0 ? _left : core.Tree.Reapable.Count;
-        for (int found = 0; looks > 0 && found < max; looks--, _left--)
+        for (int found = 0, bytes = 0; looks > 0 && found < max && bytes < MostBytes; looks--, _left--)
         {
             if (_cursor >= core.Tree.Reapable.Count)
             {
@@ -30,6 +33,7 @@ internal sealed class ReapableZnodes(TreeCore core, ZnodeWrites writes)
             if (IsReapable(node, nowMs))
             {
                 paths.Add(node.FullPath());
+                bytes += paths[^1].Length;
                 found++;
             }
         }
@@ -81,6 +85,8 @@ internal sealed class ReapableZnodes(TreeCore core, ZnodeWrites writes)
             return CoordErrorCode.BadVersion;
         }
 
+        // No limit refuses it, but a deep znode takes longer.
+        core.Budget.Visits += 2 * (core.Budget.WeightOf(path) - 1);
         writes.DeleteZnode(node, path);
         return CoordErrorCode.Ok;
     }

@@ -40,6 +40,17 @@ internal sealed class DepartedChildren(ZnodeStore store)
                 _newest.Remove(oldest.Slot);
             }
         }
+
+        if (Sparse.Is(_departed.Count, _departed.EnsureCapacity(0)))
+        {
+            _departed.TrimExcess();
+            _newest.TrimExcess();
+        }
+
+        if (Sparse.Is(_lists.Count, _lists.Capacity))
+        {
+            _lists.TrimExcess();
+        }
     }
 
     /// <summary>A child is deleted, and its slot will be free.</summary>

@@ -7,6 +7,7 @@ namespace Orleans.Coord.Tree;
 internal sealed class ListedChildren
 {
     private const int BytesPerBucket = 16;
+    private const int PlacesPerLook = 32;
 
     private ReadOnlyMemory<int>[] _buckets = [];
     private long _placesLeft;
@@ -20,14 +21,14 @@ internal sealed class ListedChildren
     /// <summary>How many children had departed when the list began.</summary>
     public long Since { get; set; }
 
-    /// <summary>The memory that the list keeps for itself, if the table changes everywhere.</summary>
+    /// <summary>The most memory that this list can keep alive.</summary>
     public long HeldBytes => (_placesLeft * sizeof(int)) + ((long)_buckets.Length * BytesPerBucket);
 
     /// <summary>A child that <see cref="Next"/> has returned.</summary>
     public ListedChild this[int slot] => new(new Znode(_store!, slot), _departed?.Find(slot, Since));
 
     /// <summary>Begins with a znode's children.</summary>
-    /// <returns>How many buckets contain them.</returns>
+    /// <returns>The work, in looks at a bucket.</returns>
     public int Begin(Znode node)
     {
         End();
@@ -50,7 +51,8 @@ internal sealed class ListedChildren
             }
         }
 
-        return _count;
+        // Chosen names can give a table many places for few buckets.
+        return _count + ((_table?.Places ?? 0) / PlacesPerLook);
     }
 
     /// <summary>The next child's slot; −1 after the last.</summary>

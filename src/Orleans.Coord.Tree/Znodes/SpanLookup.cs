@@ -18,17 +18,8 @@ internal static class SpanLookup
     /// <summary>Before .NET 9 a dictionary of arrays takes only an array, so each look-up copies its bytes.</summary>
     public readonly struct Copying<T>(Dictionary<byte[], T> map)
     {
-        public bool ContainsKey(ReadOnlySpan<byte> key) => map.ContainsKey(key.ToArray());
-
         public bool TryGetValue(ReadOnlySpan<byte> key, [MaybeNullWhen(false)] out T value) =>
             map.TryGetValue(key.ToArray(), out value);
-
-        public bool TryGetValue(
-            ReadOnlySpan<byte> key, [MaybeNullWhen(false)] out byte[] equal, [MaybeNullWhen(false)] out T value)
-        {
-            equal = key.ToArray();
-            return map.TryGetValue(equal, out value);
-        }
     }
 #endif
 }

@@ -194,6 +194,49 @@ public sealed class ClientPartsTests
     }
 
     [Fact]
+    public void The_queue_of_a_session_shrinks_after_a_burst_even_if_it_is_never_empty()
+    {
+        var queue = default(PendingQueue);
+        for (int i = 0; i < 3_000; i++)
+        {
+            queue.Enqueue(new PendingRequest { Xid = i });
+        }
+
+        for (int i = 0; queue.Count > 1; i++)
+        {
+            Assert.Equal(i, queue.Dequeue().Xid);
+        }
+
+        Assert.InRange(queue.Capacity, 1, 64);
+    }
+
+    [Fact]
+    public void A_short_reply_leaves_its_large_buffer_behind()
+    {
+        var reply = new Jute.JuteWriter(1 << 20);
+        var output = new Jute.JuteWriter();
+        WireFrames.BeginReply(reply, xid: 0, zxid: 0);
+        reply.WriteRaw(new byte[1_000_000]);
+        WireFrames.Move(reply, output, xid: 1, zxid: 1, CoordErrorCode.BadArguments);
+        Assert.Equal((WireFrames.ReplyHeaderBytes, 256), (output.Length, output.Capacity));
+    }
+
+    [Fact]
+    public void A_session_that_comes_back_with_a_shorter_time_out_expires_after_that_one()
+    {
+        var leases = new SessionLeases(100);
+        leases.Grant(1, generation: 1, timeoutMs: 40_000, nowMs: 0);
+        leases.Grant(1, generation: 2, timeoutMs: 4_000, nowMs: 100);
+        var expired = new List<(long SessionId, int Generation)>();
+        leases.CollectExpired(nowMs: 4_000, max: 10, expired);
+        Assert.Empty(expired);
+        leases.CollectExpired(nowMs: 4_200, max: 10, expired);
+        Assert.Equal([(1, 2)], expired);
+        leases.CollectExpired(nowMs: 50_000, max: 10, expired);
+        Assert.Single(expired);
+    }
+
+    [Fact]
     public void A_lease_runs_out_once_and_in_portions()
     {
         var leases = new SessionLeases(100);

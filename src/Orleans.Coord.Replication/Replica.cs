@@ -519,7 +519,7 @@ public sealed class Replica
 
         Machine.Apply(zxid, command, _core.Result);
         _committed.Applied();
-        _snapshots.Applied(entry.Payload.Length);
+        _snapshots.Applied(entry.Payload.Length, _core.Result.Work);
         bool isRestored = Machine.Successor is not null;
         if (isRestored)
         {

@@ -106,6 +106,12 @@ public sealed record ReplicaOptions
     /// </summary>
     public long SnapshotLogBytes { get; init; } = 64L << 20;
 
+    /// <summary>
+    /// While the disk is nearly full, deletes may add so many bytes to the log. Further ones are refused until the next
+    /// snapshot, which begins at half of it.
+    /// </summary>
+    public long LowDiskLogBytes { get; init; } = 16 << 20;
+
     /// <summary>A reply whose body would have more bytes is refused.</summary>
     public int MaxReplyBytes { get; init; } = 64 << 20;
 

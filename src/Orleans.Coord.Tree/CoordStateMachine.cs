@@ -235,7 +235,7 @@ public sealed partial class CoordStateMachine
         _sessions.EndWatches(result);
         Budget.Visits += Watches.EndEntry();
         result.Work = ReadWork.OfEntry(Budget, result.Events.Count)
-            + ReadWork.Bytes(command.Body.Length + Joined.Length + result.Body.Length);
+            + ReadWork.Bytes(command.Body.Length + Joined.Length + result.Body.Length) + Tree.CopiedBytes;
         _core.Triggers.Clear();
         Tree.EndEntry();
         if (DigestLog.IsDue(index))

@@ -49,6 +49,69 @@ public sealed class UpkeepTests
     }
 
     [Fact]
+    public void Deletes_that_fail_leave_a_nearly_full_disk_its_room_for_a_snapshot()
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { LowDiskLogBytes = 1_000_000, SnapshotSliceZnodes = 1 });
+        TestClient client = silo.Join();
+        // A snapshot takes a turn for each of them.
+        for (int i = 0; i < 200; i++)
+        {
+            client.AddCreate($"/n{i}");
+            client.Send();
+            client.Next();
+        }
+
+        silo.Turn(static replica => replica.DiskLow(true));
+        var codes = new List<CoordErrorCode>();
+        for (int i = 0; i < 30; i++)
+        {
+            client.AddDelete("/" + new string('x', 100_000));
+        }
+
+        client.Send();
+        codes.AddRange(Enumerable.Range(0, 30).Select(_ => client.Next().Code));
+        Assert.InRange(codes.Count(code => code == CoordErrorCode.NoNode), 10, 20);
+        Assert.Equal(CoordErrorCode.SystemError, codes[^1]);
+        silo.Pass(2_000);
+        client.AddDelete("/n0");
+        client.Send();
+        Assert.Equal(CoordErrorCode.Ok, client.Next().Code);
+    }
+
+    [Fact]
+    public void Short_entries_that_take_long_make_a_snapshot_due_so_that_the_next_start_is_quick()
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { SnapshotLogBytes = 500_000 });
+        TestClient client = silo.Join();
+        client.AddCreate("/a");
+        for (int i = 0; i < 2_000; i++)
+        {
+            client.AddCreate($"/a/{i}");
+        }
+
+        client.Send();
+        for (int i = 0; i < 50; i++)
+        {
+            client.Add(OpCode.Multi, static w =>
+            {
+                foreach (OpCode op in (OpCode[])[OpCode.RemoveRecursive, OpCode.Check])
+                {
+                    MultiHeader.Write(w, op, done: false);
+                    w.WriteString("/a");
+                    w.WriteInt(-1);
+                }
+
+                MultiHeader.Write(w, OpCode.Error, done: true);
+            });
+        }
+
+        Assert.Null(silo.Store.Latest);
+        client.Send();
+        silo.Pass(2_000);
+        Assert.NotNull(silo.Store.Latest);
+    }
+
+    [Fact]
     public void A_leader_whose_disk_hangs_keeps_few_entries_for_it_and_hands_over()
     {
         var group = new TestGroup(3, options: TestSilo.DefaultOptions with

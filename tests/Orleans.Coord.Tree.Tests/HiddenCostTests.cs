@@ -244,6 +244,40 @@ public sealed class HiddenCostTests
     }
 
     [Fact]
+    public void The_history_reuses_its_memory_if_every_other_change_has_a_long_access_control_list()
+    {
+        IEnumerable<Acl> users = Enumerable.Range(0, 1000).Select(i => new Acl(Permissions.All, "digest", $"{i,40}:x"));
+        _grid.Create("/a", acl: [new Acl(Permissions.All, "world", "anyone"), .. users]);
+        _grid.Create("/b");
+        byte[] multi = Body.Multi(
+            [.. Enumerable.Range(0, 2000).Select(i => (OpCode.SetData, Body.SetData($"/{"ab"[i % 2]}", [], -1)))]);
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        Assert.Equal(Ok, _grid.Write(OpCode.Multi, multi));
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 16 << 20);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_delete_copies_a_crowded_bucket_only_for_a_list_that_has_paused_and_pays_for_it(bool pauses)
+    {
+        const int Children = 10_000;
+        _grid.Create("/p");
+        ulong folder = _grid.Machine.Tree.Find("/p"u8)!.Value.PathHash;
+        string[] names = [.. Enumerable.Range(0, int.MaxValue).Select(i => $"{i}")
+            .Where(name => TreeHash.Bytes(Harness.Bytes(name), folder) >> 61 == 0).Take(Children)];
+        _grid.Multi([.. names.Select(name => (OpCode.Create, Body.Create("/p/" + name, null, 0)))]);
+        // The write after a large one allocates smaller buffers.
+        _grid.SetData("/p", "");
+        var read = new LongRead(OpCode.GetChildren, Body.PathWatch("/p", false), 0, _grid.Who, _grid.Reply, 1 << 20);
+        Assert.Equal(!pauses, read.Run(_grid.Machine, pauses ? 1 : long.MaxValue));
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        _grid.Delete("/p/" + names[0]);
+        Assert.Equal(pauses, GC.GetAllocatedBytesForCurrentThread() - before > Children * sizeof(int));
+        Assert.Equal(pauses, _grid.Result.Work > Children * sizeof(int));
+    }
+
+    [Fact]
     public void A_short_list_of_long_names_is_read_in_slices()
     {
         byte[] list = Body.PathWatch("/", watch: false);

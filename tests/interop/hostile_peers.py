@@ -499,7 +499,7 @@ def test_rolled_back_silo():
 
 @suite.long_only
 def test_forged_messages_to_silos():
-    """without a key, a client with the protocol cannot stop a silo of an Orleans cluster, make the term leap or write"""
+    """without a key, a client with the protocol cannot stop an Orleans silo, make the term leap or write"""
     _forge(Silos())
 
 

@@ -225,7 +225,11 @@ internal sealed class SessionWrites(
         return true;
     }
 
+    // Deletes take room in the log too, even if they fail. They must leave room for the snapshot that frees it.
+    private bool IsReserveSpent => core.IsDiskLow && core.LowDiskBytes > core.Options.LowDiskLogBytes;
+
     // Deletes and the ends of sessions free space. And a write that has already run must not be reported as refused.
     private bool MayPassFull(ClientSession session, OpCode op, ReadOnlySpan<byte> body) =>
-        WriteShape.FreesRoom(op, body) || (op == OpCode.Numbered && core.Machine.HasRun(session.Id, body, out _));
+        (WriteShape.FreesRoom(op, body) && (op == OpCode.CloseSession || !IsReserveSpent))
+        || (op == OpCode.Numbered && core.Machine.HasRun(session.Id, body, out _));
 }

@@ -26,6 +26,9 @@ internal sealed class SnapshotDuty(
     // times its usual size.
     private const int MostLogGrowth = 8;
 
+    // A short entry may take long, and so would the next start. So work counts as log: 64 MiB are about nine seconds.
+    private const int WorkPerByte = 128;
+
     // A disk that is nearly full gets room only from snapshots, and deletes add too little log to make one due.
     private const int LowDiskEveryMs = 60_000;
 
@@ -89,9 +92,12 @@ internal sealed class SnapshotDuty(
     /// <summary>
     /// An entry was applied. The entries that a start reads from the log count, too. So restarts do not let it grow.
     /// </summary>
-    public void Applied(int bytes)
+    /// <param name="bytes">Its size.</param>
+    /// <param name="work">See <see cref="ApplyResult.Work"/>.</param>
+    public void Applied(int bytes, long work)
     {
-        _bytesSinceSnapshot += bytes;
+        _bytesSinceSnapshot += Math.Max(bytes, work / WorkPerByte);
+        core.LowDiskBytes = core.IsDiskLow ? core.LowDiskBytes + bytes : 0;
         _appliedMs = core.Now.MonotonicMs;
     }
 
@@ -117,6 +123,7 @@ internal sealed class SnapshotDuty(
         }
 
         _own = null;
+        core.LowDiskBytes = 0;
         core.Raft.SnapshotTaken(metadata);
         // Members that are a little behind are better served from the log, so it reaches back to the snapshot before.
         LogIndex covered = core.IsAlone ? metadata.Index : _previousSnapshot;
@@ -146,6 +153,8 @@ internal sealed class SnapshotDuty(
         {
             AbandonOwnSnapshot();
             _own = null;
+            // Only further deletes can make the next one fit.
+            core.LowDiskBytes = 0;
         }
     }
 
@@ -168,6 +177,7 @@ internal sealed class SnapshotDuty(
         var index = new LogIndex(core.Machine.LastApplied);
         if (snapshots.Latest?.Index == index)
         {
+            core.LowDiskBytes = 0;
             return;
         }
 
@@ -284,7 +294,8 @@ internal sealed class SnapshotDuty(
         long nowMs = core.Now.MonotonicMs;
         long usual = Math.Max(core.Options.SnapshotLogBytes, _lastSnapshotBytes);
         if (_bytesSinceSnapshot / MostLogGrowth >= usual
-            || (core.IsDiskLow && _bytesSinceSnapshot > 0 && nowMs - _begunMs >= LowDiskEveryMs))
+            || (core.IsDiskLow && _bytesSinceSnapshot > 0 && nowMs - _begunMs >= LowDiskEveryMs)
+            || (core.IsDiskLow && core.LowDiskBytes > core.Options.LowDiskLogBytes / 2))
         {
             return true;
         }
@@ -362,7 +373,7 @@ internal sealed class SnapshotDuty(
         core.Machine = received?.LastApplied == metadata.Index.Value
             ? received
             : TreeLoader.Load(core.Options, snapshots, metadata);
-        _bytesSinceSnapshot = 0;
+        _bytesSinceSnapshot = core.LowDiskBytes = 0;
         _previousSnapshot = Installed = metadata.Index;
         // Events for watches, and moves of sessions, were skipped. Clients arm their watches again when they reconnect.
         if (Plants.Built && core.Has(ReplicaFaults.KeepClients))

@@ -341,7 +341,8 @@ internal sealed class CoordSettings
 
     [Setting(
         "The silo takes a snapshot when the log has grown by this much, or by the size of the last snapshot if that "
-        + "is larger. Without writes, half of this is enough after 5 s, and an eighth after 35 s",
+        + "is larger. Without writes, half of this is enough after 5 s, and an eighth after 35 s. A short write that "
+        + "takes long counts as more",
         Min = 1 << 16, Max = 1L << 40, Unit = "bytes", ZooKeeper = "snapSizeLimitInKb")]
     public long SnapshotLogBytes { get; set; } = 64L << 20;
 

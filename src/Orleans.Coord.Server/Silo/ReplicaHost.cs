@@ -223,6 +223,7 @@ internal sealed class ReplicaHost : IAsyncDisposable
         EnforceQuota = settings.EnforceQuota,
         ContainerCheckMs = settings.ContainerCheckMs,
         SnapshotLogBytes = settings.SnapshotLogBytes,
+        LowDiskLogBytes = Math.Max(settings.DiskReserveBytes / 4, settings.MaxFrameBytes),
         MaxReplyBytes = settings.MaxReplyBytes,
         MaxEntryBytes = settings.IsInGrainStorage ? StoredEntryBytes : ReplicaOptions.DefaultMaxEntryBytes,
         LargeBuffers = LargeBuffers.Shared,

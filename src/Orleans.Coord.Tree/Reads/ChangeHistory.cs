@@ -38,6 +38,9 @@ internal sealed class ChangeHistory
 
     private readonly ChangeLimits _limits;
     private readonly Queue<Block> _blocks = new();
+
+    // A long access control list may push out several blocks at once, and the next changes need as many.
+    private readonly Stack<Block> _spare = new();
     private readonly List<long> _times = [];
     private Block? _newest;
     private long _bytes;
@@ -208,25 +211,22 @@ internal sealed class ChangeHistory
 
     private Block NewBlock(int pathLength)
     {
-        Block? free = null;
         while (_bytes > _limits.MaxBytes)
         {
-            free = _blocks.Dequeue();
-            _bytes -= free.Size;
-            Horizon = free.LastZxid;
+            Block oldest = _blocks.Dequeue();
+            _bytes -= oldest.Size;
+            Horizon = oldest.LastZxid;
+            if (oldest.PathBytes == _limits.BlockBytes)
+            {
+                oldest.Clear();
+                _spare.Push(oldest);
+            }
         }
 
-        if (free is null || !CanHold(free, pathLength))
-        {
-            return new Block(Math.Max(_limits.BlockBytes, pathLength), _limits.BlockRecords);
-        }
-
-        free.Clear();
-        return free;
+        return pathLength <= _limits.BlockBytes && _spare.TryPop(out Block? free)
+            ? free
+            : new Block(Math.Max(_limits.BlockBytes, pathLength), _limits.BlockRecords);
     }
-
-    private bool CanHold(Block free, int pathLength) =>
-        free.PathBytes == _limits.BlockBytes && pathLength <= _limits.BlockBytes;
 
     private bool Has(TreeFaults fault) => (Faults & fault) != 0;
 

@@ -33,8 +33,8 @@ internal class ChildBucket
     // The last bits of the hash of the child at each place. They decide its preferred place.
     private ushort[] _marks = _noMarks;
 
-    // In an ordered bucket: the place of each child, by name. Its places are filled from the first on.
-    private SortedDictionary<byte[], int>? _placeOf;
+    // Only in an ordered bucket.
+    private PlacesByName? _placeOf;
 
     // Whether a running list reads the places. If so, a change of the children works on a copy.
     private bool _isListed;
@@ -43,7 +43,7 @@ internal class ChildBucket
     public int Held { get; private set; }
 
     /// <summary>The places, for lists: a child's slot plus one, or 0.</summary>
-    public ReadOnlySpan<int> Filled => _placeOf is null ? _places : _places.AsSpan(0, Held);
+    public ReadOnlyMemory<int> Filled => _placeOf is null ? _places : _places.AsMemory(0, Held);
 
     /// <summary>Whether the next child should go to another bucket, if possible.</summary>
     public bool IsFull => Held == MaxCount;
@@ -51,12 +51,11 @@ internal class ChildBucket
     /// <summary>Whether it keeps its children in the order of their names.</summary>
     public bool IsOrdered => _placeOf is not null;
 
-    /// <summary>The places as they are now, empty ones included. They never change.</summary>
-    public ReadOnlyMemory<int> Hold()
-    {
-        _isListed = true;
-        return _placeOf is null ? _places : _places.AsMemory(0, Held);
-    }
+    /// <summary>The bytes that the next removal has to copy for a list.</summary>
+    public int BytesToCopy => _isListed ? _places.Length * sizeof(int) : 0;
+
+    /// <summary>From now on, <see cref="Filled"/> as it is now never changes.</summary>
+    public void Hold() => _isListed = true;
 
     /// <summary>Finds a child by name and path hash; −1 if there is none.</summary>
     public int Look(ReadOnlySpan<byte> name, ulong pathHash, ChildNames names)
@@ -65,7 +64,7 @@ internal class ChildBucket
         ushort[] marks = _marks;
         if (_placeOf is not null)
         {
-            return _placeOf.TryGetValue(name.ToArray(), out int place) ? places[place] - 1 : -1;
+            return _placeOf.Find(name) is >= 0 and int place ? places[place] - 1 : -1;
         }
 
         int mask = places.Length - 1;
@@ -145,8 +144,7 @@ internal class ChildBucket
         else
         {
             // A list does not look at the places after its last one.
-            _placeOf.Add(names[slot].ToArray(), Held);
-            _places[Held] = slot + 1;
+            _places[_placeOf.Add(names[slot])] = slot + 1;
         }
 
         Held++;
@@ -244,20 +242,12 @@ internal class ChildBucket
         Held--;
     }
 
-    private void TakeOrdered(SortedDictionary<byte[], int> placeOf, int child, ChildNames names)
+    private void TakeOrdered(PlacesByName placeOf, int child, ChildNames names)
     {
-        byte[] name = names[child - 1].ToArray();
-        int hole = placeOf[name];
+        int hole = placeOf.Remove(names[child - 1]);
         Invariant.Check(_places[hole] == child);
-        placeOf.Remove(name);
         Held--;
-        int last = _places[Held];
-        if (hole < Held)
-        {
-            _places[hole] = last;
-            placeOf[names[last - 1].ToArray()] = hole;
-        }
-
+        _places[hole] = _places[Held];
         _places[Held] = 0;
     }
 
@@ -285,15 +275,13 @@ internal class ChildBucket
 
     private void Order(ChildNames names)
     {
-        _placeOf = new SortedDictionary<byte[], int>(
-            Comparer<byte[]>.Create(static (x, y) => x.AsSpan().SequenceCompareTo(y)));
+        _placeOf = new PlacesByName();
         int[] places = new int[_places.Length];
         foreach (int child in _places)
         {
             if (child != 0)
             {
-                places[_placeOf.Count] = child;
-                _placeOf.Add(names[child - 1].ToArray(), _placeOf.Count);
+                places[_placeOf.Add(names[child - 1])] = child;
             }
         }
 

@@ -34,7 +34,7 @@ internal readonly struct ChildList(ZnodeStore store, ChildTable? table)
                 }
 
                 ChildBucket next = table[_next++];
-                _places = ReferenceEquals(next, _bucket) ? default : next.Filled;
+                _places = ReferenceEquals(next, _bucket) ? default : next.Filled.Span;
                 _bucket = next;
                 _at = 0;
             }

@@ -126,7 +126,9 @@ internal sealed class ChildTable(ZnodeStore store, int owner, ChildTable? above,
     /// <param name="hash">The hash of its path.</param>
     public void Remove(int slot, ulong hash)
     {
-        BucketOf(hash).Take(slot, hash, Names);
+        ChildBucket bucket = BucketOf(hash);
+        store.CopiedBytes += bucket.BytesToCopy;
+        bucket.Take(slot, hash, Names);
         Count--;
         if (Count == 0)
         {
@@ -180,7 +182,7 @@ internal sealed class ChildTable(ZnodeStore store, int owner, ChildTable? above,
         var low = new ChildBucket();
         var high = new ChildBucket();
         ChildNames names = Names;
-        foreach (int child in full.Filled)
+        foreach (int child in full.Filled.Span)
         {
             if (child != 0)
             {
@@ -223,7 +225,7 @@ internal sealed class ChildTable(ZnodeStore store, int owner, ChildTable? above,
             if (!ReferenceEquals(bucket, last))
             {
                 last = bucket;
-                foreach (int child in bucket.Filled)
+                foreach (int child in bucket.Filled.Span)
                 {
                     if (child != 0)
                     {

@@ -45,7 +45,7 @@ internal sealed class ListedChildren
                     Array.Resize(ref _buckets, Math.Max(1, 2 * _count));
                 }
 
-                _buckets[_count] = bucket.Hold();
+                _buckets[_count] = bucket.Filled;
                 _placesLeft += _buckets[_count++].Length;
                 last = bucket;
             }
@@ -81,6 +81,12 @@ internal sealed class ListedChildren
     {
         if (_departed is null && _table is not null)
         {
+            // No entry was applied since the list began. A list that never pauses needs no copies.
+            for (int place = 0; place < _table.Places; place++)
+            {
+                _table[place].Hold();
+            }
+
             _departed = _table.Departed ??= new DepartedChildren(_store!);
             _departed.Begin(this);
         }

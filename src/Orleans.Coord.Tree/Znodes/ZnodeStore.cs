@@ -35,6 +35,9 @@ internal sealed class ZnodeStore(AclTable acls)
     /// <summary>Bytes of the deleted znodes that unfinished lists still contain.</summary>
     public long DepartedBytes { get; set; }
 
+    /// <summary>Bytes of tables that this entry has copied for unfinished lists.</summary>
+    public long CopiedBytes { get; set; }
+
     /// <summary>Whether the slot has a znode that is not deleted.</summary>
     public bool Has(int slot) =>
         (uint)slot < (uint)Registry.HighWater

@@ -62,6 +62,9 @@ internal sealed partial class ZnodeTree
     /// <summary>See <see cref="CoordStateMachine.MemoryBytes"/>.</summary>
     public long MemoryBytes => DataSize + Acls.Bytes + _store.DepartedBytes + ((long)BytesPerZnode * Count);
 
+    /// <inheritdoc cref="ZnodeStore.CopiedBytes"/>
+    public long CopiedBytes => _store.CopiedBytes;
+
     /// <summary>The znode with this slot.</summary>
     public Znode? this[int slot] => _store.Has(slot) ? new Znode(_store, slot) : null;
 
@@ -200,6 +203,7 @@ internal sealed partial class ZnodeTree
     /// </summary>
     public void EndEntry()
     {
+        _store.CopiedBytes = 0;
         FreeDeleted();
         Acls.DropUnused();
     }

@@ -63,7 +63,7 @@ internal sealed partial class SimHostile
                 break;
             case 7:
                 int entries = _random.Between(1, Limits.AclEntries + 2);
-                Send(OpCode.Create, WithList(Name(), entries));
+                Send(OpCode.Create, RequestBody.WithList(Name(), entries));
                 NameLists(Deep, entries);
                 break;
             case 8:
@@ -185,13 +185,13 @@ internal sealed partial class SimHostile
     // Several lists that may be too much together.
     private void NameLists(string folder, int entries) => Send(OpCode.Multi, RequestBody.Multi(
         [.. Enumerable.Range(0, Limits.Znodes).Select(
-            i => (OpCode.CreateIfNotExists, WithList($"{folder}/{i}", entries)))]));
+            i => (OpCode.CreateIfNotExists, RequestBody.WithList($"{folder}/{i}", entries)))]));
 
     private void Judge(string[] names)
     {
         foreach (string name in names)
         {
-            Send(OpCode.Create, WithList(name, Limits.AclEntries - 1));
+            Send(OpCode.Create, RequestBody.WithList(name, Limits.AclEntries - 1));
         }
 
         (OpCode, byte[])[] checks =
@@ -276,21 +276,4 @@ internal sealed partial class SimHostile
 
     private static byte[] Sets() =>
         RequestBody.Multi([.. Enumerable.Repeat((OpCode.SetData, RequestBody.Set(Deep, "", -1)), Limits.Znodes)]);
-
-    private static byte[] WithList(string path, int entries, string user = "a")
-    {
-        var w = new JuteWriter(128);
-        w.WriteString(path);
-        w.WriteBuffer([]);
-        w.WriteInt(entries);
-        for (int i = 0; i < entries; i++)
-        {
-            w.WriteInt((int)Permissions.All);
-            w.WriteString(i == 0 ? "auth" : "digest");
-            w.WriteString(user + i + path[^1] + ":p");
-        }
-
-        w.WriteInt(0);
-        return w.Written.ToArray();
-    }
 }

@@ -88,13 +88,13 @@ internal sealed partial class SimHostile
     private void NameLongList()
     {
         LogIn(1);
-        Send(OpCode.Create, WithList(Calm + "/listed", Limits.AclEntries + 1));
+        Send(OpCode.Create, RequestBody.WithList(Calm + "/listed", Limits.AclEntries + 1));
     }
 
     private void NameLongUser()
     {
         LogIn(1);
-        Send(OpCode.Create, WithList(Calm + "/listed", entries: 2, user: Repeat("a", Limits.AclBytes)));
+        Send(OpCode.Create, RequestBody.WithList(Calm + "/listed", entries: 2, Repeat("a", Limits.AclBytes)));
     }
 
     private void GoDeep()

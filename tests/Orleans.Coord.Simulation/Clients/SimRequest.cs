@@ -183,4 +183,22 @@ internal static class RequestBody
 
     public static string Unique(int client, int number) =>
         string.Create(CultureInfo.InvariantCulture, $"v{client}.{number}");
+
+    /// <summary>A create whose access control list has the caller and some other users.</summary>
+    public static byte[] WithList(string path, int entries, string user = "a")
+    {
+        var w = new JuteWriter(128);
+        w.WriteString(path);
+        w.WriteBuffer([]);
+        w.WriteInt(entries);
+        for (int i = 0; i < entries; i++)
+        {
+            w.WriteInt((int)Permissions.All);
+            w.WriteString(i == 0 ? "auth" : "digest");
+            w.WriteString(user + i + path[^1] + ":p");
+        }
+
+        w.WriteInt(0);
+        return w.Written.ToArray();
+    }
 }

@@ -50,6 +50,17 @@ public static partial class CoordLimits
     public const int MaxCommandBytes = 48 << 20;
 
     /// <summary>
+    /// Names in all paths of one multi. Each operation counts as at least 8. Only larger frames than the default ones
+    /// can reach this.
+    /// </summary>
+    [Limit(LimitTopic.Requests, "", "`BADARGUMENTS`")]
+    public const int MaxMultiNames = 1 << 20;
+
+    /// <summary>Length of a watched path. Only larger frames than the default ones can reach this.</summary>
+    [Limit(LimitTopic.Requests, "bytes", "`THROTTLEDOP`, as for one watch too many")]
+    public const int MaxWatchedPathBytes = 1 << 20;
+
+    /// <summary>
     /// Grains of each kind that Orleans clients keep busy on one silo: sessions, streams of changes, and znodes.
     /// </summary>
     [Limit(

@@ -73,7 +73,9 @@ public static partial class CoordLimits
     /// <summary>
     /// Total size of the results of numbered writes that are kept for all sessions, plus 64 bytes for each result.
     /// </summary>
-    [Limit(LimitTopic.State, "bytes", "`THROTTLEDOP` for sessions with more than an equal share")]
+    [Limit(
+        LimitTopic.State, "bytes",
+        "`THROTTLEDOP` for sessions with more than an equal share; at twice as much, for each result above 4 KiB")]
     public const long MaxResultBytes = 256 << 20;
 
     /// <summary>How far the number of a session's write may be above its lowest unanswered one.</summary>

@@ -23,6 +23,20 @@ public sealed class CatchingUpTests
     }
 
     [Fact]
+    public void A_leader_without_a_descriptor_for_its_snapshot_sends_it_later()
+    {
+        const int Bytes = 100_000;
+        (TestGroup group, TestMember behind) = LeaveBehind(znodes: 1, Bytes);
+        TestMember leader = group.Leader!;
+        leader.Store.LacksDescriptors = true;
+        behind.Start();
+        group.Run(2000);
+        Assert.InRange(behind.Replica.Machine.MemoryBytes, 0, Bytes);
+        leader.Store.LacksDescriptors = false;
+        group.RunUntil(() => behind.Replica.Machine.MemoryBytes > Bytes, "the snapshot");
+    }
+
+    [Fact]
     public void A_backup_reads_no_log_in_the_turn_in_which_a_snapshot_replaces_it()
     {
         (TestGroup group, TestMember behind) = LeaveBehind(znodes: 1, dataBytes: 100_000);

@@ -1,4 +1,5 @@
 using Orleans.Coord.Consensus;
+using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Replication.Tests;
 
@@ -10,6 +11,57 @@ public sealed class LargeWriteTests
 
     private static readonly ReplicaOptions _options =
         TestSilo.DefaultOptions with { MaxEntryBytes = 5 * Bytes / Entries };
+
+    [Theory]
+    [InlineData(4_000, 250, CoordErrorCode.Ok)]
+    [InlineData(5_000, 250, CoordErrorCode.BadArguments)]
+    [InlineData(140_000, 1, CoordErrorCode.BadArguments)]
+    public void A_multi_in_a_large_frame_may_name_only_so_many_znodes(int checks, int depth, CoordErrorCode code)
+    {
+        TestClient client = new TestSilo().Join();
+        client.Add(OpCode.Multi, w => WriteChecks(w, checks, string.Concat(Enumerable.Repeat("/a", depth))));
+        client.Send();
+        Assert.Equal(code, client.Next().Code);
+    }
+
+    [Fact]
+    public void A_path_that_only_a_large_frame_can_carry_cannot_be_watched()
+    {
+        TestClient client = new TestSilo().Join();
+        client.Add(OpCode.AddWatch, static w =>
+        {
+            w.WriteString(new string('/', CoordLimits.MaxWatchedPathBytes + 1));
+            w.WriteInt(1);
+        });
+        client.Send();
+        Assert.Equal(CoordErrorCode.ThrottledOp, client.Next().Code);
+    }
+
+    [Fact]
+    public void Many_sessions_with_one_large_result_each_take_bounded_memory_and_leave_room_for_small_ones()
+    {
+        const int Limit = 100_000;
+        var silo = new TestSilo(TestSilo.DefaultOptions with { EntryLimits = new() { ResultBytes = Limit } });
+        static CoordErrorCode Write(TestClient client, int checks)
+        {
+            client.Add(OpCode.Numbered, w =>
+            {
+                w.WriteLong(1);
+                w.WriteLong(1);
+                w.WriteInt((int)OpCode.Multi);
+                WriteChecks(w, checks, "/");
+            });
+            client.Send();
+            return client.Next().Code;
+        }
+
+        TestClient[] clients = [.. Enumerable.Range(0, 50).Select(_ => silo.Join())];
+        CoordErrorCode[] codes = [.. clients.Select(client => Write(client, checks: 2_000))];
+        Assert.Equal((CoordErrorCode.Ok, CoordErrorCode.ThrottledOp), (codes[0], codes[^1]));
+        Assert.InRange(silo.Replica.Machine.Sessions.ResultBytes, 2 * Limit, 3 * Limit);
+        Assert.Equal(CoordErrorCode.Ok, Write(clients[^1], checks: 10));
+        Assert.Equal(CoordErrorCode.Ok, Write(clients[0], checks: 2_000));
+    }
 
     [Fact]
     public void Others_pass_a_large_write_and_its_own_session_does_not()
@@ -108,4 +160,16 @@ public sealed class LargeWriteTests
         () => group.Members.Select(m => m.Replica.Machine.Digest).Distinct().Count() == 1
             && group.Members.All(m => m.Replica.Machine.LastApplied == m.Replica.Raft.Log.LastIndex.Value),
         "the same state everywhere");
+
+    private static void WriteChecks(JuteWriter writer, int count, string path)
+    {
+        for (int i = 0; i < count; i++)
+        {
+            MultiHeader.Write(writer, OpCode.Check, done: false);
+            writer.WriteString(path);
+            writer.WriteInt(-1);
+        }
+
+        MultiHeader.Write(writer, OpCode.Error, done: true);
+    }
 }

@@ -137,10 +137,17 @@ internal sealed class MemoryStore : ILogStore, ISnapshotStore
         _writes.Enqueue((token, null));
     }
 
+    public bool LacksDescriptors { get; set; }
+
     public ISnapshotWriter Create(SnapshotMetadata metadata) => new Writer(this, metadata);
 
     public IEnumerable<ReadOnlyMemory<byte>> ReadChunks(SnapshotMetadata metadata)
     {
+        if (LacksDescriptors)
+        {
+            throw new IOException("too many open files");
+        }
+
         if (IsDamaged)
         {
             Assert.True(++_readsInVain < 1000, "a damaged snapshot is read over and over");

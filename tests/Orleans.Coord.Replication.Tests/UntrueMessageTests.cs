@@ -144,13 +144,15 @@ public sealed class UntrueMessageTests
         AssertWrites();
     }
 
-    [Fact]
-    public void A_snapshot_that_never_ends_does_not_keep_a_member_from_taking_its_own()
+    [Theory]
+    [InlineData(5, 0)]
+    [InlineData(1L << 40, 610_000)]
+    public void A_snapshot_that_never_ends_does_not_keep_a_member_from_taking_its_own(long ahead, int waitMs)
     {
         var chunk = new JuteWriter();
         new CoordStateMachine().BeginSnapshot().NextSlice(chunk, 1, out _);
         var metadata = new SnapshotMetadata(
-            _follower.Replica.Raft.Log.LastIndex + 5, Term, _leader.Replica.Raft.Configuration.Encode());
+            _follower.Replica.Raft.Log.LastIndex + ahead, Term, _leader.Replica.Raft.Configuration.Encode());
         byte[] data = chunk.Written.ToArray();
         Say(_leader, _follower, new InstallSnapshot(_leader.Id, _follower.Id, Term, metadata, 0, data, Done: false));
         for (int i = 0; i < 5; i++)
@@ -158,8 +160,21 @@ public sealed class UntrueMessageTests
             AssertWrites();
         }
 
+        _group.Run(waitMs);
         _follower.Turn(replica => replica.SnapshotSoon());
         _group.RunUntil(() => _follower.Store.Latest is not null, "the member's own snapshot");
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_write_that_a_session_has_not_sent_ends_only_its_connection(bool isAtLeader)
+    {
+        TestClient client = _group.Join(isAtLeader ? _leader : _follower);
+        Envelope(_leader, _follower.Id, EnvelopeKind.Forward, Forward(client.SessionId));
+        _group.RunUntil(() => client.Closed is not null, "its connection to end");
+        Assert.Contains("that it has not sent", client.Closed);
+        AssertWrites();
     }
 
     [Fact]

@@ -51,29 +51,25 @@ public sealed class UpkeepTests
     [Fact]
     public void Deletes_that_fail_leave_a_nearly_full_disk_its_room_for_a_snapshot()
     {
-        var silo = new TestSilo(TestSilo.DefaultOptions with { LowDiskLogBytes = 1_000_000, SnapshotSliceZnodes = 1 });
+        var silo = new TestSilo(TestSilo.DefaultOptions with { LowDiskLogBytes = 1_000_000 });
         TestClient client = silo.Join();
-        // A snapshot takes a turn for each of them.
-        for (int i = 0; i < 200; i++)
-        {
-            client.AddCreate($"/n{i}");
-            client.Send();
-            client.Next();
-        }
-
+        client.AddCreate("/a");
+        client.Send();
+        client.Next();
         silo.Turn(static replica => replica.DiskLow(true));
-        var codes = new List<CoordErrorCode>();
+        silo.Pass(1_000);
         for (int i = 0; i < 30; i++)
         {
             client.AddDelete("/" + new string('x', 100_000));
         }
 
         client.Send();
-        codes.AddRange(Enumerable.Range(0, 30).Select(_ => client.Next().Code));
+        CoordErrorCode[] codes = [.. Enumerable.Range(0, 30).Select(_ => client.Next().Code)];
         Assert.InRange(codes.Count(code => code == CoordErrorCode.NoNode), 10, 20);
         Assert.Equal(CoordErrorCode.SystemError, codes[^1]);
-        silo.Pass(2_000);
-        client.AddDelete("/n0");
+        silo.Pass(10_000);
+        client = silo.Join();
+        client.AddDelete("/a");
         client.Send();
         Assert.Equal(CoordErrorCode.Ok, client.Next().Code);
     }

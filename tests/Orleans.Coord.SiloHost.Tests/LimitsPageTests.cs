@@ -104,7 +104,7 @@ public sealed partial class LimitsPageTests
             ("requests: 5 times `MaxLargeRequestsBytes`", settings.MaxLargeRequestsBytes * 5),
             ("replies that take several turns", (long)CoordLimits.MaxUnfinishedReplies * settings.MaxReplyBytes),
             ("watches: `MaxWatchBytes`", settings.MaxWatchBytes),
-            ("results of numbered writes: `MaxResultBytes`", CoordLimits.MaxResultBytes),
+            ("results of numbered writes: 4 times `MaxResultBytes`", 4 * CoordLimits.MaxResultBytes),
             ("`MaxConnections`, 8 KiB each", settings.MaxConnections * (8L << 10)),
             ("their requests that were read while others wait, 96 KiB each", settings.MaxConnections * (96L << 10)),
             (

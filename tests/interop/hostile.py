@@ -358,6 +358,7 @@ def attack_held_children(group):
         suite.eventually(lambda: "the unfinished replies of all clients" in group.members[0].log.read_text(), "a limit")
     for reader in readers:
         reader.abort()
+        group.client(session=reader.session).close()
     client.close()
 
 

@@ -5,8 +5,12 @@ namespace Orleans.Coord.Gateway;
 /// </summary>
 public static class DescriptorLimits
 {
-    // For the log, snapshots, links to members and other silos, the admin server, and files that libraries open.
-    private const int Reserve = 128;
+    // For the log, snapshots, links to members, and files that libraries open.
+    private const int ForFiles = 96;
+    private const int LeastOthers = 64;
+
+    // Strangers may fill all other ports at the same time.
+    private const int Reserve = ForFiles + CoordLimits.MaxAdminConnections + CoordLimits.MaxStrangers + LeastOthers;
     private const int Least = 8;
 
     /// <summary>The most connections that leave enough descriptors for everything else.</summary>
@@ -18,10 +22,10 @@ public static class DescriptorLimits
     public static int MaxOthers(int clients) =>
         MaxOthers(clients, ProcessFigures.MaxFileDescriptors(), ProcessFigures.OpenFileDescriptors());
 
-    /// <summary>The same for given figures; −1 where they are unknown. At least half of the reserve.</summary>
+    /// <summary>The same for given figures; −1 where they are unknown.</summary>
     internal static int MaxOthers(int clients, long limit, long open) => limit < 0
         ? int.MaxValue
-        : (int)Math.Clamp(limit - Math.Max(0, open) - Reserve - clients, Reserve / 2, int.MaxValue);
+        : (int)Math.Clamp(limit - Math.Max(0, open) - Reserve - clients + LeastOthers, LeastOthers, int.MaxValue);
 
     /// <summary>The same for given figures; −1 where they are unknown.</summary>
     internal static int MaxConnections(int wanted, long limit, long open)

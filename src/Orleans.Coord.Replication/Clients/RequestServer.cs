@@ -13,6 +13,9 @@ internal sealed class RequestServer(
     LocalSessions local, Answers answers, ClientOutput output, ReadBudget budget, Authenticator authenticator,
     Resending resending)
 {
+    private const string ForgedReason =
+        "the log has a write in its name that it has not sent. Somebody may pose as a member";
+
     // Reads between two writes of a session are answered at once, between the writes' entries. More reads than this
     // delay the second write.
     private const int MaxReadsBeforeWrite = 2048;
@@ -138,9 +141,16 @@ internal sealed class RequestServer(
             return;
         }
 
+        if (session.Pending.Count == 0 || session.Pending.Head.Kind != PendingKind.Write
+            || session.Pending.Head.Ticket != (ulong)command.Position)
+        {
+            core.Counters.Faults++;
+            table.Close(session, ForgedReason, ClosingKind.Fault);
+            return;
+        }
+
         PendingRequest request = session.Pending.Dequeue();
         table.Writes.End(session, request);
-        Invariant.Check(request.Kind == PendingKind.Write && request.Ticket == (ulong)command.Position);
         session.ProgressMs = core.Now.MonotonicMs;
         if (core.Result.Refusal is { } refusal)
         {

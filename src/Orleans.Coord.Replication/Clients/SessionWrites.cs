@@ -24,6 +24,9 @@ internal sealed class SessionWrites(
     // Even if there is no room, a session that has nothing under way may send a write of this size.
     private const int TinyBytes = 1024;
 
+    // Each session may keep a result of this size, however many all keep.
+    private const int SmallResultBytes = 4096;
+
     // Sessions whose next write counts as several znodes. Heavy writes have a line of their own, so nobody else waits
     // in it.
     private readonly WriteLine _line = new();
@@ -142,10 +145,12 @@ internal sealed class SessionWrites(
     public bool TryPropose(ClientSession session, ref PendingRequest request, ReadOnlySpan<byte> body)
     {
         if (session.Identities.Encoded.Length + body.Length + CommandBytes > CoordLimits.MaxCommandBytes
-            || (request.Op == OpCode.Reconfig && ReconfigRequest.NamesTooMany(body)))
+            || (request.Op == OpCode.Reconfig && ReconfigRequest.NamesTooMany(body))
+            || (body.Length > CoordLimits.MaxMultiNames
+                && WriteShape.Measure(request.Op, body).Names > CoordLimits.MaxMultiNames))
         {
             core.Counters.RefusedCommands++;
-            session.Connection.Refused("its write is too large for the log, or names too many members");
+            session.Connection.Refused("its write is too large for the log, or names too many members or znodes");
             request.Kind = PendingKind.Local;
             request.Code = CoordErrorCode.BadArguments;
             session.NextWrite.Znodes = 0;
@@ -215,15 +220,30 @@ internal sealed class SessionWrites(
     public bool TryRefuse(ClientSession session, ref PendingRequest request, ReadOnlySpan<byte> body)
     {
         bool isFull = core.IsDiskLow || core.IsTreeFull;
-        if (divergence.WritesStopped is null && (!isFull || MayPassFull(session, request.Op, body)))
+        if (divergence.WritesStopped is not null || (isFull && !MayPassFull(session, request.Op, body)))
+        {
+            request.Code = CoordErrorCode.SystemError;
+        }
+        else if (request.Op == OpCode.Numbered && HasNoRoomForResult(session, body))
+        {
+            core.Counters.RefusedWrites++;
+            session.Connection.Refused("the kept results take twice their limit (MaxResultBytes)");
+            request.Code = CoordErrorCode.ThrottledOp;
+        }
+        else
         {
             return false;
         }
 
         request.Kind = PendingKind.Local;
-        request.Code = CoordErrorCode.SystemError;
         return true;
     }
+
+    // The log keeps a session's first result whatever its size, and a client can open thousands of sessions.
+    private bool HasNoRoomForResult(ClientSession session, ReadOnlySpan<byte> body) =>
+        core.Machine.Sessions.ResultBytes / 2 >= (core.Options.EntryLimits?.ResultBytes ?? CoordLimits.MaxResultBytes)
+        && WriteShape.Measure(OpCode.Numbered, body).AnswerBytes > SmallResultBytes
+        && !core.Machine.HasRun(session.Id, body, out _);
 
     // Deletes take room in the log too, even if they fail. They must leave room for the snapshot that frees it.
     private bool IsReserveSpent => core.IsDiskLow && core.LowDiskBytes > core.Options.LowDiskLogBytes;

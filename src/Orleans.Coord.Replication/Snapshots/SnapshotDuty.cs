@@ -31,6 +31,10 @@ internal sealed class SnapshotDuty(
 
     // A disk that is nearly full gets room only from snapshots, and deletes add too little log to make one due.
     private const int LowDiskEveryMs = 60_000;
+    private const int LowDiskSoonestMs = 10_000;
+
+    // The longest wait for the next piece of a leader's snapshot. One piece may have a znode of 32 MiB.
+    private const int LongestSilenceMs = 600_000;
 
     private readonly JuteWriter _chunk = new(64 << 10);
     private readonly Dictionary<ReplicaId, SnapshotFeed> _feeds = [];
@@ -45,6 +49,7 @@ internal sealed class SnapshotDuty(
 
     // The leader waits for this chunk's confirmation. This member delays it while the disk is behind.
     private SnapshotChunk? _unconfirmed;
+    private long _chunkMs;
 
     // The state of a snapshot that came whole and is not durable yet.
     private CoordStateMachine? _received;
@@ -234,10 +239,10 @@ internal sealed class SnapshotDuty(
 
                 core.Raft.SupplySnapshotChunk(read, feed.Chunk, feed.IsLast);
             }
-            catch (StorageException) when (snapshots.Latest?.Index != read.Snapshot.Index)
+            catch (IOException e) when (e is not StorageException || snapshots.Latest?.Index != read.Snapshot.Index)
             {
-                // It was deleted for a newer one, and the core starts over with that. If the newest one is damaged, the
-                // replica stops instead, as with a damaged log. Its next start skips the file and names it.
+                // No descriptor is left, or it was deleted for a newer one. The core starts over. If the newest one is
+                // damaged, the replica stops instead, as with a damaged log. Its next start skips and names the file.
                 CloseFeed(read.To);
                 core.Raft.SnapshotUnavailable(read.To);
             }
@@ -283,7 +288,7 @@ internal sealed class SnapshotDuty(
 
         if (_unconfirmed is { } written && (_inboundWriter?.PendingBytes ?? 0) < SnapshotMaxPendingBytes)
         {
-            _unconfirmed = null;
+            (_unconfirmed, _chunkMs) = (null, core.RanMs);
             core.Raft.SnapshotChunkTaken(written);
             core.RaftHasWork = true;
         }
@@ -293,9 +298,9 @@ internal sealed class SnapshotDuty(
     {
         long nowMs = core.Now.MonotonicMs;
         long usual = Math.Max(core.Options.SnapshotLogBytes, _lastSnapshotBytes);
+        bool isUrgent = core.LowDiskBytes > core.Options.LowDiskLogBytes / 2 && nowMs - _begunMs >= LowDiskSoonestMs;
         if (_bytesSinceSnapshot / MostLogGrowth >= usual
-            || (core.IsDiskLow && _bytesSinceSnapshot > 0 && nowMs - _begunMs >= LowDiskEveryMs)
-            || (core.IsDiskLow && core.LowDiskBytes > core.Options.LowDiskLogBytes / 2))
+            || (core.IsDiskLow && (isUrgent || (_bytesSinceSnapshot > 0 && nowMs - _begunMs >= LowDiskEveryMs))))
         {
             return true;
         }
@@ -345,10 +350,11 @@ internal sealed class SnapshotDuty(
     }
 
     // Gives up a snapshot that is no longer needed. Its leader may be gone, and another one may have sent the entries
-    // instead.
+    // instead. Also gives up one that never goes on, because this member takes none of its own meanwhile.
     private void GiveUpOvertaken()
     {
-        if (_inboundWriter is not null && _inbound!.Index.Value <= core.Machine.LastApplied)
+        bool isSilent = _unconfirmed is null && core.RanMs - _chunkMs > LongestSilenceMs;
+        if (_inboundWriter is not null && (_inbound!.Index.Value <= core.Machine.LastApplied || isSilent))
         {
             GiveUpInbound();
             core.Raft.SnapshotAborted();

@@ -350,7 +350,7 @@ internal sealed class CoordSettings
         "Minimum free disk space, on top of the size of one snapshot. Below it, the silo refuses writes, except "
         + "deletes, until there is space again (`mntr`: `zk_coord_disk_low`)",
         Min = 0, Max = 1L << 40, Unit = "bytes")]
-    [Limit(LimitTopic.Disk, "bytes", "`SYSTEMERROR` for writes, except deletes, until there is room")]
+    [Limit(LimitTopic.Disk, "bytes", "`SYSTEMERROR` for writes until there is room; for deletes only in a flood")]
     public long DiskReserveBytes { get; set; } = 64L << 20;
 
     [Setting(
@@ -417,7 +417,7 @@ internal sealed class CoordSettings
             !string.IsNullOrWhiteSpace(DataDirectory), nameof(DataDirectory), DataDirectory, "the path of a folder");
         Require(
             string.IsNullOrEmpty(SuperDigest) || SuperDigest.Contains(':', StringComparison.Ordinal),
-            nameof(SuperDigest), SuperDigest, "user:base64(sha1(user:password)), as for ZooKeeper's superDigest");
+            nameof(SuperDigest), "(hidden)", "user:base64(sha1(user:password)), as for ZooKeeper's superDigest");
         Require(
             ClientTls.Certificate.Length > 0 == (ClientTls.IsOn || AdminTls),
             "ClientTls:Certificate", ClientTls.Certificate,

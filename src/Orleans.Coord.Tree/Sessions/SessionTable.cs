@@ -31,7 +31,7 @@ public sealed class SessionTable
     public static byte[] HashPassword(ReadOnlySpan<byte> password) => SHA256.HashData(password);
 
     /// <summary>Bytes that the kept results of all sessions take.</summary>
-    internal long ResultBytes { get; private set; }
+    public long ResultBytes { get; private set; }
 
     /// <summary>Finds a session that has not ended.</summary>
     public bool TryGet(long id, [NotNullWhen(true)] out Session? session) =>

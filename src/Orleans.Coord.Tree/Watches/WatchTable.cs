@@ -152,6 +152,11 @@ public sealed class WatchTable
     /// <summary>Whether a session may watch a path, which it may already do.</summary>
     public bool HasRoom(long sessionId, ReadOnlySpan<byte> path)
     {
+        if (path.Length > CoordLimits.MaxWatchedPathBytes)
+        {
+            return false;
+        }
+
         _bySession.TryGetValue(sessionId, out Watcher? watcher);
         int own = watcher?.Paths.Count ?? 0;
         bool hasRoom = own < Limits.MaxOfSession && WatchLimits.Allows(Limits.Max, Count + 1, own)

@@ -22,7 +22,8 @@ internal sealed class ReapableZnodes(TreeCore core, ZnodeWrites writes)
         const int MostBytes = 512 << 10;
         long looks = Math.Min(core.Tree.Reapable.Count, (long)max * LooksPerPath);
         _left = _left > 0 ? _left : core.Tree.Reapable.Count;
-        for (int found = 0, bytes = 0; looks > 0 && found < max && bytes < MostBytes; looks--, _left--)
+        int bytes = 0;
+        for (int found = 0; looks > 0 && found < max && bytes < MostBytes; looks--, _left--)
         {
             if (_cursor >= core.Tree.Reapable.Count)
             {
@@ -39,7 +40,7 @@ internal sealed class ReapableZnodes(TreeCore core, ZnodeWrites writes)
         }
 
         _left = Math.Min(_left, core.Tree.Reapable.Count);
-        return _left > 0;
+        return _left > 0 || bytes >= MostBytes;
     }
 
     private static bool IsReapable(Znode node, long nowMs) => node.ChildCount == 0 && node.Kind switch

@@ -69,6 +69,37 @@ public static class WriteShape
         return false;
     }
 
+    /// <summary>
+    /// Counts the names in a write's paths, and estimates the bytes of its answer from above. Stops counting beyond
+    /// <see cref="CoordLimits.MaxMultiNames"/>.
+    /// </summary>
+    /// <param name="op">The operation on the wire.</param>
+    /// <param name="body">Its body.</param>
+    public static (long Names, long AnswerBytes) Measure(OpCode op, ReadOnlySpan<byte> body)
+    {
+        const int LeastNames = 8;
+        var reader = new JuteReader(body);
+        op = op == OpCode.Numbered ? WrappedRequest.Read(op, ref reader).Op : op;
+        if (op != OpCode.Multi)
+        {
+            return (0, AnswerBytes(op, reader.ReadString()));
+        }
+
+        (long names, long bytes) = (0, 0);
+        while (names <= CoordLimits.MaxMultiNames && MultiFormat.NextHeader(ref reader, out OpCode part))
+        {
+            ReadOnlySpan<byte> path = new JuteReader(reader.Rest).ReadString();
+            names += Math.Max(LeastNames, path.Count((byte)'/'));
+            bytes += AnswerBytes(part, path);
+            if (!Operation.Of(part).MayStandInMulti || !MultiHeader.Skip(part, ref reader))
+            {
+                break;
+            }
+        }
+
+        return (names, bytes);
+    }
+
     /// <summary>See <see cref="CoordStateMachine.WeightOf"/>.</summary>
     internal static int Weigh(
         ZnodeTree tree, WatchTable watches, OpCode op, ReadOnlySpan<byte> body, int identityBytes)
@@ -116,6 +147,13 @@ public static class WriteShape
         // Small writes of one znode are counted by their size alone.
         weight += weight > 1 || bytes > OrdinaryBytes ? bytes / BytesPerZnode : 0;
         return (int)Math.Clamp(weight, 1, int.MaxValue);
+    }
+
+    // A header, a stat, and for a create its path with a sequence number.
+    private static long AnswerBytes(OpCode op, ReadOnlySpan<byte> path)
+    {
+        const int FixedBytes = 96;
+        return FixedBytes + (Operation.Of(op).Creates ? path.Length : 0);
     }
 
     // The reader is a copy. Each operation that changes a znode begins with its path.

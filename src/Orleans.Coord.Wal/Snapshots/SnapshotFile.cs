@@ -12,13 +12,26 @@ public static class SnapshotFile
     /// <param name="path">The file.</param>
     /// <param name="disk">The disk that has it.</param>
     /// <exception cref="StorageException">The file is missing, is not a snapshot, or fails a checksum.</exception>
+    /// <exception cref="DiskException">The process has no descriptor left. A later attempt may work.</exception>
     public static IEnumerable<ReadOnlyMemory<byte>> ReadChunks(string path, IDisk disk)
     {
-        using SnapshotFileReader reader = new(disk, path);
+        using SnapshotFileReader reader = Open(path, disk);
         byte[] chunk = [];
         while (reader.TryReadChunk(ref chunk, out int length))
         {
             yield return chunk.AsMemory(0, length);
+        }
+    }
+
+    private static SnapshotFileReader Open(string path, IDisk disk)
+    {
+        try
+        {
+            return new SnapshotFileReader(disk, path);
+        }
+        catch (DiskException e) when (!e.IsShortage)
+        {
+            throw Refusal.ReadFailed(path, e);
         }
     }
 }

@@ -57,7 +57,7 @@ public sealed partial class CoordStateMachine
     {
         byte[]? text = Tree.Find(Reconfiguration.ConfigPath)?.Data.ToArray();
         bool read = EnsembleConfig.TryRead(text, removed, out EnsembleConfig? config);
-        Ensemble = read && config is not null
+        Ensemble = read && config is { HasPossibleIds: true }
             ? config
             : throw new SnapshotFormatException(
                 "This is not a valid snapshot: the ensemble's configuration is malformed.");

@@ -52,6 +52,27 @@ public sealed class UntrueMessageTests
     }
 
     [Fact]
+    public void An_entry_that_no_snapshot_could_hold_never_reaches_the_log()
+    {
+        var command = new JuteWriter();
+        CommandCodec.WriteRequest(
+            command, CommandOptions.None, 0, 0, 0, 0, OpCode.Create, default, new byte[CoordLimits.MaxCommandBytes]);
+        LogIndex last = _follower.Replica.Raft.Log.LastIndex;
+        Entry[] entries = [new Entry(last.Next, Term, EntryKind.Command, command.WrittenMemory)];
+        Say(_leader, _follower, new Append(_leader.Id, _follower.Id, Term, last, Term, last.Next, entries));
+        Assert.Contains("which is not a command", Assert.Single(_follower.Blamed).Reason);
+    }
+
+    [Fact]
+    public void A_clock_beyond_the_year_9999_is_not_believed()
+    {
+        var report = new JuteWriter();
+        report.WriteLong(1);
+        report.WriteLong(1L << 61);
+        Assert.Null(new CommitReports(null!).Take(_follower.Id, report.Written));
+    }
+
+    [Fact]
     public void A_member_that_is_too_old_for_an_entry_does_not_keep_it_and_starts_again()
     {
         Assert.Throws<FeatureLevelException>(() => SendEntryOfTheFuture(_leader.Id, Term));

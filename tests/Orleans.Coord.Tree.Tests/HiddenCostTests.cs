@@ -227,7 +227,7 @@ public sealed class HiddenCostTests
         List<byte[]> paths = [];
         Assert.True(_grid.Machine.CollectReapable(0, max: 1024, paths));
         Assert.InRange(paths.Count, 30, 40);
-        while (_grid.Machine.CollectReapable(0, max: 1024, paths))
+        while (paths.Count < Containers && _grid.Machine.CollectReapable(0, max: 1024, paths))
         {
         }
 
@@ -246,14 +246,15 @@ public sealed class HiddenCostTests
     [Fact]
     public void The_history_reuses_its_memory_if_every_other_change_has_a_long_access_control_list()
     {
-        IEnumerable<Acl> users = Enumerable.Range(0, 1000).Select(i => new Acl(Permissions.All, "digest", $"{i,40}:x"));
-        _grid.Create("/a", acl: [new Acl(Permissions.All, "world", "anyone"), .. users]);
+        IEnumerable<Acl> users = Enumerable.Range(0, 1023).Select(i => new Acl(Permissions.All, "digest", $"{i,43}:x"));
+        Assert.Equal(Ok, _grid.Create("/a", acl: [new Acl(Permissions.All, "world", "anyone"), .. users]));
         _grid.Create("/b");
         byte[] multi = Body.Multi(
             [.. Enumerable.Range(0, 2000).Select(i => (OpCode.SetData, Body.SetData($"/{"ab"[i % 2]}", [], -1)))]);
         long before = GC.GetAllocatedBytesForCurrentThread();
         Assert.Equal(Ok, _grid.Write(OpCode.Multi, multi));
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 16 << 20);
+        Assert.Equal(1000, _grid.Stat("/a").Version);
     }
 
     [Theory]

@@ -37,6 +37,27 @@ public sealed class ReconfigTests
     }
 
     [Fact]
+    public void Members_without_addresses_for_clients_do_not_conflict_at_an_old_level_either()
+    {
+        var old = new Harness { Options = CommandOptions.ReconfigAllowed, Level = FeatureLevels.Bounded };
+        old.Open(Client);
+        old.Who.Add("super", "");
+        old.Write(OpCode.Reconfig, Request(null, null, First));
+        Assert.Equal(Ok, old.Write(OpCode.Reconfig, Request("server.8=d:1:2;;,server.9=e:1:2;;", null, null), Client));
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(300)]
+    public void A_snapshot_with_an_impossible_member_is_refused(int id)
+    {
+        ZnodeTree tree = _grid.Machine.Tree;
+        tree.SetConfig(
+            tree.Find("/zookeeper/config"u8)!.Value, Harness.Bytes($"server.{id}=a:1:2\nversion=1"), new Change(1, 1));
+        Assert.Contains("configuration is malformed", Assert.Throws<SnapshotFormatException>(Copy).Message);
+    }
+
+    [Fact]
     public void The_answer_is_the_new_text_and_the_stat()
     {
         Begin();

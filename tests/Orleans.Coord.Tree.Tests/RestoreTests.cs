@@ -53,6 +53,18 @@ public sealed class RestoreTests
     }
 
     [Fact]
+    public void A_tree_without_the_znode_for_the_members_is_refused()
+    {
+        var forged = new CoordStateMachine();
+        forged.Tree.Delete(forged.Tree.Find("/zookeeper/config"u8)!.Value, new Change(0, 0));
+        forged.Tree.EndEntry();
+        _parts.Clear();
+        _parts.Add([.. Parts(forged).SelectMany(part => part)]);
+        Assert.Equal(CoordErrorCode.DataInconsistency, Offer(1));
+        Assert.Null(_grid.Machine.Successor);
+    }
+
+    [Fact]
     public void Every_replica_that_applies_the_same_parts_has_the_same_digest()
     {
         OfferAll();

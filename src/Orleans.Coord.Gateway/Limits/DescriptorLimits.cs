@@ -8,6 +8,7 @@ public static class DescriptorLimits
     // For the log, snapshots, links to members, and files that libraries open.
     private const int ForFiles = 96;
     private const int LeastOthers = 64;
+    private const int LeastReserve = 128;
 
     // Strangers may fill all other ports at the same time.
     private const int Reserve = ForFiles + CoordLimits.MaxAdminConnections + CoordLimits.MaxStrangers + LeastOthers;
@@ -25,7 +26,7 @@ public static class DescriptorLimits
     /// <summary>The same for given figures; −1 where they are unknown.</summary>
     internal static int MaxOthers(int clients, long limit, long open) => limit < 0
         ? int.MaxValue
-        : (int)Math.Clamp(limit - Math.Max(0, open) - Reserve - clients + LeastOthers, LeastOthers, int.MaxValue);
+        : (int)Math.Clamp(RoomOf(limit, open) - clients + LeastOthers, LeastOthers, int.MaxValue);
 
     /// <summary>The same for given figures; −1 where they are unknown.</summary>
     internal static int MaxConnections(int wanted, long limit, long open)
@@ -35,7 +36,14 @@ public static class DescriptorLimits
             return wanted;
         }
 
-        long room = Math.Clamp(limit - Math.Max(0, open) - Reserve, Least, int.MaxValue);
+        long room = Math.Clamp(RoomOf(limit, open), Least, int.MaxValue);
         return wanted == 0 ? (int)room : (int)Math.Min(wanted, room);
+    }
+
+    // If there are few descriptors, clients get half of them. The log then waits while strangers fill all ports.
+    private static long RoomOf(long limit, long open)
+    {
+        long free = limit - Math.Max(0, open);
+        return free - Math.Clamp(free / 2, LeastReserve, Reserve);
     }
 }

@@ -49,7 +49,8 @@ internal sealed class CommitReports(IPeerMemory memory)
 
         long index = BinaryPrimitives.ReadInt64BigEndian(body);
         long wallMs = BinaryPrimitives.ReadInt64BigEndian(body[sizeof(long)..]);
-        if (index is < 0 or >= long.MaxValue / 2 || wallMs is < 0 or >= long.MaxValue / 2)
+        if (index is < 0 or >= long.MaxValue / 2 || wallMs < 0
+            || wallMs > DateTimeOffset.MaxValue.ToUnixTimeMilliseconds())
         {
             return null;
         }

@@ -145,7 +145,7 @@ internal sealed class PeerInbox(
             bool isReadable = level > core.Options.FeatureLevel
                 ? level <= links.FeatureLevelOf(append.From)
                 : entry.Kind != EntryKind.Command || Command.TryRead(entry.Payload.Span, out _);
-            if (!isReadable)
+            if (!isReadable || entry.Payload.Length > CoordLimits.MaxCommandBytes)
             {
                 return $"it sent entry {entry.Index}, which is not a command";
             }

@@ -30,9 +30,13 @@ internal readonly record struct LogMark(uint Hash, DateTimeOffset Time)
 
         Entry command = entries.FindLast(static entry => entry.Kind == EntryKind.Command);
         return Command.TryRead(command.Payload.Span, out Command read)
-            ? new LogMark(HashOf(command), DateTimeOffset.FromUnixTimeMilliseconds(read.Time))
-            : new LogMark(0, DateTimeOffset.FromUnixTimeMilliseconds(replica.Machine.LastTime));
+            ? new LogMark(HashOf(command), TimeOf(read.Time))
+            : new LogMark(0, TimeOf(replica.Machine.LastTime));
     }
+
+    // A forged entry may have any time.
+    private static DateTimeOffset TimeOf(long ms) =>
+        DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(ms, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()));
 
     private static uint HashOf(in Entry entry)
     {

@@ -112,7 +112,9 @@ internal static class ReplicaFigures
             Refusal("commands", "Writes refused because they were too large for the log.", counters.RefusedCommands),
             Refusal("writes", "Writes refused by a limit when they were applied.", counters.RefusedWrites),
             new("coord_request_pauses", Counter, "Requests that continued in a later turn.", counters.Pauses),
-            new("coord_request_faults", Counter, "Requests that failed because of a bug in the silo.", counters.Faults),
+            new(
+                "coord_request_faults", Counter, "Requests that failed because of a bug or a forged write.",
+                counters.Faults),
             new(
                 "coord_quota_refused_writes", Counter, "Writes refused because of a hard quota.",
                 replica.Machine.QuotaRefusals),

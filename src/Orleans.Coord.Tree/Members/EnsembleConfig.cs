@@ -38,6 +38,9 @@ public sealed class EnsembleConfig
     /// <summary>Whether there are no members.</summary>
     public bool IsEmpty => Members.Count == 0;
 
+    /// <summary>Whether all ids are from 1 to 255, and no member is also a removed one.</summary>
+    internal bool HasPossibleIds => CanFollow(this) && Removed.All(static gone => gone.Id is >= 1 and <= byte.MaxValue);
+
     internal byte[] RemovedText { get; }
 
     /// <summary>Part of the machine's digest; 0 while nobody was removed.</summary>

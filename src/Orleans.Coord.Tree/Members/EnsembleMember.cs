@@ -178,6 +178,6 @@ public sealed record EnsembleMember(
         }
 
         string first = featureLevel < FeatureLevels.Weighed ? Clients : Clients.Split(';')[0];
-        return first.Length > 0 && !IsUnspecific(first[..first.LastIndexOf(':')]);
+        return first.Contains(':', StringComparison.Ordinal) && !IsUnspecific(first[..first.LastIndexOf(':')]);
     }
 }

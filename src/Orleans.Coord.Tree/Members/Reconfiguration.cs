@@ -40,7 +40,7 @@ internal sealed class Reconfiguration(TreeCore core)
 
         if (core.Tree.Find(ConfigPath) is not { } node)
         {
-            // Every tree has this znode, unless somebody restored a snapshot that was made by hand.
+            // Every tree has this znode, unless its snapshot was made by hand.
             return CoordErrorCode.NoNode;
         }
 

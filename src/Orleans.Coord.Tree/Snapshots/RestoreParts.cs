@@ -56,6 +56,12 @@ internal sealed class RestoreParts(TreeCore core)
                 return CoordErrorCode.BadArguments;
             }
 
+            if (restored.Tree.Find(Reconfiguration.ConfigPath) is not { Kind: ZnodeKind.Persistent })
+            {
+                // The next snapshot would lose the members.
+                return CoordErrorCode.DataInconsistency;
+            }
+
             Successor = restored.At(core.LastApplied, core.LastTime, core.Ensemble, core.FeatureLevel);
             return CoordErrorCode.Ok;
         }

@@ -149,11 +149,14 @@ public static class WriteShape
         return (int)Math.Clamp(weight, 1, int.MaxValue);
     }
 
-    // A header, a stat, and for a create its path with a sequence number.
+    // A header, mostly a stat, and for a create its path with a sequence number.
     private static long AnswerBytes(OpCode op, ReadOnlySpan<byte> path)
     {
-        const int FixedBytes = 96;
-        return FixedBytes + (Operation.Of(op).Creates ? path.Length : 0);
+        const int WithStat = 96;
+        const int Without = 13;
+        return Operation.Of(op).Creates ? WithStat + path.Length
+            : op is OpCode.Check or OpCode.Delete or OpCode.RemoveRecursive or OpCode.TryRemove ? Without
+            : WithStat;
     }
 
     // The reader is a copy. Each operation that changes a znode begins with its path.

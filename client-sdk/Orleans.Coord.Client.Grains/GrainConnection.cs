@@ -57,6 +57,7 @@ internal sealed class GrainConnection : IDisposable
     private async Task RunAsync()
     {
         using GrainConnection end = this;
+        RequestContext.Set(CallerCredentials.SecretKey, Guid.NewGuid());
         Task receiving = Task.CompletedTask;
         try
         {

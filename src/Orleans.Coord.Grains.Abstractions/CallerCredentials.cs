@@ -34,6 +34,9 @@ public static class CallerCredentials
     /// <summary>The key in the request context. Its value is an array of <see cref="CallerCredential"/>.</summary>
     public const string ContextKey = "coord.credentials";
 
+    /// <summary>The key of the request context that has the secret of an <see cref="ISessionGrain"/>.</summary>
+    public const string SecretKey = "coord.secret";
+
     /// <summary>The maximum number of credentials in one call.</summary>
     public const int MaxCount = 8;
 

@@ -5,6 +5,10 @@ namespace Orleans.Coord.Grains;
 /// the silo that the first call reaches, and that silo's replica serves it. It carries ZooKeeper's protocol: a connect
 /// request and its answer, then requests, replies and watch events. A session outlives its connections: a client that
 /// loses one continues through another grain, with the session's id and password.
+/// <para>
+/// Any Orleans client can list the keys of all grains. So put a random <see cref="Guid"/> into the request context,
+/// under <see cref="CallerCredentials.SecretKey"/>. After the first batch, the grain refuses calls with another one.
+/// </para>
 /// </summary>
 [Alias("coord.ISessionGrain")]
 public interface ISessionGrain : IGrainWithGuidKey

@@ -220,8 +220,17 @@ internal sealed class ClientShares(CallMemory calls, GrainRefusals refusals)
         _ => 0,
     };
 
-    private static int Total<T>(T[] items, Func<T, long> bytesOf) =>
-        (int)Math.Min(((long)ItemBytes * items.Length) + items.Sum(bytesOf), int.MaxValue);
+    // Orleans sends a repeated item only once, so a short call may have a million large ones.
+    private static int Total<T>(T[] items, Func<T, long> bytesOf)
+    {
+        long bytes = 0;
+        for (int i = 0; i < items.Length && bytes <= CoordLimits.MaxCommandBytes; i++)
+        {
+            bytes += ItemBytes + bytesOf(items[i]);
+        }
+
+        return (int)Math.Min(bytes, int.MaxValue);
+    }
 
     private sealed class Share((GrainId Client, Lane Lane) key)
     {

@@ -12,6 +12,16 @@ public sealed class OutputLogTests
     public OutputLogTests() => _log = new OutputLog(_all, Evicted);
 
     [Fact]
+    public void A_stream_does_not_take_a_large_output_before_it_needs_it()
+    {
+        _log.TryAdd(new byte[20]);
+        _log.TryAdd(new byte[1_000_000]);
+        _log.End();
+        Assert.True(_log.ReadAfter(0) is { Outputs: [{ Number: 1 }], Ended: false });
+        Assert.True(_log.ReadAfter(1) is { Outputs: [{ Number: 2 }], Ended: true });
+    }
+
+    [Fact]
     public void Outputs_are_numbered_from_one_and_read_after_any_number()
     {
         Add(3);

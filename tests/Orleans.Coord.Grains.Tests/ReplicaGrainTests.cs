@@ -106,6 +106,14 @@ public sealed class ReplicaGrainTests(TestGrid grid)
             () => Grains.GetGrain<IReplicaGrain>(77).ReceiveAsync(1, 1, 1, []));
 
     [Fact]
+    public async Task A_replica_has_no_further_grains_under_longer_keys()
+    {
+        GrainType type = Grains.GetGrain<IReplicaGrain>(1).GetGrainId().Type;
+        var longer = GrainId.Create(type, GrainIdKeyExtensions.CreateIntegerKey(1, "more"));
+        await Assert.ThrowsAsync<ArgumentException>(Grains.GetGrain<IReplicaGrain>(longer).DescribeAsync);
+    }
+
+    [Fact]
     public async Task Another_data_directory_under_a_known_id_is_refused()
     {
         grid.Members[0].Refused.Add(new ReplicaId(99));

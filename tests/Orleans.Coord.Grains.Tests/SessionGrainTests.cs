@@ -1,3 +1,4 @@
+using Orleans.Coord.Client;
 using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Grains.Tests;
@@ -18,6 +19,31 @@ public sealed class SessionGrainTests(TestGrid grid)
         Assert.Equal("/twice-0000000000"[..7], PathOf(frames[1])[..7]);
         Assert.Equal(NumberOf(frames[1]) + 1, NumberOf(frames[2]));
         await grain.CloseAsync();
+    }
+
+    [Fact]
+    public async Task Whoever_lists_the_grains_cannot_use_the_connection_of_another_client()
+    {
+        async Task<GrainId[]> ListAsync() =>
+        [
+            .. (await grid.Client.GetGrain<IManagementGrain>(0).GetDetailedGrainStatistics())
+                .Where(static one => one.GrainType.Contains("SessionGrain", StringComparison.Ordinal))
+                .Select(static one => one.GrainId),
+        ];
+        GrainId[] before = await ListAsync();
+        await using CoordClient victim = Factory(0).NewCoordClient(TestGrid.Patient);
+        await victim.ExistsAsync("/").Soon();
+        // A late call of an earlier test's client may wake that client's grain too.
+        var refusals = new List<string?>();
+        foreach (GrainId listed in (await ListAsync()).Except(before))
+        {
+            ISessionGrain stolen = Factory(0).GetGrain<ISessionGrain>(listed);
+            refusals.Add((await Record.ExceptionAsync(() => stolen.SendAsync(2, 0, CreateFrame(1, "/x"))))?.Message);
+            refusals.Add((await Record.ExceptionAsync(() => ReadFramesAsync(stolen, 0, 1)))?.Message);
+            refusals.Add((await Record.ExceptionAsync(stolen.CloseAsync))?.Message);
+        }
+
+        Assert.InRange(refusals.Count(static why => why?.Contains("another client") == true), 3, refusals.Count);
     }
 
     [Fact]

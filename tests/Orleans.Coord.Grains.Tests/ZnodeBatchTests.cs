@@ -7,6 +7,19 @@ public sealed class ZnodeBatchTests(TestGrid grid)
     private IZnodeBatchGrain Batch => grid.Client.GetGrain<IZnodeBatchGrain>(0);
 
     [Fact]
+    public async Task A_short_call_that_repeats_a_large_write_is_refused_before_all_are_read()
+    {
+        var acl = new Acl[20_000];
+        Array.Fill(acl, new Acl(Permissions.All, "world", "anyone"));
+        var writes = new ZnodeWrite[200_000];
+        Array.Fill(writes, ZnodeWrite.Create("/repeated", [], acl: acl));
+        // Only whoever reads all of them finds this one.
+        writes[^1] = ZnodeWrite.Delete("not a path");
+        ZnodeException refusal = await Assert.ThrowsAsync<ZnodeException>(() => Batch.WriteAsync(writes));
+        Assert.Contains("too large", refusal.Message);
+    }
+
+    [Fact]
     public async Task A_batch_of_writes_happens_as_one()
     {
         ZnodeBatch done = await Batch.WriteAsync(

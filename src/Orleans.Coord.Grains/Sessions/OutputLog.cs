@@ -11,6 +11,8 @@ internal sealed class OutputLog(SharedMemory<OutputLog> all, Action evicted) : I
     /// <summary>Above this, nothing more is produced until the client has confirmed half of it.</summary>
     public const long PauseBytes = 4L << 20;
 
+    private const int ReadAheadBytes = 64 << 10;
+
     private readonly Lock _lock = new();
     private readonly Action _evicted = evicted;
     private readonly Queue<SessionOutput> _kept = [];
@@ -95,8 +97,8 @@ internal sealed class OutputLog(SharedMemory<OutputLog> all, Action evicted) : I
     }
 
     /// <summary>
-    /// The outputs after a number, whether more can follow, and a task that completes when more has come. Null if
-    /// outputs after that number were dropped, or the number was never given.
+    /// The next outputs after a number, whether they are the last, and a task that completes when more has come. Null
+    /// if outputs after that number were dropped, or the number was never given.
     /// </summary>
     public (SessionOutput[] Outputs, bool Ended, Task Changed)? ReadAfter(long number)
     {
@@ -107,7 +109,14 @@ internal sealed class OutputLog(SharedMemory<OutputLog> all, Action evicted) : I
                 return null;
             }
 
-            return ([.. _kept.Skip((int)(number - (_last - _kept.Count)))], _ended, _changed.Task);
+            // The stream keeps these alive, even if the client confirms them and no limit counts them any more.
+            long bytes = 0;
+            SessionOutput[] some =
+            [
+                .. _kept.Skip((int)(number - (_last - _kept.Count))).TakeWhile(
+                    (output, i) => (bytes += output.Frames.Length) <= ReadAheadBytes || i == 0),
+            ];
+            return (some, _ended && number + some.Length == _last, _changed.Task);
         }
     }
 

@@ -26,6 +26,7 @@ internal sealed partial class SessionGrain : IGrainBase, ISessionGrain, IDisposa
     private readonly bool _hasPlace;
     private readonly OutputLog _output;
     private readonly ReplicaConnection _connection;
+    private Guid? _secret;
     private long _taken;
     private long _streams;
 
@@ -50,6 +51,7 @@ internal sealed partial class SessionGrain : IGrainBase, ISessionGrain, IDisposa
     public Task SendAsync(long number, long received, byte[] frames)
     {
         RequirePlace();
+        RequireOwner();
         if (_output.Forget(received))
         {
             _connection.Drained();
@@ -95,6 +97,7 @@ internal sealed partial class SessionGrain : IGrainBase, ISessionGrain, IDisposa
         long after, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         RequirePlace();
+        RequireOwner();
         if (++_streams > CoordLimits.MaxSessionStreams)
         {
             _replicas.Refusals.Add($"its stream has broken too often ({nameof(CoordLimits.MaxSessionStreams)})");
@@ -131,6 +134,7 @@ internal sealed partial class SessionGrain : IGrainBase, ISessionGrain, IDisposa
 
     public Task CloseAsync()
     {
+        RequireOwner();
         this.DeactivateOnIdle();
         return Task.CompletedTask;
     }
@@ -153,6 +157,17 @@ internal sealed partial class SessionGrain : IGrainBase, ISessionGrain, IDisposa
             _replicas.Refusals.Add($"this silo has too many sessions ({nameof(CoordLimits.MaxGrains)})");
             throw new ReplicaRefusedException(
                 $"This silo has {CoordLimits.MaxGrains} sessions of Orleans clients already. Ask another silo.");
+        }
+    }
+
+    private void RequireOwner()
+    {
+        var shown = RequestContext.Get(CallerCredentials.SecretKey) as Guid?;
+        _secret = _taken == 0 ? shown : _secret;
+        if (shown != _secret)
+        {
+            _replicas.Refusals.Add("it called the connection of another client");
+            throw new ReplicaRefusedException("This connection belongs to another client. Open one with a new key.");
         }
     }
 

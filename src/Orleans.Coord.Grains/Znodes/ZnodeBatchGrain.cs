@@ -48,9 +48,7 @@ internal sealed class ZnodeBatchGrain(IGrainContext context, CallerSessions call
     public async Task<ZnodeBatch> WriteAsync(ZnodeWrite[] writes)
     {
         CheckItems(writes);
-        ZnodeRequest[] parts = [.. writes.Select(RequestOf)];
-        long bytes = writes.Sum(SizeOf);
-        ZnodeArguments.CheckSize(Batch, bytes, replicas.MaxFrameBytes);
+        (ZnodeRequest[] parts, long bytes) = PartsOf(writes, RequestOf, SizeOf);
         using CallerLease caller = callers.Lease();
         Answer answer = Checked(await caller.WriteAsync(ZnodeRequest.Multi(OpCode.Multi, parts), bytes));
         var reader = new JuteReader(answer.Body.Span);
@@ -61,9 +59,7 @@ internal sealed class ZnodeBatchGrain(IGrainContext context, CallerSessions call
     {
         CheckItems(reads);
         ZnodeArguments.CheckZxid(Batch, atLeast);
-        ZnodeRequest[] parts = [.. reads.Select(RequestOf)];
-        ZnodeArguments.CheckSize(
-            Batch, reads.Sum(read => ZnodeArguments.SizeOf(read.Path)), replicas.MaxFrameBytes);
+        (ZnodeRequest[] parts, _) = PartsOf(reads, RequestOf, static read => ZnodeArguments.SizeOf(read.Path));
         using CallerLease caller = callers.Lease();
         Answer answer = Checked(await caller.ReadAsync(ZnodeRequest.Multi(OpCode.MultiRead, parts), atLeast));
         var reader = new JuteReader(answer.Body.Span);
@@ -89,6 +85,22 @@ internal sealed class ZnodeBatchGrain(IGrainContext context, CallerSessions call
         }
 
         return [.. identities.Where(identity => identity.Scheme != "ip")];
+    }
+
+    // Checks the size after each item, because a short call may repeat a large one a million times.
+    private (ZnodeRequest[] Parts, long Bytes) PartsOf<T>(
+        T[] items, Func<T, ZnodeRequest> requestOf, Func<T, long> sizeOf)
+    {
+        List<ZnodeRequest> parts = [];
+        long bytes = 0;
+        foreach (T item in items)
+        {
+            parts.Add(requestOf(item));
+            bytes += sizeOf(item);
+            ZnodeArguments.CheckSize(Batch, bytes, replicas.MaxFrameBytes);
+        }
+
+        return ([.. parts], bytes);
     }
 
     private static void CheckItems<T>(T[] items)

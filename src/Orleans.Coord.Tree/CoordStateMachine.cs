@@ -340,7 +340,7 @@ public sealed partial class CoordStateMachine
     /// <param name="nowMs">The leader's clock, in milliseconds since 1970.</param>
     /// <param name="max">The most paths to add.</param>
     /// <param name="paths">Receives the paths.</param>
-    /// <returns>Whether to call again soon: some were not looked at yet, or their paths were too long together.</returns>
+    /// <returns>Whether to call again soon: some are left, or their paths were too long together.</returns>
     public bool CollectReapable(long nowMs, int max, List<byte[]> paths)
     {
         ArgumentNullException.ThrowIfNull(paths);

@@ -87,6 +87,43 @@ public sealed class RequestNewsTests : IDisposable
         Assert.All(lines, line => Assert.InRange(line.Length, 1, 500));
     }
 
+    [Theory]
+    [InlineData("after the end", "")]
+    [InlineData("after checks", "operation=delete znode=/db result=success")]
+    [InlineData("repeated", "operation=numbered result=success")]
+    [InlineData("unanswered", "operation=delete znode=/db result=unknown")]
+    public void A_client_can_neither_forge_nor_hide_a_line_of_the_audit_log(string delete, string expected)
+    {
+        var body = new Jute.JuteWriter();
+        void Add(Jute.OpCode op, bool done = false)
+        {
+            Jute.MultiHeader.Write(body, op, done);
+            body.WriteString("/db");
+            body.WriteInt(-1);
+        }
+
+        body.WriteLong(1);
+        body.WriteLong(1);
+        body.WriteInt((int)Jute.OpCode.Multi);
+        for (int i = 0; delete == "after checks" && i < 1000; i++)
+        {
+            Add(Jute.OpCode.Check);
+        }
+
+        Add(Jute.OpCode.Delete, done: delete == "after the end");
+        var lines = new AuditLines();
+        lines.Add(new Replication.AnsweredRequest
+        {
+            Connection = null!, Frames = null!, SessionId = 1, Identities = new("10.0.0.9"), Op = Jute.OpCode.Numbered,
+            Body = body.Written, IsRepeat = delete == "repeated",
+            Code = delete == "unanswered" ? CoordErrorCode.ConnectionLoss : CoordErrorCode.Ok,
+        });
+        var text = new Jute.JuteWriter();
+        lines.MoveTo(text);
+        // After the time, the session, the user and the address.
+        Assert.Equal(expected, string.Join(' ', Encoding.UTF8.GetString(text.Written).Trim().Split('\t').Skip(4)));
+    }
+
     [Fact]
     public void A_path_in_the_log_is_short_and_on_one_line()
     {

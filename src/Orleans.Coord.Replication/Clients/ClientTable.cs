@@ -218,6 +218,15 @@ internal sealed class ClientTable(ReplicaCore core)
         UnfinishedBytes -= session.UnfinishedBytes;
         session.UnfinishedBytes = 0;
         Writes.Leave(session, core.Now.MonotonicMs);
+        for (int i = 0; i < session.Pending.Count; i++)
+        {
+            // Otherwise a client could hide a write from the audit log by hanging up.
+            if (session.Pending[i] is { Kind: PendingKind.Write } write)
+            {
+                AnsweredRequest.Tell(core, session, write, write.Body.Span, CoordErrorCode.ConnectionLoss);
+            }
+        }
+
         session.Abandon();
     }
 }

@@ -40,11 +40,17 @@ public readonly ref struct AnsweredRequest
     /// <summary>The operation's record.</summary>
     public required ReadOnlySpan<byte> Body { get; init; }
 
-    /// <summary>The code in the answer.</summary>
+    /// <summary>
+    /// The code in the answer. <see cref="CoordErrorCode.ConnectionLoss"/> for a write whose connection has ended
+    /// before it: the write may still be applied.
+    /// </summary>
     public required CoordErrorCode Code { get; init; }
 
     /// <summary>The entry of a write; 0 if the request needed none.</summary>
     public long Index { get; init; }
+
+    /// <summary>Whether a write with its number has run before. Then this one has not run.</summary>
+    public bool IsRepeat { get; init; }
 
     /// <summary>The answer to a write, without its header.</summary>
     public ReadOnlySpan<byte> Reply { get; init; }
@@ -73,6 +79,7 @@ public readonly ref struct AnsweredRequest
             Body = body,
             Code = code,
             Index = index,
+            IsRepeat = index > 0 && core.Result.Zxid != index,
             Reply = index > 0 ? core.Result.Body.Written : default,
             TraceParent = request.IsTraced
                 ? TracedRequest.ParentBefore(request.Frames.Bytes.Span, request.Offset) : default,

@@ -29,7 +29,7 @@ internal sealed class ReplicaListings(ReplicaPump pump)
             {
                 paths.AddRange(found.Paths);
                 bytes += found.Paths.Sum(static path => path.Length);
-                if (found.IsWhole)
+                if (found.IsWhole && bytes < CoordLimits.MaxReportBytes)
                 {
                     next++;
                     reports.Add(new SessionReport(found.Id, found.TimeoutMs, found.ExpiresAt, Sorted(paths)));

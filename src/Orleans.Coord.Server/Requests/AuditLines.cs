@@ -18,7 +18,7 @@ internal sealed class AuditLines
     // Callers beyond these are described anew.
     private const int MostCallers = 4096;
 
-    // A multi may have thousands of operations.
+    // A multi may have thousands of operations. Unless it has succeeded, each has a line of its own.
     private const int MostOperations = 1000;
 
     // Each line repeats the users' names, which a client chooses.
@@ -93,15 +93,23 @@ internal sealed class AuditLines
     {
         var reader = new JuteReader(request.Body);
         // Most writes of a busy silo are like the one before. The path is all that they add.
-        if (request.Code == CoordErrorCode.Ok && MayJoin(request, request.Op, NoType))
+        if (request.Code == CoordErrorCode.Ok && MayJoin(request, request.Op, NoType)
+            && new JuteReader(request.Body).ReadBuffer() is [(byte)'/', ..] path)
         {
-            Join(reader.ReadBuffer());
+            Join(path);
+            return;
+        }
+
+        if (request.IsRepeat)
+        {
+            // The answer belongs to the first write of this number, which may have had any other content.
+            Add(request, request.Op, default, request.Code);
             return;
         }
 
         OpCode op = RequestText.Unwrap(request.Op, ref reader);
         // If a multi is refused as a whole, none of its operations was tried.
-        if (op == OpCode.Multi && request.Code == CoordErrorCode.Ok)
+        if (op == OpCode.Multi && request.Code is CoordErrorCode.Ok or CoordErrorCode.ConnectionLoss)
         {
             AddMulti(request, reader.Rest);
         }
@@ -127,20 +135,30 @@ internal sealed class AuditLines
 
     private void AddMulti(in AnsweredRequest request, ReadOnlySpan<byte> body)
     {
-        CoordErrorCode code = OutcomeOfMulti(request.Reply);
+        CoordErrorCode code = request.Code == CoordErrorCode.Ok ? OutcomeOfMulti(request.Reply) : request.Code;
+        int left = code == CoordErrorCode.Ok ? CoordLimits.MaxWriteZnodes : MostOperations;
         var reader = new JuteReader(body);
-        for (int i = 0; i < MostOperations; i++)
+        while (true)
         {
-            OpCode op = MultiHeader.Read(ref reader);
-            if (reader.Failed || !Operation.Of(op).MayStandInMulti)
+            var op = (OpCode)reader.ReadInt();
+            bool isDone = reader.ReadBool();
+            reader.ReadInt();
+            if (isDone || reader.Failed || !Operation.Of(op).MayStandInMulti)
             {
                 return;
             }
 
-            ReadOnlySpan<byte> record = reader.Rest;
+            if (left == 0)
+            {
+                // One line stands for the rest.
+                Add(request, OpCode.Multi, default, code);
+                return;
+            }
+
             if (Operation.Of(op).Name != "CHEC")
             {
-                Add(request, op, record, code);
+                Add(request, op, reader.Rest, code);
+                left--;
             }
 
             if (!MultiHeader.Skip(op, ref reader))
@@ -180,7 +198,8 @@ internal sealed class AuditLines
             path = made.IsEmpty || made[0] != '/' ? path : made;
         }
 
-        bool mayShare = code == CoordErrorCode.Ok && path.Length > 0;
+        // A text that is not a path could pass for a field.
+        bool mayShare = code == CoordErrorCode.Ok && path is [(byte)'/', ..];
         if (mayShare && MayJoin(request, op, type))
         {
             Join(path);
@@ -240,6 +259,10 @@ internal sealed class AuditLines
         if (code == CoordErrorCode.Ok)
         {
             _text.WriteRaw("\tresult=success\n"u8);
+        }
+        else if (code == CoordErrorCode.ConnectionLoss)
+        {
+            _text.WriteRaw("\tresult=unknown\n"u8);
         }
         else
         {

@@ -85,7 +85,8 @@ internal sealed class RequestWitness(SlowRequests? slow, AuditLog? audit) : IReq
         audit?.Note(request);
         bool isTraced = !request.TraceParent.IsEmpty && RequestTraces.IsOn;
         long received = request.Frames.ReceivedAt;
-        if ((!isTraced && !MayBeSlow(received)) || received == 0 || request.Op == OpCode.Ping)
+        if ((!isTraced && !MayBeSlow(received)) || received == 0 || request.Op == OpCode.Ping
+            || request.Code == CoordErrorCode.ConnectionLoss)
         {
             return;
         }

@@ -1,0 +1,54 @@
+using Orleans.Coord.Jute;
+
+namespace Orleans.Coord.Replication.Tests;
+
+/// <summary>What the audit log learns of writes that are not simply answered.</summary>
+public sealed class WitnessTests : IRequestWitness
+{
+    private readonly List<(OpCode Op, CoordErrorCode Code, bool IsRepeat)> _seen = [];
+    private readonly TestSilo _silo;
+    private readonly TestClient _client;
+
+    public WitnessTests()
+    {
+        _silo = new TestSilo(TestSilo.DefaultOptions with { Witness = this });
+        _client = _silo.Join();
+    }
+
+    [Fact]
+    public void A_write_is_reported_although_its_client_hangs_up_before_the_answer()
+    {
+        _silo.AutoSync = false;
+        _client.AddCreate("/a");
+        _client.AddGet("/a");
+        _client.Send();
+        _silo.Turn(replica => replica.Disconnected(_client));
+        _silo.Sync();
+        Assert.Equal((OpCode.Create, CoordErrorCode.ConnectionLoss, false), Assert.Single(_seen));
+    }
+
+    [Fact]
+    public void A_number_that_comes_again_is_reported_as_a_repeat()
+    {
+        foreach (string path in (string[])["/first", "/other"])
+        {
+            _client.Add(OpCode.Numbered, w =>
+            {
+                w.WriteLong(1);
+                w.WriteLong(1);
+                w.WriteInt((int)OpCode.Create);
+                TestClient.WriteCreate(w, path);
+            });
+            _client.Send();
+        }
+
+        Assert.Equal([false, true], _seen.Select(static one => one.IsRepeat));
+    }
+
+    bool IRequestWitness.Wants(ClientFrames frames) => false;
+
+    void IRequestWitness.Answered(in AnsweredRequest request) =>
+        _seen.Add((request.Op, request.Code, request.IsRepeat));
+
+    void IRequestWitness.Expired(long sessionId) => Assert.Fail("No session expires here.");
+}

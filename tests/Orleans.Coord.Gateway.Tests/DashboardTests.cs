@@ -188,6 +188,20 @@ public sealed class DashboardTests
             (string)waiter["who"]!, (string)waiter["behind"]!, (string)waiter["session"]!));
     }
 
+    [Fact]
+    public async Task A_lock_with_a_very_long_path_is_only_counted()
+    {
+        const string Name = "0123456789abcdef0123456789abcdef__lock__0000000001";
+        string[] paths = [$"/l/{Name}", $"/{new string('<', 16_000)}/{Name}"];
+        var tree = new FakeTree();
+        Array.ForEach(paths, path => tree.Put(path, "holder"));
+        await using GatewayFixture gateway = await StartAsync(
+            FakeReport.Sample with { Sessions = [new(5, 10_000, null, paths)] }, tree: tree);
+        JsonNode answer = await ApiAsync(gateway, "locks");
+        Assert.Equal("/l", (string?)Assert.Single(answer["locks"]!.AsArray())!["path"]);
+        Assert.Equal(1, (int)answer["left_out"]!);
+    }
+
     [Theory]
     [InlineData("""{"action":"create","kind":"container"}""", OpCode.CreateContainer, 4, -1)]
     [InlineData("""{"action":"create","kind":"ttl","ttl_ms":60000,"sequential":true}""", OpCode.CreateTtl, 6, 60_000)]

@@ -12,6 +12,9 @@ namespace Orleans.Coord.Gateway;
 internal sealed class DashboardLocks(ITreeReader tree, TreeCaller caller, CancellationToken cancellationToken)
 {
     private const int MaxEphemerals = 5000;
+
+    // The answer names a path once for each waiter behind it, and JSON may need six bytes for a character.
+    private const int MaxPathCharacters = 512;
     private const int Batch = 100;
     private const int WhoCharacters = 60;
 
@@ -22,7 +25,8 @@ internal sealed class DashboardLocks(ITreeReader tree, TreeCaller caller, Cancel
     public async Task<JsonObject> ReadAsync(ServerStatistics? server)
     {
         string[] paths = [.. (server?.Sessions ?? []).SelectMany(static session => session.Ephemerals)];
-        if (server is null || await PeopleAsync([.. paths.Take(MaxEphemerals)]) is not { } people)
+        string[] chosen = [.. paths.Where(static path => path.Length <= MaxPathCharacters).Take(MaxEphemerals)];
+        if (server is null || await PeopleAsync(chosen) is not { } people)
         {
             return new JsonObject { ["error"] = DashboardJson.NotServed };
         }
@@ -32,7 +36,7 @@ internal sealed class DashboardLocks(ITreeReader tree, TreeCaller caller, Cancel
             .ToDictionary(static g => g.Key, static g => (IReadOnlyList<LockPerson>)[.. g], StringComparer.Ordinal);
         HashSet<string> present = await PresentAsync(byParent.Keys);
         return DashboardJson.Locks(
-            new LockClassifier(byParent, present.Contains).Classify(), Math.Max(0, paths.Length - MaxEphemerals));
+            new LockClassifier(byParent, present.Contains).Classify(), paths.Length - chosen.Length);
     }
 
     // Null while the replica does not serve.

@@ -58,7 +58,8 @@ public sealed class ZnodeSiloTableTests : IClassFixture<OneServer>
     private static Func<SiloTable, bool> Add(string name) => table =>
     {
         table.Version++;
-        table.Silos.Add(new SiloRow { Address = name, Name = name, Status = SiloStatus.Active });
+        table.Silos.Add(
+            new SiloRow { Address = $"127.0.0.1:11111@{table.Version}", Name = name, Status = SiloStatus.Active });
         return true;
     };
 }

@@ -146,8 +146,16 @@ public sealed class PeerPartsTests
         for (int i = 0; i < 1_000; i++)
         {
             byte[] bad = [.. Enumerable.Range(0, random.Below(20)).Select(_ => (byte)random.Below(256))];
-            bool isReport = bad.Length == 16 && bad[0] < 0x40 && bad[8] < 0x40;
-            Assert.Equal(isReport, reports.Take(PartsOfOne.Other, bad) is not null);
+            Assert.Null(reports.Take(PartsOfOne.Other, bad));
+        }
+
+        long lastMs = DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
+        foreach ((long index, long ms, bool isReport) in (ReadOnlySpan<(long, long, bool)>)
+            [(0, 0, true), (1, lastMs, true), (1, lastMs + 1, false), (1, -1, false), (long.MaxValue / 2, 1, false)])
+        {
+            bytes.Clear();
+            CommitReports.Write(bytes, new LogIndex(index), ms);
+            Assert.Equal(isReport, reports.Take(PartsOfOne.Other, bytes.WrittenSpan) is not null);
         }
     }
 

@@ -64,9 +64,9 @@ public sealed class ZnodeGrainTests(TestGrid grid)
     public async Task Large_answers_follow_each_other()
     {
         byte[] data = new byte[900_000];
-        await Znode(0, "/large").CreateAsync(data);
-        IZnodeGrain znode = grid.Client.GetGrain<IZnodeGrain>("/large");
-        ZnodeValue[] values = await Task.WhenAll(Enumerable.Range(0, 20).Select(_ => znode.GetAsync(0)));
+        long created = (await Znode(0, "/large-answers").CreateAsync(data)).Zxid;
+        IZnodeGrain znode = grid.Client.GetGrain<IZnodeGrain>("/large-answers");
+        ZnodeValue[] values = await Task.WhenAll(Enumerable.Range(0, 20).Select(_ => znode.GetAsync(created)));
         Assert.All(values, value => Assert.Equal(data.Length, value.Data.Length));
         await znode.DeleteAsync();
     }

@@ -62,6 +62,9 @@ public ref struct JuteReader(ReadOnlySpan<byte> bytes)
         NumChildren: ReadInt(),
         Pzxid: ReadLong());
 
+    /// <summary>Reads so many bytes, which have no length before them. A negative number fails.</summary>
+    public ReadOnlySpan<byte> ReadRaw(int count) => Take(count);
+
     /// <summary>Reads a length and that many bytes. Null (length −1) reads as empty.</summary>
     public ReadOnlySpan<byte> ReadBuffer() => ReadBuffer(out _);
 
@@ -105,7 +108,7 @@ public ref struct JuteReader(ReadOnlySpan<byte> bytes)
 
     private ReadOnlySpan<byte> Take(int count)
     {
-        if (count > _bytes.Length - _position)
+        if ((uint)count > (uint)(_bytes.Length - _position))
         {
             Failed = true;
             _position = _bytes.Length;

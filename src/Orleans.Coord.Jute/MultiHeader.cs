@@ -26,6 +26,15 @@ public static class MultiHeader
         return (OpCode)code;
     }
 
+    /// <summary>Reads the header of the next operation. Returns false at the end, or if the bytes end before.</summary>
+    public static bool TryReadNext(ref JuteReader reader, out OpCode op)
+    {
+        op = (OpCode)reader.ReadInt();
+        bool done = reader.ReadBool();
+        reader.ReadInt();
+        return !done && !reader.Failed;
+    }
+
     /// <summary>
     /// Skips the record after an operation's header. Returns false if a multi may not contain the operation, or if it
     /// has no path.

@@ -138,16 +138,8 @@ internal sealed class AuditLines
         CoordErrorCode code = request.Code == CoordErrorCode.Ok ? OutcomeOfMulti(request.Reply) : request.Code;
         int left = code == CoordErrorCode.Ok ? CoordLimits.MaxWriteZnodes : MostOperations;
         var reader = new JuteReader(body);
-        while (true)
+        while (MultiHeader.TryReadNext(ref reader, out OpCode op) && Operation.Of(op).MayStandInMulti)
         {
-            var op = (OpCode)reader.ReadInt();
-            bool isDone = reader.ReadBool();
-            reader.ReadInt();
-            if (isDone || reader.Failed || !Operation.Of(op).MayStandInMulti)
-            {
-                return;
-            }
-
             if (left == 0)
             {
                 // One line stands for the rest.

@@ -33,7 +33,7 @@ internal readonly struct ReadRecords(ReadOnlyMemory<byte> bytes)
     public bool TryReadHeader(ref int at, out OpCode op)
     {
         var reader = new JuteReader(bytes.Span[at..]);
-        bool more = MultiFormat.NextHeader(ref reader, out op);
+        bool more = MultiHeader.TryReadNext(ref reader, out op);
         at += reader.Position;
         return more;
     }

@@ -13,15 +13,6 @@ internal static class MultiFormat
     /// <summary>Whether the whole body can be read and has only reads.</summary>
     public static bool IsMultiOfReads(ReadOnlySpan<byte> body) => IsMulti(body, reads: true);
 
-    /// <summary>Reads the next header. Returns false at the end.</summary>
-    public static bool NextHeader(ref JuteReader reader, out OpCode op)
-    {
-        op = (OpCode)reader.ReadInt();
-        bool done = reader.ReadBool();
-        reader.ReadInt();
-        return !done && !reader.Failed;
-    }
-
     public static void WriteHeader(JuteWriter output, OpCode op) => WriteHeader(output, (int)op, done: false, 0);
 
     public static void WriteError(JuteWriter output, CoordErrorCode code)
@@ -42,7 +33,7 @@ internal static class MultiFormat
     private static bool IsMulti(ReadOnlySpan<byte> body, bool reads)
     {
         var reader = new JuteReader(body);
-        while (NextHeader(ref reader, out OpCode op))
+        while (MultiHeader.TryReadNext(ref reader, out OpCode op))
         {
             Operation operation = Operation.Of(op);
             bool mayStand = reads ? operation.MayStandInMultiRead : operation.MayStandInMulti;

@@ -16,7 +16,7 @@ internal sealed class MultiWrites(TreeCore core, ZnodeCreation creation, ZnodeWr
         core.Tree.BeginUndoable();
         var reader = new JuteReader(command.Body);
         int operations = 0;
-        while (MultiFormat.NextHeader(ref reader, out OpCode op))
+        while (MultiHeader.TryReadNext(ref reader, out OpCode op))
         {
             operations++;
             CoordErrorCode code = HasRoomToAnswer(command, body)
@@ -64,7 +64,7 @@ internal sealed class MultiWrites(TreeCore core, ZnodeCreation creation, ZnodeWr
     private static int CountRest(ref JuteReader reader)
     {
         int rest = 0;
-        while (MultiFormat.NextHeader(ref reader, out OpCode op))
+        while (MultiHeader.TryReadNext(ref reader, out OpCode op))
         {
             MultiHeader.Skip(op, ref reader);
             rest++;

@@ -22,7 +22,7 @@ public static class WriteShape
         }
 
         bool frees = false;
-        while (MultiFormat.NextHeader(ref reader, out OpCode part))
+        while (MultiHeader.TryReadNext(ref reader, out OpCode part))
         {
             if (Operation.Of(part).Creates || part == OpCode.SetData)
             {
@@ -58,7 +58,7 @@ public static class WriteShape
             return false;
         }
 
-        while (MultiFormat.NextHeader(ref reader, out OpCode part))
+        while (MultiHeader.TryReadNext(ref reader, out OpCode part))
         {
             if (ReadsEphemeral(part, ref reader, inMulti: true))
             {
@@ -86,7 +86,7 @@ public static class WriteShape
         }
 
         (long names, long bytes) = (0, 0);
-        while (names <= CoordLimits.MaxMultiNames && MultiFormat.NextHeader(ref reader, out OpCode part))
+        while (names <= CoordLimits.MaxMultiNames && MultiHeader.TryReadNext(ref reader, out OpCode part))
         {
             ReadOnlySpan<byte> path = new JuteReader(reader.Rest).ReadString();
             names += Math.Max(LeastNames, path.Count((byte)'/'));
@@ -133,7 +133,7 @@ public static class WriteShape
             int judgement = identityBytes / OrdinaryIdentityBytes;
 
             // What weighs more is heavy, however much it is.
-            while (weight <= CoordLimits.HeavyWriteZnodes && MultiFormat.NextHeader(ref reader, out OpCode part))
+            while (weight <= CoordLimits.HeavyWriteZnodes && MultiHeader.TryReadNext(ref reader, out OpCode part))
             {
                 weight += WeighPart(tree, watches, part, reader) + WeighNames(reader) + judgement;
                 mayRemove = Math.Min(mayRemove + LimitOf(part, reader), LeastOfUndoneRemoval);

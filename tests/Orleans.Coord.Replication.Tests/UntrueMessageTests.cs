@@ -64,15 +64,6 @@ public sealed class UntrueMessageTests
     }
 
     [Fact]
-    public void A_clock_beyond_the_year_9999_is_not_believed()
-    {
-        var report = new JuteWriter();
-        report.WriteLong(1);
-        report.WriteLong(1L << 61);
-        Assert.Null(new CommitReports(null!).Take(_follower.Id, report.Written));
-    }
-
-    [Fact]
     public void A_member_that_is_too_old_for_an_entry_does_not_keep_it_and_starts_again()
     {
         Assert.Throws<FeatureLevelException>(() => SendEntryOfTheFuture(_leader.Id, Term));

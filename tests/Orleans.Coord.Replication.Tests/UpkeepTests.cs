@@ -173,6 +173,27 @@ public sealed class UpkeepTests
     }
 
     [Fact]
+    public void A_snapshot_keeps_up_with_a_log_that_grows_quickly()
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { SnapshotSliceZnodes = 2 });
+        TestClient client = silo.Join();
+        for (int i = 0; i < 1_000; i++)
+        {
+            client.AddCreate("/n" + i, "value");
+        }
+
+        client.Send();
+        silo.Turn(replica => replica.SnapshotSoon());
+        Assert.NotNull(silo.Replica.Machine.RunningSnapshot);
+
+        // No time passes.
+        client.AddSet("/n0", new string('x', 150_000));
+        client.Send();
+        Assert.Null(silo.Replica.Machine.RunningSnapshot);
+        Assert.NotNull(silo.Store.Latest);
+    }
+
+    [Fact]
     public void Below_the_disk_reserve_writes_are_refused_and_deletes_reads_and_goodbyes_pass()
     {
         var silo = new TestSilo();

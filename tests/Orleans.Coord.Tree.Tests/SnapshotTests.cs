@@ -13,10 +13,13 @@ public sealed class SnapshotTests
     [InlineData(6)]
     [InlineData(7)]
     [InlineData(8)]
-    public void A_snapshot_is_exact_at_its_beginning_whatever_happens_meanwhile(ulong seed)
+    [InlineData(9, FeatureLevels.Packed - 1)]
+    [InlineData(10, FeatureLevels.Packed - 1)]
+    public void A_snapshot_is_exact_at_its_beginning_whatever_happens_meanwhile(
+        ulong seed, byte level = FeatureLevels.Newest)
     {
         var script = new Script(seed, withQuotas: true) { WithNumbers = true };
-        var grid = new Harness();
+        var grid = new Harness { Level = level };
         for (int round = 0; round < 8; round++)
         {
             Run(script, grid, 100 + script.Below(200));
@@ -157,10 +160,42 @@ public sealed class SnapshotTests
         Assert.Equal(snapshot.Digest, CoordStateMachine.Restore(chunks).Digest);
     }
 
-    [Fact]
-    public void Bytes_that_are_cut_or_changed_anywhere_are_refused_and_never_crash()
+    [Theory]
+    [InlineData(FeatureLevels.Packed - 1, 89)]
+    [InlineData(FeatureLevels.Packed, 21)]
+    public void Records_are_packed_once_all_members_can_read_them(byte level, int recordBytes)
     {
-        var grid = new Harness();
+        var grid = new Harness { Level = level, Time = 1_800_000_000_000 };
+        grid.Open(7);
+        grid.Create("/a", session: 7);
+        int before = Harness.Finish(grid.Machine.BeginSnapshot()).Sum(chunk => chunk.Length);
+        grid.Create("/b", data: "data", session: 7);
+        int after = Harness.Finish(grid.Machine.BeginSnapshot()).Sum(chunk => chunk.Length);
+        Assert.Equal(recordBytes + "b".Length + "data".Length, after - before);
+    }
+
+    [Theory]
+    [InlineData(0, 1)]
+    [InlineData(127, 1)]
+    [InlineData(128, 2)]
+    [InlineData(long.MaxValue, 9)]
+    [InlineData(-1, 10)]
+    [InlineData(long.MinValue, 10)]
+    public void A_packed_number_comes_back(long number, int bytes)
+    {
+        Span<byte> packed = stackalloc byte[PackedNumbers.MaxBytes];
+        int length = 0;
+        packed.Pack(ref length, number);
+        var reader = new JuteReader(packed[..length]);
+        Assert.Equal((bytes, number, bytes), (length, reader.ReadPacked(), reader.Position));
+    }
+
+    [Theory]
+    [InlineData(FeatureLevels.Packed - 1)]
+    [InlineData(FeatureLevels.Newest)]
+    public void Bytes_that_are_cut_or_changed_anywhere_are_refused_and_never_crash(byte level)
+    {
+        var grid = new Harness { Level = level };
         grid.Open(7);
         grid.Create("/a", data: null, acl: Acl.ReadOnly);
         grid.Create("/e", flags: 1, session: 7);

@@ -17,6 +17,9 @@ internal sealed class SnapshotDuty(
     private const int UnhurriedSlices = 100;
     private const int LongestMs = 60_000;
 
+    // But it keeps up with the log, because the disk holds what is written meanwhile, and a start must read it.
+    private const int LogBytesPerZnode = 128;
+
     // A snapshot makes the next start quicker, so a silo takes one when it has time. After five seconds without writes,
     // half of the usual amount of log is enough, after ten a third, and so on. An eighth is the least.
     private const int QuietMs = 5_000;
@@ -81,7 +84,9 @@ internal sealed class SnapshotDuty(
         {
             int slices = core.Machine.ZnodeCount / core.Options.SnapshotSliceZnodes;
             int perMs = 1 + (slices / LongestMs);
-            return core.IsDiskLow ? long.MaxValue : UnhurriedSlices + ((core.Now.MonotonicMs - _begunMs) * perMs);
+            long byTime = (core.Now.MonotonicMs - _begunMs) * perMs;
+            long byLog = _bytesSinceSnapshot / LogBytesPerZnode / core.Options.SnapshotSliceZnodes;
+            return core.IsDiskLow ? long.MaxValue : UnhurriedSlices + Math.Max(byTime, byLog);
         }
     }
 

@@ -55,6 +55,9 @@ public static class FeatureLevels
     /// </summary>
     public const byte Lists = 9;
 
+    /// <summary>Snapshots store the numbers of a znode in fewer bytes. Entries do the same as before.</summary>
+    public const byte Packed = 10;
+
     /// <summary>The newest level that this version knows.</summary>
-    public const byte Newest = Lists;
+    public const byte Newest = Packed;
 }

@@ -19,6 +19,7 @@ internal enum SnapshotGroup : byte
     Results = 6,
     RemovedMembers = 7,
     FeatureLevel = 8,
+    PackedZnodes = 9,
 }
 
 /// <summary>

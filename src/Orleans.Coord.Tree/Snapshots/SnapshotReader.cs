@@ -118,6 +118,11 @@ internal sealed class SnapshotReader
             case SnapshotGroup.Znodes:
                 AddZnode(ZnodeRecord.Read(ref reader), reader.Failed);
                 break;
+            case SnapshotGroup.PackedZnodes:
+                // Members of an older version would refuse what this one takes.
+                Require(FeatureLevel >= FeatureLevels.Packed, "its feature level has no packed znodes");
+                AddZnode(ZnodeRecord.ReadPacked(ref reader), reader.Failed);
+                break;
             case SnapshotGroup.RemovedMembers:
                 RemovedMembers = reader.ReadBuffer().ToArray();
                 break;

@@ -8,54 +8,133 @@ namespace Orleans.Coord.Tree;
 /// </summary>
 internal readonly ref struct ZnodeRecord
 {
-    /// <summary>The minimum length of a record, in bytes.</summary>
-    public const int MinBytes = 89;
+    private const int PackedCount = 16;
 
-    private ZnodeRecord(ref JuteReader reader)
-    {
-        Slot = reader.ReadInt();
-        ParentSlot = reader.ReadInt();
-        ChildCount = reader.ReadInt();
-        var kind = (ZnodeKind)reader.ReadByte();
-        AclId = reader.ReadLong();
-        Fields = new ZnodeFields
-        {
-            Kind = kind,
-            OwnerOrTtl = reader.ReadLong(),
-            Czxid = reader.ReadLong(),
-            Mzxid = reader.ReadLong(),
-            Pzxid = reader.ReadLong(),
-            Ctime = reader.ReadLong(),
-            Mtime = reader.ReadLong(),
-            Version = reader.ReadInt(),
-            Aversion = reader.ReadInt(),
-            CreatedChildren = reader.ReadInt(),
-        };
-        Name = reader.ReadBuffer();
-        ReadOnlySpan<byte> data = reader.ReadBuffer(out bool isNull);
-        Data = new ZnodeData(data, isNull);
-    }
-
-    public int Slot { get; }
+    public int Slot { get; private init; }
 
     /// <summary>−1 for the root.</summary>
-    public int ParentSlot { get; }
+    public int ParentSlot { get; private init; }
 
-    public int ChildCount { get; }
+    public int ChildCount { get; private init; }
 
-    public long AclId { get; }
+    public long AclId { get; private init; }
 
-    public ZnodeFields Fields { get; }
+    public ZnodeFields Fields { get; private init; }
 
-    public ReadOnlySpan<byte> Name { get; }
+    public ReadOnlySpan<byte> Name { get; private init; }
 
-    public ZnodeData Data { get; }
+    public ZnodeData Data { get; private init; }
 
-    public static ZnodeRecord Read(ref JuteReader reader) => new(ref reader);
+    /// <summary>Reads a record of <see cref="SnapshotGroup.Znodes"/>.</summary>
+    public static ZnodeRecord Read(scoped ref JuteReader reader)
+    {
+        (int slot, int parent, int children) = (reader.ReadInt(), reader.ReadInt(), reader.ReadInt());
+        var kind = (ZnodeKind)reader.ReadByte();
+        return new ZnodeRecord
+        {
+            Slot = slot,
+            ParentSlot = parent,
+            ChildCount = children,
+            AclId = reader.ReadLong(),
+            Fields = new ZnodeFields
+            {
+                Kind = kind,
+                OwnerOrTtl = reader.ReadLong(),
+                Czxid = reader.ReadLong(),
+                Mzxid = reader.ReadLong(),
+                Pzxid = reader.ReadLong(),
+                Ctime = reader.ReadLong(),
+                Mtime = reader.ReadLong(),
+                Version = reader.ReadInt(),
+                Aversion = reader.ReadInt(),
+                CreatedChildren = reader.ReadInt(),
+            },
+            Name = reader.ReadBuffer(),
+            Data = new ZnodeData(reader.ReadBuffer(out bool isNull), isNull),
+        };
+    }
 
-    /// <summary>Writes a znode's record.</summary>
+    /// <summary>Reads a record of <see cref="SnapshotGroup.PackedZnodes"/>.</summary>
+    public static ZnodeRecord ReadPacked(scoped ref JuteReader reader)
+    {
+        (long czxid, long ctime) = (reader.ReadPacked(), reader.ReadPacked());
+        (int nameBytes, int dataBytes) = ((int)reader.ReadPacked(), (int)reader.ReadPacked() - 1);
+        return new ZnodeRecord
+        {
+            Slot = (int)reader.ReadPacked(),
+            ParentSlot = (int)reader.ReadPacked() - 1,
+            ChildCount = (int)reader.ReadPacked(),
+            AclId = reader.ReadPacked(),
+            Fields = new ZnodeFields
+            {
+                Kind = (ZnodeKind)reader.ReadPacked(),
+                OwnerOrTtl = reader.ReadPacked(),
+                Czxid = czxid,
+                Mzxid = czxid + reader.ReadPacked(),
+                Pzxid = czxid + reader.ReadPacked(),
+                Ctime = ctime,
+                Mtime = ctime + reader.ReadPacked(),
+                Version = (int)reader.ReadPacked(),
+                Aversion = (int)reader.ReadPacked(),
+                CreatedChildren = (int)reader.ReadPacked(),
+            },
+            Name = reader.ReadRaw(nameBytes),
+            Data = dataBytes == -1 ? new ZnodeData(default, true) : new ZnodeData(reader.ReadRaw(dataBytes), false),
+        };
+    }
+
+    /// <summary>Writes a znode's record for one of the two groups of znodes.</summary>
     /// <returns>The record's last bytes if they are not in the znode's cell: the data. They never change.</returns>
-    public static ReadOnlyMemory<byte> Write(Znode node, JuteWriter output)
+    public static ReadOnlyMemory<byte> Write(Znode node, SnapshotGroup group, JuteWriter output)
+    {
+        ZnodeData data = node.Data;
+        int dataBytes = data.IsNull ? -1 : data.Length;
+        if (group == SnapshotGroup.PackedZnodes)
+        {
+            WritePackedHead(node, dataBytes, output);
+        }
+        else
+        {
+            WriteHead(node, dataBytes, output);
+        }
+
+        if (dataBytes > ZnodeLayout.MaxBodyBytes)
+        {
+            return node.Store.LargeBodyOf(node.Slot)!.Data;
+        }
+
+        output.WriteRaw(data.Bytes);
+        return default;
+    }
+
+    // Later zxids and times are stored as differences, which are 0 for a znode that has never changed.
+    private static void WritePackedHead(Znode node, int dataBytes, JuteWriter output)
+    {
+        ZnodeFields fields = node.Fields;
+        ReadOnlySpan<byte> name = node.Name;
+        Span<byte> head = stackalloc byte[PackedCount * PackedNumbers.MaxBytes];
+        int length = 0;
+        head.Pack(ref length, fields.Czxid);
+        head.Pack(ref length, fields.Ctime);
+        head.Pack(ref length, name.Length);
+        head.Pack(ref length, dataBytes + 1);
+        head.Pack(ref length, node.Slot);
+        head.Pack(ref length, (node.Parent?.Slot ?? -1) + 1);
+        head.Pack(ref length, node.ChildCount);
+        head.Pack(ref length, node.Acl.Id);
+        head.Pack(ref length, (byte)fields.Kind);
+        head.Pack(ref length, fields.OwnerOrTtl);
+        head.Pack(ref length, fields.Mzxid - fields.Czxid);
+        head.Pack(ref length, fields.Pzxid - fields.Czxid);
+        head.Pack(ref length, fields.Mtime - fields.Ctime);
+        head.Pack(ref length, fields.Version);
+        head.Pack(ref length, fields.Aversion);
+        head.Pack(ref length, fields.CreatedChildren);
+        output.WriteRaw(head[..length]);
+        output.WriteRaw(name);
+    }
+
+    private static void WriteHead(Znode node, int dataBytes, JuteWriter output)
     {
         ZnodeFields fields = node.Fields;
         output.WriteInt(node.Slot);
@@ -73,15 +152,7 @@ internal readonly ref struct ZnodeRecord
         output.WriteInt(fields.Aversion);
         output.WriteInt(fields.CreatedChildren);
         output.WriteBuffer(node.Name);
-        ZnodeData data = node.Data;
-        if (data.Length > ZnodeLayout.MaxBodyBytes)
-        {
-            output.WriteInt(data.Length);
-            return node.Store.LargeBodyOf(node.Slot)!.Data;
-        }
-
-        output.WriteBufferOrNull(data.Bytes, data.IsNull);
-        return default;
+        output.WriteInt(dataBytes);
     }
 }
 

@@ -60,6 +60,9 @@ public sealed class TreeSnapshot
     /// </summary>
     internal uint Mark { get; }
 
+    private SnapshotGroup ZnodeGroup =>
+        _level >= FeatureLevels.Packed ? SnapshotGroup.PackedZnodes : SnapshotGroup.Znodes;
+
     private bool IsAllWritten => _nextAcl == _acls.Length
         && _nextSession == _sessions.Length
         && _nextSlot == _highWater
@@ -124,7 +127,7 @@ public sealed class TreeSnapshot
         {
             Invariant.Check(!IsFinished);
             _record.Clear(SliceBytes);
-            ReadOnlyMemory<byte> rest = ZnodeRecord.Write(node, _record);
+            ReadOnlyMemory<byte> rest = ZnodeRecord.Write(node, ZnodeGroup, _record);
             _asideZnodes.Enqueue((_record.Written.ToArray(), rest));
         }
     }
@@ -251,7 +254,7 @@ public sealed class TreeSnapshot
 
     private void WriteAside(JuteWriter chunk, ref int left)
     {
-        int group = SnapshotFormat.BeginGroup(chunk, SnapshotGroup.Znodes);
+        int group = SnapshotFormat.BeginGroup(chunk, ZnodeGroup);
         int before = _savedZnodes;
         while (HasRoom(chunk, left) && _asideZnodes.TryDequeue(out (byte[] Record, ReadOnlyMemory<byte> Data) aside))
         {
@@ -268,7 +271,7 @@ public sealed class TreeSnapshot
     {
         // Empty and saved slots cost time too, although they make no records.
         const int LooksPerRecord = 16;
-        int group = SnapshotFormat.BeginGroup(chunk, SnapshotGroup.Znodes);
+        int group = SnapshotFormat.BeginGroup(chunk, ZnodeGroup);
         int before = _savedZnodes;
         int end = (int)Math.Min(_highWater, _nextSlot + ((long)left * LooksPerRecord));
         while (_nextSlot < end && HasRoom(chunk, left))
@@ -276,7 +279,7 @@ public sealed class TreeSnapshot
             int slot = _nextSlot++;
             if (_machine.Tree[slot] is { } node && TrySave(slot))
             {
-                EndRecord(chunk, ZnodeRecord.Write(node, chunk));
+                EndRecord(chunk, ZnodeRecord.Write(node, ZnodeGroup, chunk));
                 _savedZnodes++;
                 left--;
             }

@@ -35,6 +35,16 @@ public sealed partial class SettingsTests
         Assert.Equal(SettingsPage.Text(), page);
     }
 
+    [Fact]
+    public void A_password_in_the_place_of_a_digest_is_refused_and_not_shown()
+    {
+        string message = Assert.Throws<StartupException>(
+            () => SettingsLoader.Bind(Configuration("SuperDigest", "hunter2"))).Message;
+
+        Assert.Contains("SuperDigest", message, StringComparison.Ordinal);
+        Assert.DoesNotContain("hunter2", message, StringComparison.Ordinal);
+    }
+
     [Theory]
     [MemberData(nameof(SettingsOfOneHost))]
     public void A_setting_that_the_chosen_host_does_not_use_stops_the_start(string name, string value)

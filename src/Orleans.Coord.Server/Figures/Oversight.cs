@@ -44,6 +44,9 @@ internal sealed class Oversight : IAsyncDisposable
     /// <summary>Asks the replica whose clocks are far off, and by how many milliseconds.</summary>
     public Func<Task<IReadOnlyList<(ReplicaId Member, long OffsetMs)>>>? ClocksFarOff { get; init; }
 
+    /// <summary>Other work that is due once a second.</summary>
+    public Action? EachSecond { get; init; }
+
     /// <summary>Starts to check once a second.</summary>
     public void Start() => _looking = RunAsync();
 
@@ -89,6 +92,7 @@ internal sealed class Oversight : IAsyncDisposable
                 long begun = _time.GetTimestamp();
                 await timer.WaitForNextTickAsync(_stop.Token);
                 HasWaited(_time.GetElapsedTime(begun));
+                EachSecond?.Invoke();
             }
         }
         catch (Exception e) when (e is OperationCanceledException or Replication.StorageException)

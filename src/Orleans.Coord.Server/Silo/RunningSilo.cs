@@ -105,7 +105,8 @@ internal sealed class RunningSilo : IAsyncDisposable
             replica.Archiver = backups is null ? null : Archiver.Start(
                 replica, snapshots!, backups, settings.Backup, loggers.CreateLogger("Orleans.Coord.Backup"));
             return new RunningSilo(
-                host, replica, gateway, memory, Watch(settings, replica, storage, loggers), environment, folder);
+                host, replica, gateway, memory, Watch(settings, replica, storage, loggers, environment.IsEmbedded),
+                environment, folder);
         }
         catch
         {
@@ -223,13 +224,15 @@ internal sealed class RunningSilo : IAsyncDisposable
     }
 
     private static Oversight Watch(
-        CoordSettings settings, ReplicaHost replica, ReplicaStorage storage, ILoggerFactory loggers)
+        CoordSettings settings, ReplicaHost replica, ReplicaStorage storage, ILoggerFactory loggers, bool isEmbedded)
     {
         var oversight = new Oversight(
             loggers.CreateLogger("Orleans.Coord.Replica"), replica.Meters, storage.Path,
             () => StorageFigures.Certificates(settings), TimeProvider.System)
         {
             ClocksFarOff = () => replica.AskAsync(WrongClocksToReport),
+            // An application's heap is its own business.
+            EachSecond = isEmbedded ? null : HeapTrimmer.OfProcess().PassSecond,
         };
         oversight.Start();
         return oversight;

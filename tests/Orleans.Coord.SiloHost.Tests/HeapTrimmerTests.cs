@@ -1,0 +1,38 @@
+namespace Orleans.Coord.SiloHost.Tests;
+
+public sealed class HeapTrimmerTests
+{
+    private readonly HeapTrimmer _trimmer;
+    private long _mebibytes;
+    private int _collections;
+
+    public HeapTrimmerTests() => _trimmer = new HeapTrimmer(() => _mebibytes << 20, () => _collections++);
+
+    [Fact]
+    public void A_small_heap_is_left_alone() => Assert.Equal(0, CollectionsIn(seconds: 3_600, mebibytes: 100));
+
+    [Fact]
+    public void A_burst_is_collected_until_its_memory_is_free_and_no_longer()
+    {
+        Assert.Equal(8, CollectionsIn(seconds: 10, mebibytes: 900));
+        Assert.Equal(8, CollectionsIn(seconds: 3_600, mebibytes: 20));
+    }
+
+    [Fact]
+    public void A_large_heap_that_does_not_change_is_collected_twice_a_minute()
+    {
+        CollectionsIn(seconds: 60, mebibytes: 2_000);
+        Assert.Equal(20, CollectionsIn(seconds: 600, mebibytes: 2_050));
+    }
+
+    private int CollectionsIn(int seconds, int mebibytes)
+    {
+        (_mebibytes, _collections) = (mebibytes, 0);
+        for (int i = 0; i < seconds; i++)
+        {
+            _trimmer.PassSecond();
+        }
+
+        return _collections;
+    }
+}

@@ -263,6 +263,7 @@ internal sealed class OrleansHost : ISiloHost
             .Configure<StatelessWorkerOptions>(options => options.RemoveIdleWorkers = false)
             // Orleans reserves 20 MiB for the addresses of a million grains. Here only callers of sessions have some.
             .Configure<GrainDirectoryOptions>(options => options.CacheSize = CachedAddresses)
+            .AddIncomingGrainCallFilter(new ManagementGuard(_replicas.Refusals))
             .UseCoordMembershipTimings(homes)
             .AddCoordGrains(_replicas, homes));
         builder.UseOrleans(UseClustering);

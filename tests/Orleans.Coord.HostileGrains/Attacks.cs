@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Orleans.Coord.Grains;
+using Orleans.Core.Internal;
 
 namespace Orleans.Coord.HostileGrains;
 
@@ -257,6 +258,22 @@ internal sealed class Attacks(IGrainFactory grains, TimeSpan time)
 
             await grains.GetGrain<IZnodeGrain>("/").GetAsync(0);
         });
+    }
+
+    /// <summary>Orleans' own ways to list grains, end them, and stop the silo for a collection.</summary>
+    public async Task<Tally> Management()
+    {
+        var tally = new Tally();
+        IManagementGrain silos = grains.GetGrain<IManagementGrain>(0);
+        SiloAddress[] all = [.. (await silos.GetHosts()).Keys];
+        Func<Task>[] calls =
+        [
+            () => silos.GetDetailedGrainStatistics(), () => silos.ForceGarbageCollection(all),
+            () => silos.ForceActivationCollection(TimeSpan.FromTicks(1)),
+            () => grains.GetGrain<IZnodeGrain>("/").Cast<IGrainManagementExtension>().DeactivateOnIdle().AsTask(),
+        ];
+        await Task.WhenAll(calls.Select(tally.CountAsync));
+        return tally;
     }
 
     // A znode that is not there may be watched, for as long as one likes.

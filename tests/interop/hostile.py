@@ -889,7 +889,8 @@ def call_grains(cluster, *names):
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     assert done.returncode == 0, done.stdout[-3000:]
     count = done.stdout.count(" ms in ")
-    assert count >= (len(names) or 14), done.stdout
+    assert count >= (len(names) or 15), done.stdout
+    assert "Management:" not in done.stdout or "Management: 4 UnauthorizedAccessException" in done.stdout, done.stdout
     return f"{count} attacks"
 
 
@@ -936,6 +937,18 @@ def orleans_clients_that_do_not_read():
 def orleans_floods():
     """an Orleans client floods a silo with calls, large writes and sessions: no call of another client is refused"""
     return beside_orleans_attacks(30, "Flood", "LargeWrites", "LargeLists", "Subtrees", "Sessions")[1]
+
+
+def memory_after_a_burst():
+    """a silo that is quiet after a burst gives its memory back"""
+    group = Group("one silo", servers.silos(1), long=True)
+    with group.running():
+        before = group.resident_mib()
+        attack_kept_results(group)
+        burst = group.resident_mib()
+        # The tree's history and the buffers of large requests stay.
+        suite.eventually(lambda: group.resident_mib() < before + 350, f"less than {before + 350} MiB")
+        return f"{before} MiB before, {burst} MiB in the burst, {group.resident_mib()} MiB afterwards"
 
 
 def test_words_for_strangers():
@@ -1105,7 +1118,7 @@ def main():
         suite.run_tests(report, options.match, [through_orleans, orleans_clients_that_do_not_read, orleans_floods,
                                                 large_writes_on_one_silo, large_writes, large_writes_on_silos,
                                                 without_orleans, few_descriptors_in_groups,
-                                                removed_directory_in_groups])
+                                                removed_directory_in_groups, memory_after_a_burst])
     suite.run_tests(report, options.match, suite.tests_of(sys.modules[__name__], options.long))
     sys.exit(report.finish())
 

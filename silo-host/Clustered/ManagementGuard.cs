@@ -1,0 +1,34 @@
+using Orleans.Coord.Grains;
+using Orleans.Core.Internal;
+
+namespace Orleans.Coord.SiloHost.Clustered;
+
+/// <summary>
+/// Keeps Orleans clients from managing the silo. Orleans lets every client list all grains with their keys, end them,
+/// and stop the process for garbage collections. Clients may still ask for the silos and their counters.
+/// </summary>
+/// <param name="refusals">Counts the refused calls.</param>
+internal sealed class ManagementGuard(GrainRefusals refusals) : IIncomingGrainCallFilter
+{
+    public Task Invoke(IIncomingGrainCallContext context)
+    {
+        if (!IsManagement(context) || context.SourceId is not { } caller || !caller.IsClient())
+        {
+            return context.Invoke();
+        }
+
+        refusals.Add();
+        throw new UnauthorizedAccessException(
+            $"A silo of Orleans.Coord does not let clients call {context.MethodName}. Use `coord sessions`, or the "
+            + "admin port.");
+    }
+
+    private static bool IsManagement(IIncomingGrainCallContext call)
+    {
+        Type target = call.Request.GetInterfaceType();
+        return target == typeof(IGrainManagementExtension)
+            || (target == typeof(IManagementGrain) && call.MethodName is not (
+                nameof(IManagementGrain.GetHosts) or nameof(IManagementGrain.GetDetailedHosts)
+                or nameof(IManagementGrain.GetRuntimeStatistics) or nameof(IManagementGrain.GetTotalActivationCount)));
+    }
+}

@@ -69,6 +69,10 @@ SUITES = {
 ORLEANS = [name for name, (_, _, *options) in SUITES.items() if "--orleans" in options]
 # As many run at a time: most of them wait more than they work.
 AT_ONCE = 4
+LONG_AT_ONCE = 3
+# With `--long` these have the machine to themselves. They measure, or they build and so change the others' programs.
+ALONE = {"hostile", "crowds", "floods", "neighbours", "import", "packages", "shipping", "production", "kubernetes",
+         "site"}
 # Only with `--long`, or when named.
 LONG_ONLY = {"others", "applications", "upgrade", "shipping", "kubernetes", "production", "site", "packages", "samples",
              "dashboard", "operating", "recovery", "backup", "chaos", "diskless", "dotnet-orleans", "kazoo-orleans",
@@ -181,6 +185,17 @@ def _signal(process, how):
         pass
 
 
+def run_all(commands, long):
+    """The counts of all suites, and how long each one took."""
+    alone = [command for command in commands if long and command[0] in ALONE]
+    together = [command for command in commands if command not in alone]
+    if long:
+        together.sort(key=lambda command: -command[1])
+    shared, single = Lanes(1 if len(together) <= 1 else LONG_AT_ONCE if long else AT_ONCE), Lanes(1)
+    counts = [sum(both) for both in zip(shared.run(together), single.run(alone))]
+    return counts, shared.took | single.took
+
+
 def main():
     parser = argparse.ArgumentParser(prog="run", description=__doc__)
     parser.add_argument("--server", choices=servers.KINDS, default="coord")
@@ -212,13 +227,11 @@ def main():
         if each not in left_out:
             commands.append((each, minutes, program, *common, "--match", only.get(each, ""), *own,
                              *(LONGER.get(each, []) if options.long else [])))
-    # What `--long` measures should have the machine to itself.
-    lanes = Lanes(1 if options.long or len(commands) == 1 else AT_ONCE)
-    passed, failed, skipped = lanes.run(commands)
+    (passed, failed, skipped), took = run_all(commands, options.long)
     print("seconds (of a processor): " + ", ".join(
         f"{each} {seconds:.0f} ({used:.0f})"
-        for each, (seconds, used) in sorted(lanes.took.items(), key=lambda entry: -entry[1][0]))
-        + f"; in all ({sum(used for _, used in lanes.took.values()):.0f})")
+        for each, (seconds, used) in sorted(took.items(), key=lambda entry: -entry[1][0]))
+        + f"; in all ({sum(used for _, used in took.values()):.0f})")
     print(suite.summary(passed, failed, skipped + len(left_out)))
     sys.exit(1 if failed or not passed else 0)
 

@@ -78,6 +78,10 @@ public sealed class SeedTests(ITestOutputHelper output)
     public void Healing_frees_a_full_disk_that_an_old_copy_had_replaced() => Assert.Null(SimRun.Once(1838).Failure);
 
     [Fact]
+    public void A_hostile_client_reaches_the_limit_on_events_as_the_only_watcher_of_its_member() =>
+        Assert.Null(SimRun.Once(46, hostile: true).Failure);
+
+    [Fact]
     public void Different_seeds_run_differently() =>
         Assert.NotEqual(Hash(1), Hash(2));
 

@@ -301,7 +301,8 @@ public sealed record SimOptions
         Faults = Bug.InReplica(),
         EntryLimits = Hostiles > 0 ? TinyLimits : null,
         AlwaysPrefetch = true,
-        MaxEntryEvents = Hostiles > 0 ? 15 : null,
+        // A session that is a member's only watcher may have one more, and a write has at most 16.
+        MaxEntryEvents = Hostiles > 0 ? 14 : null,
         ApplyWork = Hostiles > 0 ? TinyApplyWork : long.MaxValue,
         TurnWork = Hostiles > 0 ? TinyTurnWork : ReadBudget.DefaultTurnWork,
         MaxReplyBytes = Hostiles > 0 ? TinyReplyBytes : 64 << 20,

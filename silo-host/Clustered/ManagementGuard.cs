@@ -1,5 +1,6 @@
 using Orleans.Coord.Grains;
 using Orleans.Core.Internal;
+using Orleans.Serialization.Invocation;
 
 namespace Orleans.Coord.SiloHost.Clustered;
 
@@ -17,10 +18,12 @@ internal sealed class ManagementGuard(GrainRefusals refusals) : IIncomingGrainCa
             return context.Invoke();
         }
 
+        // Not thrown, because thousands of exceptions would take much time.
         refusals.Add();
-        throw new UnauthorizedAccessException(
+        context.Response = Response.FromException(new UnauthorizedAccessException(
             $"A silo of Orleans.Coord does not let clients call {context.MethodName}. Use `coord sessions`, or the "
-            + "admin port.");
+            + "admin port."));
+        return Task.CompletedTask;
     }
 
     private static bool IsManagement(IIncomingGrainCallContext call)

@@ -155,16 +155,7 @@ public sealed class UpkeepTests
     [Fact]
     public void A_snapshot_of_a_large_tree_leaves_time_for_clients()
     {
-        var silo = new TestSilo(TestSilo.DefaultOptions with { SnapshotSliceZnodes = 2 });
-        TestClient client = silo.Join();
-        for (int i = 0; i < 1_000; i++)
-        {
-            client.AddCreate("/n" + i, "value");
-        }
-
-        client.Send();
-        silo.Turn(replica => replica.SnapshotSoon());
-        Assert.NotNull(silo.Replica.Machine.RunningSnapshot);
+        (TestSilo silo, _) = InALongSnapshot();
         Assert.Equal(1, silo.Replica.TicksUntilDue(100));
 
         silo.Pass(2_000);
@@ -175,16 +166,7 @@ public sealed class UpkeepTests
     [Fact]
     public void A_snapshot_keeps_up_with_a_log_that_grows_quickly()
     {
-        var silo = new TestSilo(TestSilo.DefaultOptions with { SnapshotSliceZnodes = 2 });
-        TestClient client = silo.Join();
-        for (int i = 0; i < 1_000; i++)
-        {
-            client.AddCreate("/n" + i, "value");
-        }
-
-        client.Send();
-        silo.Turn(replica => replica.SnapshotSoon());
-        Assert.NotNull(silo.Replica.Machine.RunningSnapshot);
+        (TestSilo silo, TestClient client) = InALongSnapshot();
 
         // No time passes.
         client.AddSet("/n0", new string('x', 150_000));
@@ -413,4 +395,19 @@ public sealed class UpkeepTests
 
     private static void AddContainer(TestClient client, string path) =>
         client.Add(OpCode.CreateContainer, w => TestClient.WriteCreate(w, path, mode: 4));
+
+    private static (TestSilo, TestClient) InALongSnapshot()
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { SnapshotSliceZnodes = 2 });
+        TestClient client = silo.Join();
+        for (int i = 0; i < 1_000; i++)
+        {
+            client.AddCreate("/n" + i, "value");
+        }
+
+        client.Send();
+        silo.Turn(replica => replica.SnapshotSoon());
+        Assert.NotNull(silo.Replica.Machine.RunningSnapshot);
+        return (silo, client);
+    }
 }

@@ -6,7 +6,7 @@ namespace Orleans.Coord.SiloHost.Clustered;
 
 /// <summary>
 /// Keeps Orleans clients from managing the silo. Orleans lets every client list all grains with their keys, end them,
-/// and stop the process for garbage collections. Clients may still ask for the silos and their counters.
+/// and stop the process for garbage collections. Clients may still list the silos and count the grains.
 /// </summary>
 /// <param name="refusals">Counts the refused calls.</param>
 internal sealed class ManagementGuard(GrainRefusals refusals) : IIncomingGrainCallFilter
@@ -18,20 +18,21 @@ internal sealed class ManagementGuard(GrainRefusals refusals) : IIncomingGrainCa
             return context.Invoke();
         }
 
-        // Not thrown, because thousands of exceptions would take much time.
         refusals.Add();
+        // Not thrown, because thousands of exceptions would take much time.
         context.Response = Response.FromException(new UnauthorizedAccessException(
             $"A silo of Orleans.Coord does not let clients call {context.MethodName}. Use `coord sessions`, or the "
             + "admin port."));
         return Task.CompletedTask;
     }
 
+    // GetRuntimeStatistics is refused too, because its caller chooses how many silos it calls, and at which addresses.
     private static bool IsManagement(IIncomingGrainCallContext call)
     {
         Type target = call.Request.GetInterfaceType();
         return target == typeof(IGrainManagementExtension)
             || (target == typeof(IManagementGrain) && call.MethodName is not (
                 nameof(IManagementGrain.GetHosts) or nameof(IManagementGrain.GetDetailedHosts)
-                or nameof(IManagementGrain.GetRuntimeStatistics) or nameof(IManagementGrain.GetTotalActivationCount)));
+                or nameof(IManagementGrain.GetTotalActivationCount)));
     }
 }

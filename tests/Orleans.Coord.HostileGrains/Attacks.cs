@@ -269,11 +269,25 @@ internal sealed class Attacks(IGrainFactory grains, TimeSpan time)
         Func<Task>[] calls =
         [
             () => silos.GetDetailedGrainStatistics(), () => silos.ForceGarbageCollection(all),
-            () => silos.ForceActivationCollection(TimeSpan.FromTicks(1)),
+            () => silos.ForceActivationCollection(TimeSpan.FromTicks(1)), () => silos.GetRuntimeStatistics(all),
             () => grains.GetGrain<IZnodeGrain>("/").Cast<IGrainManagementExtension>().DeactivateOnIdle().AsTask(),
         ];
-        await Task.WhenAll(calls.Select(tally.CountAsync));
+        await Task.WhenAll(calls.Select(call => tally.CountAsync(() => MustBeRefusedAsync(call))));
         return tally;
+
+        static async Task MustBeRefusedAsync(Func<Task> call)
+        {
+            try
+            {
+                await call();
+            }
+            catch (UnauthorizedAccessException)
+            {
+                return;
+            }
+
+            throw new InvalidOperationException("The silo let a client manage it.");
+        }
     }
 
     // A znode that is not there may be watched, for as long as one likes.

@@ -28,7 +28,7 @@ internal sealed class Tally
         }
         catch (Exception e)
             when (e is ReplicaRefusedException or OrleansException or OperationCanceledException or TimeoutException
-                or UnauthorizedAccessException || e.GetType() == typeof(ArgumentException))
+                || e.GetType() == typeof(ArgumentException))
         {
             end = e.GetType().Name;
         }

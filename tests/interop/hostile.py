@@ -890,7 +890,6 @@ def call_grains(cluster, *names):
     assert done.returncode == 0, done.stdout[-3000:]
     count = done.stdout.count(" ms in ")
     assert count >= (len(names) or 15), done.stdout
-    assert "Management:" not in done.stdout or "Management: 4 UnauthorizedAccessException" in done.stdout, done.stdout
     return f"{count} attacks"
 
 

@@ -62,7 +62,7 @@ public ref struct JuteReader(ReadOnlySpan<byte> bytes)
         NumChildren: ReadInt(),
         Pzxid: ReadLong());
 
-    /// <summary>Reads so many bytes, which have no length before them. A negative number fails.</summary>
+    /// <summary>Reads bytes that have no length prefix. A negative count fails.</summary>
     public ReadOnlySpan<byte> ReadRaw(int count) => Take(count);
 
     /// <summary>Reads a length and that many bytes. Null (length −1) reads as empty.</summary>

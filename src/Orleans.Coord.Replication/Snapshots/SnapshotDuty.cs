@@ -17,7 +17,7 @@ internal sealed class SnapshotDuty(
     private const int UnhurriedSlices = 100;
     private const int LongestMs = 60_000;
 
-    // But it keeps up with the log, because the disk holds what is written meanwhile, and a start must read it.
+    // A snapshot speeds up when the log grows quickly, because that log takes disk space and slows the next start.
     private const int LogBytesPerZnode = 128;
 
     // A snapshot makes the next start quicker, so a silo takes one when it has time. After five seconds without writes,

@@ -13,7 +13,7 @@ internal static class PackedNumbers
     private const int BitsPerByte = 7;
     private const byte More = 1 << BitsPerByte;
 
-    /// <summary>Writes a number at <paramref name="length"/>, and adds its bytes to that.</summary>
+    /// <summary>Writes a number at <paramref name="length"/>, and advances that position.</summary>
     public static void Pack(this Span<byte> output, ref int length, long number)
     {
         ulong rest = (ulong)number;

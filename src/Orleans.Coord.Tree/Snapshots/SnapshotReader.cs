@@ -119,8 +119,8 @@ internal sealed class SnapshotReader
                 AddZnode(ZnodeRecord.Read(ref reader), reader.Failed);
                 break;
             case SnapshotGroup.PackedZnodes:
-                // Members of an older version would refuse what this one takes.
-                Require(FeatureLevel >= FeatureLevels.Packed, "its feature level has no packed znodes");
+                // All members must judge a snapshot alike, and older versions cannot read this group.
+                Require(FeatureLevel >= FeatureLevels.Packed, "its feature level is too low for packed znodes");
                 AddZnode(ZnodeRecord.ReadPacked(ref reader), reader.Failed);
                 break;
             case SnapshotGroup.RemovedMembers:

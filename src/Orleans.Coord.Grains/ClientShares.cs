@@ -27,7 +27,7 @@ internal sealed class ClientShares(CallMemory calls, GrainRefusals refusals)
     // Orleans does not send answers to calls that are older.
     private const int MaxAgeMs = 30_000;
 
-    private readonly Lock _lock = new();
+    // This is the lock too. A finalizer takes it, and a `Lock` may already be finalized once its silo is gone.
     private readonly Dictionary<(GrainId Client, Lane Lane), Share> _shares = [];
     private readonly ConditionalWeakTable<object, Unwritten> _unwritten = [];
 
@@ -124,7 +124,7 @@ internal sealed class ClientShares(CallMemory calls, GrainRefusals refusals)
     private async ValueTask<Turn?> EnterAsync((GrainId Client, Lane Lane) key, int expected, int requestBytes)
     {
         Turn turn;
-        lock (_lock)
+        lock (_shares)
         {
             long now = Environment.TickCount64;
             if (!_shares.TryGetValue(key, out Share? share) || now - share.ProgressMs > MaxAgeMs)
@@ -158,7 +158,7 @@ internal sealed class ClientShares(CallMemory calls, GrainRefusals refusals)
 
     private void Leave(Share share, int bytes)
     {
-        lock (_lock)
+        lock (_shares)
         {
             long now = Environment.TickCount64;
             share.Bytes -= bytes;

@@ -128,8 +128,6 @@ public sealed class ZnodeWatchTests(TestGrid grid)
         Assert.Equal(seen, (await changes.NextAsync()).Zxid);
         ValueTask<bool> next = changes.MoveNextAsync();
         await ForgetHistoryAsync();
-        // One of the silo's own reads tells the stream how far it is; else that is done once a second.
-        await Znode(0, "/quiet").GetAsync();
         seen = (await Znode(1, "/quiet").SetAsync([])).Mzxid;
         Assert.True(await next.AsTask().Soon());
         Assert.Equal(seen, changes.Current.Zxid);

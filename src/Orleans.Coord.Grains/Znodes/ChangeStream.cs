@@ -76,8 +76,7 @@ internal sealed class ChangeStream(SiloSession session, string path, ZnodeScope 
         }
     }
 
-    // The connection has reported everything that the newest reply before the first event had seen. So this never asks
-    // for anything older, however much others write.
+    // This never asks for changes from before the stream's first new event, however much others write.
     private async Task<ZnodeChange[]> ReadAsync(SiloConnection connection)
     {
         Answer answer = await connection.AskAsync(ZnodeRequest.Changes(path, scope, _since));

@@ -187,11 +187,12 @@ internal sealed class SiloConnection : IOutputSink
         {
             reader.ReadInt();
             reader.ReadInt();
+            _signals.Told(zxid - 1);
             _signals.Fired(reader.ReadText());
             return;
         }
 
-        _signals.Replied(zxid);
+        _signals.Told(zxid);
         if (code is CoordErrorCode.AuthFailed or CoordErrorCode.SessionClosedRequireSaslAuth)
         {
             // The connection ends after this reply.

@@ -9,7 +9,7 @@ internal sealed class SiloSession : IDisposable
     private const int WantedTimeoutMs = 30_000;
     private const int BeatsPerTimeout = 4;
 
-    // Streams of changes use it to learn how far they are. The history holds more than anybody writes in this time.
+    // Silent streams of changes learn this often how far they are, so they need little history on a new connection.
     private const int WatchedPeriodMs = 1_000;
 
     // Limits what refused credentials may cost: each attempt puts a session into the log.

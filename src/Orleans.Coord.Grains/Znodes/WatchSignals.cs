@@ -7,9 +7,9 @@ namespace Orleans.Coord.Grains.Znodes;
 /// everything. The replica's turns report what they send, in order, and streams of changes wait for it.
 /// </summary>
 /// <remarks>
-/// An event has no zxid of its own here. But a reply has one, and it comes after all events up to that zxid. So a
-/// stream without an event has missed nothing up to the newest reply. Without this rule, a stream that was silent for
-/// long would ask for changes that the history no longer has.
+/// A reply comes after all events up to its zxid, and an event after all events of earlier writes. So a stream has
+/// missed nothing before its first event. Without this rule, a silent stream would ask for changes that others' writes
+/// have pushed out of the history.
 /// </remarks>
 internal sealed class WatchSignals
 {
@@ -70,8 +70,8 @@ internal sealed class WatchSignals
         }
     }
 
-    /// <summary>Notes a reply that has seen everything up to a zxid.</summary>
-    public void Replied(long zxid)
+    /// <summary>Notes that all events up to a zxid have come.</summary>
+    public void Told(long zxid)
     {
         lock (_lock)
         {

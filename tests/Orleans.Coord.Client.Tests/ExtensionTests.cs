@@ -230,6 +230,54 @@ public sealed class ExtensionTests
     }
 
     [Fact]
+    public async Task A_quiet_stream_of_changes_does_not_ask_for_its_quiet_time()
+    {
+        using var server = new FakeServer();
+        await using CoordClient client = server.NewClient();
+        await using IAsyncEnumerator<WatchEvent> changes = client.WatchSinceAsync("/a", 10).GetAsyncEnumerator();
+        Task<bool> next = changes.MoveNextAsync().AsTask();
+        using (FakeConnection first = await server.WelcomeAsync(extensions: All))
+        {
+            await first.ReplyAsync(await first.ExpectAsync(OpCode.AddWatch), 15, writer => writer.WriteInt(0));
+            await AnswerAsync(first, await AskedAsync(first, since: 10), upTo: 20);
+            await first.SendEventAsync(WatchEventKind.Created, "/a/b", zxid: 1_000);
+            FakeRequest request = await AskedAsync(first, since: 999);
+
+            // The stream is busy, so these two wait together. It must ask from the first one.
+            await first.SendEventAsync(WatchEventKind.Created, "/a/c", zxid: 2_000);
+            await first.SendEventAsync(WatchEventKind.Created, "/a/d", zxid: 3_000);
+            await AnswerAsync(first, request, upTo: 1_000);
+            await AnswerAsync(first, await AskedAsync(first, since: 1_999), upTo: 3_000);
+
+            client.Session.Beat(HeartbeatThread.NowMs + 20_001);
+            await first.ReplyAsync(await first.NextOrPingAsync(), 4_000);
+        }
+
+        using FakeConnection second = await server.AcceptAsync();
+        await second.SendWelcomeAsync(60_000, FakeServer.SessionId);
+        await second.TellExtensionsAsync(All, zxid: 5_000);
+        await second.ReplyAsync(await second.ExpectAsync(OpCode.SetWatches2), 5_000);
+        await second.ReplyAsync(await AskedAsync(second, since: 4_000), CoordErrorCode.HistoryLost);
+        await Assert.ThrowsAsync<HistoryLostException>(() => next.Soon());
+
+        static async Task<FakeRequest> AskedAsync(FakeConnection connection, long since)
+        {
+            FakeRequest request = await connection.ExpectAsync(OpCode.GetChanges);
+            var reader = new JuteReader(request.Body);
+            Assert.Equal(("/a", 1, since), (reader.ReadText(), reader.ReadInt(), reader.ReadLong()));
+            return request;
+        }
+
+        static Task AnswerAsync(FakeConnection connection, FakeRequest request, long upTo) =>
+            connection.ReplyAsync(request, upTo, writer =>
+            {
+                writer.WriteInt(0);
+                writer.WriteLong(upTo);
+                writer.WriteBool(false);
+            });
+    }
+
+    [Fact]
     public async Task ZooKeeper_is_not_asked_for_changes()
     {
         using var server = new FakeServer();

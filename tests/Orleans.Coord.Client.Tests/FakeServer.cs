@@ -129,12 +129,13 @@ internal sealed class FakeConnection(Socket socket) : IDisposable
 
     public Task ReplyAsync(FakeRequest request, CoordErrorCode code) => SendAsync(request.Xid, 1, code, null);
 
-    public Task SendEventAsync(WatchEventKind kind, string path) => SendAsync(-1, -1, CoordErrorCode.Ok, writer =>
-    {
-        writer.WriteInt((int)kind);
-        writer.WriteInt(3);
-        writer.WriteString(path);
-    });
+    public Task SendEventAsync(WatchEventKind kind, string path, long zxid = -1) =>
+        SendAsync(-1, zxid, CoordErrorCode.Ok, writer =>
+        {
+            writer.WriteInt((int)kind);
+            writer.WriteInt(3);
+            writer.WriteString(path);
+        });
 
     public Task SendWelcomeAsync(int timeoutMs, long sessionId)
     {
@@ -148,13 +149,13 @@ internal sealed class FakeConnection(Socket socket) : IDisposable
     }
 
     /// <summary>Answers the client's look for extensions as ZooKeeper does, or with the text.</summary>
-    public async Task TellExtensionsAsync(string? extensions = null)
+    public async Task TellExtensionsAsync(string? extensions = null, long zxid = 0)
     {
         FakeRequest look = await ExpectAsync(OpCode.GetData);
         Assert.Equal("/zookeeper/coord", look.Path);
         await (extensions is null
             ? ReplyAsync(look, CoordErrorCode.NoNode)
-            : ReplyAsync(look, 0, writer =>
+            : ReplyAsync(look, zxid, writer =>
             {
                 writer.WriteString(extensions);
                 writer.WriteStat(default);

@@ -39,6 +39,30 @@ public sealed class WatchTests
     }
 
     [Fact]
+    public async Task A_connection_that_ends_before_it_has_set_the_watches_hides_no_change()
+    {
+        using var server = new FakeServer();
+        await using CoordClient client = server.NewClient();
+        using (FakeConnection first = await server.WelcomeAsync())
+        {
+            Task<Watched<ZnodeData?>> get = client.GetAndWatchAsync("/d");
+            await first.ReplyAsync(await first.ExpectAsync(OpCode.GetData), 30, Data("1"));
+            await get.Soon();
+        }
+
+        using (FakeConnection second = await server.AcceptAsync())
+        {
+            await second.SendWelcomeAsync(60_000, FakeServer.SessionId);
+            await second.TellExtensionsAsync("orleans.coord 1\n", zxid: 50);
+            await second.ExpectAsync(OpCode.SetWatches);
+        }
+
+        using FakeConnection third = await server.WelcomeAsync();
+        Assert.Equal(50, third.Connect.LastZxidSeen);
+        Assert.Equal("30|/d||", Describe(await third.ExpectAsync(OpCode.SetWatches)));
+    }
+
+    [Fact]
     public async Task A_read_that_finds_nothing_leaves_no_watch_behind()
     {
         using var server = new FakeServer();

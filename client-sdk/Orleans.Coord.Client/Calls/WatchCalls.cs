@@ -207,8 +207,8 @@ internal sealed class WatchCalls(Calls calls)
         WatchScope scope,
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        int capacity = calls.Session.Options.WatchBufferCapacity;
-        await foreach (WatchEvent what in SignalsAsync(path, scope, capacity, cancellationToken).ConfigureAwait(false))
+        var buffer = new WatchBuffer(path, calls.Root, calls.Session.Options.WatchBufferCapacity);
+        await foreach (WatchEvent what in SignalsAsync(path, scope, buffer, cancellationToken).ConfigureAwait(false))
         {
             yield return what;
         }
@@ -222,8 +222,11 @@ internal sealed class WatchCalls(Calls calls)
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         // One waiting signal is enough: it stands for everything that happened before it is taken.
-        await foreach (WatchEvent _ in SignalsAsync(path, scope, capacity: 1, cancellationToken).ConfigureAwait(false))
+        var buffer = new WatchBuffer(path, calls.Root, capacity: 1);
+        await foreach (WatchEvent _ in SignalsAsync(path, scope, buffer, cancellationToken).ConfigureAwait(false))
         {
+            // Others' writes may have pushed the quiet time out of the history, and nothing of it is needed.
+            sinceZxid = Math.Max(sinceZxid, buffer.QuietUntil);
             bool more = true;
             while (more)
             {
@@ -286,10 +289,9 @@ internal sealed class WatchCalls(Calls calls)
     }
 
     private async IAsyncEnumerable<WatchEvent> SignalsAsync(
-        string path, WatchScope scope, int capacity, [EnumeratorCancellation] CancellationToken cancellationToken)
+        string path, WatchScope scope, WatchBuffer buffer, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         string serverPath = calls.Root.ToServer(path);
-        var buffer = new WatchBuffer(path, calls.Root, capacity);
         Task<CoordResult<Nothing>>? queued = null;
         calls.Session.Watches.AddStream(
             scope, serverPath, buffer, () => queued = SendAddWatch(serverPath, scope, buffer));

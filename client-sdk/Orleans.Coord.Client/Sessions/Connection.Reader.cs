@@ -149,11 +149,18 @@ internal sealed partial class Connection
                 break;
             case PingXid:
                 _session.Confirm(Interlocked.Exchange(ref _pingSentAtMs, 0));
+                if (Has(ServerExtensions.ChangeHistory))
+                {
+                    // So a client that only waits needs little history after a reconnect.
+                    _session.Watches.NoteReply(zxid);
+                }
+
                 break;
             default:
                 if (xid > 0)
                 {
                     _session.NoteZxid(zxid);
+                    _session.Watches.NoteReply(zxid);
                 }
 
                 TakeAnswer(xid, code, ref reader);

@@ -194,7 +194,7 @@ internal sealed partial class Session
         foreach (WatchPaths portion in Watches.Snapshot())
         {
             armed.Add(portion);
-            preamble.Enqueue(new Request<SetWatchesOperation, Nothing>(new(LastZxid, portion))
+            preamble.Enqueue(new Request<SetWatchesOperation, Nothing>(new(Watches.ToldUpTo, portion))
             {
                 Answered = (code, _) => Watches.Rearmed(portion, code),
             });

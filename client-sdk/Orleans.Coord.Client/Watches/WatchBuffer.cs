@@ -15,11 +15,18 @@ internal sealed class WatchBuffer(string path, Chroot root, int capacity)
         new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite, SingleReader = true });
 
     private Exception? _error;
+    private long _quietUntil;
 
     /// <summary>
     /// Whether the server has the watch. If so, a new connection sets it again; otherwise its own request does.
     /// </summary>
     public bool IsArmed { get; private set; }
+
+    /// <summary>
+    /// For a consumer that catches up after every event: up to this zxid, nothing happened between the event that it
+    /// has just taken and the one before. 0 if that is not known.
+    /// </summary>
+    public long QuietUntil { get; private set; }
 
     /// <summary>Marks the watch as active, because the server has confirmed it.</summary>
     public void Arm()
@@ -27,6 +34,7 @@ internal sealed class WatchBuffer(string path, Chroot root, int capacity)
         lock (_gate)
         {
             IsArmed = true;
+            _quietUntil = 0;
             ReplaceByResync();
         }
 
@@ -39,6 +47,7 @@ internal sealed class WatchBuffer(string path, Chroot root, int capacity)
         var what = new WatchEvent(kind, root.ToClient(serverPath), zxid);
         lock (_gate)
         {
+            NoteQuiet(zxid - 1);
             if (_events.Count == capacity)
             {
                 // The resync covers this event too, because the consumer reads the znodes after it.
@@ -53,10 +62,12 @@ internal sealed class WatchBuffer(string path, Chroot root, int capacity)
         _signal.Writer.TryWrite(true);
     }
 
-    public void Resync()
+    /// <summary>Says that events after a zxid may be missing.</summary>
+    public void Resync(long toldUpTo)
     {
         lock (_gate)
         {
+            NoteQuiet(toldUpTo);
             ReplaceByResync();
         }
 
@@ -90,6 +101,15 @@ internal sealed class WatchBuffer(string path, Chroot root, int capacity)
         }
     }
 
+    // Only the first event that waits ends a quiet time.
+    private void NoteQuiet(long until)
+    {
+        if (_events.Count == 0)
+        {
+            _quietUntil = Math.Max(0, until);
+        }
+    }
+
     // A consumer that reads again does not need the earlier events.
     private void ReplaceByResync()
     {
@@ -103,6 +123,7 @@ internal sealed class WatchBuffer(string path, Chroot root, int capacity)
         {
             if (_events.TryDequeue(out what))
             {
+                QuietUntil = _quietUntil;
                 return true;
             }
 

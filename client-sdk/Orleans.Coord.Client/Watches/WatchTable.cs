@@ -13,6 +13,25 @@ internal sealed class WatchTable
     private readonly Dictionary<(OneShotKind Kind, string Path), OneShot> _oneShots = [];
     private readonly Dictionary<(WatchScope Scope, string Path), List<WatchBuffer>> _streams = [];
     private Exception? _dead;
+    private long _toldUpTo;
+
+    // The requests that set watches again on this connection and have no answer yet.
+    private int _rearming;
+
+    /// <summary>The server has sent all events up to this zxid. A new connection asks for the later ones.</summary>
+    public long ToldUpTo => Volatile.Read(ref _toldUpTo);
+
+    /// <summary>
+    /// Notes a reply, which comes after all events up to its zxid. But it says nothing about watches that this
+    /// connection has not set yet. Only the connection's reader calls this.
+    /// </summary>
+    public void NoteReply(long zxid)
+    {
+        if (zxid > ToldUpTo && Volatile.Read(ref _rearming) == 0)
+        {
+            Volatile.Write(ref _toldUpTo, zxid);
+        }
+    }
 
     /// <summary>
     /// Adds a one-shot watch that the server has just confirmed. The task completes when the watch fires.
@@ -157,6 +176,8 @@ internal sealed class WatchTable
                 WatchPaths portion = Portion(portions);
                 portion.Add(scope == WatchScope.Znode ? portion.Persistent : portion.Recursive, path);
             }
+
+            _rearming = portions.Count;
         }
 
         return portions;
@@ -171,6 +192,7 @@ internal sealed class WatchTable
         {
             portion.Persistent.ForEach(path => Rearmed(WatchScope.Znode, path, code));
             portion.Recursive.ForEach(path => Rearmed(WatchScope.Subtree, path, code));
+            _rearming--;
         }
     }
 
@@ -208,7 +230,7 @@ internal sealed class WatchTable
 
         if (code == CoordErrorCode.Ok)
         {
-            buffers.ForEach(static buffer => buffer.Resync());
+            buffers.ForEach(buffer => buffer.Resync(ToldUpTo));
             return;
         }
 

@@ -175,6 +175,39 @@ public sealed class HeavyWriteTests
         Assert.All(greedy, client => Assert.Equal(4, Enumerable.Range(0, 4).Count(_ => client.Next().Zxid > 0)));
     }
 
+    [Theory]
+    [InlineData(20, 20)]
+    [InlineData(100, 32)]
+    [InlineData(1_000, 1)]
+    public void A_short_burst_passes_a_flood_together_and_a_long_one_does_not(int sent, int passing)
+    {
+        var silo = new TestSilo();
+        TestClient[] greedy = [.. Enumerable.Range(0, 400).Select(_ => silo.Join())];
+        TestClient other = silo.Join();
+        silo.AutoSync = false;
+        foreach (TestClient client in greedy)
+        {
+            for (int i = 0; i < 4; i++)
+            {
+                client.AddSet("/", new string('x', 3_900));
+            }
+
+            client.Send();
+        }
+
+        long flooded = silo.Replica.Raft.Log.LastIndex.Value;
+        for (int i = 0; i < sent; i++)
+        {
+            other.AddSet("/", "x");
+        }
+
+        other.Send();
+        Assert.Equal(passing, silo.Replica.Raft.Log.LastIndex.Value - flooded);
+        silo.AutoSync = true;
+        silo.Sync();
+        Assert.Equal(sent, Enumerable.Range(0, sent).Count(_ => other.Next().Zxid > 0));
+    }
+
     [Fact]
     public void Who_hangs_up_gets_no_more_small_writes_past_the_others()
     {

@@ -186,6 +186,12 @@ def small_writes(client):
     return [zkwire.put("/small", bytes(4000))] * 100
 
 
+@flood("writes of a byte", connections=500)
+def tiny_writes(client):
+    ensure(client, "/tiny")
+    return [zkwire.put("/tiny", b"x")] * 100
+
+
 @flood("reads of a megabyte", connections=300)
 def large_reads(client):
     ensure(client, "/large-read", bytes(1_000_000))

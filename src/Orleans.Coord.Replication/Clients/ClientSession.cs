@@ -174,4 +174,7 @@ internal struct NextWrite
 
     /// <summary>A numbered write up to this number repeats one that this connection has sent to the log.</summary>
     public long RepeatsUpTo;
+
+    /// <summary>How many more writes belong to the short burst that the session sent when it was idle.</summary>
+    public int BurstLeft;
 }

@@ -80,6 +80,7 @@ internal sealed class RequestServer(
             return;
         }
 
+        SessionWrites.NoteBurst(session, frames.Bytes.Length);
         if (budget.IsCrowded)
         {
             session.Backlog.Add(frames);

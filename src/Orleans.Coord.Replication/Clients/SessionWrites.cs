@@ -24,6 +24,10 @@ internal sealed class SessionWrites(
     // Even if there is no room, a session that has nothing under way may send a write of this size.
     private const int TinyBytes = 1024;
 
+    // An idle session that sends no more than this at once is not part of a flood.
+    private const int BurstBytes = 8 << 10;
+    private const int BurstWrites = 32;
+
     // Each session may keep a result of this size, however many all keep.
     private const int SmallResultBytes = 4096;
 
@@ -34,6 +38,15 @@ internal sealed class SessionWrites(
 
     /// <summary>The session whose write of several znodes passes next; null if none waits.</summary>
     public ClientSession? NextInLine => _line.FindNext();
+
+    /// <summary>Requests of this many bytes have come, and none of the session waits before them.</summary>
+    public static void NoteBurst(ClientSession session, int bytes)
+    {
+        if (session.Pending.Count == 0)
+        {
+            session.NextWrite.BurstLeft = bytes <= BurstBytes ? BurstWrites : 0;
+        }
+    }
 
     /// <summary>
     /// Whether a write has to wait for others. The caller asks again in every turn. The write is weighed when it
@@ -113,9 +126,13 @@ internal sealed class SessionWrites(
     private bool MustWaitForRoom(ClientSession session, int bytes) =>
         !HasRoom(session, bytes) && (session.PendingWrites > 0 || bytes > TinyBytes);
 
-    // Sessions that send one write after the other have room of their own. The others cannot use it up.
     private bool HasRoom(ClientSession session, int bytes) => !core.IsPaused
-        && table.Writes.Bytes + bytes <= Share(CoordLimits.MaxPendingWriteBytes) * (session.PendingWrites == 0 ? 2 : 1);
+        && table.Writes.Bytes + bytes <= Share(CoordLimits.MaxPendingWriteBytes) * RoomsOf(session, bytes);
+
+    // Sessions that send one write after the other have room of their own, and so have short bursts of tiny writes. A
+    // flood cannot use it up.
+    private static int RoomsOf(ClientSession session, int bytes) =>
+        session.NextWrite.BurstLeft > 0 && bytes <= TinyBytes ? 3 : session.PendingWrites == 0 ? 2 : 1;
 
     // The writes of all members wait for each other. After a pause, clients begin with few writes, so that the member
     // that asked for it does not fall behind again.
@@ -176,6 +193,7 @@ internal sealed class SessionWrites(
         int bytes = BytesOf(session, body);
         request.Bytes = session.NextWrite.Znodes == 1 && HasRoom(session, bytes) ? bytes : 0;
         (session.NextWrite.Znodes, session.NextWrite.ReadsBefore) = (0, default);
+        session.NextWrite.BurstLeft = Math.Max(0, session.NextWrite.BurstLeft - 1);
         return true;
     }
 

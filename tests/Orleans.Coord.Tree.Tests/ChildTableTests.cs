@@ -242,16 +242,98 @@ public sealed class ChildTableTests
         Assert.InRange(table.Places, 1, 10);
     }
 
-    private static long BytesForDeletions(int lists)
+    [Fact]
+    public void A_table_moves_long_names_without_reading_or_copying_them()
+    {
+        const int NameBytes = 16_000;
+        ChildTable table = NewTable();
+        table.HasLongNames = true;
+        byte[][] names =
+            [.. Enumerable.Range(0, 600).Select(i => Encoding.ASCII.GetBytes($"{i}".PadLeft(NameBytes, 'n')))];
+        int[] slots = [.. names.Select(NewChild)];
+        long before = GC.GetAllocatedBytesForCurrentThread();
+
+        // All want one bucket. No name has such a hash, so a table that hashed one again would lose it.
+        static ulong HashOf(int slot) => (ulong)slot + 1;
+        foreach (int slot in slots)
+        {
+            table.Add(slot, HashOf(slot));
+        }
+
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, names.Length * NameBytes / 10);
+        Assert.Contains(Buckets(table), bucket => bucket.IsOrdered);
+        foreach (int slot in slots)
+        {
+            _store.Write(slot, default, "changed"u8.ToArray());
+        }
+
+        for (int i = 0; i < slots.Length; i++)
+        {
+            Assert.Equal(slots[i], table.BucketOf(HashOf(slots[i])).Look(names[i], HashOf(slots[i]), table.Names));
+            table.Remove(slots[i]);
+        }
+    }
+
+    [Fact]
+    public void Names_with_the_same_hash_are_told_apart()
+    {
+        var places = new PlacesByName(NewTable().Names);
+        int[] slots = [.. Enumerable.Range(0, 3).Select(i => NewChild(Name(i)))];
+        Assert.Equal([0, 1, 2], slots.Select(slot => places.Add(slot, hash: 7)));
+        Assert.Equal(0, places.Remove(slots[0], hash: 7));
+        Assert.Equal([-1, 1, 0, -1], Enumerable.Range(0, 4).Select(i => places.Find(Name(i), hash: 7)));
+    }
+
+    [Fact]
+    public void A_table_that_a_deletion_copies_for_a_list_counts_as_work()
     {
         var tree = new ZnodeTree();
+        Znode parent = Folder(tree, children: 100);
+        var list = new ListedChildren();
+        list.Begin(parent);
+        list.Keep();
+        tree.Delete(parent.FindChild(Name(0))!.Value, new Change(2, 0));
+        tree.Delete(parent.FindChild(Name(1))!.Value, new Change(2, 0));
+        Assert.Equal(parent.ChildTable!.PlaceCount() * sizeof(int), tree.CopiedBytes);
+    }
+
+    [Fact]
+    public void Deleted_children_leave_no_memory_behind_once_their_lists_have_ended()
+    {
+        const int Children = 5_000;
+        var tree = new ZnodeTree();
+        Znode parent = Folder(tree, Children + 1);
+        var list = new ListedChildren();
+        list.Begin(parent);
+        list.Keep();
+        DepartedChildren departed = parent.ChildTable!.Departed!;
+        for (int i = 0; i < Children; i++)
+        {
+            tree.Delete(parent.FindChild(Name(i))!.Value, new Change(2, 0));
+        }
+
+        tree.EndEntry();
+        Assert.InRange(departed.Capacity, 2 * Children, int.MaxValue);
+        list.End();
+        Assert.InRange(departed.Capacity, 0, 10);
+    }
+
+    private static Znode Folder(ZnodeTree tree, int children)
+    {
         Znode parent = tree.Root.FindChild("zookeeper"u8)!.Value;
-        for (int i = 0; i < 1000; i++)
+        for (int i = 0; i < children; i++)
         {
             tree.Create(parent, Name(i), null, tree.Acls.Open, ZnodeKind.Persistent, 0, new Change(1, 0));
         }
 
         tree.EndEntry();
+        return parent;
+    }
+
+    private static long BytesForDeletions(int lists)
+    {
+        var tree = new ZnodeTree();
+        Znode parent = Folder(tree, children: 1000);
         for (int i = 0; i < lists; i++)
         {
             var list = new ListedChildren();

@@ -70,7 +70,13 @@ internal sealed class OwnedByAge
         }
 
         _slots.AsSpan(left..end).Fill(-1);
-        _slots.AsSpan(_ordered..left).Sort((a, b) => Znode.ComparePaths(_tree[a]!.Value, _tree[b]!.Value));
+        if (left - _ordered > 1)
+        {
+            // One request has named all these paths, so together they are no longer than it was.
+            byte[][] paths = [.. _slots[_ordered..left].Select(slot => _tree[slot]!.Value.FullPath())];
+            paths.AsSpan().Sort(_slots.AsSpan(_ordered..left), static (a, b) => a.AsSpan().SequenceCompareTo(b));
+        }
+
         _ordered = end;
     }
 }

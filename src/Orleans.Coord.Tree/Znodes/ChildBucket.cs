@@ -3,7 +3,7 @@ namespace Orleans.Coord.Tree;
 /// <summary>
 /// Some of a znode's children, by slot. It is a hash table with open addressing and linear probing, at most three
 /// quarters full. A removal shifts back what follows, so there are no tombstones. A bucket with more than
-/// <see cref="MaxCount"/> children, or with many that have nearly the same hash, keeps them in the order of their names
+/// <see cref="MaxCount"/> children, or with many that have nearly the same hash, keeps them in a search tree
 /// instead. Each operation then takes time in proportion to the logarithm of their number.
 /// <para>
 /// A child's record may be anywhere in memory, and the processor waits long for it. So the bucket keeps the last bits
@@ -48,7 +48,7 @@ internal class ChildBucket
     /// <summary>Whether the next child should go to another bucket, if possible.</summary>
     public bool IsFull => Held == MaxCount;
 
-    /// <summary>Whether it keeps its children in the order of their names.</summary>
+    /// <summary>Whether it keeps its children in a search tree.</summary>
     public bool IsOrdered => _placeOf is not null;
 
     /// <summary>The bytes that the next removal has to copy for a list.</summary>
@@ -64,7 +64,7 @@ internal class ChildBucket
         ushort[] marks = _marks;
         if (_placeOf is not null)
         {
-            return _placeOf.Find(name) is >= 0 and int place ? places[place] - 1 : -1;
+            return _placeOf.Find(name, pathHash) is >= 0 and int place ? places[place] - 1 : -1;
         }
 
         int mask = places.Length - 1;
@@ -144,7 +144,7 @@ internal class ChildBucket
         else
         {
             // A list does not look at the places after its last one.
-            _places[_placeOf.Add(names[slot])] = slot + 1;
+            _places[_placeOf.Add(slot, pathHash)] = slot + 1;
         }
 
         Held++;
@@ -152,7 +152,7 @@ internal class ChildBucket
     }
 
     /// <summary>Removes a child that is there.</summary>
-    public void Take(int slot, ulong pathHash, ChildNames names)
+    public void Take(int slot, ulong pathHash)
     {
         Invariant.Check(Held > 0);
         LeaveToList();
@@ -162,7 +162,7 @@ internal class ChildBucket
         }
         else
         {
-            TakeOrdered(_placeOf, slot + 1, names);
+            TakeOrdered(_placeOf, slot + 1, pathHash);
         }
 
         if (_places.Length > MinCapacity * ShrinkBelow && Held < _places.Length / ShrinkBelow)
@@ -242,9 +242,9 @@ internal class ChildBucket
         Held--;
     }
 
-    private void TakeOrdered(PlacesByName placeOf, int child, ChildNames names)
+    private void TakeOrdered(PlacesByName placeOf, int child, ulong pathHash)
     {
-        int hole = placeOf.Remove(names[child - 1]);
+        int hole = placeOf.Remove(child - 1, pathHash);
         Invariant.Check(_places[hole] == child);
         Held--;
         _places[hole] = _places[Held];
@@ -275,13 +275,13 @@ internal class ChildBucket
 
     private void Order(ChildNames names)
     {
-        _placeOf = new PlacesByName();
+        _placeOf = new PlacesByName(names);
         int[] places = new int[_places.Length];
         foreach (int child in _places)
         {
             if (child != 0)
             {
-                places[_placeOf.Add(names[child - 1])] = child;
+                places[_placeOf.Add(child - 1, names.HashOf(child - 1))] = child;
             }
         }
 

@@ -10,5 +10,11 @@ internal readonly struct ChildNames(ZnodeStore store, ulong parentHash)
     /// <summary>Hash of the whole path: the name's hash, seeded with the parent's.</summary>
     public ulong HashOf(ReadOnlySpan<byte> name) => TreeHash.Bytes(name, parentHash);
 
-    public ulong HashOf(int slot) => HashOf(store.NameOf(slot));
+    public ulong HashOf(int slot)
+    {
+        ReadOnlySpan<byte> name = store.NameOf(slot);
+        return name.Length > byte.MaxValue && store.LargeBodyOf(slot) is { PathHash: not 0 } body
+            ? body.PathHash
+            : HashOf(name);
+    }
 }

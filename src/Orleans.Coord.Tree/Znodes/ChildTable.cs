@@ -8,7 +8,7 @@ namespace Orleans.Coord.Tree;
 /// and a full bucket is split. So no step ever moves many children, however large the table is (extendible hashing;
 /// Fagin, Nievergelt, Pippenger, Strong 1979). The hash is no secret, so a client can choose names that all belong into
 /// one bucket. If there are too many buckets for the number of children, a full bucket is not split, and keeps its
-/// children in the order of their names. Lists are in the table's order, which depends on names and on the table's
+/// children in a search tree. Lists are in the table's order, which depends on names and on the table's
 /// history, never on the process: clients are promised no order (ZooKeeper promises none).
 /// </summary>
 /// <param name="store">Where the znodes are.</param>
@@ -93,6 +93,11 @@ internal sealed class ChildTable(ZnodeStore store, int owner, ChildTable? above,
     /// <param name="hash">The hash of its path.</param>
     public void Add(int slot, ulong hash)
     {
+        if (HasLongNames)
+        {
+            store.LargeBodyOf(slot)?.PathHash = hash;
+        }
+
         ChildNames names = Names;
         ChildBucket bucket = BucketOf(hash);
         while (bucket.IsFull && TrySplit(bucket, hash))
@@ -128,7 +133,7 @@ internal sealed class ChildTable(ZnodeStore store, int owner, ChildTable? above,
     {
         ChildBucket bucket = BucketOf(hash);
         store.CopiedBytes += bucket.BytesToCopy;
-        bucket.Take(slot, hash, Names);
+        bucket.Take(slot, hash);
         Count--;
         if (Count == 0)
         {

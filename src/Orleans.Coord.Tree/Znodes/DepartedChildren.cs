@@ -16,6 +16,9 @@ internal sealed class DepartedChildren(ZnodeStore store)
     private readonly Dictionary<int, DepartedZnode> _newest = [];
     private long _count;
 
+    /// <summary>For how many deleted children its two collections have room, together.</summary>
+    public int Capacity => _departed.EnsureCapacity(0) + _newest.EnsureCapacity(0);
+
     /// <summary>A list will be read while entries are applied.</summary>
     public void Begin(ListedChildren list)
     {

@@ -11,4 +11,7 @@ internal sealed class LargeBody(byte[] name, ReadOnlyMemory<byte> data)
 
     /// <summary>The data's hash, once the tree has needed it: it takes milliseconds for many megabytes.</summary>
     public ulong? DataHash { get; set; }
+
+    /// <summary>The path's hash; 0 if it is not known. So a table moves long names without reading them.</summary>
+    public ulong PathHash { get; set; }
 }

@@ -4,31 +4,33 @@ namespace Orleans.Coord.Tree;
 
 /// <summary>
 /// The place of each child of an ordered bucket. The places are filled from the first on. When a child leaves, the last
-/// one takes its place without a search, because its name may be far longer.
+/// one takes its place without a search, because its name may be far longer. A search compares hashes first, and
+/// reads a name only if they are equal.
 /// </summary>
-internal sealed class PlacesByName
+internal sealed class PlacesByName(ChildNames names)
 {
-    private readonly SortedDictionary<byte[], StrongBox<int>> _byName =
-        new(Comparer<byte[]>.Create(static (x, y) => x.AsSpan().SequenceCompareTo(y)));
+    private readonly SortedDictionary<Key, StrongBox<int>> _byName = new(Comparer<Key>.Create((x, y) =>
+        x.Hash != y.Hash ? x.Hash.CompareTo(y.Hash) : x.NameIn(names).SequenceCompareTo(y.NameIn(names))));
 
     private readonly List<StrongBox<int>> _byPlace = [];
 
     /// <summary>A child's place; −1 if there is none.</summary>
-    public int Find(ReadOnlySpan<byte> name) => _byName.GetValueOrDefault(name.ToArray())?.Value ?? -1;
+    public int Find(ReadOnlySpan<byte> name, ulong hash) =>
+        _byName.GetValueOrDefault(new Key(hash, Slot: -1, name.ToArray()))?.Value ?? -1;
 
     /// <summary>Gives a new child the next place, and returns it.</summary>
-    public int Add(ReadOnlySpan<byte> name)
+    public int Add(int slot, ulong hash)
     {
         var place = new StrongBox<int>(_byPlace.Count);
-        _byName.Add(name.ToArray(), place);
+        _byName.Add(new Key(hash, slot), place);
         _byPlace.Add(place);
         return place.Value;
     }
 
     /// <summary>Removes a child that is there. Returns its place, which now belongs to the last child.</summary>
-    public int Remove(ReadOnlySpan<byte> name)
+    public int Remove(int slot, ulong hash)
     {
-        byte[] key = name.ToArray();
+        var key = new Key(hash, slot);
         int hole = _byName[key].Value;
         _byName.Remove(key);
         _byPlace[hole] = _byPlace[^1];
@@ -40,5 +42,11 @@ internal sealed class PlacesByName
         }
 
         return hole;
+    }
+
+    // A child, or the name that a search wants.
+    private readonly record struct Key(ulong Hash, int Slot, byte[]? Wanted = null)
+    {
+        public ReadOnlySpan<byte> NameIn(ChildNames names) => Wanted ?? names[Slot];
     }
 }

@@ -157,40 +157,4 @@ internal readonly record struct Znode(ZnodeStore Store, int Slot)
 
         Invariant.Check(length == 0);
     }
-
-    /// <summary>
-    /// Compares two paths byte by byte without building them: goes up to where both meet, then compares the names that
-    /// differ.
-    /// </summary>
-    public static int ComparePaths(Znode a, Znode b)
-    {
-        (Znode x, Znode y) = (a, b);
-        (ChildTable? aroundX, ChildTable? aroundY) = (x.TableAround, y.TableAround);
-        while (aroundX != aroundY)
-        {
-            // A folder's path is longer than that of any folder above it.
-            if (aroundY is null || aroundX?.PathLength >= aroundY.PathLength)
-            {
-                (x, aroundX) = (new Znode(x.Store, aroundX!.Owner), aroundX.Above);
-            }
-            else
-            {
-                (y, aroundY) = (new Znode(y.Store, aroundY.Owner), aroundY.Above);
-            }
-        }
-
-        if (x == y)
-        {
-            // One is above the other, or both are the same.
-            return a == b ? 0 : x == a ? -1 : 1;
-        }
-
-        int common = Math.Min(x.Name.Length, y.Name.Length);
-        int order = x.Name[..common].SequenceCompareTo(y.Name[..common]);
-        return order != 0 ? order : Next(x, a, common).CompareTo(Next(y, b, common));
-
-        // The next byte in the whole path after this name. The end of the path counts least.
-        static int Next(Znode through, Znode whole, int at) =>
-            at < through.Name.Length ? through.Name[at] : through == whole ? -1 : '/';
-    }
 }

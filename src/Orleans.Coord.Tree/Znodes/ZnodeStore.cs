@@ -185,6 +185,7 @@ internal sealed class ZnodeStore(AclTable acls)
         Fill(_cells[cell], slot, fields, name, data);
         if (body != 0)
         {
+            LargeBodyOf(slot)?.PathHash = _bodies[body]!.PathHash;
             _bodies.Remove(body);
         }
 

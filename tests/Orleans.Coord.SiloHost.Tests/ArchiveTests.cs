@@ -22,6 +22,16 @@ public sealed class ArchiveTests
         Assert.Null(ArchiveFile.TryParse(snapshot.Name.Replace("20261218", "20261318", StringComparison.Ordinal)));
     }
 
+    [Theory]
+    [InlineData(long.MinValue, 1970)]
+    [InlineData(long.MaxValue, 9999)]
+    public void An_entry_with_an_impossible_time_still_gets_a_name(long ms, int year)
+    {
+        var piece = new ArchiveFile("a", 1, 2, LogMark.TimeOf(ms), 0xfeed);
+        Assert.Equal(year, piece.Time.Year);
+        Assert.Equal(piece, ArchiveFile.TryParse(piece.Name));
+    }
+
     [Fact]
     public void A_piece_of_the_log_reads_back_as_it_was_or_not_at_all()
     {

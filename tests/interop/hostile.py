@@ -515,6 +515,23 @@ def attack_long_report(group):
     client.close()
 
 
+def attack_long_session_report(group):
+    """the operator's list of sessions ends before 16 MiB, however long the paths of their ephemerals are"""
+    client = group.client()
+    folder = "/" + "o" * 16_000
+    client.must(zkwire.create(folder))
+    owners = [group.client() for _ in range(25)]
+    for owner in owners:
+        owner.must(zkwire.multi(*[zkwire.create(folder + "/", flags=zkwire.EPHEMERAL | zkwire.SEQUENTIAL)] * 50))
+    url = f"http://{zkwire.HOST}:{group.members[0].admin_port}/commands/dump"
+    with urllib.request.urlopen(url, timeout=zkwire.DEADLINE) as report:
+        assert 15 << 20 < len(report.read()) < 17 << 20
+    for owner in owners:
+        owner.close()
+    suite.eventually(lambda: client.call(zkwire.delete(folder)).error == 0, "the sessions' znodes to be gone")
+    client.close()
+
+
 def attack_deep_znodes(group):
     """deep znodes are much work, so one write may remove fewer of them, and a session that owns many ends bit by bit"""
     client = group.client()

@@ -34,8 +34,8 @@ internal readonly record struct LogMark(uint Hash, DateTimeOffset Time)
             : new LogMark(0, TimeOf(replica.Machine.LastTime));
     }
 
-    // A forged entry may have any time.
-    private static DateTimeOffset TimeOf(long ms) =>
+    /// <summary>The nearest valid time. A forged entry may have any number of milliseconds since 1970.</summary>
+    public static DateTimeOffset TimeOf(long ms) =>
         DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(ms, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()));
 
     private static uint HashOf(in Entry entry)

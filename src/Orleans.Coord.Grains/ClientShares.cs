@@ -95,6 +95,12 @@ internal sealed class ClientShares(CallMemory calls, GrainRefusals refusals)
         }
     }
 
+    /// <summary>
+    /// Whether a caller is a client in another process. Orleans writes no answers to the others: grains, and the silo's
+    /// own client.
+    /// </summary>
+    public static bool IsRemote(GrainId caller) => caller.IsClient() && !caller.Key.AsSpan().StartsWith("hosted-"u8);
+
     private async Task WriteAsync(IIncomingGrainCallContext call, int bytes, int requestBytes)
     {
         if (await EnterAsync((call.SourceId ?? default, Lane.Writes), bytes, requestBytes) is not { } turn)
@@ -188,14 +194,10 @@ internal sealed class ClientShares(CallMemory calls, GrainRefusals refusals)
     private static int Expect(int expected, int size) =>
         Math.Max(Math.Max(size, CallBytes), expected - (expected / 16));
 
-    // Orleans writes no answers to callers in this process. Such a caller is a grain, or the silo's own client.
-    private static bool IsRemote(GrainId caller) =>
-        caller.IsClient() && !caller.Key.AsSpan().StartsWith("hosted-"u8);
-
     // The grain's key is the path.
     private static int RequestBytesOf(IIncomingGrainCallContext call)
     {
-        long bytes = call.TargetId.Key.AsSpan().Length;
+        long bytes = call.TargetId.Key.AsSpan().Length + ContextGuard.SizeOfContext(serializer: null);
         for (int i = 0; i < call.Request.GetArgumentCount(); i++)
         {
             bytes += SizeOf(call.Request.GetArgument(i));

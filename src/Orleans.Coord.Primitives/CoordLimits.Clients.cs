@@ -79,6 +79,13 @@ public static partial class CoordLimits
     [Limit(LimitTopic.Clients, "bytes", "The connection is closed")]
     public const long MaxGrainOutputBytes = 96 << 20;
 
+    /// <summary>
+    /// The request context of an Orleans client's call, with its credentials. A character counts as two bytes. A
+    /// grain's key counts too, unless it is a path.
+    /// </summary>
+    [Limit(LimitTopic.Clients, "bytes", "`BADARGUMENTS`")]
+    public const int MaxCallContextBytes = 48 << 10;
+
     /// <summary>Callers of one silo's znode grains that have different credentials.</summary>
     [Limit(LimitTopic.Clients, "", "A new one replaces the longest idle one. If none is idle, it gets `THROTTLEDOP`")]
     public const int MaxGrainCallers = 256;

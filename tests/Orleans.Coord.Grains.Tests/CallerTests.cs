@@ -35,6 +35,34 @@ public sealed class CallerTests(TestGrid grid)
     }
 
     [Fact]
+    public async Task A_large_request_context_is_refused_whatever_it_contains()
+    {
+        const int TooMuch = CoordLimits.MaxCallContextBytes + 1;
+        IZnodeWatchGrain stream = grid.Client.GetGrain<IZnodeWatchGrain>(Guid.NewGuid());
+        Func<Task>[] calls =
+        [
+            () => Znode("/").GetAsync(), () => Batch.ReadAsync([ZnodeRead.Stat("/")]),
+            () => stream.ReadAsync("/", ZnodeScope.Znode, 0).FirstAsync().AsTask(),
+        ];
+        object[] values = [new string('x', TooMuch), new byte[TooMuch], new List<int>(new int[TooMuch])];
+        foreach (object large in values)
+        {
+            RequestContext.Set("baggage", large);
+            foreach (Func<Task> call in calls)
+            {
+                var refusal = await Assert.ThrowsAsync<ZnodeException>(call);
+                Assert.Equal(CoordErrorCode.BadArguments, refusal.Code);
+                Assert.Contains("RequestContext", refusal.Message, StringComparison.Ordinal);
+            }
+        }
+
+        // A silo's own grains may pass on whatever they have.
+        await grid.Silo(0).GetRequiredService<IGrainFactory>().GetGrain<IZnodeGrain>("/").GetAsync();
+        RequestContext.Set("baggage", new string('x', 8_192));
+        await Znode("/").GetAsync();
+    }
+
+    [Fact]
     public async Task Sessions_whose_clients_do_not_read_keep_no_calls_out()
     {
         const long TooMuch = 1L << 40;

@@ -99,6 +99,18 @@ public sealed class ClientSharesTests
     }
 
     [Fact]
+    public async Task A_request_context_counts_like_data()
+    {
+        var done = new TaskCompletionSource();
+        RequestContext.Set("baggage", new string('x', 20_000));
+        FakeCall[] calls = [.. Enumerable.Range(0, 30).Select(_ => Write(done.Task, 1))];
+        Task[] served = [.. calls.Select(call => _shares.ServeAsync((IIncomingGrainCallContext)call))];
+        Assert.Equal(26, calls.Count(call => call.HasRun));
+        done.SetResult();
+        await Task.WhenAll(served);
+    }
+
+    [Fact]
     public async Task A_client_deletes_one_subtree_at_a_time_and_may_queue_many()
     {
         var done = new TaskCompletionSource();

@@ -112,6 +112,9 @@ public sealed partial class LimitsPageTests
                 3L * settings.MaxConnections * CoordLimits.MaxIdentitiesBytes),
             ("`MaxSessions`, 3 KiB each", settings.MaxSessions * (3L << 10)),
             ("three kinds of grains: `MaxGrains`, 4 KiB each", 3 * CoordLimits.MaxGrains * (4L << 10)),
+            (
+                "what sessions and streams keep of a call: `MaxCallContextBytes` each",
+                2L * CoordLimits.MaxGrains * CoordLimits.MaxCallContextBytes),
             ("messages from members that wait: `MaxQueuedPeerBytes`", CoordLimits.MaxQueuedPeerBytes),
             ("incomplete ones: 4 times `MaxPeerMessageBytes`", 4L * CoordLimits.MaxPeerMessageBytes),
             (

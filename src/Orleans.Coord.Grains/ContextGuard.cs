@@ -1,0 +1,64 @@
+using Orleans.Coord.Grains.Znodes;
+using Orleans.Serialization;
+using Orleans.Serialization.Invocation;
+
+namespace Orleans.Coord.Grains;
+
+/// <summary>
+/// Refuses a client's call that has a large request context. Orleans allows megabytes, and keeps them for as long as
+/// the call waits or its stream lives. Calls of an application's own grains pass.
+/// </summary>
+internal sealed class ContextGuard(LocalReplicas replicas, Serializer serializer) : IIncomingGrainCallFilter
+{
+    // What an entry takes besides its key and its value.
+    private const int EntryBytes = 32;
+
+    public Task Invoke(IIncomingGrainCallContext context)
+    {
+        if (context.TargetContext.GrainInstance?.GetType().Assembly != typeof(ContextGuard).Assembly
+            || !ClientShares.IsRemote(context.SourceId ?? default))
+        {
+            return context.Invoke();
+        }
+
+        // A znode's key is its path, which has limits of its own.
+        int keyBytes = context.TargetContext.GrainInstance is ZnodeGrain ? 0 : context.TargetId.Key.AsSpan().Length;
+        if (keyBytes + SizeOfContext(serializer) <= CoordLimits.MaxCallContextBytes)
+        {
+            return context.Invoke();
+        }
+
+        if (keyBytes > CoordLimits.MaxCallContextBytes)
+        {
+            context.TargetContext.Deactivate(new(DeactivationReasonCode.ApplicationRequested, "Its key is too long."));
+        }
+
+        replicas.Refusals.Add($"a call's request context is too large ({nameof(CoordLimits.MaxCallContextBytes)})");
+        // Not thrown, because thousands of exceptions would take much time.
+        context.Response = Response.FromException(ZnodeArguments.Refusal(
+            null,
+            $"the call's request context and the grain's key take more than {CoordLimits.MaxCallContextBytes} bytes. "
+            + "Remove large entries from RequestContext before the call"));
+        return Task.CompletedTask;
+    }
+
+    /// <summary>Estimates the memory of the present call's request context, in bytes.</summary>
+    /// <param name="serializer">Measures values of other types than texts and credentials; null to skip them.</param>
+    public static long SizeOfContext(Serializer? serializer)
+    {
+        long bytes = 0;
+        foreach ((string key, object value) in RequestContext.Entries)
+        {
+            bytes += EntryBytes + (sizeof(char) * key.Length) + value switch
+            {
+                string text => sizeof(char) * text.Length,
+                byte[] data => data.Length,
+                CallerCredential[] shown =>
+                    shown.Sum(static one => (long)EntryBytes + (one?.Scheme?.Length ?? 0) + (one?.Secret?.Length ?? 0)),
+                _ => serializer?.SerializeToArray(value).Length ?? 0,
+            };
+        }
+
+        return bytes;
+    }
+}

@@ -229,8 +229,12 @@ public sealed class ExtensionTests
         }
     }
 
-    [Fact]
-    public async Task A_quiet_stream_of_changes_does_not_ask_for_its_quiet_time()
+    // An event may come before the server has confirmed the watches: a new one, or one that a one-shot watch missed.
+    [Theory]
+    [InlineData(null)]
+    [InlineData(4_500L)]
+    [InlineData(-1L)]
+    public async Task A_quiet_stream_of_changes_does_not_ask_for_its_quiet_time(long? earlyEvent)
     {
         using var server = new FakeServer();
         await using CoordClient client = server.NewClient();
@@ -254,9 +258,16 @@ public sealed class ExtensionTests
         }
 
         using FakeConnection second = await server.AcceptAsync();
+        Assert.Equal(4_000, second.Connect.LastZxidSeen);
         await second.SendWelcomeAsync(60_000, FakeServer.SessionId);
-        await second.TellExtensionsAsync(All, zxid: 5_000);
-        await second.ReplyAsync(await second.ExpectAsync(OpCode.SetWatches2), 5_000);
+        await second.TellExtensionsAsync(All, zxid: 4_400);
+        FakeRequest set = await second.ExpectAsync(OpCode.SetWatches2);
+        if (earlyEvent is { } zxid)
+        {
+            await second.SendEventAsync(WatchEventKind.Created, "/a/e", zxid);
+        }
+
+        await second.ReplyAsync(set, 5_000);
         await second.ReplyAsync(await AskedAsync(second, since: 4_000), CoordErrorCode.HistoryLost);
         await Assert.ThrowsAsync<HistoryLostException>(() => next.Soon());
 

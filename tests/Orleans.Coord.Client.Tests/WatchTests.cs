@@ -63,6 +63,28 @@ public sealed class WatchTests
     }
 
     [Fact]
+    public async Task A_removal_of_watches_is_not_repeated_once_a_stream_needs_them()
+    {
+        using var server = new FakeServer();
+        await using CoordClient client = server.NewClient();
+        await using IAsyncEnumerator<WatchEvent> stream = client.WatchAsync("/a").GetAsyncEnumerator();
+        Task removal;
+        Task<bool> moved;
+        using (FakeConnection first = await server.WelcomeAsync())
+        {
+            removal = client.RemoveWatchesAsync("/a");
+            await first.ExpectAsync(OpCode.RemoveWatches);
+            moved = stream.MoveNextAsync().AsTask();
+            await first.ExpectAsync(OpCode.AddWatch);
+        }
+
+        using FakeConnection second = await server.WelcomeAsync();
+        await second.ReplyAsync(await second.ExpectAsync(OpCode.AddWatch), 1, writer => writer.WriteInt(0));
+        Assert.True(await moved.Soon());
+        await removal.Soon();
+    }
+
+    [Fact]
     public async Task A_read_that_finds_nothing_leaves_no_watch_behind()
     {
         using var server = new FakeServer();
@@ -179,7 +201,7 @@ public sealed class WatchTests
         var buffer = new WatchBuffer("/a", new Chroot("/"), capacity);
         for (int i = 0; i < 100; i++)
         {
-            buffer.Offer(WatchEventKind.DataChanged, "/a", i);
+            buffer.Offer(WatchEventKind.DataChanged, "/a", i, toldUpTo: i - 1);
         }
 
         buffer.Fail(new InvalidOperationException("the end"));

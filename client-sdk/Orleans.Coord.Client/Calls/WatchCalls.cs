@@ -147,15 +147,10 @@ internal sealed class WatchCalls(Calls calls)
     public async Task RemoveWatchesAsync(string path, CancellationToken cancellationToken)
     {
         string serverPath = calls.Root.ToServer(path);
-        if (calls.Session.Watches.HasStream(serverPath))
-        {
-            // A removal would also remove the stream's watch, so the server keeps its watches here.
-            calls.Session.Watches.SweepOneShots(serverPath);
-            return;
-        }
-
-        CoordResult<Nothing> removed = await InsistAsync(
-            () => Unwatch(serverPath).WaitAsync(cancellationToken)).ConfigureAwait(false);
+        // Each attempt looks for streams again, because one may have begun since the last.
+        CoordResult<Nothing> removed = await InsistAsync(() =>
+            calls.Session.Watches.RemoveOneShots(serverPath, () => Unwatch(serverPath))?.WaitAsync(cancellationToken)
+            ?? Task.FromResult(new CoordResult<Nothing>(CoordErrorCode.Ok, default))).ConfigureAwait(false);
         Calls.ThrowUnless(removed.Code, path, CoordErrorCode.NoWatcher);
     }
 

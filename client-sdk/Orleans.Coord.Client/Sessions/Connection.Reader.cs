@@ -149,12 +149,8 @@ internal sealed partial class Connection
                 break;
             case PingXid:
                 _session.Confirm(Interlocked.Exchange(ref _pingSentAtMs, 0));
-                if (Has(ServerExtensions.ChangeHistory))
-                {
-                    // So a client that only waits needs little history after a reconnect.
-                    _session.Watches.NoteReply(zxid);
-                }
-
+                // So an idle client needs little history after a reconnect. A heartbeat may pass a slow reply.
+                _session.Watches.NoteReply(_sent.IsEmpty && Has(ServerExtensions.ChangeHistory) ? zxid : 0);
                 break;
             default:
                 if (xid > 0)

@@ -20,6 +20,9 @@ internal sealed class SentRequests
     /// <summary>The requests that callers may wait for, each queue in the order of the calls.</summary>
     public IEnumerable<Request>[] Waiting => [_inFlight, _auths];
 
+    /// <summary>Whether all ordinary requests are answered.</summary>
+    public bool IsEmpty => _inFlight.IsEmpty;
+
     /// <summary>The number of the next request. The server's answer will contain it.</summary>
     public int NextXid(OpCode code)
     {

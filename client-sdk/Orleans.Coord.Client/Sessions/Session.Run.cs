@@ -117,7 +117,9 @@ internal sealed partial class Session
         try
         {
             Welcome? present = _welcome is { IsProvisional: true } ? null : _welcome;
-            Welcome welcome = await Handshake.RunAsync(socket, LastZxid, Options, present, limit.Token)
+            // The server must not be behind the position of the watches either.
+            long seen = Math.Max(LastZxid, Watches.ToldUpTo);
+            Welcome welcome = await Handshake.RunAsync(socket, seen, Options, present, limit.Token)
                 .ConfigureAwait(false);
             foreach (CoordAuth auth in welcome.TimeoutMs > 0 ? Credentials.Sasl : [])
             {

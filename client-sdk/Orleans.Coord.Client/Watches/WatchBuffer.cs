@@ -41,13 +41,13 @@ internal sealed class WatchBuffer(string path, Chroot root, int capacity)
         _signal.Writer.TryWrite(true);
     }
 
-    /// <summary>Adds an event from the server.</summary>
-    public void Offer(WatchEventKind kind, string serverPath, long zxid)
+    /// <summary>Adds an event from the server. All events up to <paramref name="toldUpTo"/> came before it.</summary>
+    public void Offer(WatchEventKind kind, string serverPath, long zxid, long toldUpTo)
     {
         var what = new WatchEvent(kind, root.ToClient(serverPath), zxid);
         lock (_gate)
         {
-            NoteQuiet(zxid - 1);
+            NoteQuiet(toldUpTo);
             if (_events.Count == capacity)
             {
                 // The resync covers this event too, because the consumer reads the znodes after it.
@@ -106,7 +106,7 @@ internal sealed class WatchBuffer(string path, Chroot root, int capacity)
     {
         if (_events.Count == 0)
         {
-            _quietUntil = Math.Max(0, until);
+            _quietUntil = until;
         }
     }
 

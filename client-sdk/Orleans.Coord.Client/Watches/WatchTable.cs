@@ -110,12 +110,21 @@ internal sealed class WatchTable
         }
     }
 
-    /// <summary>Whether a stream needs the server's watch at the path.</summary>
-    public bool HasStream(string path)
+    /// <summary>
+    /// Ends the one-shot watches at a path. Queues the request that removes the server's watches there and returns its
+    /// task. Returns null if a stream needs them, because that request removes watches of every kind.
+    /// </summary>
+    public Task<T>? RemoveOneShots<T>(string path, Func<Task<T>> queueRequest)
     {
         lock (_gate)
         {
-            return _streams.ContainsKey((WatchScope.Znode, path)) || _streams.ContainsKey((WatchScope.Subtree, path));
+            if (!HasStream(path))
+            {
+                return queueRequest();
+            }
+
+            SweepOneShots(path);
+            return null;
         }
     }
 
@@ -221,6 +230,9 @@ internal sealed class WatchTable
         }
     }
 
+    private bool HasStream(string path) =>
+        _streams.ContainsKey((WatchScope.Znode, path)) || _streams.ContainsKey((WatchScope.Subtree, path));
+
     private void Rearmed(WatchScope scope, string path, CoordErrorCode code)
     {
         if (!_streams.TryGetValue((scope, path), out List<WatchBuffer>? buffers))
@@ -269,9 +281,11 @@ internal sealed class WatchTable
     {
         if (_streams.TryGetValue((scope, watched), out List<WatchBuffer>? buffers))
         {
+            // Until the watches are set again, the stream has not heard that it missed the time without a connection.
+            long toldUpTo = _rearming > 0 || zxid <= 0 ? ToldUpTo : zxid - 1;
             foreach (WatchBuffer buffer in buffers)
             {
-                buffer.Offer(kind, path, zxid);
+                buffer.Offer(kind, path, zxid, toldUpTo);
             }
         }
     }

@@ -63,28 +63,43 @@ internal sealed class HistoryCommand : CliCommand
         }
 
         WatchScope scope = context.Get(_znode) ? WatchScope.Znode : WatchScope.Subtree;
-        long since = context.Get(_since) is { } zxid ? Units.ParseZxid(zxid) : await FindOldestAsync(context, client);
-        try
+        long? given = context.Get(_since) is { } zxid ? Units.ParseZxid(zxid) : null;
+        long since = given ?? await FindOldestAsync(context, client);
+        bool hasPrinted = false;
+        while (true)
         {
-            await ShowAsync(context, client, path, since, scope);
-        }
-        catch (HistoryLostException)
-        {
-            long oldest = await FindOldestAsync(context, client);
-            throw new CliException(
-                $"The server no longer has all changes since zxid {Units.Hex(since)}. It has those after "
-                + $"{Units.Hex(oldest)}: use --since {Units.Hex(oldest)}, or leave --since out.");
-        }
+            try
+            {
+                await foreach (WatchEvent change in ChangesAsync(context, client, path, since, scope))
+                {
+                    hasPrinted = true;
+                    Show(context, change);
+                }
 
-        return ExitCode.Ok;
+                return ExitCode.Ok;
+            }
+            catch (HistoryLostException) when (given is null && !hasPrinted)
+            {
+                // Others write, so the oldest changes are gone before they are read. This start leaves more time.
+                since += (client.LastZxid - since + 1) / 2;
+            }
+            catch (HistoryLostException)
+            {
+                long oldest = await FindOldestAsync(context, client);
+                throw new CliException(
+                    $"The server no longer has all changes since zxid {Units.Hex(since)}. It has those after "
+                    + $"{Units.Hex(oldest)}: use --since {Units.Hex(oldest)}, or leave --since out.");
+            }
+        }
     }
 
-    private async Task ShowAsync(
+    private async IAsyncEnumerable<WatchEvent> ChangesAsync(
         CommandContext context, CoordClient client, string path, long since, WatchScope scope)
     {
         int last = context.Parsed.GetResult(_last) is null ? int.MaxValue : context.Get(_last);
         var kept = new Queue<WatchEvent>();
         long count = 0;
+        long listed = client.LastZxid;
         await foreach (WatchEvent change in client.ReadChangesAsync(path, since, scope, context.Cancellation))
         {
             count++;
@@ -96,13 +111,13 @@ internal sealed class HistoryCommand : CliCommand
             }
             else if (last == int.MaxValue)
             {
-                Show(context, kept.Dequeue());
+                yield return kept.Dequeue();
             }
         }
 
         foreach (WatchEvent change in kept)
         {
-            Show(context, change);
+            yield return change;
         }
 
         if (count == 0)
@@ -112,9 +127,10 @@ internal sealed class HistoryCommand : CliCommand
 
         if (context.Get(_follow))
         {
+            since = Math.Max(since, listed);
             await foreach (WatchEvent change in client.WatchSinceAsync(path, since, scope, context.Cancellation))
             {
-                Show(context, change);
+                yield return change;
             }
         }
     }

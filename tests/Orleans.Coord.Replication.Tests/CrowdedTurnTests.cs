@@ -77,6 +77,36 @@ public sealed class CrowdedTurnTests
     }
 
     [Fact]
+    public void A_list_that_changed_while_it_was_read_has_a_zxid_before_that_change()
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 10_000 });
+        var turn = new OpenTurn();
+        TestClient[] clients = turn.Join(silo);
+        (TestClient reader, TestClient writer, TestClient filler) = (clients[0], clients[1], silo.Join());
+        for (int i = 0; i < 3_000; i++)
+        {
+            filler.AddCreate("/n-", mode: 2);
+        }
+
+        filler.Send();
+        long filled = Enumerable.Range(0, 3_000).Max(_ => filler.Next().Zxid);
+        turn.Run(silo, [reader, writer], client =>
+        {
+            _ = client == writer ? client.AddCreate("/late") : client.Add(OpCode.GetChildren, w =>
+            {
+                w.WriteString("/");
+                w.WriteBool(true);
+            });
+            client.Send();
+        });
+        silo.Sync();
+
+        // If the connection ends between these two frames, the client sets its watch again from the first one's zxid.
+        Assert.Equal(filled, reader.Next().Zxid);
+        Assert.Equal(((int)WatchEventType.NodeChildrenChanged, "/"), reader.Next().Event);
+    }
+
+    [Fact]
     public void A_crowd_that_has_asked_for_little_and_now_asks_for_much_lets_the_others_pass()
     {
         var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 200_000 });

@@ -312,7 +312,7 @@ internal sealed class Answers(
         NoteRefusedWatch(session, read.Code);
         JuteWriter output = session.Connection.Output;
         AnsweredRequest.Tell(core, session, request, request.Body.Span, read.Code);
-        WireFrames.Move(read.Reply, output, request.Xid, core.Machine.LastApplied, read.Code);
+        WireFrames.Move(read.Reply, output, request.Xid, read.Zxid, read.Code);
         if (read.Changed is { } change)
         {
             WireFrames.Event(output, WireFrames.NoZxid, (int)change.Type, change.Path);

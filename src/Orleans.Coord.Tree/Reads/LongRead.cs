@@ -13,6 +13,7 @@ public sealed partial class LongRead
     private readonly OpCode _op;
     private readonly ReadRecords _body;
     private readonly long _sessionId;
+    private long _begun;
     private readonly CallerIdentities _who;
     private readonly int _start;
     private readonly int _maxReplyBytes;
@@ -76,6 +77,12 @@ public sealed partial class LongRead
     /// An event to send right after the reply: the list that the client wants to watch changed while it was read.
     /// </summary>
     public WatchEvent? Changed { get; private set; }
+
+    /// <summary>
+    /// The zxid for the reply. If <see cref="Changed"/> follows, it is that of the list. So a client that loses the
+    /// event with its connection gets it when it sets the watch again.
+    /// </summary>
+    public long Zxid => Changed is null ? _machine.LastApplied : _begun;
 
     /// <summary>Whether the reply would be longer than allowed.</summary>
     public bool IsTooLong { get; private set; }
@@ -180,7 +187,7 @@ public sealed partial class LongRead
             yield break;
         }
 
-        long begun = _machine.LastApplied;
+        _begun = _machine.LastApplied;
         foreach (int step in Read(part))
         {
             yield return step;
@@ -189,7 +196,7 @@ public sealed partial class LongRead
         Code = _part;
         if (Code == CoordErrorCode.Ok && !IsTooLong && watch)
         {
-            Watch(part, begun);
+            Watch(part);
         }
     }
 
@@ -279,12 +286,12 @@ public sealed partial class LongRead
 
     // A change since the list was begun must be reported, and only after the list: the client's watch exists from then
     // on.
-    private void Watch(in ReadPart part, long begun)
+    private void Watch(in ReadPart part)
     {
         Spend(ReadWork.Watch);
         ReadOnlySpan<byte> path = _body.PathOf(part);
         Znode? node = _machine.FindReadable(path);
-        if (node is null || node.Value.Fields.Pzxid > begun)
+        if (node is null || node.Value.Fields.Pzxid > _begun)
         {
             Changed = new WatchEvent(
                 _sessionId, node is null ? WatchEventType.NodeDeleted : WatchEventType.NodeChildrenChanged,

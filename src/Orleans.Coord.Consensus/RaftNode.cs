@@ -150,10 +150,10 @@ public sealed class RaftNode
     /// The committed entry that a leader's message contradicts, because the leader has another entry in its place or
     /// gives it another term. Null if there is none. Either that leader or this member has lost committed entries.
     /// </summary>
-    public LogIndex? Contradicts(Append append)
+    public LogIndex? Contradicts(Message message)
     {
-        ArgumentNullException.ThrowIfNull(append);
-        return _judge.Contradicts(append);
+        ArgumentNullException.ThrowIfNull(message);
+        return _judge.Contradicts(message);
     }
 
     /// <summary>
@@ -497,6 +497,7 @@ public sealed class RaftNode
     private void HandleHeartbeat(Heartbeat heartbeat)
     {
         _elections.HearLeader(heartbeat.From);
+        // The leader may name more than this log has, if an operator has accepted the loss of its tail.
         _follower.CommitTo(LogIndex.Min(heartbeat.LeaderCommit, Log.LastIndex));
         _outbox.Send(new HeartbeatResponse(Id, heartbeat.From, Term, _reads.Confirm(heartbeat.ReadRound)));
     }

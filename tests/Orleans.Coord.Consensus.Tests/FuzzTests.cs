@@ -68,7 +68,7 @@ public sealed class FuzzTests
         MessageCodec.Write(message, again);
         Assert.True(MessageCodec.TryRead(again.WrittenMemory, out _));
         bool isRefused = node.WhyUntrue(message) is not null
-            || (message is Append append && node.Contradicts(append) is not null);
+            || node.Contradicts(message) is not null;
         if (!isRefused)
         {
             node.Step(message);

@@ -86,7 +86,7 @@ public sealed class JudgingTests
     }
 
     [Fact]
-    public void An_append_that_has_another_term_for_what_is_committed_contradicts_it()
+    public void An_append_or_a_snapshot_that_has_another_term_for_what_is_committed_contradicts_it()
     {
         Group group = Group.Led(3);
         group.Propose(1);
@@ -108,6 +108,12 @@ public sealed class JudgingTests
         Assert.Null(follower.Contradicts(Of(commit + 5, term.Next)));
         Assert.Null(follower.Contradicts(
             new Append(Three, Two, new Term(term.Value - 1), commit, default, default, default)));
+
+        InstallSnapshot Snapshot(LogIndex last, Term lastTerm) =>
+            new(Three, Two, term.Next, new SnapshotMetadata(last, lastTerm, Config()), 0, default, Done: false);
+        Assert.Equal(commit - 1, follower.Contradicts(Snapshot(commit - 1, term.Next)));
+        Assert.Null(follower.Contradicts(Snapshot(commit - 1, term)));
+        Assert.Null(follower.Contradicts(Snapshot(commit + 1, term.Next)));
     }
 
     private static byte[] Config() => Group.Config([1, 2, 3]).Encode();

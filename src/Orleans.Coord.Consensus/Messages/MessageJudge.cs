@@ -24,10 +24,18 @@ internal sealed class MessageJudge(RaftCore core, ReadIndexQueue reads)
     }
 
     /// <summary>See <see cref="RaftNode.Contradicts"/>.</summary>
-    public LogIndex? Contradicts(Append append)
+    public LogIndex? Contradicts(Message message) => message switch
     {
-        bool hasPlants = Plants.Built && core.Options.Faults != RaftFaults.None;
-        if (append.Term < core.Term || append.PrevLogIndex > core.Log.Commit || hasPlants)
+        _ when message.Term < core.Term || (Plants.Built && core.Options.Faults != RaftFaults.None) => null,
+        Append append => FirstContradicted(append),
+        InstallSnapshot { Snapshot: var last } when last.Index <= core.Log.Commit && Differs(last.Index, last.Term) =>
+            last.Index,
+        _ => null,
+    };
+
+    private LogIndex? FirstContradicted(Append append)
+    {
+        if (append.PrevLogIndex > core.Log.Commit)
         {
             return null;
         }

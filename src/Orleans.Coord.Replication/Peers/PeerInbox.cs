@@ -110,7 +110,7 @@ internal sealed class PeerInbox(
             return;
         }
 
-        if (message is Append append && WhyToStop(append) is { } stop)
+        if (WhyToStop(message) is { } stop)
         {
             if (links.MayStopThisMember(from))
             {
@@ -155,14 +155,14 @@ internal sealed class PeerInbox(
     }
 
     // The member stops before it stores such entries, so it can start again.
-    private Exception? WhyToStop(Append append)
+    private Exception? WhyToStop(Message message)
     {
-        if (core.Raft.Contradicts(append) is { } index)
+        if (core.Raft.Contradicts(message) is { } index)
         {
-            return Contradiction(append, index);
+            return Contradiction(message, index);
         }
 
-        foreach (Entry entry in append.Term < core.Raft.Term ? default : append.Entries.Span)
+        foreach (Entry entry in message is Append append && append.Term >= core.Raft.Term ? append.Entries.Span : [])
         {
             if (LevelOf(entry) > core.Options.FeatureLevel)
             {
@@ -177,11 +177,11 @@ internal sealed class PeerInbox(
     private static byte LevelOf(in Entry entry) =>
         entry.Kind == EntryKind.Command ? Command.LevelOf(entry.Payload.Span) : default;
 
-    private DivergenceException Contradiction(Append append, LogIndex index)
+    private DivergenceException Contradiction(Message message, LogIndex index)
     {
         core.Raft.Log.TryGetTerm(index, out Term own);
         return new DivergenceException(
-            $"Member {append.From} leads term {append.Term} without entry {index} of term {own}, which this member "
+            $"Member {message.From} leads term {message.Term} without entry {index} of term {own}, which this member "
             + $"({core.Options.Id}) knows to be committed. One of the members has lost acknowledged writes: most "
             + "likely it was started with an old copy of its data directory. This member stops, so that nobody reads "
             + "what the others do not have. Keep its data directory: it has the entry. Find the member whose directory "

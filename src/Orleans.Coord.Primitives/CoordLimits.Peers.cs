@@ -7,7 +7,13 @@ public static partial class CoordLimits
     [Limit(LimitTopic.Members, "bytes", "The message is dropped and logged. No entry needs a larger one")]
     public const int MaxPeerMessageBytes = 72 << 20;
 
-    /// <summary>Total size of the messages from other members that wait in this one.</summary>
+    /// <summary>The largest frame on a link between members. A larger message travels in pieces.</summary>
+    [Limit(LimitTopic.Members, "bytes", "The link is closed")]
+    public const int MaxLinkFrameBytes = 64 << 20;
+
+    /// <summary>
+    /// Total size of the messages from other members that wait in this one. Each counts for 128 bytes more.
+    /// </summary>
     [Limit(LimitTopic.Members, "bytes", "Further messages are dropped and counted, and the sender repeats them")]
     public const int MaxQueuedPeerBytes = 256 << 20;
 

@@ -49,11 +49,13 @@ public sealed record PeerTransportOptions
 
     /// <summary>
     /// For a host whose cluster runtime knows the members; null if only the configuration does. Called with the id and
-    /// address of a member that has connected, before this member connects to it, and must call
-    /// <see cref="TcpPeerTransport.SetPeers"/>. Every member of the ensemble that is not refused is then a peer, and a
-    /// member that has moved says so itself.
+    /// address of a member that has connected, before this member connects to it. If the host knows that member, it
+    /// must call <see cref="TcpPeerTransport.SetPeers"/>. So a member that has moved says so itself.
     /// </summary>
     public Action<ReplicaId, DnsEndPoint>? Introduced { get; init; }
+
+    /// <summary>Whether a member is a peer although this one has no address for it yet; null if none is.</summary>
+    public Func<ReplicaId, bool>? IsKnown { get; init; }
 
     /// <summary>Mutual TLS; null for none.</summary>
     public PeerCertificates? Tls { get; init; }
@@ -65,7 +67,7 @@ public sealed record PeerTransportOptions
     public EnsembleKey? Key { get; init; }
 
     /// <summary>The size of the largest envelope, in bytes. A larger one closes its link.</summary>
-    public int MaxEnvelopeBytes { get; init; } = 64 * 1024 * 1024;
+    public int MaxEnvelopeBytes { get; init; } = CoordLimits.MaxLinkFrameBytes;
 
     /// <summary>
     /// While more bytes than this wait for a member, new envelopes for it are dropped. One envelope may always wait.

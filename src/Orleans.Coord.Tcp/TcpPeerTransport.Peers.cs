@@ -33,16 +33,15 @@ public sealed partial class TcpPeerTransport
 
     private Admission AdmissionOf(ReplicaId peer)
     {
-        OutgoingLink? link = Volatile.Read(ref _linkOf[peer.Value]);
-        if (_context.Options.Introduced is not null)
+        if (Volatile.Read(ref _linkOf[peer.Value]) is { IsGuest: false })
         {
-            bool isOther = peer != _context.Options.Self && peer != ReplicaId.None;
-            return isOther && !Volatile.Read(ref _isRefused[peer.Value]) ? Admission.Peer : Admission.Refused;
+            return Admission.Peer;
         }
 
-        bool maybe = _context.Options.AdmitGuests && peer != _context.Options.Self && peer != ReplicaId.None;
-        return link is { IsGuest: false } ? Admission.Peer
-            : maybe && !Volatile.Read(ref _isRefused[peer.Value]) ? Admission.Guest
+        bool isOther = peer != _context.Options.Self && peer != ReplicaId.None;
+        return !isOther || Volatile.Read(ref _isRefused[peer.Value]) ? Admission.Refused
+            : _context.Options.IsKnown?.Invoke(peer) == true ? Admission.Peer
+            : _context.Options.AdmitGuests ? Admission.Guest
             : Admission.Refused;
     }
 
@@ -129,7 +128,10 @@ public sealed partial class TcpPeerTransport
             if (!stays)
             {
                 // If a member has connected from a new address, that one is right, and the configuration is outdated.
-                Drop(peer, alsoIncoming: address is null || _context.Options.Introduced is null);
+                // But a guest's data was never judged, so it has to greet again.
+                bool hasMoved = address is not null && _context.Options.Introduced is not null
+                    && _linkOf[value] is { IsGuest: false };
+                Drop(peer, alsoIncoming: !hasMoved);
             }
 
             if (address is not null && _linkOf[value] is null)

@@ -118,6 +118,9 @@ public sealed partial class LimitsPageTests
             ("messages from members that wait: `MaxQueuedPeerBytes`", CoordLimits.MaxQueuedPeerBytes),
             ("incomplete ones: 4 times `MaxPeerMessageBytes`", 4L * CoordLimits.MaxPeerMessageBytes),
             (
+                "incomplete frames of `MaxGuests` and 8 members: `MaxLinkFrameBytes` each",
+                (CoordLimits.MaxGuests + 8L) * CoordLimits.MaxLinkFrameBytes),
+            (
                 "entries that wait for the disk (`MaxUnsyncedBytes`), or to be applied",
                 CoordLimits.MaxUnsyncedBytes + new Consensus.RaftOptions().MaxUnappliedBytes),
             ("one write and one reply in progress", CoordLimits.MaxWriteBytes + settings.MaxReplyBytes),

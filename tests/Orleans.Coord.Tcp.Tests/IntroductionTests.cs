@@ -50,6 +50,7 @@ public sealed class IntroductionTests
         made = new Member(options with
         {
             Peers = new Dictionary<ReplicaId, DnsEndPoint>(),
+            IsKnown = _ => true,
             Introduced = (id, address) =>
             {
                 lock (known)

@@ -25,6 +25,7 @@ DEADLINE = membership.DEADLINE
 RAFT, FORWARD = 1, 2
 HEARTBEAT = 7
 LEVEL = 3
+WELCOME = 0
 MAX_GUESTS = 16
 
 
@@ -512,7 +513,7 @@ def test_strangers_at_silos():
 
 @suite.long_only
 def test_guests_of_silos():
-    """a silo dials only few of those who greet it and never join the cluster, and gives them up after a minute"""
+    """a silo dials only few of those who greet it and never join the cluster, and forgets them after a minute"""
     with Silos().begin() as group, socket.create_server((servers.HOST, 0)) as guests:
         def dialled():
             """The guests that the silo dials within a few seconds."""
@@ -527,6 +528,10 @@ def test_guests_of_silos():
         for guest in range(10, 40):
             say(silo, guest, 77, heartbeat(guest, silo.number, 1), port=guests.getsockname()[1])
         assert 0 < len(dialled()) <= MAX_GUESTS
+        # The silo has not remembered the first guest's data, so a real silo may still take that id.
+        with socket.create_connection((servers.HOST, silo.peer_port), timeout=DEADLINE) as link:
+            link.sendall(greeting(10, silo.number, 78, guests.getsockname()[1]))
+            assert link.recv(4096)[8] == WELCOME
         suite.eventually(lambda: not dialled(), "the silo to give them up", servers.START_DEADLINE)
         for connection in silent:
             connection.close()

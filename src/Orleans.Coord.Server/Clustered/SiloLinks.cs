@@ -13,12 +13,11 @@ namespace Orleans.Coord.Server.Clustered;
 /// <summary>
 /// Links this silo's replica to those of the other silos over sockets of their own. Orleans' membership says which
 /// silos exist and where their replicas listen. The log says who is a member of the group. A restarted replica tells
-/// the others its address when it greets them, sooner than the membership does.
+/// the others its address when it greets them, sooner than the membership does. A replica that neither the membership
+/// nor the log names is a guest.
 /// </summary>
 internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
 {
-    private static readonly TimeSpan _guestTimeout = TimeSpan.FromMinutes(1);
-
     private readonly CoordSettings _settings;
     private readonly TcpPeerTransport _sockets;
     private readonly ILogger _logger;
@@ -26,6 +25,10 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
     private readonly Lock _gate = new();
     private readonly Dictionary<ReplicaId, DnsEndPoint> _addresses = [];
     private readonly Dictionary<ReplicaId, DnsEndPoint> _announced = [];
+    private IEnumerable<ReplicaId> _members = [];
+
+    // Never changed, only replaced: the sockets read it while they hold a lock of their own.
+    private volatile HashSet<ReplicaId> _known = [];
     private IReadOnlySet<ReplicaId> _refused = new HashSet<ReplicaId>();
     private Task _watch = Task.CompletedTask;
 
@@ -49,6 +52,8 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
                 Listen = new IPEndPoint(IPAddress.Parse(settings.SiloAddress), settings.LinkPort),
                 Peers = new Dictionary<ReplicaId, DnsEndPoint>(),
                 Introduced = Introduced,
+                IsKnown = id => _known.Contains(id),
+                AdmitGuests = true,
             },
             memory,
             loggers);
@@ -104,7 +109,7 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
     {
         lock (_gate)
         {
-            _refused = refused;
+            (_members, _refused) = (peers.Keys, refused);
             Link();
         }
     }
@@ -159,17 +164,6 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
     {
         lock (_gate)
         {
-            if (!_addresses.ContainsKey(id))
-            {
-                if (_addresses.Count - _announced.Count >= CoordLimits.MaxGuests)
-                {
-                    // It is dialled when the membership names it.
-                    return;
-                }
-
-                _ = ForgetWhenGoneAsync(id);
-            }
-
             if (!address.Equals(_addresses.GetValueOrDefault(id)))
             {
                 _addresses[id] = address;
@@ -178,31 +172,11 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
         }
     }
 
-    // This silo does not try for ever to reach somebody who has greeted it, but never joined the cluster.
-    private async Task ForgetWhenGoneAsync(ReplicaId id)
+    private void Link()
     {
-        while (true)
-        {
-            await Task.Delay(_guestTimeout);
-            lock (_gate)
-            {
-                if (_stop.IsCancellationRequested || _announced.ContainsKey(id))
-                {
-                    return;
-                }
-
-                if (!_sockets.IsLinkedTo(id))
-                {
-                    _addresses.Remove(id);
-                    Link();
-                    return;
-                }
-            }
-        }
+        HashSet<ReplicaId> known = _known = [.. _members.Concat(_announced.Keys).Except(_refused)];
+        _sockets.SetPeers(_addresses.Where(peer => known.Contains(peer.Key)).ToDictionary(), _refused);
     }
-
-    private void Link() => _sockets.SetPeers(
-        _addresses.Where(peer => !_refused.Contains(peer.Key)).ToDictionary(), _refused);
 
     // A cluster's name may be too long for an ensemble, or contain characters that an ensemble's name must not have.
     private static string NameOf(string cluster) =>

@@ -8,6 +8,9 @@ namespace Orleans.Coord.Server.Silo;
 /// </summary>
 internal sealed partial class PeerIntake(ILogger logger)
 {
+    /// <summary>What a waiting message takes besides its bytes. So tiny ones fill the limit too.</summary>
+    public const int LetterBytes = 128;
+
     private long _bytes;
     private long _dropped;
     private bool _isReported;
@@ -18,6 +21,7 @@ internal sealed partial class PeerIntake(ILogger logger)
     /// <summary>Admits a message that has arrived. Returns false if it must be dropped.</summary>
     public bool TryEnter(ReplicaId from, int bytes)
     {
+        bytes += LetterBytes;
         if (Interlocked.Add(ref _bytes, bytes) <= CoordLimits.MaxQueuedPeerBytes)
         {
             return true;
@@ -37,7 +41,7 @@ internal sealed partial class PeerIntake(ILogger logger)
     /// <summary>Notes that the replica has taken a message.</summary>
     public void Leave(int bytes)
     {
-        if (Interlocked.Add(ref _bytes, -bytes) == 0 && _isReported)
+        if (Interlocked.Add(ref _bytes, -bytes - LetterBytes) == 0 && _isReported)
         {
             // The replica has caught up, so the next overload is worth a message again.
             _isReported = false;

@@ -208,6 +208,7 @@ public sealed partial class CoordStateMachine
         }
 
         _core.Budget.Begin(_limits, FeatureLevel);
+        Tree.BeginEntry();
         _core.LastTime = TimeOf(command.Time);
 
         result.Zxid = index;
@@ -235,7 +236,8 @@ public sealed partial class CoordStateMachine
         _sessions.EndWatches(result);
         Budget.Visits += Watches.EndEntry();
         result.Work = ReadWork.OfEntry(Budget, result.Events.Count)
-            + ReadWork.Bytes(command.Body.Length + Joined.Length + result.Body.Length) + Tree.CopiedBytes;
+            + ReadWork.Bytes(command.Body.Length + Joined.Length + result.Body.Length) + Tree.CopiedBytes
+            + (Tree.Moved * ReadWork.Visit);
         _core.Triggers.Clear();
         Tree.EndEntry();
         if (DigestLog.IsDue(index))

@@ -47,7 +47,7 @@ public sealed class ChildTableTests
     }
 
     [Fact]
-    public void Names_that_want_one_bucket_are_kept_in_order_and_the_others_as_ever()
+    public void Names_that_want_one_bucket_overflow_and_the_others_do_not()
     {
         ChildTable table = NewTable();
         const int Others = 50_000;
@@ -57,7 +57,7 @@ public sealed class ChildTableTests
             table.Add(NewChild(name));
         }
 
-        ChildBucket ordered = Assert.Single(Buckets(table), bucket => bucket.IsOrdered);
+        ChildBucket ordered = Assert.Single(Buckets(table), bucket => bucket.Overflowed > 0);
         Assert.InRange(ordered.Held, Crowd, Crowd + (Others / 4));
         Assert.All(names, name => Assert.Equal(name, _store.NameOf(table.Find(name))));
         Assert.Equal(-1, table.Find("none"u8));
@@ -67,7 +67,7 @@ public sealed class ChildTableTests
     }
 
     [Fact]
-    public void A_few_names_whose_hashes_end_alike_are_kept_in_order_and_the_table_still_grows()
+    public void A_few_names_whose_hashes_end_alike_overflow_and_the_table_still_grows()
     {
         ChildTable table = NewTable();
         IEnumerable<byte[]> names = Enumerable.Range(0, int.MaxValue).Select(Name);
@@ -77,7 +77,7 @@ public sealed class ChildTableTests
             table.Add(NewChild(name));
         }
 
-        Assert.True(table.IsOrdered);
+        Assert.Equal(2, table.Overflowed);
         byte[][] others = [.. Enumerable.Range(0, 5_000).Select(i => Encoding.ASCII.GetBytes($"other-{i}"))];
         foreach (byte[] name in others)
         {
@@ -99,7 +99,7 @@ public sealed class ChildTableTests
         }
 
         Assert.All(Buckets(table), bucket => Assert.InRange(bucket.Held, 0, ChildBucket.MaxCount));
-        Assert.DoesNotContain(Buckets(table), bucket => bucket.IsOrdered);
+        Assert.DoesNotContain(Buckets(table), bucket => bucket.Overflowed > 0);
         Assert.InRange(table.PlaceCount(), Many, 4 * Many);
     }
 
@@ -261,7 +261,7 @@ public sealed class ChildTableTests
         }
 
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, names.Length * NameBytes / 10);
-        Assert.Contains(Buckets(table), bucket => bucket.IsOrdered);
+        Assert.Contains(Buckets(table), bucket => bucket.Overflowed > 0);
         foreach (int slot in slots)
         {
             _store.Write(slot, default, "changed"u8.ToArray());
@@ -271,6 +271,36 @@ public sealed class ChildTableTests
         {
             Assert.Equal(slots[i], table.BucketOf(HashOf(slots[i])).Look(names[i], HashOf(slots[i]), table.Names));
             table.Remove(slots[i]);
+        }
+    }
+
+    [Fact]
+    public void An_entry_splits_only_so_many_full_buckets_and_later_ones_do_the_rest()
+    {
+        ChildTable[] tables = Tables(count: 1_000, children: ChildBucket.MaxCount);
+        for (int entry = 0; entry < 2; entry++)
+        {
+            BeginEntry();
+            byte[] name = Name(ChildBucket.MaxCount + entry);
+            Array.ForEach(tables, table => table.Add(NewChild(name)));
+            Assert.InRange(_store.Moved, 1, ZnodeStore.MaxMoved + ChildBucket.MaxCount);
+            Assert.Equal(entry == 0, tables.Any(table => table.Overflowed > 0));
+            Assert.All(tables, table => Assert.Equal(name, _store.NameOf(table.Find(name))));
+            Assert.All(tables, table => Assert.Equal(table.Count, Listed(table).Length));
+        }
+    }
+
+    [Fact]
+    public void An_entry_shrinks_only_so_many_tables_and_later_ones_do_the_rest()
+    {
+        const int Places = 1024;
+        ChildTable[] tables = Tables(count: 150, children: Places, room: Places * 100);
+        for (int entry = 0; entry < 2; entry++)
+        {
+            BeginEntry();
+            Array.ForEach(tables, table => table.Remove(table.Find(Name(entry))));
+            Assert.InRange(_store.Moved, 1, ZnodeStore.MaxMoved + Places);
+            Assert.Equal(entry == 0, tables.Any(table => table.Places == Places));
         }
     }
 
@@ -385,6 +415,20 @@ public sealed class ChildTableTests
 
         return [.. names];
     }
+
+    private void BeginEntry() => (_store.Moved, _store.IsInEntry) = (0, true);
+
+    private ChildTable[] Tables(int count, int children, int room = 0) => [.. Enumerable.Range(0, count).Select(_ =>
+    {
+        ChildTable table = NewTable();
+        table.Reserve(room);
+        for (int i = 0; i < children; i++)
+        {
+            table.Add(NewChild(Name(i)));
+        }
+
+        return table;
+    })];
 
     private ChildTable NewTable() => new(_store, NewChild([]), null, 1);
 

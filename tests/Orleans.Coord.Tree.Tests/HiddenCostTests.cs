@@ -266,7 +266,7 @@ public sealed class HiddenCostTests
         _grid.Create("/p");
         ulong folder = _grid.Machine.Tree.Find("/p"u8)!.Value.PathHash;
         string[] names = [.. Enumerable.Range(0, int.MaxValue).Select(i => $"{i}")
-            .Where(name => TreeHash.Bytes(Harness.Bytes(name), folder) >> 61 == 0).Take(Children)];
+            .Where(name => TreeHash.Bytes(Harness.Bytes(name), folder) >> 57 == 0).Take(Children)];
         _grid.Multi([.. names.Select(name => (OpCode.Create, Body.Create("/p/" + name, null, 0)))]);
         // The write after a large one allocates smaller buffers.
         _grid.SetData("/p", "");
@@ -276,6 +276,23 @@ public sealed class HiddenCostTests
         _grid.Delete("/p/" + names[0]);
         Assert.Equal(pauses, GC.GetAllocatedBytesForCurrentThread() - before > Children * sizeof(int));
         Assert.Equal(pauses, _grid.Result.Work > Children * sizeof(int));
+    }
+
+    [Fact]
+    public void A_multi_splits_only_so_many_full_tables_and_pays_for_it()
+    {
+        int[] folders = [.. Enumerable.Range(0, 600)];
+        _grid.Multi([.. folders.Select(folder => Create($"/{folder}"))]);
+        for (int child = 0; child <= ChildBucket.MaxCount; child++)
+        {
+            _grid.Multi([.. folders.Select(folder => Create($"/{folder}/{child}"))]);
+        }
+
+        Assert.InRange(_grid.Machine.Tree.Moved, ZnodeStore.MaxMoved, ZnodeStore.MaxMoved + ChildBucket.MaxCount);
+        Assert.True(_grid.Result.Work > ZnodeStore.MaxMoved * ReadWork.Visit);
+        Assert.Equal(ChildBucket.MaxCount + 1, _grid.Stat("/599").NumChildren);
+
+        static (OpCode, byte[]) Create(string path) => (OpCode.Create, Body.Create(path, null, 0));
     }
 
     [Fact]

@@ -2,9 +2,8 @@ namespace Orleans.Coord.Tree;
 
 /// <summary>
 /// Some of a znode's children, by slot. It is a hash table with open addressing and linear probing, at most three
-/// quarters full. A removal shifts back what follows, so there are no tombstones. A bucket with more than
-/// <see cref="MaxCount"/> children, or with many that have nearly the same hash, keeps them in a search tree
-/// instead. Each operation then takes time in proportion to the logarithm of their number.
+/// quarters full. A removal shifts back what follows, so there are no tombstones. A child that would be one too many,
+/// or one too many with nearly the same hash, overflows into a search tree. So no child ever makes the others move.
 /// <para>
 /// A child's record may be anywhere in memory, and the processor waits long for it. So the bucket keeps the last bits
 /// of each child's hash, and a look-up reads only the record of the child that it wants.
@@ -12,8 +11,11 @@ namespace Orleans.Coord.Tree;
 /// </summary>
 internal class ChildBucket
 {
-    /// <summary>The most children in one bucket. No lookup and no removal scans more.</summary>
+    /// <summary>The most children in the hash table. No lookup and no removal scans more.</summary>
     public const int MaxCount = 192;
+
+    // A larger bucket is never split, because that would take too long.
+    private const int MaxSplitCount = 1024;
 
     private const int MinCapacity = 4;
 
@@ -27,14 +29,15 @@ internal class ChildBucket
     private static readonly int[] _none = new int[1];
     private static readonly ushort[] _noMarks = new ushort[1];
 
-    // Each place contains a slot plus one, because 0 means empty.
+    // Each place contains a slot plus one, because 0 means empty. The hash table has one for each mark. The places of
+    // the overflow follow.
     private int[] _places = _none;
 
     // The last bits of the hash of the child at each place. They decide its preferred place.
     private ushort[] _marks = _noMarks;
 
-    // Only in an ordered bucket.
-    private PlacesByName? _placeOf;
+    // Null while it is empty.
+    private PlacesByName? _overflow;
 
     // Whether a running list reads the places. If so, a change of the children works on a copy.
     private bool _isListed;
@@ -43,13 +46,13 @@ internal class ChildBucket
     public int Held { get; private set; }
 
     /// <summary>The places, for lists: a child's slot plus one, or 0.</summary>
-    public ReadOnlyMemory<int> Filled => _placeOf is null ? _places : _places.AsMemory(0, Held);
+    public ReadOnlyMemory<int> Filled => _places.AsMemory(0, _marks.Length + Overflowed);
 
     /// <summary>Whether the next child should go to another bucket, if possible.</summary>
-    public bool IsFull => Held == MaxCount;
+    public bool IsFull => Held is >= MaxCount and <= MaxSplitCount;
 
-    /// <summary>Whether it keeps its children in a search tree.</summary>
-    public bool IsOrdered => _placeOf is not null;
+    /// <summary>Number of children in the search tree.</summary>
+    public int Overflowed => _overflow?.Count ?? 0;
 
     /// <summary>The bytes that the next removal has to copy for a list.</summary>
     public int BytesToCopy => _isListed ? _places.Length * sizeof(int) : 0;
@@ -62,12 +65,7 @@ internal class ChildBucket
     {
         int[] places = _places;
         ushort[] marks = _marks;
-        if (_placeOf is not null)
-        {
-            return _placeOf.Find(name, pathHash) is >= 0 and int place ? places[place] - 1 : -1;
-        }
-
-        int mask = places.Length - 1;
+        int mask = marks.Length - 1;
         int at = (int)pathHash & mask;
         while (places[at] is > 0 and int child)
         {
@@ -79,24 +77,19 @@ internal class ChildBucket
             at = (at + 1) & mask;
         }
 
-        return -1;
+        return _overflow?.Find(name, pathHash) is >= 0 and int place ? places[marks.Length + place] - 1 : -1;
     }
 
     /// <summary>Whether a child may have this path hash. Reads no child's record.</summary>
-    public bool MayHave(ulong pathHash) => _placeOf is not null || Guess(pathHash) >= 0;
+    public bool MayHave(ulong pathHash) => _overflow is not null || Guess(pathHash) >= 0;
 
     /// <summary>
-    /// The first child that may have this path hash; −1 if there is none. Reads no child's record. An ordered bucket
-    /// cannot tell, and returns −1.
+    /// The first child that may have this path hash; −1 if there is none. Reads no child's record, and does not
+    /// look into the overflow.
     /// </summary>
     public int Guess(ulong pathHash)
     {
-        if (_placeOf is not null)
-        {
-            return -1;
-        }
-
-        int mask = _places.Length - 1;
+        int mask = _marks.Length - 1;
         int at = (int)pathHash & mask;
         while (_places[at] != 0 && _marks[at] != (ushort)pathHash)
         {
@@ -108,12 +101,12 @@ internal class ChildBucket
 
     /// <summary>Reads the places where <see cref="Guess"/> begins, for <see cref="Prefetch"/>.</summary>
     public int Touch(ulong pathHash) =>
-        _places[(int)pathHash & (_places.Length - 1)] + _marks[(int)pathHash & (_marks.Length - 1)];
+        _places[(int)pathHash & (_marks.Length - 1)] + _marks[(int)pathHash & (_marks.Length - 1)];
 
     /// <summary>Makes space for a number of children at once.</summary>
     public void MakeRoom(int count)
     {
-        if (count <= _places.Length / 4 * 3)
+        if (count <= _marks.Length / 4 * 3)
         {
             return;
         }
@@ -130,25 +123,20 @@ internal class ChildBucket
     /// <summary>Adds a child that is not there yet.</summary>
     public void Put(int slot, ulong pathHash, ChildNames names)
     {
-        if (_placeOf is null && (IsFull || CountAlike((ushort)pathHash) == MaxAlike))
+        int hashed = Held - Overflowed;
+        if (hashed == MaxCount || CountAlike((ushort)pathHash) == MaxAlike)
         {
-            Order(names);
-        }
-
-        MakeRoom(Held + 1);
-        if (_placeOf is null)
-        {
-            LeaveToList();
-            Place(slot + 1, (ushort)pathHash);
+            Overflow(slot, pathHash, names);
         }
         else
         {
-            // A list does not look at the places after its last one.
-            _places[_placeOf.Add(slot, pathHash)] = slot + 1;
+            MakeRoom(hashed + 1);
+            LeaveToList();
+            Place(slot + 1, (ushort)pathHash);
         }
 
         Held++;
-        Invariant.Check(Held < _places.Length);
+        Invariant.Check(Held - Overflowed < _marks.Length);
     }
 
     /// <summary>Removes a child that is there.</summary>
@@ -156,18 +144,15 @@ internal class ChildBucket
     {
         Invariant.Check(Held > 0);
         LeaveToList();
-        if (_placeOf is null)
+        if (!TryTakePlaced(slot + 1, pathHash))
         {
-            TakePlaced(slot + 1, pathHash);
-        }
-        else
-        {
-            TakeOrdered(_placeOf, slot + 1, pathHash);
+            TakeOverflowed(slot, pathHash);
         }
 
-        if (_places.Length > MinCapacity * ShrinkBelow && Held < _places.Length / ShrinkBelow)
+        Held--;
+        if (IsSparse(Held - Overflowed, _marks.Length))
         {
-            Resize(_places.Length / 4);
+            Resize(_marks.Length / 4);
         }
     }
 
@@ -176,10 +161,13 @@ internal class ChildBucket
     {
         _places = _none;
         _marks = _noMarks;
-        _placeOf = null;
+        _overflow = null;
         _isListed = false;
         Held = 0;
     }
+
+    private static bool IsSparse(int count, int places) =>
+        places > MinCapacity * ShrinkBelow && count < places / ShrinkBelow;
 
     private void LeaveToList()
     {
@@ -193,7 +181,7 @@ internal class ChildBucket
     // Counts the children with this mark. A look-up reads each one's record.
     private int CountAlike(ushort mark)
     {
-        int mask = _places.Length - 1;
+        int mask = _marks.Length - 1;
         int count = 0;
         for (int at = mark & mask; _places[at] != 0; at = (at + 1) & mask)
         {
@@ -205,7 +193,7 @@ internal class ChildBucket
 
     private void Place(int child, ushort mark)
     {
-        int mask = _places.Length - 1;
+        int mask = _marks.Length - 1;
         int at = mark & mask;
         while (_places[at] != 0)
         {
@@ -216,13 +204,17 @@ internal class ChildBucket
         _marks[at] = mark;
     }
 
-    private void TakePlaced(int child, ulong pathHash)
+    private bool TryTakePlaced(int child, ulong pathHash)
     {
-        int mask = _places.Length - 1;
+        int mask = _marks.Length - 1;
         int hole = (int)pathHash & mask;
         while (_places[hole] != child)
         {
-            Invariant.Check(_places[hole] != 0);
+            if (_places[hole] == 0)
+            {
+                return false;
+            }
+
             hole = (hole + 1) & mask;
         }
 
@@ -239,54 +231,57 @@ internal class ChildBucket
         }
 
         _places[hole] = 0;
-        Held--;
+        return true;
     }
 
-    private void TakeOrdered(PlacesByName placeOf, int child, ulong pathHash)
+    private void Overflow(int slot, ulong pathHash, ChildNames names)
     {
-        int hole = placeOf.Remove(child - 1, pathHash);
-        Invariant.Check(_places[hole] == child);
-        Held--;
-        _places[hole] = _places[Held];
-        _places[Held] = 0;
+        int place = (_overflow ??= new PlacesByName(names)).Add(slot, pathHash);
+        if (_marks.Length + place == _places.Length)
+        {
+            ResizeOverflow(Math.Max(MinCapacity, 2 * place));
+        }
+
+        // A list does not look at the places after its last one.
+        _places[_marks.Length + place] = slot + 1;
+    }
+
+    private void TakeOverflowed(int slot, ulong pathHash)
+    {
+        Invariant.Check(_overflow is not null);
+        Span<int> places = _places.AsSpan(_marks.Length);
+        int hole = _overflow.Remove(slot, pathHash);
+        int left = _overflow.Count;
+        Invariant.Check(places[hole] == slot + 1);
+        places[hole] = places[left];
+        places[left] = 0;
+        if (left == 0 || IsSparse(left, places.Length))
+        {
+            ResizeOverflow(2 * left);
+            _overflow = left == 0 ? null : _overflow;
+        }
+    }
+
+    private void ResizeOverflow(int capacity)
+    {
+        Array.Resize(ref _places, _marks.Length + capacity);
+        _isListed = false;
     }
 
     private void Resize(int capacity)
     {
-        _isListed = false;
-        if (_placeOf is not null)
-        {
-            Array.Resize(ref _places, capacity);
-            return;
-        }
-
         int[] places = _places;
         ushort[] marks = _marks;
-        _places = new int[capacity];
+        _places = new int[capacity + places.Length - marks.Length];
         _marks = new ushort[capacity];
-        for (int i = 0; i < places.Length; i++)
+        _isListed = false;
+        places.AsSpan(marks.Length).CopyTo(_places.AsSpan(capacity));
+        for (int i = 0; i < marks.Length; i++)
         {
             if (places[i] != 0)
             {
                 Place(places[i], marks[i]);
             }
         }
-    }
-
-    private void Order(ChildNames names)
-    {
-        _placeOf = new PlacesByName(names);
-        int[] places = new int[_places.Length];
-        foreach (int child in _places)
-        {
-            if (child != 0)
-            {
-                places[_placeOf.Add(child - 1, names.HashOf(child - 1))] = child;
-            }
-        }
-
-        _places = places;
-        _marks = _noMarks;
-        _isListed = false;
     }
 }

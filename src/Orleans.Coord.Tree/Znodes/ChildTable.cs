@@ -7,8 +7,9 @@ namespace Orleans.Coord.Tree;
 /// children is one bucket, its own. A larger one has many buckets. The first bits of a child's hash choose the bucket,
 /// and a full bucket is split. So no step ever moves many children, however large the table is (extendible hashing;
 /// Fagin, Nievergelt, Pippenger, Strong 1979). The hash is no secret, so a client can choose names that all belong into
-/// one bucket. If there are too many buckets for the number of children, a full bucket is not split, and keeps its
-/// children in a search tree. Lists are in the table's order, which depends on names and on the table's
+/// one bucket. If there are too many buckets for the number of children, a full bucket is not split, and overflows
+/// into a search tree. The same happens once an entry has moved many children, because a client can prepare thousands
+/// of full buckets. Lists are in the table's order, which depends on names and on the table's
 /// history, never on the process: clients are promised no order (ZooKeeper promises none).
 /// </summary>
 /// <param name="store">Where the znodes are.</param>
@@ -100,7 +101,7 @@ internal sealed class ChildTable(ZnodeStore store, int owner, ChildTable? above,
 
         ChildNames names = Names;
         ChildBucket bucket = BucketOf(hash);
-        while (bucket.IsFull && TrySplit(bucket, hash))
+        if (bucket.IsFull && store.MayMove && TrySplit(bucket, hash))
         {
             bucket = BucketOf(hash);
         }
@@ -140,7 +141,7 @@ internal sealed class ChildTable(ZnodeStore store, int owner, ChildTable? above,
             _buckets = null;
             Clear();
         }
-        else if (_buckets is not null && Count < _buckets.Length)
+        else if (_buckets is not null && Count < _buckets.Length && store.MayMove)
         {
             Rebuild(_buckets);
         }
@@ -199,6 +200,7 @@ internal sealed class ChildTable(ZnodeStore store, int owner, ChildTable? above,
         Invariant.Check(low.Held + high.Held == full.Held);
         buckets.AsSpan(first..middle).Fill(low);
         buckets.AsSpan(middle..end).Fill(high);
+        store.Moved += full.Held;
         // The table's own bucket is not used any more.
         full.Clear();
         _buckets = buckets;
@@ -221,6 +223,7 @@ internal sealed class ChildTable(ZnodeStore store, int owner, ChildTable? above,
     {
         Invariant.Check(Held == 0);
         int count = Count;
+        store.Moved += count;
         _buckets = null;
         Count = 0;
         Reserve(count);

@@ -3,8 +3,8 @@ using System.Runtime.CompilerServices;
 namespace Orleans.Coord.Tree;
 
 /// <summary>
-/// The place of each child of an ordered bucket. The places are filled from the first on. When a child leaves, the last
-/// one takes its place without a search, because its name may be far longer. A search compares hashes first, and
+/// The place of each child in a bucket's overflow. The places are filled from the first on. When a child leaves, the
+/// last one takes its place without a search, because its name may be far longer. A search compares hashes first, and
 /// reads a name only if they are equal.
 /// </summary>
 internal sealed class PlacesByName(ChildNames names)
@@ -13,6 +13,9 @@ internal sealed class PlacesByName(ChildNames names)
         x.Hash != y.Hash ? x.Hash.CompareTo(y.Hash) : x.NameIn(names).SequenceCompareTo(y.NameIn(names))));
 
     private readonly List<StrongBox<int>> _byPlace = [];
+
+    /// <summary>Number of children.</summary>
+    public int Count => _byPlace.Count;
 
     /// <summary>A child's place; −1 if there is none.</summary>
     public int Find(ReadOnlySpan<byte> name, ulong hash) =>

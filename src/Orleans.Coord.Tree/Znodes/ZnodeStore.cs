@@ -8,6 +8,9 @@ namespace Orleans.Coord.Tree;
 /// </summary>
 internal sealed class ZnodeStore(AclTable acls)
 {
+    /// <summary>The children that an entry may move, about. That takes up to 20 ms.</summary>
+    public const int MaxMoved = 100_000;
+
     private const int OutsideBytes = sizeof(int);
 
     private readonly CellArena _cells = new();
@@ -37,6 +40,15 @@ internal sealed class ZnodeStore(AclTable acls)
 
     /// <summary>Bytes of tables that this entry has copied for unfinished lists.</summary>
     public long CopiedBytes { get; set; }
+
+    /// <summary>Children that this entry has moved to other buckets.</summary>
+    public long Moved { get; set; }
+
+    /// <summary>Whether an entry is being applied, so that clients wait.</summary>
+    public bool IsInEntry { get; set; }
+
+    /// <summary>Whether tables may still be tidied. If not, a later entry does that.</summary>
+    public bool MayMove => !IsInEntry || Moved < MaxMoved;
 
     /// <summary>Whether the slot has a znode that is not deleted.</summary>
     public bool Has(int slot) =>

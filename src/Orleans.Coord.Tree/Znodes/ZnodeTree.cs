@@ -65,6 +65,12 @@ internal sealed partial class ZnodeTree
     /// <inheritdoc cref="ZnodeStore.CopiedBytes"/>
     public long CopiedBytes => _store.CopiedBytes;
 
+    /// <inheritdoc cref="ZnodeStore.Moved"/>
+    public long Moved => _store.Moved;
+
+    /// <summary>An entry begins. It may move only so many children.</summary>
+    public void BeginEntry() => (_store.Moved, _store.IsInEntry) = (0, true);
+
     /// <summary>The znode with this slot.</summary>
     public Znode? this[int slot] => _store.Has(slot) ? new Znode(_store, slot) : null;
 
@@ -203,7 +209,7 @@ internal sealed partial class ZnodeTree
     /// </summary>
     public void EndEntry()
     {
-        _store.CopiedBytes = 0;
+        (_store.CopiedBytes, _store.IsInEntry) = (0, false);
         FreeDeleted();
         Acls.DropUnused();
     }

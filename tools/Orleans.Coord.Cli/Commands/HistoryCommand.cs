@@ -65,20 +65,32 @@ internal sealed class HistoryCommand : CliCommand
         WatchScope scope = context.Get(_znode) ? WatchScope.Znode : WatchScope.Subtree;
         long? given = context.Get(_since) is { } zxid ? Units.ParseZxid(zxid) : null;
         long since = given ?? await FindOldestAsync(context, client);
-        bool hasPrinted = false;
+        bool mayStartLater = given is null;
         while (true)
         {
             try
             {
-                await foreach (WatchEvent change in ChangesAsync(context, client, path, since, scope))
+                long listed = client.LastZxid;
+                await foreach (WatchEvent change in ListAsync(context, client, path, since, scope))
                 {
-                    hasPrinted = true;
+                    (mayStartLater, listed) = (false, Math.Max(listed, change.Zxid));
                     Show(context, change);
+                }
+
+                (mayStartLater, since) = (false, Math.Max(since, listed));
+                if (context.Get(_follow))
+                {
+                    await foreach (WatchEvent change in client.WatchSinceAsync(
+                        path, since, scope, context.Cancellation))
+                    {
+                        since = change.Zxid;
+                        Show(context, change);
+                    }
                 }
 
                 return ExitCode.Ok;
             }
-            catch (HistoryLostException) when (given is null && !hasPrinted)
+            catch (HistoryLostException) when (mayStartLater)
             {
                 // Others write, so the oldest changes are gone before they are read. This start leaves more time.
                 since += (client.LastZxid - since + 1) / 2;
@@ -93,17 +105,15 @@ internal sealed class HistoryCommand : CliCommand
         }
     }
 
-    private async IAsyncEnumerable<WatchEvent> ChangesAsync(
+    private async IAsyncEnumerable<WatchEvent> ListAsync(
         CommandContext context, CoordClient client, string path, long since, WatchScope scope)
     {
         int last = context.Parsed.GetResult(_last) is null ? int.MaxValue : context.Get(_last);
         var kept = new Queue<WatchEvent>();
         long count = 0;
-        long listed = client.LastZxid;
         await foreach (WatchEvent change in client.ReadChangesAsync(path, since, scope, context.Cancellation))
         {
             count++;
-            since = change.Zxid;
             kept.Enqueue(change);
             if (kept.Count > last)
             {
@@ -123,15 +133,6 @@ internal sealed class HistoryCommand : CliCommand
         if (count == 0)
         {
             context.Note($"no changes since zxid {Units.Hex(since)}");
-        }
-
-        if (context.Get(_follow))
-        {
-            since = Math.Max(since, listed);
-            await foreach (WatchEvent change in client.WatchSinceAsync(path, since, scope, context.Cancellation))
-            {
-                yield return change;
-            }
         }
     }
 

@@ -14,4 +14,7 @@ public interface IPeerRegistry
     /// again.
     /// </summary>
     PeerJudgement Judge(ReplicaId member, in PeerIdentity shown);
+
+    /// <summary>Whether a member was ever welcome. Any thread may call this. It never waits.</summary>
+    bool Knows(ReplicaId member);
 }

@@ -1,4 +1,5 @@
 using System.Net;
+using Orleans.Coord.Replication;
 
 namespace Orleans.Coord.Tcp.Tests;
 
@@ -154,6 +155,17 @@ public sealed class MembershipTests
 
         await Eventually.TrueAsync(
             () => member.Log.Has(219, "Member 9 was not added to the configuration"), "it is given up");
+    }
+
+    [Fact]
+    public async Task A_guest_that_was_a_member_before_must_have_the_same_data()
+    {
+        var registry = new MemoryRegistry();
+        registry.Judge(new ReplicaId(9), new PeerIdentity(7, 0, 0, 0));
+        await using Member member = new Member(Member.Configure(2)[0] with { AdmitGuests = true }, registry).Start();
+        using RawPeer guest = await RawPeer.DialAsync(member.Transport.EndPoint);
+        await guest.SendAsync((RawPeer.HelloOf(9, 1, 8) with { Port = 1 }).Encode());
+        Assert.Equal(Verdict.OtherIncarnation, (await guest.ReadHelloAsync()).Verdict);
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Orleans.Coord.Replication;
 
 namespace Orleans.Coord.Tcp.Tests;
@@ -5,7 +6,7 @@ namespace Orleans.Coord.Tcp.Tests;
 /// <summary>Remembers incarnations as a host's registry does, but in memory.</summary>
 internal sealed class MemoryRegistry : IPeerRegistry
 {
-    private readonly Dictionary<ReplicaId, ulong> _known = [];
+    private readonly ConcurrentDictionary<ReplicaId, ulong> _known = [];
 
     /// <summary>Asked for each time a member says hello.</summary>
     public int Calls { get; private set; }
@@ -20,6 +21,8 @@ internal sealed class MemoryRegistry : IPeerRegistry
 
     public ulong? Find(byte member) =>
         _known.TryGetValue(new ReplicaId(member), out ulong incarnation) ? incarnation : null;
+
+    public bool Knows(ReplicaId member) => _known.ContainsKey(member);
 
     public PeerJudgement Judge(ReplicaId member, in PeerIdentity shown)
     {

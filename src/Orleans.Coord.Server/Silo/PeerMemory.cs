@@ -41,6 +41,8 @@ internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IDisposable
     /// <inheritdoc cref="PeerRegistry.Find"/>
     public PeerIdentity? Find(ReplicaId member) => _registry.Find(member);
 
+    public bool Knows(ReplicaId member) => Find(member) is not null;
+
     public PeerJudgement Judge(ReplicaId member, in PeerIdentity shown) => _registry.Judge(member, shown);
 
     public void Dispose()

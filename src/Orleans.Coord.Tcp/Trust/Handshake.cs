@@ -131,7 +131,7 @@ internal sealed class Handshake(
             : admissionOf(hello.From) switch
             {
                 Admission.Peer => JudgeData(hello),
-                Admission.Guest when hello.Port != 0 => JudgeFounders(hello),
+                Admission.Guest when hello.Port != 0 => JudgeGuest(hello),
                 _ => Verdict.UnknownMember,
             };
     }
@@ -142,7 +142,7 @@ internal sealed class Handshake(
         return verdict != Verdict.Welcome ? verdict
             : answer.From != expected || answer.To != options.Self ? Verdict.OtherMember
             : answer.Verdict != Verdict.Welcome ? Verdict.Welcome
-            : admissionOf(expected) != Admission.Peer ? JudgeFounders(answer)
+            : admissionOf(expected) != Admission.Peer ? JudgeGuest(answer)
             : JudgeData(answer);
     }
 
@@ -157,6 +157,9 @@ internal sealed class Handshake(
         bool tells = (hello.IsFirstRun || options.IsFirstRun) && !hello.Founders.IsEmpty && !_founders.IsEmpty;
         return tells && hello.Founders != _founders ? Verdict.OtherFounders : Verdict.Welcome;
     }
+
+    // A member that restarts may take a voter for a guest, until it has read its log.
+    private Verdict JudgeGuest(Hello hello) => registry.Knows(hello.From) ? JudgeData(hello) : JudgeFounders(hello);
 
     // This comes last. The registry remembers only members that passed every other check, and no guests, because they
     // have no vote.

@@ -277,7 +277,7 @@ public sealed class Replica
     public int TicksUntilDue(int most)
     {
         // What a lone member asks for cannot be lost.
-        bool waits = _snapshots.IsWriting || _expiry.IsBehind || _committed.WantsTick || (!IsAlone
+        bool waits = _snapshots.IsWriting || _expiry.IsBehind || _local.IsBehind || _committed.WantsTick || (!IsAlone
             && ((!_core.Leads && _heartbeats.HasUnacknowledged) || _table.Attaching.Count > 0
                 || _confirmations.PendingBarriers > 0 || _resending.IsDue || !CanServe
                 || _core.IsPaused));

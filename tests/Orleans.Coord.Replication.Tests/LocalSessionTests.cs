@@ -30,6 +30,21 @@ public sealed class LocalSessionTests
     }
 
     [Fact]
+    public void Only_so_many_wait_for_their_clients_and_nobody_is_refused()
+    {
+        var silo = new TestSilo(_local with { MaxSessions = 16 });
+        TestClient staying = silo.Join();
+        for (int i = 0; i < 100; i++)
+        {
+            TestClient client = silo.Join();
+            silo.Turn(replica => replica.Disconnected(client));
+        }
+
+        Assert.Equal(16, silo.Replica.LocalSessions.Count());
+        Assert.NotNull(silo.Replica.LocalSessionRemaining(staying.SessionId));
+    }
+
+    [Fact]
     public void Writes_keep_their_order_and_the_first_makes_the_session_known_to_all()
     {
         var group = new TestGroup(3, 5, _local);

@@ -212,6 +212,12 @@ internal sealed class ClientTable(ReplicaCore core)
             // The log knows whether it lives.
             UnloggedLeases.Remove(session.Id);
         }
+        else if (session is { IsLocal: true, AttachingSinceMs: null } && core.Options.MaxSessions > 0
+            && UnloggedLeases.Count > core.Options.MaxSessions)
+        {
+            // A local session owns nothing. So it ends with its connection if too many wait for their clients.
+            UnloggedLeases.Remove(session.Id);
+        }
 
         // An unfinished reply may have a large buffer, which others can use.
         session.LongRead?.Reply.Clear(0);

@@ -39,6 +39,9 @@ internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposa
         table.UnloggedLeases.All(core.Now.MonotonicMs)
             .Where(lease => !core.Machine.Sessions.TryGet(lease.SessionId, out _));
 
+    /// <summary>Whether more sessions may have expired than the last tick has ended.</summary>
+    public bool IsBehind => _expired.Count == SessionExpiry.ExpiriesPerTick;
+
     /// <summary>Whether an entry that creates a session makes a local one known to all.</summary>
     public bool IsUpgrading(long sessionId) => _upgrading.Contains(sessionId);
 

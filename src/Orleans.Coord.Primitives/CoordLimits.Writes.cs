@@ -107,7 +107,7 @@ public static partial class CoordLimits
     /// Total size of concurrent small writes of one member's clients: those of a single znode and at most 4 KiB, with
     /// the client's identities. A write counts for at least 256 bytes. Each read that waits before it adds 64 bytes.
     /// Sessions with no write under way may use as much again, and never wait with a write of up to 1 KiB. An idle
-    /// session that sends at most 8 KiB at once may use as much a third time, for 32 such writes. In a group of
+    /// session that sends at most 8 KiB at once has room of the same size, for 32 such writes. In a group of
     /// several members, each has half of it.
     /// </summary>
     [Limit(LimitTopic.Clients, "bytes", "Further writes wait")]

@@ -99,6 +99,29 @@ public sealed class SmallWriteTests
     }
 
     [Fact]
+    public void Many_short_bursts_leave_room_for_a_larger_write()
+    {
+        var silo = new TestSilo();
+        TestClient[] bursting = [.. Enumerable.Range(0, 300).Select(_ => silo.Join())];
+        TestClient other = silo.Join();
+        silo.AutoSync = false;
+        foreach (TestClient client in bursting)
+        {
+            for (int i = 0; i < 32; i++)
+            {
+                client.AddSet("/", "x");
+            }
+
+            client.Send();
+        }
+
+        long flooded = silo.Replica.Raft.Log.LastIndex.Value;
+        other.AddSet("/", new string('x', 2_000));
+        other.Send();
+        Assert.Equal(flooded + 1, silo.Replica.Raft.Log.LastIndex.Value);
+    }
+
+    [Fact]
     public void Who_hangs_up_gets_no_more_small_writes_past_the_others()
     {
         var silo = new TestSilo();

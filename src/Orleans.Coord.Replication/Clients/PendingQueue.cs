@@ -30,6 +30,9 @@ internal struct PendingRequest
     /// <summary>Whether it is a write that takes turns with all such writes of the group.</summary>
     public bool IsHeavy;
 
+    /// <summary>Whether it is a write that uses the room for short bursts.</summary>
+    public bool IsInBurst;
+
     /// <summary>Whether its frame has a trace parent before it.</summary>
     public bool IsTraced;
     public ulong Ticket;

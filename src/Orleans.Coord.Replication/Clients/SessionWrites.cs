@@ -124,15 +124,17 @@ internal sealed class SessionWrites(
         IsHeavy(znodes) || bytes > core.Options.MaxEntryBytes - CommandBytes - session.Identities.Encoded.Length;
 
     private bool MustWaitForRoom(ClientSession session, int bytes) =>
-        !HasRoom(session, bytes) && (session.PendingWrites > 0 || bytes > TinyBytes);
+        !HasRoom(session, bytes) && !HasRoomForBurst(session, bytes)
+        && (session.PendingWrites > 0 || bytes > TinyBytes);
 
+    // Sessions that send one write after the other have room of their own. The others cannot use it up.
     private bool HasRoom(ClientSession session, int bytes) => !core.IsPaused
-        && table.Writes.Bytes + bytes <= Share(CoordLimits.MaxPendingWriteBytes) * RoomsOf(session, bytes);
+        && table.Writes.Bytes + bytes <= Share(CoordLimits.MaxPendingWriteBytes) * (session.PendingWrites == 0 ? 2 : 1);
 
-    // Sessions that send one write after the other have room of their own, and so have short bursts of tiny writes. A
-    // flood cannot use it up.
-    private static int RoomsOf(ClientSession session, int bytes) =>
-        session.NextWrite.BurstLeft > 0 && bytes <= TinyBytes ? 3 : session.PendingWrites == 0 ? 2 : 1;
+    // So have short bursts of tiny writes. They count apart, so they take no room from larger writes.
+    private bool HasRoomForBurst(ClientSession session, int bytes) =>
+        session.NextWrite.BurstLeft > 0 && bytes <= TinyBytes && !core.IsPaused
+        && table.Writes.BurstBytes + bytes <= Share(CoordLimits.MaxPendingWriteBytes);
 
     // The writes of all members wait for each other. After a pause, clients begin with few writes, so that the member
     // that asked for it does not fall behind again.
@@ -191,7 +193,10 @@ internal sealed class SessionWrites(
         }
 
         int bytes = BytesOf(session, body);
-        request.Bytes = session.NextWrite.Znodes == 1 && HasRoom(session, bytes) ? bytes : 0;
+        bool isSmall = session.NextWrite.Znodes == 1;
+        bool hasRoom = isSmall && HasRoom(session, bytes);
+        request.IsInBurst = isSmall && !hasRoom && HasRoomForBurst(session, bytes);
+        request.Bytes = hasRoom || request.IsInBurst ? bytes : 0;
         (session.NextWrite.Znodes, session.NextWrite.ReadsBefore) = (0, default);
         session.NextWrite.BurstLeft = Math.Max(0, session.NextWrite.BurstLeft - 1);
         return true;

@@ -23,6 +23,9 @@ internal sealed class WritesUnderWay
     /// <summary>Bytes of those that count as one znode.</summary>
     public long Bytes => _load.Bytes;
 
+    /// <summary>Bytes of further ones that belong to short bursts.</summary>
+    public long BurstBytes => _load.BurstBytes;
+
     /// <summary>Znodes of those that count as several, and are not heavy.</summary>
     public long Znodes => _load.Znodes;
 
@@ -98,17 +101,22 @@ internal sealed class WritesUnderWay
 
     private readonly record struct Rest(long LastPosition, Load Load, long SinceMs);
 
-    private readonly record struct Load(long Bytes, long Znodes, int Heavy)
+    private readonly record struct Load(long Bytes, long BurstBytes, long Znodes, int Heavy)
     {
         public static Load Of(in PendingRequest write) =>
-            write.IsHeavy ? new(0, 0, 1) : new(write.Bytes, write.Znodes, 0);
+            write.IsHeavy ? new(0, 0, 0, 1)
+            : write.IsInBurst ? new(0, write.Bytes, 0, 0)
+            : new(write.Bytes, 0, write.Znodes, 0);
 
-        public Load Plus(Load other) => new(Bytes + other.Bytes, Znodes + other.Znodes, Heavy + other.Heavy);
+        public Load Plus(Load other) =>
+            new(Bytes + other.Bytes, BurstBytes + other.BurstBytes, Znodes + other.Znodes, Heavy + other.Heavy);
 
         public Load Minus(Load other)
         {
-            Invariant.Check(other.Bytes <= Bytes && other.Znodes <= Znodes && other.Heavy <= Heavy);
-            return new(Bytes - other.Bytes, Znodes - other.Znodes, Heavy - other.Heavy);
+            Invariant.Check(
+                other.Bytes <= Bytes && other.BurstBytes <= BurstBytes && other.Znodes <= Znodes
+                && other.Heavy <= Heavy);
+            return new(Bytes - other.Bytes, BurstBytes - other.BurstBytes, Znodes - other.Znodes, Heavy - other.Heavy);
         }
     }
 }

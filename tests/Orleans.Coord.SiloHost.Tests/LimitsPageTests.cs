@@ -115,6 +115,7 @@ public sealed partial class LimitsPageTests
             (
                 "what sessions and streams keep of a call: `MaxCallContextBytes` each",
                 2L * CoordLimits.MaxGrains * CoordLimits.MaxCallContextBytes),
+            ("two lists for operators: 12 times `MaxReportBytes` each", 2 * 12L * CoordLimits.MaxReportBytes),
             ("messages from members that wait: `MaxQueuedPeerBytes`", CoordLimits.MaxQueuedPeerBytes),
             ("incomplete ones: 4 times `MaxPeerMessageBytes`", 4L * CoordLimits.MaxPeerMessageBytes),
             (

@@ -505,14 +505,15 @@ def attack_watches(group):
 
 
 def attack_long_report(group):
-    """the operator's list of watches ends at 16 MiB, however long the watched paths are"""
-    client = group.client()
-    for first in range(0, 1500, 50):
-        client.must(set_watches(f"/{number}" + "w" * 16_000 for number in range(first, first + 50)))
-    url = f"http://{zkwire.HOST}:{group.members[0].admin_port}/commands/watches"
-    with urllib.request.urlopen(url, timeout=zkwire.DEADLINE) as report:
-        assert 15 << 20 < len(report.read()) < 17 << 20
-    client.close()
+    """the operator's list of watches ends at 16 MiB, however long the watched paths are, and whatever they contain"""
+    for letter in "w<":
+        client = group.client()
+        for first in range(0, 1500, 50):
+            client.must(set_watches(f"/{number}" + letter * 16_000 for number in range(first, first + 50)))
+        url = f"http://{zkwire.HOST}:{group.members[0].admin_port}/commands/watches"
+        with urllib.request.urlopen(url, timeout=zkwire.DEADLINE) as report:
+            assert 15 << 20 < len(report.read()) < 17 << 20
+        client.close()
 
 
 def attack_long_session_report(group):

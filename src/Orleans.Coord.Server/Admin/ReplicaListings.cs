@@ -14,6 +14,9 @@ internal sealed class ReplicaListings(ReplicaPump pump)
 {
     private const int MostInTurn = 2_000;
 
+    // What a report has for each path or session besides the path.
+    private const int ItemBytes = 64;
+
     /// <summary>The group's sessions and their ephemeral znodes.</summary>
     public async Task<List<SessionReport>> SessionsAsync(CancellationToken patience)
     {
@@ -28,7 +31,7 @@ internal sealed class ReplicaListings(ReplicaPump pump)
             foreach (Found found in some)
             {
                 paths.AddRange(found.Paths);
-                bytes += found.Paths.Sum(static path => path.Length);
+                bytes += ItemBytes + found.Paths.Sum(SizeOf);
                 if (found.IsWhole && bytes < CoordLimits.MaxReportBytes)
                 {
                     next++;
@@ -56,7 +59,7 @@ internal sealed class ReplicaListings(ReplicaPump pump)
                 long id = ids[next++];
                 foreach (byte[] path in watched)
                 {
-                    bytes += path.Length;
+                    bytes += SizeOf(path);
                     if (bytes < CoordLimits.MaxReportBytes)
                     {
                         reports.Add(new WatchReport(Encoding.UTF8.GetString(path), id));
@@ -70,6 +73,10 @@ internal sealed class ReplicaListings(ReplicaPump pump)
 
     private async Task<T> AskAsync<T>(Func<Replica, T> question, CancellationToken patience) =>
         await pump.LookAsync(question).WaitAsync(patience);
+
+    // JSON may take six characters for a byte.
+    private static long SizeOf(byte[] path) => ItemBytes + path.Length
+        + (5L * path.Count(static b => !char.IsAsciiLetterOrDigit((char)b) && !"/-_.:"u8.Contains(b)));
 
     private static List<byte[][]> Watched(Replica replica, ReadOnlySpan<long> ids)
     {

@@ -41,6 +41,10 @@ public sealed class LocalSessionTests
         }
 
         Assert.Equal(16, silo.Replica.LocalSessions.Count());
+
+        // Beyond the limit too, a wrong password ends nobody's session.
+        silo.Join();
+        Assert.False(new TestClient(silo).Hello(staying.SessionId).Welcomed());
         Assert.NotNull(silo.Replica.LocalSessionRemaining(staying.SessionId));
     }
 

@@ -32,6 +32,12 @@ internal sealed class ClientTable(ReplicaCore core)
     /// </summary>
     public SessionLeases UnloggedLeases { get; } = new(Math.Max(1, core.Options.TickTimeMs / 4));
 
+    /// <summary>
+    /// Local sessions that were proposed to the log, and that all members may know by now. Only the log can say whether
+    /// they live.
+    /// </summary>
+    public HashSet<long> Upgrading { get; } = [];
+
     /// <summary>Bytes that the unfinished replies of all sessions take.</summary>
     public long UnfinishedBytes { get; set; }
 
@@ -195,6 +201,12 @@ internal sealed class ClientTable(ReplicaCore core)
         }
     }
 
+    // The log knows whether any other session lives. A local one owns nothing, so it need not wait for its client if
+    // too many do.
+    private bool EndsWithConnection(ClientSession unlogged) => !unlogged.IsLocal
+        || (core.Options.MaxSessions > 0 && UnloggedLeases.Count > core.Options.MaxSessions
+            && !Upgrading.Contains(unlogged.Id));
+
     private void Detach(ClientSession session)
     {
         if (_live.TryGetValue(session.Id, out ClientSession? current) && current == session)
@@ -205,18 +217,10 @@ internal sealed class ClientTable(ReplicaCore core)
             {
                 NoteLeft(session.Id, session.Generation);
             }
-        }
-
-        if (session is { IsReadOnly: true, IsLocal: false })
-        {
-            // The log knows whether it lives.
-            UnloggedLeases.Remove(session.Id);
-        }
-        else if (session is { IsLocal: true, AttachingSinceMs: null } && core.Options.MaxSessions > 0
-            && UnloggedLeases.Count > core.Options.MaxSessions)
-        {
-            // A local session owns nothing. So it ends with its connection if too many wait for their clients.
-            UnloggedLeases.Remove(session.Id);
+            else if (EndsWithConnection(session))
+            {
+                UnloggedLeases.Remove(session.Id);
+            }
         }
 
         // An unfinished reply may have a large buffer, which others can use.

@@ -23,9 +23,6 @@ internal enum LocalAttach
 /// </summary>
 internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposals proposals, SessionLimit limit)
 {
-    // Local sessions that were proposed to the log, and that all members may know by now. Only the log can say whether
-    // they live.
-    private readonly HashSet<long> _upgrading = [];
     private readonly List<(long SessionId, int Generation)> _expired = [];
 
     /// <summary>Milliseconds until a local session expires, negative once it has; null if there is none.</summary>
@@ -43,13 +40,13 @@ internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposa
     public bool IsBehind => _expired.Count == SessionExpiry.ExpiriesPerTick;
 
     /// <summary>Whether an entry that creates a session makes a local one known to all.</summary>
-    public bool IsUpgrading(long sessionId) => _upgrading.Contains(sessionId);
+    public bool IsUpgrading(long sessionId) => table.Upgrading.Contains(sessionId);
 
     /// <summary>Forgets all of them, because their clients are gone or known to all.</summary>
     public void Clear()
     {
         table.UnloggedLeases.Clear();
-        _upgrading.Clear();
+        table.Upgrading.Clear();
     }
 
     /// <summary>Accepts a session without the log, if that is allowed.</summary>
@@ -61,7 +58,7 @@ internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposa
         session.IsLocal = isNew
             ? core.IsReadOnly || core.Options.LocalSessions
             : !isLogged && Remaining(request.SessionId) is not null
-                && !_upgrading.Contains(request.SessionId);
+                && !table.Upgrading.Contains(request.SessionId);
         session.IsReadOnly = core.IsReadOnly;
         if (!session.IsUnlogged)
         {
@@ -90,7 +87,7 @@ internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposa
 
     /// <summary>Whether the log has no room for another session, so that this one cannot write.</summary>
     public bool IsRefused(ClientSession session) =>
-        !_upgrading.Contains(session.Id) && limit.Refuse(session.Connection) is not null;
+        !table.Upgrading.Contains(session.Id) && limit.Refuse(session.Connection) is not null;
 
     /// <summary>
     /// Makes a local session known to all members. Its first write needs that, because the log orders and counts a
@@ -112,13 +109,13 @@ internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposa
         {
             session.AttachingSinceMs = core.Now.MonotonicMs;
             table.Attaching.Add(ticket, session);
-            _upgrading.Add(session.Id);
+            table.Upgrading.Add(session.Id);
         }
     }
 
     /// <summary>Whether the proposal to make a session known to all members was lost on its way.</summary>
     public bool IsStillLocal(ClientSession session) =>
-        _upgrading.Contains(session.Id) && !core.Machine.Sessions.TryGet(session.Id, out _)
+        table.Upgrading.Contains(session.Id) && !core.Machine.Sessions.TryGet(session.Id, out _)
         && CryptographicOperations.FixedTimeEquals(session.Password.Span, table.PasswordOf(session.Id));
 
     /// <summary>
@@ -180,6 +177,6 @@ internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposa
     public void Forget(long sessionId)
     {
         table.UnloggedLeases.Remove(sessionId);
-        _upgrading.Remove(sessionId);
+        table.Upgrading.Remove(sessionId);
     }
 }

@@ -109,8 +109,8 @@ public static partial class CoordLimits
     public const int LargestMaxFrameBytes = 32 << 20;
 
     /// <summary>
-    /// Total size of the paths in one list of sessions or watches (<c>dump</c>, <c>wchp</c>, <c>wchc</c>). Each path
-    /// and each session counts for 64 bytes more. A byte that JSON may escape counts for six.
+    /// Total size of the paths in one list of sessions or watches (<c>dump</c>, <c>wchp</c>, <c>wchc</c>). Each
+    /// watch counts for 64 bytes more. A byte that JSON may escape counts for six.
     /// </summary>
     [Limit(LimitTopic.Clients, "bytes", "The list ends there")]
     public const int MaxReportBytes = 16 << 20;

@@ -14,8 +14,8 @@ internal sealed class ReplicaListings(ReplicaPump pump)
 {
     private const int MostInTurn = 2_000;
 
-    // What a report has for each path or session besides the path.
-    private const int ItemBytes = 64;
+    // What a report has for each watch besides its path.
+    private const int WatchBytes = 64;
 
     /// <summary>The group's sessions and their ephemeral znodes.</summary>
     public async Task<List<SessionReport>> SessionsAsync(CancellationToken patience)
@@ -31,7 +31,7 @@ internal sealed class ReplicaListings(ReplicaPump pump)
             foreach (Found found in some)
             {
                 paths.AddRange(found.Paths);
-                bytes += ItemBytes + found.Paths.Sum(SizeOf);
+                bytes += found.Paths.Sum(SizeOf);
                 if (found.IsWhole && bytes < CoordLimits.MaxReportBytes)
                 {
                     next++;
@@ -59,7 +59,7 @@ internal sealed class ReplicaListings(ReplicaPump pump)
                 long id = ids[next++];
                 foreach (byte[] path in watched)
                 {
-                    bytes += SizeOf(path);
+                    bytes += WatchBytes + SizeOf(path);
                     if (bytes < CoordLimits.MaxReportBytes)
                     {
                         reports.Add(new WatchReport(Encoding.UTF8.GetString(path), id));
@@ -75,7 +75,7 @@ internal sealed class ReplicaListings(ReplicaPump pump)
         await pump.LookAsync(question).WaitAsync(patience);
 
     // JSON may take six characters for a byte.
-    private static long SizeOf(byte[] path) => ItemBytes + path.Length
+    private static long SizeOf(byte[] path) => path.Length
         + (5L * path.Count(static b => !char.IsAsciiLetterOrDigit((char)b) && !"/-_.:"u8.Contains(b)));
 
     private static List<byte[][]> Watched(Replica replica, ReadOnlySpan<long> ids)

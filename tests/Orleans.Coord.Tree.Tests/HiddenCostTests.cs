@@ -278,6 +278,19 @@ public sealed class HiddenCostTests
         Assert.Equal(pauses, _grid.Result.Work > Children * sizeof(int));
     }
 
+    [Theory]
+    [InlineData(3, 1, 1)]
+    [InlineData(255, 4_000, 4_100)]
+    public void A_reconfig_weighs_the_pairs_of_its_members(int members, int least, int most)
+    {
+        var body = new JuteWriter();
+        body.WriteString(string.Join(',', Enumerable.Range(1, members).Select(id => $"{id}=h{id}:1:2;1")));
+        body.WriteInt(-1);
+        body.WriteInt(-1);
+        body.WriteLong(-1);
+        Assert.InRange(Weight(OpCode.Reconfig, body.Written.ToArray()), least, most);
+    }
+
     [Fact]
     public void A_multi_splits_only_so_many_full_tables_and_pays_for_it()
     {

@@ -27,7 +27,12 @@ public readonly record struct ReconfigRequest(
     /// </summary>
     public static bool NamesTooMany(ReadOnlySpan<byte> body) =>
         body.Length > CoordLimits.MaxReconfigMembers * BytesPerMember
-        || body.Count((byte)',') + body.Count((byte)'\n') >= CoordLimits.MaxReconfigMembers;
+        || Separators(body) >= CoordLimits.MaxReconfigMembers;
+
+    /// <summary>About how many pairs of members a request's body makes the replica compare.</summary>
+    internal static long PairsOf(ReadOnlySpan<byte> body) => Separators(body) * Separators(body) / 2;
+
+    private static long Separators(ReadOnlySpan<byte> body) => body.Count((byte)',') + body.Count((byte)'\n');
 
     /// <summary>Appends the request's body.</summary>
     public void Write(JuteWriter output)

@@ -28,6 +28,8 @@ internal sealed class Reconfiguration(TreeCore core)
             return code;
         }
 
+        // As in ZooKeeper, this comes before the caller's rights are checked.
+        core.Budget.Visits += ReconfigRequest.PairsOf(command.Body) / 2;
         if (!core.Ensemble.TryChange(request, core.LastApplied, core.FeatureLevel, out EnsembleConfig? next))
         {
             return CoordErrorCode.BadArguments;

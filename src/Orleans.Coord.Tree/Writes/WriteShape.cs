@@ -141,7 +141,9 @@ public static class WriteShape
             }
         }
 
+        const int PairsPerZnode = 8;
         weight = Math.Max(weight, mayRemove);
+        weight += op == OpCode.Reconfig ? ReconfigRequest.PairsOf(body) / PairsPerZnode : 0;
         weight += identityBytes > OrdinaryIdentityBytes ? WeighAuth(body, identityBytes) : 0;
 
         // Small writes of one znode are counted by their size alone.

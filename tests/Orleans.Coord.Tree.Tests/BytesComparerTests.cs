@@ -30,6 +30,14 @@ public sealed class BytesComparerTests
     }
 
     [Fact]
+    public void Slots_that_differ_by_a_dictionarys_size_do_not_collide_in_it()
+    {
+        const int Size = 1_931;
+        var places = Enumerable.Range(0, Size).Select(i => (uint)BytesComparer.Instance.GetHashCode(i * Size) % Size);
+        Assert.InRange(places.Distinct().Count(), Size / 2, Size);
+    }
+
+    [Fact]
     public void Strings_of_odd_length_are_told_apart_by_their_last_byte()
     {
         var hashes = Enumerable.Range(0, 256).Select(i => BytesComparer.Instance.GetHashCode([1, 2, (byte)i]));

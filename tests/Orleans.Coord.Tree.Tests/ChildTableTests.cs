@@ -348,6 +348,30 @@ public sealed class ChildTableTests
         Assert.InRange(departed.Capacity, 0, 10);
     }
 
+    [Fact]
+    public void The_end_of_a_list_releases_only_so_many_deleted_children_and_that_of_the_last_list_all()
+    {
+        const int Children = 10_000;
+        var tree = new ZnodeTree();
+        Znode parent = Folder(tree, Children + 1);
+        (ListedChildren first, ListedChildren second) = (new(), new());
+        first.Begin(parent);
+        first.Keep();
+        for (int i = 0; i < Children; i++)
+        {
+            tree.Delete(parent.FindChild(Name(i))!.Value, new Change(2, 0));
+        }
+
+        tree.EndEntry();
+        second.Begin(parent);
+        second.Keep();
+        long kept = parent.Store.DepartedBytes;
+        first.End();
+        Assert.InRange(parent.Store.DepartedBytes, kept / 2, kept * 2 / 3);
+        second.End();
+        Assert.Equal(0, parent.Store.DepartedBytes);
+    }
+
     private static Znode Folder(ZnodeTree tree, int children)
     {
         Znode parent = tree.Root.FindChild("zookeeper"u8)!.Value;

@@ -1,3 +1,4 @@
+using System.Globalization;
 using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Tree.Tests;
@@ -256,6 +257,25 @@ public sealed class QuotaTests
         _grid.SetData(Stats, limits);
         Assert.Equal(CoordErrorCode.Ok, _grid.Create("/a/b", data: "123"));
         Assert.Equal("count=0,bytes=2", _grid.Data(Stats));
+    }
+
+    // Old entries of the log were applied with such a pass.
+    [Fact]
+    public void Any_text_gives_the_figures_that_a_pass_over_its_pairs_gives()
+    {
+        string[] keys = ["count", "bytes", "countHardLimit", "byteHardLimit"];
+        string[] words = [.. keys, .. keys.Select(key => key + "="), ",", ",", ";", ";", "=", "1", "2", "-", "x"];
+        var random = new SplitMix64(3);
+        for (int round = 0; round < 50_000; round++)
+        {
+            string text = string.Concat(
+                Enumerable.Range(0, round % 16).Select(_ => words[random.Next() % (ulong)words.Length]));
+            string[][] pairs = [.. text.Split(',', ';').Select(pair => pair.Split('=')).Where(pair => pair.Length > 1)];
+            long Of(int key) => long.TryParse(
+                pairs.LastOrDefault(pair => pair[0] == keys[key])?[1], NumberStyles.AllowLeadingSign,
+                CultureInfo.InvariantCulture, out long figure) ? figure : -1;
+            Assert.Equal(new QuotaFigures(Of(0), Of(1), Of(2), Of(3)), QuotaFigures.Parse(Harness.Bytes(text)));
+        }
     }
 
     [Theory]

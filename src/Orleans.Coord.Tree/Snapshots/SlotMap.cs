@@ -9,7 +9,7 @@ internal sealed class SlotMap
     private const int PlacesPerZnode = 4;
     private const int MinPlaces = 1024;
 
-    private readonly Dictionary<int, int> _far = [];
+    private readonly Dictionary<int, int> _far = new(BytesComparer.Instance);
 
     // Each place contains a position plus one, because 0 means none.
     private int[] _near = new int[MinPlaces];

@@ -15,23 +15,11 @@ internal readonly record struct QuotaFigures(long Count, long Bytes, long CountH
     /// <summary>
     /// Reads a znode's data. Clients may write anything there, and whatever is not a figure counts as none.
     /// </summary>
-    public static QuotaFigures Parse(ReadOnlySpan<byte> text)
-    {
-        var figures = new QuotaFigures(-1, -1);
-        while (!text.IsEmpty)
-        {
-            int end = text.IndexOfAny(",;"u8);
-            ReadOnlySpan<byte> pair = end < 0 ? text : text[..end];
-            text = end < 0 ? default : text[(end + 1)..];
-            int equals = pair.IndexOf((byte)'=');
-            if (equals >= 0)
-            {
-                figures = figures.With(pair[..equals], NumberOf(pair[(equals + 1)..]));
-            }
-        }
-
-        return figures;
-    }
+    public static QuotaFigures Parse(ReadOnlySpan<byte> text) => new(
+        FigureOf(text, ",count="u8, ";count="u8),
+        FigureOf(text, ",bytes="u8, ";bytes="u8),
+        FigureOf(text, ",countHardLimit="u8, ";countHardLimit="u8),
+        FigureOf(text, ",byteHardLimit="u8, ";byteHardLimit="u8));
 
     /// <summary>The text.</summary>
     public byte[] ToBytes()
@@ -58,16 +46,18 @@ internal readonly record struct QuotaFigures(long Count, long Bytes, long CountH
         return text.Written.ToArray();
     }
 
-    private QuotaFigures With(ReadOnlySpan<byte> key, long value) =>
-        key.SequenceEqual("count"u8) ? this with { Count = value }
-        : key.SequenceEqual("bytes"u8) ? this with { Bytes = value }
-        : key.SequenceEqual("countHardLimit"u8) ? this with { CountHardLimit = value }
-        : key.SequenceEqual("byteHardLimit"u8) ? this with { ByteHardLimit = value }
-        : this;
+    // The last pair with a key counts. This searches for it, because a client can write hundreds of other pairs.
+    private static long FigureOf(
+        ReadOnlySpan<byte> text, ReadOnlySpan<byte> afterComma, ReadOnlySpan<byte> afterSemicolon)
+    {
+        int separator = Math.Max(text.LastIndexOf(afterComma), text.LastIndexOf(afterSemicolon));
+        bool isThere = separator >= 0 || text.StartsWith(afterComma[1..]);
+        return isThere ? NumberOf(text[(separator + afterComma.Length)..]) : -1;
+    }
 
     private static long NumberOf(ReadOnlySpan<byte> text)
     {
-        int end = text.IndexOf((byte)'=');
+        int end = text.IndexOfAny("=,;"u8);
         text = end < 0 ? text : text[..end];
         return Utf8Parser.TryParse(text, out long number, out int used) && used == text.Length ? number : -1;
     }

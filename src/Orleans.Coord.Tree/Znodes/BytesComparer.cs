@@ -8,7 +8,7 @@ namespace Orleans.Coord.Tree;
 /// can choose bytes that collide. Dictionaries and sets list their items in an order that does not depend on hashes, so
 /// all members still do the same.
 /// </summary>
-internal sealed class BytesComparer : IEqualityComparer<byte[]>, IEqualityComparer<ulong>
+internal sealed class BytesComparer : IEqualityComparer<byte[]>, IEqualityComparer<ulong>, IEqualityComparer<int>
 #if NET9_0_OR_GREATER
     , IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
 #endif
@@ -37,4 +37,10 @@ internal sealed class BytesComparer : IEqualityComparer<byte[]>, IEqualityCompar
 
     /// <summary>For hashes that a client can choose by choosing a path.</summary>
     public int GetHashCode(ulong obj) => GetHashCode(MemoryMarshal.AsBytes(new ReadOnlySpan<ulong>(in obj)));
+
+    /// <summary>For slots, which a client can choose by the order of its creates.</summary>
+    public bool Equals(int x, int y) => x == y;
+
+    /// <summary>For slots, which a client can choose by the order of its creates.</summary>
+    public int GetHashCode(int obj) => GetHashCode(MemoryMarshal.AsBytes(new ReadOnlySpan<int>(in obj)));
 }

@@ -8,13 +8,17 @@ namespace Orleans.Coord.Tree;
 /// </summary>
 internal sealed class DepartedChildren(ZnodeStore store)
 {
+    // There may be millions. Later deletions release the rest, or the end of the last list.
+    private const int MostReleased = 4_096;
+
     // In the order in which they began.
     private readonly List<ListedChildren> _lists = [];
-    private readonly Queue<DepartedZnode> _departed = [];
+    private Queue<DepartedZnode> _departed = [];
 
     // The newest one for each slot. It knows the one before it.
-    private readonly Dictionary<int, DepartedZnode> _newest = [];
+    private Dictionary<int, DepartedZnode> _newest = new(BytesComparer.Instance);
     private long _count;
+    private long _bytes;
 
     /// <summary>For how many deleted children its two collections have room, together.</summary>
     public int Capacity => _departed.EnsureCapacity(0) + _newest.EnsureCapacity(0);
@@ -30,20 +34,13 @@ internal sealed class DepartedChildren(ZnodeStore store)
     public void End(ListedChildren list)
     {
         _lists.Remove(list);
-        long since = _lists.Count == 0 ? long.MaxValue : _lists[0].Since;
-        while (_departed.TryPeek(out DepartedZnode? oldest) && oldest.Number < since)
+        if (_lists.Count == 0)
         {
-            store.DepartedBytes -= _departed.Dequeue().Bytes;
-            if (oldest.Next is { } next)
-            {
-                next.Before = null;
-            }
-            else
-            {
-                _newest.Remove(oldest.Slot);
-            }
+            store.DepartedBytes -= _bytes;
+            (_departed, _newest, _bytes) = ([], new(BytesComparer.Instance), 0);
         }
 
+        Release(MostReleased);
         if (Sparse.Is(_departed.Count, _departed.EnsureCapacity(0)))
         {
             _departed.TrimExcess();
@@ -64,6 +61,7 @@ internal sealed class DepartedChildren(ZnodeStore store)
             return;
         }
 
+        Release(most: 2);
         ref DepartedZnode? newest = ref CollectionsMarshal.GetValueRefOrAddDefault(_newest, child.Slot, out _);
         if (newest?.Number >= _lists[^1].Since)
         {
@@ -79,6 +77,7 @@ internal sealed class DepartedChildren(ZnodeStore store)
 
         newest = departed;
         _departed.Enqueue(departed);
+        _bytes += departed.Bytes;
         store.DepartedBytes += departed.Bytes;
     }
 
@@ -94,6 +93,25 @@ internal sealed class DepartedChildren(ZnodeStore store)
         }
 
         return found;
+    }
+
+    // Forgets children that no list contains any more.
+    private void Release(int most)
+    {
+        for (; most > 0 && _departed.TryPeek(out DepartedZnode? oldest) && oldest.Number < _lists[0].Since; most--)
+        {
+            _departed.Dequeue();
+            _bytes -= oldest.Bytes;
+            store.DepartedBytes -= oldest.Bytes;
+            if (oldest.Next is { } next)
+            {
+                next.Before = null;
+            }
+            else
+            {
+                _newest.Remove(oldest.Slot);
+            }
+        }
     }
 }
 

@@ -78,7 +78,8 @@ internal sealed class IndexedSet<T>
 
     private void BuildIndex()
     {
-        _positions = new Dictionary<T, int>(Count);
+        // A client can choose the slots of its znodes, and so make them collide.
+        _positions = new Dictionary<T, int>(Count, BytesComparer.Instance as IEqualityComparer<T>);
         for (int i = 0; i < Count; i++)
         {
             _positions.Add(_items[i], i);

@@ -89,7 +89,10 @@ internal sealed class Attaching(
         if (isOurs && session!.State == SessionState.Dead)
         {
             isOurs = false;
-            table.NoteLeft(command.SessionId, core.Result.Generation);
+            if (core.Result.Code == CoordErrorCode.Ok)
+            {
+                table.NoteLeft(command.SessionId, core.Result.Generation);
+            }
         }
 
         table.TryGet(command.SessionId, out ClientSession? older);

@@ -11,8 +11,16 @@ namespace Orleans.Coord.SiloHost.Clustered;
 /// <param name="refusals">Counts the refused calls.</param>
 internal sealed class ManagementGuard(GrainRefusals refusals) : IIncomingGrainCallFilter
 {
+    private static readonly IdSpan _usualKey = GrainIdKeyExtensions.CreateIntegerKey(0);
+
     public Task Invoke(IIncomingGrainCallContext context)
     {
+        if (context.TargetContext.GrainInstance is IManagementGrain && context.TargetId.Key != _usualKey)
+        {
+            // Each key is a grain of its own, and no limit counts these.
+            context.TargetContext.Deactivate(new(DeactivationReasonCode.ApplicationRequested, "Its key is not 0."));
+        }
+
         if (!IsManagement(context) || context.SourceId is not { } caller || !caller.IsClient())
         {
             return context.Invoke();

@@ -263,9 +263,10 @@ internal sealed class OrleansHost : ISiloHost
             .Configure<StatelessWorkerOptions>(options => options.RemoveIdleWorkers = false)
             // Orleans reserves 20 MiB for the addresses of a million grains. Here only callers of sessions have some.
             .Configure<GrainDirectoryOptions>(options => options.CacheSize = CachedAddresses)
-            .AddIncomingGrainCallFilter(new ManagementGuard(_replicas.Refusals))
             .UseCoordMembershipTimings(homes)
-            .AddCoordGrains(_replicas, homes));
+            .AddCoordGrains(_replicas, homes)
+            // After the grains' own filter, which must see refused calls too.
+            .AddIncomingGrainCallFilter(new ManagementGuard(_replicas.Refusals)));
         builder.UseOrleans(UseClustering);
         builder.UseOrleans(UseTls);
         builder.Services.Configure<SiloConnectionOptions>(ports.Recognise);

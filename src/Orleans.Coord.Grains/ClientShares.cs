@@ -197,7 +197,7 @@ internal sealed class ClientShares(CallMemory calls, GrainRefusals refusals)
     // The grain's key is the path.
     private static int RequestBytesOf(IIncomingGrainCallContext call)
     {
-        long bytes = call.TargetId.Key.AsSpan().Length + ContextGuard.SizeOfContext(serializer: null);
+        long bytes = call.TargetId.Key.AsSpan().Length + CallGuard.SizeOfContext(serializer: null);
         for (int i = 0; i < call.Request.GetArgumentCount(); i++)
         {
             bytes += SizeOf(call.Request.GetArgument(i));

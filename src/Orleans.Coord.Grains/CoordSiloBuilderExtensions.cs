@@ -32,7 +32,7 @@ public static class CoordSiloBuilderExtensions
         silo.Services.AddSingleton(services => new ReplicaSilos(
             services.GetRequiredService<IClusterMembershipService>(), homes));
         silo.Services.AddSingleton<CallerSessions>();
-        silo.AddIncomingGrainCallFilter<ContextGuard>();
+        silo.AddIncomingGrainCallFilter<CallGuard>();
         silo.Services.Configure<TypeManifestOptions>(static options => options.FieldCodecs.UnionWith(
             [typeof(AnswerCodec<ZnodeValue>), typeof(AnswerCodec<ZnodeNames>), typeof(AnswerCodec<ZnodeReadings>)]));
         var connections = new SiloConnections();

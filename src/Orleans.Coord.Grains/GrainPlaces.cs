@@ -17,3 +17,10 @@ internal sealed class GrainPlaces
     /// <summary>A counted grain ends, whether it had a place or not.</summary>
     public void Leave() => Interlocked.Decrement(ref _taken);
 }
+
+/// <summary>A grain that <see cref="GrainPlaces"/> counts.</summary>
+internal interface ICountedGrain
+{
+    /// <summary>Whether it may stay. If not, <see cref="CallGuard"/> ends it after its calls.</summary>
+    bool HasPlace { get; }
+}

@@ -46,6 +46,10 @@ public sealed class GrainPlacesTests(TestGrid grid)
         await grains.GetGrain<IZnodeGrain>("/" + new string('k', 100_000)).ExistsAsync();
         await Assert.ThrowsAsync<ZnodeException>(
             () => grains.GetGrain<IZnodeGrain>(new string('k', 100_000)).SetAsync([]));
+        RequestContext.Set("large", new byte[CoordLimits.MaxCallContextBytes]);
+        await Assert.ThrowsAsync<ZnodeException>(
+            () => grid.Client.GetGrain<IZnodeGrain>("/" + new string('r', 100_000)).ExistsAsync());
+        RequestContext.Clear();
         await Eventually.TrueAsync(
             async () => !(await grains.GetGrain<IManagementGrain>(0).GetDetailedGrainStatistics())
                 .Any(static grain => grain.GrainId.Key.Value.Length > 50_000),

@@ -19,6 +19,15 @@ public sealed class ReplicaGrainTests(TestGrid grid)
         Assert.DoesNotContain(new ReplicaId(202), grid.Members[0].Admitted.Keys);
     }
 
+    [Fact]
+    public async Task Another_spelling_of_a_replicas_key_makes_no_second_grain()
+    {
+        GrainType type = Grains.GetGrain<IReplicaGrain>(1).GetGrainId().Type;
+        Exception refusal = await Assert.ThrowsAnyAsync<Exception>(
+            () => Grains.GetGrain<IReplicaGrain>(GrainId.Create(type, "001")).DescribeAsync());
+        Assert.Contains("is not a replica", refusal.ToString(), StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData(0)]
     [InlineData(1)]

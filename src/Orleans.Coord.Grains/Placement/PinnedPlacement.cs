@@ -19,7 +19,9 @@ internal sealed class PinnedPlacementDirector(ReplicaSilos silos) : IPlacementDi
     public Task<SiloAddress> OnAddActivation(
         PlacementStrategy strategy, PlacementTarget target, IPlacementContext context)
     {
-        if (!target.GrainIdentity.TryGetIntegerKey(out long key, out string? extension) || extension is not null
+        // A number has endless spellings, and each would be a grain that stays for ever.
+        if (!target.GrainIdentity.TryGetIntegerKey(out long key, out _)
+            || target.GrainIdentity.Key != GrainIdKeyExtensions.CreateIntegerKey(key)
             || ReplicaSilos.ReadKey(key) is not (ReplicaId replica, ReplicaId member))
         {
             throw new ArgumentException($"{target.GrainIdentity} is not a replica: ids are 1 to 255.");

@@ -16,14 +16,13 @@ namespace Orleans.Coord.Grains.Sessions;
 [PreferLocalPlacement]
 [GrainDirectory(EchoDirectory.Name)]
 [CollectionAgeLimit(Minutes = 2)]
-internal sealed partial class SessionGrain : IGrainBase, ISessionGrain, IDisposable
+internal sealed partial class SessionGrain : IGrainBase, ISessionGrain, ICountedGrain, IDisposable
 {
     // Shows the reader that the stream is alive. Orleans drops a stream that nobody has read for half a minute.
     private static readonly TimeSpan _keepAlive = TimeSpan.FromSeconds(10);
 
     private readonly LocalReplicas _replicas;
     private readonly ILoggerFactory _loggers;
-    private readonly bool _hasPlace;
     private readonly OutputLog _output;
     private readonly ReplicaConnection _connection;
     private Guid? _secret;
@@ -34,7 +33,7 @@ internal sealed partial class SessionGrain : IGrainBase, ISessionGrain, IDisposa
     {
         GrainContext = context;
         (_replicas, _loggers) = (replicas, loggers);
-        _hasPlace = replicas.Sessions.TryEnter();
+        HasPlace = replicas.Sessions.TryEnter();
         _output = new OutputLog(replicas.Unread, () =>
         {
             replicas.Refusals.Add();
@@ -45,6 +44,8 @@ internal sealed partial class SessionGrain : IGrainBase, ISessionGrain, IDisposa
     }
 
     public IGrainContext GrainContext { get; }
+
+    public bool HasPlace { get; }
 
     private ILogger Logger => _loggers.CreateLogger("Orleans.Coord.Silo");
 
@@ -151,9 +152,8 @@ internal sealed partial class SessionGrain : IGrainBase, ISessionGrain, IDisposa
 
     private void RequirePlace()
     {
-        if (!_hasPlace)
+        if (!HasPlace)
         {
-            this.DeactivateOnIdle();
             _replicas.Refusals.Add($"this silo has too many sessions ({nameof(CoordLimits.MaxGrains)})");
             throw new ReplicaRefusedException(
                 $"This silo has {CoordLimits.MaxGrains} sessions of Orleans clients already. Ask another silo.");

@@ -8,15 +8,16 @@ namespace Orleans.Coord.Grains.Znodes;
 [Reentrant]
 [CollectionAgeLimit(Minutes = 2)]
 internal sealed class ZnodeBatchGrain(IGrainContext context, CallerSessions callers, LocalReplicas replicas)
-    : IGrainBase, IZnodeBatchGrain, IIncomingGrainCallFilter, IDisposable
+    : IGrainBase, IZnodeBatchGrain, IIncomingGrainCallFilter, ICountedGrain, IDisposable
 {
     private const string Batch = "a batch";
 
     private readonly GrainBacklog _backlog = new(replicas);
-    private readonly bool _hasPlace = replicas.Znodes.TryEnter();
     private int _answerBytes;
 
     public IGrainContext GrainContext { get; } = context;
+
+    public bool HasPlace { get; } = replicas.Znodes.TryEnter();
 
     /// <summary>Orleans does this at the end of every grain, even if it never became active.</summary>
     public void Dispose()
@@ -28,12 +29,6 @@ internal sealed class ZnodeBatchGrain(IGrainContext context, CallerSessions call
     /// <summary>Orleans calls this for each call of the methods below.</summary>
     public async Task Invoke(IIncomingGrainCallContext context)
     {
-        if (!_hasPlace)
-        {
-            // The grain serves its calls and ends.
-            this.DeactivateOnIdle();
-        }
-
         _backlog.Begin();
         if (context.MethodName == nameof(ReadAsync))
         {

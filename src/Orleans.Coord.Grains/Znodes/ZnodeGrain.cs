@@ -7,14 +7,13 @@ namespace Orleans.Coord.Grains.Znodes;
 [StatelessWorker(1)]
 [Reentrant]
 [CollectionAgeLimit(Minutes = 2)]
-internal sealed class ZnodeGrain : IGrainBase, IZnodeGrain, IIncomingGrainCallFilter, IDisposable
+internal sealed class ZnodeGrain : IGrainBase, IZnodeGrain, IIncomingGrainCallFilter, ICountedGrain, IDisposable
 {
     // A grain keeps its path twice, and any client may choose megabytes.
     private const int MaxKeptPathChars = 1024;
 
     private readonly CallerSessions _callers;
     private readonly GrainPlaces _places;
-    private readonly bool _hasPlace;
     private readonly IGrainFactory _grains;
     private readonly int _maxFrameBytes;
     private readonly ClientShares _shares;
@@ -33,10 +32,12 @@ internal sealed class ZnodeGrain : IGrainBase, IZnodeGrain, IIncomingGrainCallFi
         _backlog = new GrainBacklog(replicas);
         _maxFrameBytes = replicas.MaxFrameBytes;
         _path = this.GetPrimaryKeyString();
-        _hasPlace = _places.TryEnter() && _path.Length <= MaxKeptPathChars;
+        HasPlace = _places.TryEnter() && _path.Length <= MaxKeptPathChars;
     }
 
     public IGrainContext GrainContext { get; }
+
+    public bool HasPlace { get; }
 
     /// <summary>Orleans does this at the end of every grain, even if it never became active.</summary>
     public void Dispose()
@@ -48,12 +49,6 @@ internal sealed class ZnodeGrain : IGrainBase, IZnodeGrain, IIncomingGrainCallFi
     /// <summary>Orleans calls this for each call of the methods below.</summary>
     public async Task Invoke(IIncomingGrainCallContext context)
     {
-        if (!_hasPlace)
-        {
-            // The grain serves its calls and ends.
-            this.DeactivateOnIdle();
-        }
-
         _backlog.Begin();
         switch (context.MethodName)
         {

@@ -10,12 +10,13 @@ namespace Orleans.Coord.Grains.Znodes;
 [GrainDirectory(EchoDirectory.Name)]
 [CollectionAgeLimit(Minutes = 2)]
 internal sealed class ZnodeWatchGrain(IGrainContext context, CallerSessions callers, LocalReplicas replicas)
-    : IGrainBase, IZnodeWatchGrain, IDisposable
+    : IGrainBase, IZnodeWatchGrain, ICountedGrain, IDisposable
 {
-    private readonly bool _hasPlace = replicas.Streams.TryEnter();
     private bool _isUsed;
 
     public IGrainContext GrainContext { get; } = context;
+
+    public bool HasPlace { get; } = replicas.Streams.TryEnter();
 
     /// <summary>Orleans does this at the end of every grain, even if it never became active.</summary>
     public void Dispose() => replicas.Streams.Leave();
@@ -23,9 +24,8 @@ internal sealed class ZnodeWatchGrain(IGrainContext context, CallerSessions call
     public IAsyncEnumerable<ZnodeChanges> ReadAsync(
         string path, ZnodeScope scope, long since, CancellationToken cancellationToken)
     {
-        if (!_hasPlace)
+        if (!HasPlace)
         {
-            this.DeactivateOnIdle();
             replicas.Refusals.Add($"this silo has too many streams of changes ({nameof(CoordLimits.MaxGrains)})");
             throw new ZnodeException(
                 CoordErrorCode.ThrottledOp, path, $"this silo has {CoordLimits.MaxGrains} streams of changes already");

@@ -5,17 +5,23 @@ using Orleans.Serialization.Invocation;
 namespace Orleans.Coord.Grains;
 
 /// <summary>
-/// Refuses a client's call that has a large request context. Orleans allows megabytes, and keeps them for as long as
-/// the call waits or its stream lives. Calls of an application's own grains pass.
+/// Ends a grain that has no place, whatever becomes of its call. And refuses a client's call that has a large request
+/// context: Orleans allows megabytes, and keeps them for as long as the call waits or its stream lives. Calls of an
+/// application's own grains pass.
 /// </summary>
-internal sealed class ContextGuard(LocalReplicas replicas, Serializer serializer) : IIncomingGrainCallFilter
+internal sealed class CallGuard(LocalReplicas replicas, Serializer serializer) : IIncomingGrainCallFilter
 {
     // What an entry takes besides its key and its value.
     private const int EntryBytes = 32;
 
     public Task Invoke(IIncomingGrainCallContext context)
     {
-        if (context.TargetContext.GrainInstance?.GetType().Assembly != typeof(ContextGuard).Assembly
+        if (context.TargetContext.GrainInstance is ICountedGrain { HasPlace: false })
+        {
+            context.TargetContext.Deactivate(new(DeactivationReasonCode.ApplicationRequested, "It has no place."));
+        }
+
+        if (context.TargetContext.GrainInstance?.GetType().Assembly != typeof(CallGuard).Assembly
             || !ClientShares.IsRemote(context.SourceId ?? default))
         {
             return context.Invoke();

@@ -4,7 +4,7 @@ namespace Orleans.Coord.Recipes;
 
 /// <summary>A member of a group.</summary>
 /// <param name="Id">Its name, unique in the group.</param>
-/// <param name="Data">What it tells others about itself.</param>
+/// <param name="Data">What it tells others about itself; empty if the caller may not read it.</param>
 /// <param name="FencingToken">Higher for members that joined later.</param>
 public sealed record GroupMember(string Id, ReadOnlyMemory<byte> Data, long FencingToken);
 
@@ -164,17 +164,26 @@ public sealed class CoordGroup : ICoordGroup
         ICoordClient client, ZnodeChildren? children, CancellationToken cancellationToken)
     {
         string[] names = [.. (children?.Names ?? []).Order(StringComparer.Ordinal)];
-        ZnodeData?[] nodes = await Task.WhenAll(
-            names.Select(name => client.ReadAsync(Paths.Join(Path, name), cancellationToken))).ConfigureAwait(false);
-        var members = new List<GroupMember>(names.Length);
-        foreach ((string name, ZnodeData? node) in names.Zip(nodes))
-        {
-            if (node is not null)
-            {
-                members.Add(new(name, node.Data, node.Stat.Czxid));
-            }
-        }
+        GroupMember?[] members = await Task.WhenAll(
+            names.Select(name => ReadMemberAsync(client, name, cancellationToken))).ConfigureAwait(false);
+        return [.. members.OfType<GroupMember>()];
+    }
 
-        return members;
+    private async Task<GroupMember?> ReadMemberAsync(
+        ICoordClient client, string name, CancellationToken cancellationToken)
+    {
+        string path = Paths.Join(Path, name);
+        try
+        {
+            return await client.ReadAsync(path, cancellationToken).ConfigureAwait(false) is { } node
+                ? new(name, node.Data, node.Stat.Czxid)
+                : null;
+        }
+        catch (CoordException e) when (e.Code == CoordErrorCode.NoAuth)
+        {
+            // One private znode must not hide the whole group.
+            Stat? stat = await client.ExistsAsync(path, cancellationToken: cancellationToken).ConfigureAwait(false);
+            return stat is { } found ? new(name, default, found.Czxid) : null;
+        }
     }
 }

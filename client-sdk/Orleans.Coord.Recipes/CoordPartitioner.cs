@@ -52,8 +52,8 @@ public sealed class CoordPartitioner : ICoordPartitioner
     /// <param name="worker">This worker's name, unique among the workers.</param>
     /// <param name="work">
     /// Works on one partition, under its lock. The token is cancelled when the lock is lost, or when the partition goes
-    /// to another worker, which waits until this call has ended. If the call ends by itself, it is repeated only after
-    /// the workers have changed.
+    /// to another worker, which waits until this call has ended. If the call ends while it holds the lock, it is
+    /// repeated only after the workers have changed.
     /// </param>
     /// <param name="cancellationToken">Ends the work. This worker then leaves.</param>
     /// <exception cref="SessionLostException">The session has expired.</exception>
@@ -82,6 +82,17 @@ public sealed class CoordPartitioner : ICoordPartitioner
         ICoordClient client, string worker, Func<int, CoordHandle, CancellationToken, Task> work,
         CancellationToken cancellationToken)
     {
+        while (true)
+        {
+            await WorkWhileMemberAsync(client, worker, work, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    // Returns if somebody deletes this worker's znode.
+    private async Task WorkWhileMemberAsync(
+        ICoordClient client, string worker, Func<int, CoordHandle, CancellationToken, Task> work,
+        CancellationToken cancellationToken)
+    {
         var workers = new CoordGroup(client, _workers);
         CoordHandle membership =
             await workers.JoinAsync(worker, default, null, cancellationToken).ConfigureAwait(false);
@@ -94,6 +105,11 @@ public sealed class CoordPartitioner : ICoordPartitioner
                 await foreach (IReadOnlyList<GroupMember> members in
                     workers.WatchMembersAsync(leave.Token).ConfigureAwait(false))
                 {
+                    if (!members.Any(member => member.FencingToken == membership.FencingToken))
+                    {
+                        return;
+                    }
+
                     await AssignAsync(client, worker, members, running, work, leave).ConfigureAwait(false);
                 }
             }
@@ -103,8 +119,6 @@ public sealed class CoordPartitioner : ICoordPartitioner
                 await StopAsync(running, [.. running.Keys]).ConfigureAwait(false);
             }
         }
-
-        return true;
     }
 
     private async Task AssignAsync(
@@ -158,6 +172,12 @@ public sealed class CoordPartitioner : ICoordPartitioner
                 {
                     lost = await IsLostAsync(client, work, partition, handle, cancellationToken).ConfigureAwait(false);
                 }
+
+                if (lost && handle is HeldZnode { Refusal: not null })
+                {
+                    // The server refuses to watch the lock, and would do so again at once.
+                    await Task.Delay(Refusals.Pause, cancellationToken).ConfigureAwait(false);
+                }
             }
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
@@ -182,7 +202,7 @@ public sealed class CoordPartitioner : ICoordPartitioner
         try
         {
             await work(partition, handle, end.Token).ConfigureAwait(false);
-            return false;
+            return !cancellationToken.IsCancellationRequested && !handle.IsHeld;
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested && !handle.IsHeld)
         {

@@ -65,14 +65,21 @@ public sealed class CoordRegistration : ICoordRegistration
     public async Task SetAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default)
     {
         _data = data.ToArray();
+        Task written = WriteAsync();
+        written.Forget();
+        await written.WaitAsync(cancellationToken).ConfigureAwait(false);
+    }
+
+    // Ends with the registration, even if the caller has stopped waiting.
+    private async Task WriteAsync()
+    {
         while (true)
         {
-            CoordHandle handle = await HandleAsync(cancellationToken).ConfigureAwait(false);
+            CoordHandle handle = await HandleAsync(CancellationToken.None).ConfigureAwait(false);
             CancellationToken lost = handle.HandleLostToken;
             try
             {
-                await handle.CreateGuardedTransaction().Set(Path, _data).CommitAsync(cancellationToken)
-                    .ConfigureAwait(false);
+                await handle.CreateGuardedTransaction().Set(Path, _data).CommitAsync().ConfigureAwait(false);
                 return;
             }
             catch (OutcomeUnknownException)
@@ -82,8 +89,7 @@ public sealed class CoordRegistration : ICoordRegistration
             catch (CoordException e) when (e is SessionLostException || e.Code == CoordErrorCode.NoNode)
             {
                 // The next znode may still have been created with the old data.
-                await Task.WhenAny(Task.Delay(Timeout.Infinite, lost), _run).WaitAsync(cancellationToken)
-                    .ConfigureAwait(false);
+                await Task.WhenAny(Task.Delay(Timeout.Infinite, lost), _run).ConfigureAwait(false);
             }
         }
     }

@@ -16,6 +16,9 @@ public class CountingClient : DispatchProxy
         return (proxy, counts);
     }
 
+    /// <summary>The method that fails as it does on a full disk; null for none.</summary>
+    public string? Refused { get; set; }
+
     public int this[string method]
     {
         get
@@ -29,7 +32,12 @@ public class CountingClient : DispatchProxy
 
     protected override object? Invoke(MethodInfo? targetMethod, object?[]? args)
     {
-        object? result = targetMethod!.Invoke(_client, args);
+        if (targetMethod!.Name == Refused)
+        {
+            throw new CoordException(CoordErrorCode.SystemError, "/", "The disk is full");
+        }
+
+        object? result = targetMethod.Invoke(_client, args);
         if (result is Task task)
         {
             _ = task.ContinueWith(

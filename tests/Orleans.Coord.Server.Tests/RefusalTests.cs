@@ -97,6 +97,64 @@ public sealed class RefusalTests : IAsyncLifetime, IDisposable
         Assert.NotNull(await _owner.ExistsAsync("/who/ann"));
     }
 
+    [Fact]
+    public async Task A_lock_whose_release_is_refused_for_a_while_is_released_later()
+    {
+        (ICoordClient client, CountingClient calls) = CountingClient.Of(_owner);
+        CoordHandle held = await new CoordLock(client, "/lock").AcquireAsync();
+        calls.Refused = nameof(ICoordClient.TryDeleteAsync);
+        await Assert.ThrowsAsync<CoordException>(async () => await held.DisposeAsync());
+        Assert.Single((await _owner.GetChildrenAsync("/lock")).Names);
+        calls.Refused = null;
+        await using CoordHandle next = await new CoordLock(_owner, "/lock").AcquireAsync().Soon();
+    }
+
+    [Fact]
+    public async Task One_private_member_does_not_hide_a_group()
+    {
+        var group = new CoordGroup(_owner, "/who");
+        await using CoordHandle ann = await group.JoinAsync("ann", "a"u8.ToArray());
+        await _owner.CreateAsync("/who/bob", "b"u8.ToArray(), acl: [new Acl(Permissions.Admin, "world", "anyone")]);
+        IReadOnlyList<GroupMember> members = await group.WatchMembersAsync().FirstAsync();
+        Assert.Equal([("ann", 1), ("bob", 0)], members.Select(member => (member.Id, member.Data.Length)));
+    }
+
+    [Theory]
+    [InlineData("/work/workers")]
+    [InlineData("/work/locks/0")]
+    public async Task A_worker_works_again_after_somebody_has_deleted_its_znode(string parent)
+    {
+        using var stop = new CancellationTokenSource();
+        int begun = 0;
+        Task worker = new CoordPartitioner(_source, "/work", 1).RunAsync(
+            "a",
+            async (_, _, lost) =>
+            {
+                Interlocked.Increment(ref begun);
+                await Task.Delay(Timeout.Infinite, lost).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            },
+            stop.Token);
+        await Eventually.TrueAsync(() => Volatile.Read(ref begun) == 1, "it works");
+        await _owner.DeleteAsync($"{parent}/{Assert.Single((await _owner.GetChildrenAsync(parent)).Names)}");
+        await Eventually.TrueAsync(() => Volatile.Read(ref begun) == 2, "it works again");
+        await stop.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => worker.Soon());
+    }
+
+    [Fact]
+    public async Task A_registration_writes_its_new_data_although_the_caller_has_stopped_waiting()
+    {
+        CoordHandle old = await new CoordGroup(_owner, "/who").JoinAsync("ann");
+        await using CoordRegistration here = _source.StartRegistration("/who/ann", "1"u8.ToArray());
+        // Long enough for it to wait with the first data. A shorter time would only make this test miss a fault.
+        await Task.Delay(TimeSpan.FromSeconds(0.3));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(
+            () => here.SetAsync("2"u8.ToArray(), new CancellationToken(canceled: true)));
+        await old.DisposeAsync();
+        await Eventually.TrueAsync(
+            async () => (await _owner.TryGetAsync("/who/ann"))?.GetText() == "2", "the new data");
+    }
+
     private async Task RefuseForAWhileAsync(string path)
     {
         await _owner.SetAclAsync(path, ReadOnly);

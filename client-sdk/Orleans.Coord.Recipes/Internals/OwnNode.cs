@@ -133,7 +133,10 @@ internal static class OwnNode
         }
     }
 
-    /// <summary>Deletes a znode of this session. Succeeds if it is gone.</summary>
+    /// <summary>
+    /// Deletes a znode of this session. Succeeds if it is gone. If the server refuses for now, this throws, and keeps
+    /// trying in the background. Otherwise a full disk would leave a lock held for as long as the session lives.
+    /// </summary>
     public static async Task DeleteAsync(ICoordClient client, string path, bool mayBeGone = false)
     {
         bool unsure = mayBeGone;
@@ -152,6 +155,38 @@ internal static class OwnNode
             catch (CoordException e) when (client.ShouldRetry(e))
             {
                 unsure = true;
+            }
+            catch (CoordException e) when (IsRefusedForNow(e))
+            {
+                DeleteLaterAsync(client, path).Forget();
+                throw;
+            }
+        }
+    }
+
+    private static bool IsRefusedForNow(CoordException e) =>
+        e.Code is CoordErrorCode.SystemError or CoordErrorCode.ThrottledOp;
+
+    private static async Task DeleteLaterAsync(ICoordClient client, string path)
+    {
+        long? czxid = null;
+        while (true)
+        {
+            try
+            {
+                // This session may create another znode of the same name meanwhile.
+                if (await ReadOwnAsync(client, path).ConfigureAwait(false) is not { } node
+                    || node.Stat.Czxid != (czxid ??= node.Stat.Czxid))
+                {
+                    return;
+                }
+
+                await client.TryDeleteAsync(path).ConfigureAwait(false);
+                return;
+            }
+            catch (CoordException e) when (client.ShouldRetry(e) || IsRefusedForNow(e))
+            {
+                await Task.Delay(Refusals.Pause).ConfigureAwait(false);
             }
         }
     }

@@ -11,7 +11,8 @@ namespace Orleans.Coord.Recipes;
 /// <param name="path">The recipe's path.</param>
 internal sealed partial class Refusals(CoordDataSource source, string path)
 {
-    private static readonly TimeSpan _pause = TimeSpan.FromSeconds(1);
+    /// <summary>The time between two attempts.</summary>
+    public static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
     private readonly ILogger _log = source.LoggerFactory?.CreateLogger<Refusals>() ?? (ILogger)NullLogger.Instance;
     private volatile bool _wasAccepted;
@@ -46,7 +47,7 @@ internal sealed partial class Refusals(CoordDataSource source, string path)
     public async Task PauseAsync(CoordException refusal, CancellationToken cancellationToken)
     {
         Log(refusal);
-        await Task.Delay(_pause, source.TimeProvider, cancellationToken)
+        await Task.Delay(Pause, source.TimeProvider, cancellationToken)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 

@@ -86,10 +86,15 @@ internal sealed partial class SiloPresence(
     private async Task WatchAsync(CoordClient client)
     {
         string own = self.ToParsableString();
-        await client.EnsurePathAsync(path, cancellationToken: _stop.Token).ConfigureAwait(false);
         await foreach (ZnodeChildren? present in client.WatchChildrenAsync(path, _stop.Token).ConfigureAwait(false))
         {
-            IReadOnlyList<string> names = present?.Names ?? [];
+            if (present is null)
+            {
+                await client.EnsurePathAsync(path, cancellationToken: _stop.Token).ConfigureAwait(false);
+                continue;
+            }
+
+            IReadOnlyList<string> names = present.Names;
             if (!names.Contains(own))
             {
                 // At the start, and when the znode of the previous session is finally gone.

@@ -36,10 +36,10 @@ internal sealed class ZnodeGrainDirectory(CoordDataSource clients, string root) 
 
             string path = PathOf(address.GrainId);
             byte[] data = Encode(address);
-            CoordTransaction change = stored is { } old
-                ? client.CreateTransaction().Set(path, data, old.Version).Delete(ListedPathOf(old.Address))
+            CoordTransaction Change() => stored is { } old
+                ? client.CreateTransaction().Set(path, data, old.Version)
                 : client.CreateTransaction().Create(path, data);
-            bool done = await TryCommitAsync(client, change.Create(ListedPathOf(address)), address, cancellationToken)
+            bool done = await TryCommitAsync(client, Change, stored?.Address, address, cancellationToken)
                 .ConfigureAwait(false);
             return (done, address);
         });
@@ -111,30 +111,45 @@ internal sealed class ZnodeGrainDirectory(CoordDataSource clients, string root) 
     private Task<bool> TryRemoveAsync(CoordClient client, Stored stored, CancellationToken cancellationToken) =>
         TryCommitAsync(
             client,
-            client.CreateTransaction()
-                .Delete(PathOf(stored.Address.GrainId), stored.Version)
-                .Delete(ListedPathOf(stored.Address)),
-            null,
+            () => client.CreateTransaction().Delete(PathOf(stored.Address.GrainId), stored.Version),
+            stored.Address,
+            listed: null,
             cancellationToken);
 
     /// <summary>
-    /// Returns false if others were faster, or if a folder was missing. Then the caller must read again.
+    /// Changes an entry together with the silos' lists. Returns false if others were faster, or if a folder was
+    /// missing. Then the caller must read again.
     /// </summary>
     private async Task<bool> TryCommitAsync(
-        CoordClient client, CoordTransaction change, GrainAddress? folders, CancellationToken cancellationToken)
+        CoordClient client, Func<CoordTransaction> entry, GrainAddress? unlisted, GrainAddress? listed,
+        CancellationToken cancellationToken)
     {
         try
         {
+            CoordTransaction change = entry();
+            change = unlisted is null ? change : change.Delete(ListedPathOf(unlisted));
+            change = listed is null ? change : change.Create(ListedPathOf(listed));
             await change.CommitAsync(cancellationToken).ConfigureAwait(false);
             return true;
         }
         catch (TransactionFailedException e) when (
             e.Code is CoordErrorCode.NoNode or CoordErrorCode.NodeExists or CoordErrorCode.BadVersion)
         {
-            if (e.Code == CoordErrorCode.NoNode && folders is not null)
+            // An operator may have deleted an entry or its place in a list. Then that list needs no change.
+            if (e is { FailedIndex: 1, Code: CoordErrorCode.NoNode } && unlisted is not null)
             {
-                await EnsureParentAsync(client, PathOf(folders.GrainId), cancellationToken).ConfigureAwait(false);
-                await EnsureParentAsync(client, ListedPathOf(folders), cancellationToken).ConfigureAwait(false);
+                return await TryCommitAsync(client, entry, null, listed, cancellationToken).ConfigureAwait(false);
+            }
+
+            if (e is { FailedIndex: > 0, Code: CoordErrorCode.NodeExists })
+            {
+                return await TryCommitAsync(client, entry, unlisted, null, cancellationToken).ConfigureAwait(false);
+            }
+
+            if (e.Code == CoordErrorCode.NoNode && listed is not null)
+            {
+                await EnsureParentAsync(client, PathOf(listed.GrainId), cancellationToken).ConfigureAwait(false);
+                await EnsureParentAsync(client, ListedPathOf(listed), cancellationToken).ConfigureAwait(false);
             }
 
             return false;

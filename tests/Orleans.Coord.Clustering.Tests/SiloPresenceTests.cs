@@ -55,6 +55,18 @@ public sealed class SiloPresenceTests(OneServer coord) : IClassFixture<OneServer
         await silo.StopAsync();
     }
 
+    [Fact]
+    public async Task A_silo_is_present_again_after_somebody_has_deleted_the_folder()
+    {
+        using IHost silo = await StartSiloAsync();
+        string silos = $"/orleans/{_cluster}/present";
+        await using CoordClient client = await coord.Server.ConnectAsync();
+        string own = $"{silos}/{Assert.Single((await client.GetChildrenAsync(silos)).Names)}";
+        await client.CreateTransaction().Delete(own).Delete(silos).CommitAsync();
+        await Eventually.TrueAsync(async () => await client.ExistsAsync(own) is not null, "it is there again");
+        await silo.StopAsync();
+    }
+
     private static async Task WaitUntilDeadAsync(IHost silo, SiloAddress address)
     {
         using var limit = new CancellationTokenSource(Eventually.Patience);

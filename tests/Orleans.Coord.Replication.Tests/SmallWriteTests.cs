@@ -1,3 +1,5 @@
+using Orleans.Coord.Tree;
+
 namespace Orleans.Coord.Replication.Tests;
 
 /// <summary>Floods of small writes, and the clients beside them.</summary>
@@ -119,6 +121,23 @@ public sealed class SmallWriteTests
         other.AddSet("/", new string('x', 2_000));
         other.Send();
         Assert.Equal(flooded + 1, silo.Replica.Raft.Log.LastIndex.Value);
+    }
+
+    [Fact]
+    public void An_idle_session_may_write_while_another_member_asks_for_pauses()
+    {
+        var group = new TestGroup(3, 5);
+        TestMember leader = group.StartAll();
+        TestClient client = new TestClient(leader).Hello();
+        group.RunUntil(() => client.HasFrame, "the welcome");
+        Assert.True(client.Welcomed());
+        byte[] pause = [(byte)EnvelopeKind.Pause, FeatureLevels.Newest];
+        leader.Turn(replica => replica.PeerMessage(group.Follower(leader).Id, pause));
+        LogIndex before = leader.Replica.Raft.Log.LastIndex;
+        client.AddSet("/", new string('x', 2_000));
+        client.AddSet("/", new string('x', 2_000));
+        client.Send();
+        Assert.Equal(before + 1, leader.Replica.Raft.Log.LastIndex);
     }
 
     [Fact]

@@ -39,7 +39,7 @@ internal sealed class SessionWrites(
     /// <summary>The session whose write of several znodes passes next; null if none waits.</summary>
     public ClientSession? NextInLine => _line.FindNext();
 
-    /// <summary>Requests of this many bytes have come, and none of the session waits before them.</summary>
+    /// <summary>Notes that a session has sent this many bytes. None of its requests waits before them.</summary>
     public static void NoteBurst(ClientSession session, int bytes)
     {
         if (session.Pending.Count == 0)
@@ -128,10 +128,10 @@ internal sealed class SessionWrites(
         && (session.PendingWrites > 0 || bytes > TinyBytes);
 
     // Sessions that send one write after the other have room of their own. The others cannot use it up.
-    private bool HasRoom(ClientSession session, int bytes) => !core.IsPaused
+    private bool HasRoom(ClientSession session, int bytes) => (!core.IsPaused || session.PendingWrites == 0)
         && table.Writes.Bytes + bytes <= Share(CoordLimits.MaxPendingWriteBytes) * (session.PendingWrites == 0 ? 2 : 1);
 
-    // So have short bursts of tiny writes. They count apart, so they take no room from larger writes.
+    // Short bursts of tiny writes have their own room too. So they take none from larger writes.
     private bool HasRoomForBurst(ClientSession session, int bytes) =>
         session.NextWrite.BurstLeft > 0 && bytes <= TinyBytes && !core.IsPaused
         && table.Writes.BurstBytes + bytes <= Share(CoordLimits.MaxPendingWriteBytes);

@@ -265,7 +265,7 @@ internal sealed class OrleansHost : ISiloHost
             .Configure<GrainDirectoryOptions>(options => options.CacheSize = CachedAddresses)
             .UseCoordMembershipTimings(homes)
             .AddCoordGrains(_replicas, homes)
-            // After the grains' own filter, which must see refused calls too.
+            // This filter comes after CallGuard, because CallGuard must see refused calls too.
             .AddIncomingGrainCallFilter(new ManagementGuard(_replicas.Refusals)));
         builder.UseOrleans(UseClustering);
         builder.UseOrleans(UseTls);

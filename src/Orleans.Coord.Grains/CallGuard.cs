@@ -5,9 +5,9 @@ using Orleans.Serialization.Invocation;
 namespace Orleans.Coord.Grains;
 
 /// <summary>
-/// Ends a grain that has no place, whatever becomes of its call. And refuses a client's call that has a large request
-/// context: Orleans allows megabytes, and keeps them for as long as the call waits or its stream lives. Calls of an
-/// application's own grains pass.
+/// Ends a grain that has no place, even if its call is refused. It also refuses a client's call that has a large
+/// request context. Orleans allows megabytes, and keeps them for as long as the call waits or its stream lives. Calls
+/// of an application's own grains pass.
 /// </summary>
 internal sealed class CallGuard(LocalReplicas replicas, Serializer serializer) : IIncomingGrainCallFilter
 {

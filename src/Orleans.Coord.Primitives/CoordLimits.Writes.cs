@@ -107,8 +107,8 @@ public static partial class CoordLimits
     /// Total size of concurrent small writes of one member's clients: those of a single znode and at most 4 KiB, with
     /// the client's identities. A write counts for at least 256 bytes. Each read that waits before it adds 64 bytes.
     /// Sessions with no write under way may use as much again, and never wait with a write of up to 1 KiB. An idle
-    /// session that sends at most 8 KiB at once has room of the same size, for 32 such writes. In a group of
-    /// several members, each has half of it.
+    /// session may send a burst of up to 8 KiB and 32 such writes. All bursts share a separate room as large as this
+    /// limit. In a group of several members, each has half of it.
     /// </summary>
     [Limit(LimitTopic.Clients, "bytes", "Further writes wait")]
     public const int MaxPendingWriteBytes = 512 << 10;

@@ -54,7 +54,7 @@ public sealed record PeerTransportOptions
     /// </summary>
     public Action<ReplicaId, DnsEndPoint>? Introduced { get; init; }
 
-    /// <summary>Whether a member is a peer although this one has no address for it yet; null if none is.</summary>
+    /// <summary>Tells whether a member is a peer even without a known address; null if none is.</summary>
     public Func<ReplicaId, bool>? IsKnown { get; init; }
 
     /// <summary>Mutual TLS; null for none.</summary>

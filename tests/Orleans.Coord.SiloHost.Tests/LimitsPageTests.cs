@@ -27,7 +27,8 @@ public sealed partial class LimitsPageTests
 
         ## Memory in all
 
-        Whatever clients and other members do, a silo with default settings needs at most this much memory besides its
+        A hostile Orleans client can exceed this bound ([SECURITY](SECURITY.md#what-a-client-can-do)).
+        Whatever other clients and members do, a silo with default settings needs at most this much memory besides its
         tree. It needs all of it only if all limits are reached at the same time. If a machine has less memory, lower
         the settings. With TLS for clients, add 200 KiB for each of `MaxConnections`. While a snapshot is written, the
         silo also keeps the old data of the znodes that change meanwhile.

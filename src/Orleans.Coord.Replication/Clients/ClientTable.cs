@@ -201,8 +201,8 @@ internal sealed class ClientTable(ReplicaCore core)
         }
     }
 
-    // The log knows whether any other session lives. A local one owns nothing, so it need not wait for its client if
-    // too many do.
+    // The log decides whether a session lives, unless it is local. A local session owns nothing. So it ends with its
+    // connection if the member has too many.
     private bool EndsWithConnection(ClientSession unlogged) => !unlogged.IsLocal
         || (core.Options.MaxSessions > 0 && UnloggedLeases.Count > core.Options.MaxSessions
             && !Upgrading.Contains(unlogged.Id));

@@ -269,7 +269,8 @@ internal sealed class CoordSettings
     [Setting(
         "Sessions of the whole group. From seven eighths of this limit on, a new session ends an old one that has lost "
         + "its connection and owns no ephemerals. If there is none, clients at an address with a sixteenth of the "
-        + "limit or more get no new sessions. 0 means no limit",
+        + "limit or more get no new sessions. If a member has more local sessions than this, each ends with its "
+        + "connection. 0 means no limit",
         Min = 0, Max = int.MaxValue)]
     [Limit(LimitTopic.Clients, "", "The connection is closed. A local session gets `THROTTLEDOP` for its writes")]
     public int MaxSessions { get; set; } = 120_000;

@@ -8,7 +8,7 @@ namespace Orleans.Coord.Tree;
 /// </summary>
 internal sealed class DepartedChildren(ZnodeStore store)
 {
-    // There may be millions. Later deletions release the rest, or the end of the last list.
+    // Millions of children may wait for release. Later deletions and the ends of other lists release the rest.
     private const int MostReleased = 4_096;
 
     // In the order in which they began.
@@ -20,7 +20,7 @@ internal sealed class DepartedChildren(ZnodeStore store)
     private long _count;
     private long _bytes;
 
-    /// <summary>For how many deleted children its two collections have room, together.</summary>
+    /// <summary>The total capacity of its two collections.</summary>
     public int Capacity => _departed.EnsureCapacity(0) + _newest.EnsureCapacity(0);
 
     /// <summary>A list will be read while entries are applied.</summary>

@@ -8,7 +8,7 @@ namespace Orleans.Coord.Tree;
 /// </summary>
 internal sealed class ZnodeStore(AclTable acls)
 {
-    /// <summary>The children that an entry may move, about. That takes up to 20 ms.</summary>
+    /// <summary>An entry may move about this many children.</summary>
     public const int MaxMoved = 100_000;
 
     private const int OutsideBytes = sizeof(int);

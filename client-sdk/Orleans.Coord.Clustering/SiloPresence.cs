@@ -64,7 +64,10 @@ internal sealed partial class SiloPresence(
             {
                 await foreach (CoordClient client in clients.WatchAsync(_stop.Token).ConfigureAwait(false))
                 {
-                    await WatchAsync(client).ConfigureAwait(false);
+                    while (true)
+                    {
+                        await WatchAsync(client).ConfigureAwait(false);
+                    }
                 }
             }
             catch (SessionLostException)
@@ -83,15 +86,16 @@ internal sealed partial class SiloPresence(
         }
     }
 
+    // Returns if somebody deletes the folder.
     private async Task WatchAsync(CoordClient client)
     {
         string own = self.ToParsableString();
+        await client.EnsurePathAsync(path, cancellationToken: _stop.Token).ConfigureAwait(false);
         await foreach (ZnodeChildren? present in client.WatchChildrenAsync(path, _stop.Token).ConfigureAwait(false))
         {
             if (present is null)
             {
-                await client.EnsurePathAsync(path, cancellationToken: _stop.Token).ConfigureAwait(false);
-                continue;
+                return;
             }
 
             IReadOnlyList<string> names = present.Names;

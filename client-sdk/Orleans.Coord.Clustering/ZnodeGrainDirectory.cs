@@ -135,12 +135,8 @@ internal sealed class ZnodeGrainDirectory(CoordDataSource clients, string root) 
         catch (TransactionFailedException e) when (
             e.Code is CoordErrorCode.NoNode or CoordErrorCode.NodeExists or CoordErrorCode.BadVersion)
         {
-            // An operator may have deleted an entry or its place in a list. Then that list needs no change.
-            if (e is { FailedIndex: 1, Code: CoordErrorCode.NoNode } && unlisted is not null)
-            {
-                return await TryCommitAsync(client, entry, null, listed, cancellationToken).ConfigureAwait(false);
-            }
-
+            // The grain is still listed if an operator has deleted only its entry. The delete from the old list must
+            // never be left out: a new entry has version 0 again, and only that delete notices it.
             if (e is { FailedIndex: > 0, Code: CoordErrorCode.NodeExists })
             {
                 return await TryCommitAsync(client, entry, unlisted, null, cancellationToken).ConfigureAwait(false);

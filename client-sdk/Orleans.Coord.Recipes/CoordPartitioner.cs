@@ -52,7 +52,7 @@ public sealed class CoordPartitioner : ICoordPartitioner
     /// <param name="worker">This worker's name, unique among the workers.</param>
     /// <param name="work">
     /// Works on one partition, under its lock. The token is cancelled when the lock is lost, or when the partition goes
-    /// to another worker, which waits until this call has ended. If the call ends while it holds the lock, it is
+    /// to another worker, which waits until this call has ended. If the call ends without a lost lock, it is
     /// repeated only after the workers have changed.
     /// </param>
     /// <param name="cancellationToken">Ends the work. This worker then leaves.</param>
@@ -107,6 +107,9 @@ public sealed class CoordPartitioner : ICoordPartitioner
                 {
                     if (!members.Any(member => member.FencingToken == membership.FencingToken))
                     {
+                        // Another worker may have this name by now.
+                        await ((HeldZnode)membership).ReleaseByAsync(static () => Task.CompletedTask)
+                            .ConfigureAwait(false);
                         return;
                     }
 
@@ -202,7 +205,7 @@ public sealed class CoordPartitioner : ICoordPartitioner
         try
         {
             await work(partition, handle, end.Token).ConfigureAwait(false);
-            return !cancellationToken.IsCancellationRequested && !handle.IsHeld;
+            return !cancellationToken.IsCancellationRequested && handle.HandleLostToken.IsCancellationRequested;
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested && !handle.IsHeld)
         {

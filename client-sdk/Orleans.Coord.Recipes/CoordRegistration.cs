@@ -79,8 +79,13 @@ public sealed class CoordRegistration : ICoordRegistration
             CancellationToken lost = handle.HandleLostToken;
             try
             {
-                await handle.CreateGuardedTransaction().Set(Path, _data).CommitAsync().ConfigureAwait(false);
-                return;
+                byte[] data = _data;
+                await handle.CreateGuardedTransaction().Set(Path, data).CommitAsync().ConfigureAwait(false);
+                if (data == _data)
+                {
+                    // Otherwise this write may have replaced a newer one.
+                    return;
+                }
             }
             catch (OutcomeUnknownException)
             {

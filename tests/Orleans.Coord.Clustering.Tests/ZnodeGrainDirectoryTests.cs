@@ -41,14 +41,12 @@ public sealed class ZnodeGrainDirectoryTests : IClassFixture<OneServer>
         Assert.Equal(1, await CountAsync("silos"));
     }
 
-    [Theory]
-    [InlineData("grains")]
-    [InlineData("silos")]
-    public async Task A_grain_moves_on_although_an_operator_has_deleted_a_part_of_its_entry(string part)
+    [Fact]
+    public async Task A_grain_is_registered_again_after_an_operator_has_deleted_its_entry()
     {
         GrainAddress first = New("half", _one);
         await _directory.Register(first);
-        await _clients.Current.DeleteRecursiveAsync($"{_root}/{part}");
+        await _clients.Current.DeleteRecursiveAsync($"{_root}/grains");
         GrainAddress second = New("half", _one);
         Assert.Equal(second, await _directory.Register(second, first));
         Assert.Equal((1, 1), (await CountAsync("grains"), await CountAsync("silos")));

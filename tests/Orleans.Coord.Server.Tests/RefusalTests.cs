@@ -142,6 +142,27 @@ public sealed class RefusalTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    public async Task A_worker_leaves_its_name_to_the_one_that_has_taken_it()
+    {
+        using var stop = new CancellationTokenSource();
+        var began = new TaskCompletionSource<CancellationToken>(TaskCreationOptions.RunContinuationsAsynchronously);
+        Task worker = new CoordPartitioner(_source, "/work", 1).RunAsync(
+            "a",
+            (_, _, lost) =>
+            {
+                began.TrySetResult(lost);
+                return Task.Delay(Timeout.Infinite, lost);
+            },
+            stop.Token);
+        CancellationToken ended = await began.Task.Soon();
+        await _owner.CreateTransaction().Delete("/work/workers/a").Create("/work/workers/a").CommitAsync();
+        await Eventually.TrueAsync(() => ended.IsCancellationRequested, "its work ends");
+        await stop.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => worker.Soon());
+        Assert.Equal(0, (await _owner.GetAsync("/work/workers/a")).Stat.EphemeralOwner);
+    }
+
+    [Fact]
     public async Task A_registration_writes_its_new_data_although_the_caller_has_stopped_waiting()
     {
         CoordHandle old = await new CoordGroup(_owner, "/who").JoinAsync("ann");

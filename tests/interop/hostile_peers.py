@@ -4,6 +4,7 @@
 import base64
 import contextlib
 import inspect
+import itertools
 import os
 import select
 import shutil
@@ -509,6 +510,23 @@ def test_strangers_at_silos():
     """hundreds of silent connections do not keep a silo of an Orleans cluster from linking again"""
     with Silos().begin() as group:
         _return_through_silent(group, group.follower())
+
+
+@suite.long_only
+def test_wrong_addresses_of_silos():
+    """silos that were all told wrong addresses for each other link again"""
+    with Silos().begin() as group:
+        pairs = list(itertools.permutations(group.silos.values(), 2))
+        for _ in range(30):
+            with contextlib.ExitStack() as stack:
+                links = [stack.enter_context(socket.create_connection((servers.HOST, to.peer_port))) for to, _ in pairs]
+                for link, (to, sender) in zip(links, pairs):
+                    link.sendall(greeting(sender.number, to.number, _incarnation(sender), port=1))
+                time.sleep(0.01)
+        # Long enough for the leader to notice. A shorter time would only make this test miss a fault.
+        time.sleep(5)
+        group.serve()
+        write(group.leader(), "/after")
 
 
 @suite.long_only

@@ -18,6 +18,8 @@ namespace Orleans.Coord.Server.Clustered;
 /// </summary>
 internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
 {
+    private static readonly TimeSpan _checkPeriod = TimeSpan.FromSeconds(5);
+
     private readonly CoordSettings _settings;
     private readonly TcpPeerTransport _sockets;
     private readonly ILogger _logger;
@@ -90,6 +92,7 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
             throw new StartupException(e.Message, e);
         }
 
+        links._watch = links.CheckAddressesAsync();
         return links;
     }
 
@@ -168,6 +171,29 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
             {
                 _addresses[id] = address;
                 Link();
+            }
+        }
+    }
+
+    // A greeting may name a wrong address. If two members have wrong ones for each other, neither greets again. So the
+    // membership's address counts again if the other one has failed at two checks in a row.
+    private async Task CheckAddressesAsync()
+    {
+        HashSet<ReplicaId> doubted = [];
+        while (!_stop.IsCancellationRequested)
+        {
+            await Task.Delay(_checkPeriod, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            lock (_gate)
+            {
+                HashSet<ReplicaId> failing =
+                    [.. _announced.Keys.Where(id => !_announced[id].Equals(_addresses[id]) && !IsLinkedTo(id))];
+                foreach (ReplicaId id in failing.Intersect(doubted))
+                {
+                    _addresses[id] = _announced[id];
+                    Link();
+                }
+
+                doubted = failing;
             }
         }
     }

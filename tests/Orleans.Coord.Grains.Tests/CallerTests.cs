@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Text;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Coord.Client;
@@ -60,6 +61,24 @@ public sealed class CallerTests(TestGrid grid)
         await grid.Silo(0).GetRequiredService<IGrainFactory>().GetGrain<IZnodeGrain>("/").GetAsync();
         RequestContext.Set("baggage", new string('x', 8_192));
         await Znode("/").GetAsync();
+    }
+
+    [Fact]
+    public void Answers_that_were_refused_keep_no_calls_out()
+    {
+        var replicas = new LocalReplicas(grid.Members[0].Id) { MaxUnreadBytes = 8 << 20 };
+        replicas.Add(grid.Members[0].Replicas.Own);
+        var connection = new SiloConnection(replicas);
+        // An answer of zeros, after its length.
+        byte[] frame = new byte[1 << 20];
+        BinaryPrimitives.WriteInt32BigEndian(frame, frame.Length - sizeof(int));
+        for (int i = 0; i < 20; i++)
+        {
+            connection.TryAdd(frame);
+        }
+
+        Assert.Equal((true, false), (replicas.Unsent.IsFull, replicas.Unsent.IsOver));
+        GC.KeepAlive(frame);
     }
 
     [Fact]

@@ -154,18 +154,23 @@ internal sealed class SiloConnection : IOutputSink
 
     public bool TryAdd(byte[] frames)
     {
-        _unsent.Add(frames, frames.Length);
         ReadOnlyMemory<byte> rest = frames;
         if (!_welcomed.Task.IsCompleted)
         {
             _welcomed.TrySetResult(TimeoutOf(TakeFrame(ref rest)));
         }
 
+        // Refused answers must not count. They would add up until the next collection, and all calls would be refused.
+        int kept = 0;
         while (!rest.IsEmpty)
         {
-            Take(TakeFrame(ref rest));
+            ReadOnlyMemory<byte> frame = TakeFrame(ref rest);
+            bool isRefused = frame.Length > UnsentAnswers.LargeBytes && _unsent.IsFull;
+            kept += isRefused ? 0 : frame.Length;
+            Take(frame, isRefused);
         }
 
+        _unsent.Add(frames, kept);
         return true;
     }
 
@@ -177,7 +182,7 @@ internal sealed class SiloConnection : IOutputSink
         _signals.End();
     }
 
-    private void Take(ReadOnlyMemory<byte> frame)
+    private void Take(ReadOnlyMemory<byte> frame, bool isRefused)
     {
         var reader = new JuteReader(frame.Span);
         int xid = reader.ReadInt();
@@ -201,7 +206,6 @@ internal sealed class SiloConnection : IOutputSink
 
         if (_asked.TryRemove(xid, out TaskCompletionSource<Answer>? answer))
         {
-            bool isRefused = frame.Length > UnsentAnswers.LargeBytes && _unsent.IsFull;
             answer.TrySetResult(isRefused
                 ? Refuse(zxid)
                 : new Answer(code, zxid, frame[reader.Position..], _unsent));

@@ -52,7 +52,7 @@ public sealed class CoordPartitioner : ICoordPartitioner
     /// <param name="worker">This worker's name, unique among the workers.</param>
     /// <param name="work">
     /// Works on one partition, under its lock. The token is cancelled when the lock is lost, or when the partition goes
-    /// to another worker, which waits until this call has ended. If the call ends without a lost lock, it is
+    /// to another worker, which waits until this call has ended. If the call ends and its lock was not lost, it is
     /// repeated only after the workers have changed.
     /// </param>
     /// <param name="cancellationToken">Ends the work. This worker then leaves.</param>

@@ -12,6 +12,9 @@ public sealed class CoordRegistration : ICoordRegistration
     private readonly string _parent;
     private readonly string _name;
     private readonly Task _run;
+    private readonly Lock _gate = new();
+    private Task _lastWrite = Task.CompletedTask;
+    private Task? _waitingWrite;
     private volatile byte[] _data;
     private int _disposed;
     private volatile TaskCompletionSource<CoordHandle> _present = NewSource();
@@ -64,13 +67,29 @@ public sealed class CoordRegistration : ICoordRegistration
     /// <exception cref="ObjectDisposedException">It was disposed.</exception>
     public async Task SetAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default)
     {
-        _data = data.ToArray();
-        Task written = WriteAsync();
+        Task written;
+        lock (_gate)
+        {
+            _data = data.ToArray();
+            written = _lastWrite = _waitingWrite ??= WriteAfterAsync(_lastWrite);
+        }
+
         written.Forget();
         await written.WaitAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    // Ends with the registration, even if the caller has stopped waiting.
+    // One write runs and one waits, however many callers have given up. The waiting one takes the newest data.
+    private async Task WriteAfterAsync(Task earlier)
+    {
+        await earlier.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
+        lock (_gate)
+        {
+            _waitingWrite = null;
+        }
+
+        await WriteAsync().ConfigureAwait(false);
+    }
+
     private async Task WriteAsync()
     {
         while (true)
@@ -79,13 +98,8 @@ public sealed class CoordRegistration : ICoordRegistration
             CancellationToken lost = handle.HandleLostToken;
             try
             {
-                byte[] data = _data;
-                await handle.CreateGuardedTransaction().Set(Path, data).CommitAsync().ConfigureAwait(false);
-                if (data == _data)
-                {
-                    // Otherwise this write may have replaced a newer one.
-                    return;
-                }
+                await handle.CreateGuardedTransaction().Set(Path, _data).CommitAsync().ConfigureAwait(false);
+                return;
             }
             catch (OutcomeUnknownException)
             {

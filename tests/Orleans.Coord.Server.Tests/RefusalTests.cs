@@ -169,11 +169,19 @@ public sealed class RefusalTests : IAsyncLifetime, IDisposable
         await using CoordRegistration here = _source.StartRegistration("/who/ann", "1"u8.ToArray());
         // Long enough for it to wait with the first data. A shorter time would only make this test miss a fault.
         await Task.Delay(TimeSpan.FromSeconds(0.3));
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(
-            () => here.SetAsync("2"u8.ToArray(), new CancellationToken(canceled: true)));
+        for (int i = 0; i < 100; i++)
+        {
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(
+                () => here.SetAsync("2"u8.ToArray(), new CancellationToken(canceled: true)));
+        }
+
         await old.DisposeAsync();
         await Eventually.TrueAsync(
             async () => (await _owner.TryGetAsync("/who/ann"))?.GetText() == "2", "the new data");
+
+        // The hundred calls have left at most two writes behind, and this is the third.
+        await here.SetAsync("3"u8.ToArray());
+        Assert.InRange((await _owner.GetAsync("/who/ann")).Stat.Version, 2, 3);
     }
 
     private async Task RefuseForAWhileAsync(string path)

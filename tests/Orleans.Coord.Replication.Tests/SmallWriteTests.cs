@@ -46,17 +46,7 @@ public sealed class SmallWriteTests
         TestClient[] greedy = [.. Enumerable.Range(0, 400).Select(_ => silo.Join())];
         TestClient other = silo.Join();
         long first = silo.Replica.Raft.Log.LastIndex.Value;
-        silo.AutoSync = false;
-        foreach (TestClient client in greedy)
-        {
-            for (int i = 0; i < 4; i++)
-            {
-                client.AddSet("/", new string('x', DataBytes));
-            }
-
-            client.Send();
-        }
-
+        Flood(silo, greedy, writes: 4, dataBytes: DataBytes);
         long before = silo.Replica.Raft.Log.LastIndex.Value - first;
         Assert.InRange(before, 100, 2 * CoordLimits.MaxPendingWriteBytes / DataBytes);
         other.AddCreate("/a");
@@ -76,17 +66,7 @@ public sealed class SmallWriteTests
         var silo = new TestSilo();
         TestClient[] greedy = [.. Enumerable.Range(0, 400).Select(_ => silo.Join())];
         TestClient other = silo.Join();
-        silo.AutoSync = false;
-        foreach (TestClient client in greedy)
-        {
-            for (int i = 0; i < 4; i++)
-            {
-                client.AddSet("/", new string('x', 3_900));
-            }
-
-            client.Send();
-        }
-
+        Flood(silo, greedy, writes: 4, dataBytes: 3_900);
         long flooded = silo.Replica.Raft.Log.LastIndex.Value;
         for (int i = 0; i < sent; i++)
         {
@@ -106,17 +86,7 @@ public sealed class SmallWriteTests
         var silo = new TestSilo();
         TestClient[] bursting = [.. Enumerable.Range(0, 300).Select(_ => silo.Join())];
         TestClient other = silo.Join();
-        silo.AutoSync = false;
-        foreach (TestClient client in bursting)
-        {
-            for (int i = 0; i < 32; i++)
-            {
-                client.AddSet("/", "x");
-            }
-
-            client.Send();
-        }
-
+        Flood(silo, bursting, writes: 32, dataBytes: 1);
         long flooded = silo.Replica.Raft.Log.LastIndex.Value;
         other.AddSet("/", new string('x', 2_000));
         other.Send();
@@ -165,5 +135,20 @@ public sealed class SmallWriteTests
         silo.AutoSync = true;
         silo.Sync();
         Assert.InRange(other.Next().Zxid - first, 150, 250);
+    }
+
+    // The disk stands still, so the writes stay under way.
+    private static void Flood(TestSilo silo, TestClient[] clients, int writes, int dataBytes)
+    {
+        silo.AutoSync = false;
+        foreach (TestClient client in clients)
+        {
+            for (int i = 0; i < writes; i++)
+            {
+                client.AddSet("/", new string('x', dataBytes));
+            }
+
+            client.Send();
+        }
     }
 }

@@ -220,7 +220,7 @@ internal sealed class WatchCalls(Calls calls)
         var buffer = new WatchBuffer(path, calls.Root, capacity: 1);
         await foreach (WatchEvent _ in SignalsAsync(path, scope, buffer, cancellationToken).ConfigureAwait(false))
         {
-            // Others' writes may have pushed the quiet time out of the history, and nothing of it is needed.
+            // Skips the quiet time, because others' writes may have pushed it out of the history.
             sinceZxid = Math.Max(sinceZxid, buffer.QuietUntil);
             bool more = true;
             while (more)

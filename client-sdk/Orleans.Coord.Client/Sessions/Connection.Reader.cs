@@ -149,7 +149,7 @@ internal sealed partial class Connection
                 break;
             case PingXid:
                 _session.Confirm(Interlocked.Exchange(ref _pingSentAtMs, 0));
-                // So an idle client needs little history after a reconnect. A heartbeat may pass a slow reply.
+                // A heartbeat gives an idle client its position. It may pass a slow reply, so none may be due.
                 _session.Watches.NoteReply(_sent.IsEmpty && Has(ServerExtensions.ChangeHistory) ? zxid : 0);
                 break;
             default:

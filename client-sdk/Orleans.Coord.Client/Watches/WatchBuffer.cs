@@ -23,8 +23,8 @@ internal sealed class WatchBuffer(string path, Chroot root, int capacity)
     public bool IsArmed { get; private set; }
 
     /// <summary>
-    /// For a consumer that catches up after every event: up to this zxid, nothing happened between the event that it
-    /// has just taken and the one before. 0 if that is not known.
+    /// The end of the quiet time before the event that was taken last, as a zxid; 0 if it is not known. A consumer that
+    /// reads the history after each event may continue from here.
     /// </summary>
     public long QuietUntil { get; private set; }
 

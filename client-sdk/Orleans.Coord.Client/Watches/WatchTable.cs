@@ -281,7 +281,7 @@ internal sealed class WatchTable
     {
         if (_streams.TryGetValue((scope, watched), out List<WatchBuffer>? buffers))
         {
-            // Until the watches are set again, the stream has not heard that it missed the time without a connection.
+            // An event may come before the resync of a reconnect. It must not hide the time without a connection.
             long toldUpTo = _rearming > 0 || zxid <= 0 ? ToldUpTo : zxid - 1;
             foreach (WatchBuffer buffer in buffers)
             {

@@ -9,7 +9,7 @@ internal sealed class SiloSession : IDisposable
     private const int WantedTimeoutMs = 30_000;
     private const int BeatsPerTimeout = 4;
 
-    // Silent streams of changes learn this often how far they are, so they need little history on a new connection.
+    // How often a silent stream of changes learns its position. So it needs little history on a new connection.
     private const int WatchedPeriodMs = 1_000;
 
     // Limits what refused credentials may cost: each attempt puts a session into the log.

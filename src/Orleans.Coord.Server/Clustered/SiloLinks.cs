@@ -175,8 +175,8 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
         }
     }
 
-    // A greeting may name a wrong address. If two members have wrong ones for each other, neither greets again. So the
-    // membership's address counts again if the other one has failed at two checks in a row.
+    // A greeting may name a wrong address. If two members have wrong ones for each other, neither greets again. So
+    // this goes back to the membership's address if the greeting's address has no link at two checks in a row.
     private async Task CheckAddressesAsync()
     {
         HashSet<ReplicaId> doubted = [];

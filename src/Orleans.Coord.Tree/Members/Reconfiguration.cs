@@ -28,7 +28,7 @@ internal sealed class Reconfiguration(TreeCore core)
             return code;
         }
 
-        // As in ZooKeeper, this comes before the caller's rights are checked.
+        // Any client can cause this work, because the rights are checked later, as in ZooKeeper.
         core.Budget.Visits += ReconfigRequest.PairsOf(command.Body) / 2;
         if (!core.Ensemble.TryChange(request, core.LastApplied, core.FeatureLevel, out EnsembleConfig? next))
         {

@@ -2,8 +2,8 @@ namespace Orleans.Coord.Tree;
 
 /// <summary>
 /// Some of a znode's children, by slot. It is a hash table with open addressing and linear probing, at most three
-/// quarters full. A removal shifts back what follows, so there are no tombstones. A child that would be one too many,
-/// or one too many with nearly the same hash, overflows into a search tree. So no child ever makes the others move.
+/// quarters full. A removal shifts back what follows, so there are no tombstones. If the table is full, or has many
+/// children with nearly the same hash, a new child goes into a search tree: the overflow.
 /// <para>
 /// A child's record may be anywhere in memory, and the processor waits long for it. So the bucket keeps the last bits
 /// of each child's hash, and a look-up reads only the record of the child that it wants.

@@ -59,6 +59,26 @@ public sealed class RunningServersTests : IDisposable
     }
 
     [Fact]
+    public async Task Too_long_a_list_of_sessions_says_so_and_hides_no_lock()
+    {
+        await using CoordTestServer server = await CoordTestServer.StartAsync();
+        await using CoordClient client = await server.ConnectAsync(_patient);
+        await using var held = await new CoordLock(client, "/locks/hidden").AcquireAsync();
+        _coord.Environment["COORD_SERVERS"] = server.ConnectionString;
+        Assert.True(await RunAsync("sessions") == ExitCode.Ok, Said);
+        Assert.DoesNotContain("MaxReportBytes", Said, StringComparison.Ordinal);
+
+        // Each of these bytes counts for six.
+        string name = new('%', 10_000);
+        await Task.WhenAll(
+            Enumerable.Range(0, 300).Select(i => client.CreateAsync($"/{i}{name}", mode: CreateMode.Ephemeral)));
+        Assert.True(await RunAsync("sessions") == ExitCode.Ok, Said);
+        Assert.Contains("MaxReportBytes", Said, StringComparison.Ordinal);
+        Assert.True(await RunAsync("locks") == ExitCode.Ok, Said);
+        Assert.Contains("/locks/hidden", Said, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Members_are_listed_with_how_each_is()
     {
         await using CoordTestCluster cluster = await CoordTestCluster.StartAsync();

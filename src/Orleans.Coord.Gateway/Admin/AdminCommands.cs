@@ -98,6 +98,11 @@ internal sealed class AdminCommands(ReportSource source)
         }
 
         report.Json(answer, found);
+        if (found.Server.IsCutShort)
+        {
+            answer["coord.incomplete"] = true;
+        }
+
         return null;
     }
 }

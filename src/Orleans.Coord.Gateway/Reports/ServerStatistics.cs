@@ -83,6 +83,9 @@ public sealed record ServerStatistics
 
     /// <summary>Who watches what at this replica, if asked for.</summary>
     public IReadOnlyList<WatchReport> Watches { get; init; } = [];
+
+    /// <summary>Whether the sessions or the watches end early, at <see cref="CoordLimits.MaxReportBytes"/>.</summary>
+    public bool IsCutShort { get; init; }
 }
 
 /// <summary>A snapshot on disk.</summary>

@@ -37,6 +37,11 @@ internal sealed class FourLetterAnswers(ReportSource source)
 
         var text = new StringBuilder();
         report.Text!(text, found);
+        if (found.Server.IsCutShort)
+        {
+            text.Append("This list is not complete, because it is too long (MaxReportBytes).\n");
+        }
+
         return text.ToString();
     }
 }

@@ -17,6 +17,9 @@ internal sealed class ReplicaListings(ReplicaPump pump)
     // What a report has for each watch besides its path.
     private const int WatchBytes = 64;
 
+    /// <summary>Whether a list has ended early, at <see cref="CoordLimits.MaxReportBytes"/>.</summary>
+    public bool IsCutShort { get; private set; }
+
     /// <summary>The group's sessions and their ephemeral znodes.</summary>
     public async Task<List<SessionReport>> SessionsAsync(CancellationToken patience)
     {
@@ -41,6 +44,7 @@ internal sealed class ReplicaListings(ReplicaPump pump)
             }
         }
 
+        IsCutShort |= bytes >= CoordLimits.MaxReportBytes;
         return reports;
     }
 
@@ -68,6 +72,7 @@ internal sealed class ReplicaListings(ReplicaPump pump)
             }
         }
 
+        IsCutShort |= bytes >= CoordLimits.MaxReportBytes;
         return reports;
     }
 

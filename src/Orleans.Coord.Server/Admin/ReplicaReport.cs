@@ -34,6 +34,7 @@ internal sealed class ReplicaReport(ReplicaHost host, CoordSettings settings, Si
         {
             Sessions = parts.HasFlag(ReportParts.Sessions) ? await listings.SessionsAsync(cancellationToken) : [],
             Watches = parts.HasFlag(ReportParts.Watches) ? await listings.WatchesAsync(cancellationToken) : [],
+            IsCutShort = listings.IsCutShort,
         };
     }
 

@@ -57,7 +57,13 @@ internal sealed class SessionsCommand : CliCommand
             return await EndAsync(context, wanted ?? throw CliException.Usage("--end needs a session, 0x…."));
         }
 
-        List<SessionReport> found = await SessionReader.ReadAsync(context.Link.Settings, context.Cancellation);
+        (List<SessionReport> found, bool isCutShort) =
+            await SessionReader.ReadAsync(context.Link.Settings, context.Cancellation);
+        if (isCutShort)
+        {
+            context.Note("sessions or watches are missing, because a server has too many to list (MaxReportBytes).");
+        }
+
         if (wanted is { } id)
         {
             found = found.FindAll(one => one.Id == id);

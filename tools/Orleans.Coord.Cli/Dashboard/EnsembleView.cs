@@ -49,10 +49,12 @@ internal sealed class EnsembleView(CommandContext context, AdminLink? admin)
 
     private async Task<JsonObject> SessionsAsync(CancellationToken cancellation)
     {
-        List<SessionReport> found = await SessionReader.ReadAsync(context.Link.Settings, cancellation);
+        (List<SessionReport> found, bool isCutShort) =
+            await SessionReader.ReadAsync(context.Link.Settings, cancellation);
         return new JsonObject
         {
             ["total"] = found.Count,
+            ["incomplete"] = isCutShort,
             ["sessions"] = new JsonArray([.. found.Take(DashboardJson.MaxSessions).Select(
                 static one => (JsonNode)DashboardJson.Session(
                     one.Id, one.From is null ? null : $"{one.From}, at {one.Server}", one.SinceMs, one.TimeoutMs, null,

@@ -23,7 +23,9 @@ internal static partial class EphemeralPaths
             if (await TryAskAsync(settings, server, "dump", cancellation) is { } text
                 && text.Contains("Sessions with Ephemerals", StringComparison.Ordinal))
             {
-                return [.. Parse(text).Where(path => Znodes.IsWithin(path, root))];
+                return FourLetterWords.IsCutShort(text)
+                    ? null
+                    : [.. Parse(text).Where(path => Znodes.IsWithin(path, root))];
             }
         }
 

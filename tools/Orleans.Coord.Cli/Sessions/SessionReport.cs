@@ -37,8 +37,9 @@ internal sealed record SessionReport(long Id)
 internal static partial class SessionReader
 {
     /// <summary>The sessions that the servers report, those with the most ephemeral znodes first.</summary>
+    /// <returns>The sessions, and whether a server has left out some of them or of their watches.</returns>
     /// <exception cref="CliException">No server answers, or none allows the words.</exception>
-    public static async Task<List<SessionReport>> ReadAsync(
+    public static async Task<(List<SessionReport> Found, bool IsCutShort)> ReadAsync(
         ConnectionSettings settings, CancellationToken cancellation)
     {
         Answers[] all = await Task.WhenAll(settings.Servers.Select(server => AskAsync(settings, server, cancellation)));
@@ -56,7 +57,9 @@ internal static partial class SessionReader
                 + "allow all words, set Coord:FourLetterWords=* on a silo, or 4lw.commands.whitelist=* on ZooKeeper.");
         }
 
-        return Merge(there);
+        return (
+            Merge(there),
+            there.Any(static one => FourLetterWords.IsCutShort(one.Dump) || FourLetterWords.IsCutShort(one.Watches)));
     }
 
     /// <summary>Merges the servers' answers.</summary>

@@ -10,6 +10,10 @@ internal static class FourLetterWords
 {
     private const string Refusal = "is not executed because it is not in the whitelist";
 
+    /// <summary>Whether a silo's list of sessions or watches ends early, because it is too long.</summary>
+    public static bool IsCutShort(string? answer) =>
+        answer is not null && answer.Contains("\nThis list is not complete", StringComparison.Ordinal);
+
     /// <summary>Sends one word.</summary>
     /// <returns>The answer; null if the server does not allow the word.</returns>
     /// <exception cref="IOException">The server does not answer.</exception>

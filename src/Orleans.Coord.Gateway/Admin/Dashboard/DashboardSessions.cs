@@ -37,6 +37,7 @@ internal static class DashboardSessions
         return new JsonObject
         {
             ["total"] = all.Length,
+            ["incomplete"] = server.IsCutShort,
             ["sessions"] = new JsonArray([.. all
                 .OrderByDescending(session => clients.ContainsKey(session.Id)).ThenBy(static session => session.Id)
                 .Take(DashboardJson.MaxSessions).Select(session => (JsonNode)Describe(session))]),

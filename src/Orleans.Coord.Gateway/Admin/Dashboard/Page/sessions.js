@@ -55,7 +55,8 @@ export function sessions(main, { path, state, get }) {
   function draw() {
     const found = answer.sessions.filter(matches);
     summary.textContent = `${count(found.length)} of ${count(answer.total)}`
-      + (found.length > SHOWN ? `; the first ${SHOWN} are shown` : '');
+      + (found.length > SHOWN ? `; the first ${SHOWN} are shown` : '')
+      + (answer.incomplete ? '; sessions or watches are missing, because there are too many to list' : '');
     const open = new Set([...list.querySelectorAll('details[open]')].map((one) => one.dataset.key));
     list.replaceChildren(...found.slice(0, SHOWN).map((session) => card(session, onend)));
     for (const one of list.querySelectorAll('details')) {

@@ -86,6 +86,24 @@ public static partial class CoordLimits
     [Limit(LimitTopic.Clients, "bytes", "`BADARGUMENTS`")]
     public const int MaxCallContextBytes = 48 << 10;
 
+    /// <summary>
+    /// The secret of one credential in a call of a znode's grain. A call has at most 8 credentials, and their schemes
+    /// have at most 64 characters.
+    /// </summary>
+    [Limit(LimitTopic.Clients, "bytes", "`BADARGUMENTS`")]
+    public const int MaxCallSecretBytes = 4_096;
+
+    /// <summary>Levels of objects within objects in an Orleans client's call. A batch of writes has five.</summary>
+    [Limit(LimitTopic.Clients, "", "The silo program disconnects the client")]
+    public const int MaxCallDepth = 6;
+
+    /// <summary>
+    /// Objects, numbers and texts in an Orleans client's call. The length that an array announces counts for an eighth.
+    /// The request context may have a twentieth of this.
+    /// </summary>
+    [Limit(LimitTopic.Clients, "", "The silo program disconnects the client")]
+    public const int MaxCallValues = 2_000_000;
+
     /// <summary>Callers of one silo's znode grains that have different credentials.</summary>
     [Limit(LimitTopic.Clients, "", "A new one replaces the longest idle one. If none is idle, it gets `THROTTLEDOP`")]
     public const int MaxGrainCallers = 256;
@@ -112,6 +130,10 @@ public static partial class CoordLimits
     /// Total size of the paths in one list of sessions or watches (<c>dump</c>, <c>wchp</c>, <c>wchc</c>). Each
     /// watch counts for 64 bytes more. A byte that JSON may escape counts for six.
     /// </summary>
-    [Limit(LimitTopic.Clients, "bytes", "The list ends there")]
+    [Limit(LimitTopic.Clients, "bytes", "The list ends there, and says so")]
     public const int MaxReportBytes = 16 << 20;
+
+    /// <summary>Contenders for a lock that the silo searches to tell one of them who is before it.</summary>
+    [Limit(LimitTopic.Requests, "", "`BADARGUMENTS`. The SDK then lists the contenders itself")]
+    public const int MaxLockContenders = 2_000;
 }

@@ -12,10 +12,31 @@ public static partial class CoordLimits
     public const int MaxLinkFrameBytes = 64 << 20;
 
     /// <summary>
-    /// Total size of the messages from other members that wait in this one. Each counts for 128 bytes more.
+    /// Total size of the messages from other members that wait in this one. Each counts for 128 bytes more. One sender
+    /// may have half of it.
     /// </summary>
     [Limit(LimitTopic.Members, "bytes", "Further messages are dropped and counted, and the sender repeats them")]
     public const int MaxQueuedPeerBytes = 256 << 20;
+
+    /// <summary>Each sender may have this much waiting, even if others have used up all room.</summary>
+    [Limit(LimitTopic.Members, "bytes", "`MaxQueuedPeerBytes` applies")]
+    public const int SureQueuedPeerBytes = 256 << 10;
+
+    /// <summary>Messages that wait for the link to one member. A single message may be larger.</summary>
+    [Limit(LimitTopic.Members, "bytes", "Further messages are dropped, and sent again later")]
+    public const int MaxLinkQueueBytes = 64 << 20;
+
+    /// <summary>Messages that wait for the grain of one member, if messages travel through Orleans.</summary>
+    [Limit(LimitTopic.Members, "bytes", "Further messages are dropped, and sent again later")]
+    public const int MaxGrainQueueBytes = 2 * MaxPeerMessageBytes;
+
+    /// <summary>Large messages that wait to travel to one member in pieces.</summary>
+    [Limit(LimitTopic.Members, "bytes", "All of them are dropped, and sent again later")]
+    public const int MaxPieceQueueBytes = 128 << 20;
+
+    /// <summary>Large and heavy writes that wait at the leader for their turn in the log.</summary>
+    [Limit(LimitTopic.Members, "bytes", "Further ones wait at their members")]
+    public const int MaxWaitingWriteBytes = 128 << 20;
 
     /// <summary>
     /// Entries that wait for the leader's own disk. The other members can commit them without that disk.

@@ -72,7 +72,7 @@ public sealed record PeerTransportOptions
     /// <summary>
     /// While more bytes than this wait for a member, new envelopes for it are dropped. One envelope may always wait.
     /// </summary>
-    public int MaxQueueBytes { get; init; } = 64 * 1024 * 1024;
+    public int MaxQueueBytes { get; init; } = CoordLimits.MaxLinkQueueBytes;
 
     /// <summary>
     /// The most connections that have not identified themselves yet. A further one closes the oldest connection of the

@@ -118,10 +118,15 @@ public sealed partial class LimitsPageTests
                 2L * CoordLimits.MaxGrains * CoordLimits.MaxCallContextBytes),
             ("two lists for operators: 12 times `MaxReportBytes` each", 2 * 12L * CoordLimits.MaxReportBytes),
             ("messages from members that wait: `MaxQueuedPeerBytes`", CoordLimits.MaxQueuedPeerBytes),
-            ("incomplete ones: 4 times `MaxPeerMessageBytes`", 4L * CoordLimits.MaxPeerMessageBytes),
+            ("`SureQueuedPeerBytes` of each possible sender", 256L * CoordLimits.SureQueuedPeerBytes),
+            ("incomplete messages: 4 times `MaxPeerMessageBytes`", 4L * CoordLimits.MaxPeerMessageBytes),
             (
                 "incomplete frames of `MaxGuests` and 8 members: `MaxLinkFrameBytes` each",
                 (CoordLimits.MaxGuests + 8L) * CoordLimits.MaxLinkFrameBytes),
+            (
+                "messages to 8 members: `MaxPieceQueueBytes`, and the larger of the two other queues",
+                8L * (CoordLimits.MaxPieceQueueBytes + CoordLimits.MaxGrainQueueBytes)),
+            ("large writes that wait at the leader: `MaxWaitingWriteBytes`", CoordLimits.MaxWaitingWriteBytes),
             (
                 "entries that wait for the disk (`MaxUnsyncedBytes`), or to be applied",
                 CoordLimits.MaxUnsyncedBytes + new Consensus.RaftOptions().MaxUnappliedBytes),

@@ -101,7 +101,7 @@ public sealed class LockTurnTests
     public void Refuses_a_very_long_line()
     {
         string name = Enter(7, "a__lock__");
-        for (int i = 1; i < LockTurns.MaxLine; i++)
+        for (int i = 1; i < CoordLimits.MaxLockContenders; i++)
         {
             _grid.Create($"/l/{i}");
         }

@@ -18,8 +18,6 @@ internal sealed class PeerLink(
     ILogger logger)
     : IThreadPoolWorkItem
 {
-    // Raft's own windows, and the pieces of large entries, stay far below this.
-    private const int MaxQueuedBytes = 2 * CoordLimits.MaxPeerMessageBytes;
     private const int KeptBufferBytes = 256 << 10;
     private static readonly TimeSpan _retryDelay = TimeSpan.FromMilliseconds(50);
 
@@ -39,7 +37,7 @@ internal sealed class PeerLink(
     /// <summary>Queues an envelope during the turn. Drops it if the queue is full.</summary>
     public void Send(ReadOnlySpan<byte> envelope)
     {
-        if (_turn.Length + envelope.Length <= MaxQueuedBytes)
+        if (_turn.Length + envelope.Length <= CoordLimits.MaxGrainQueueBytes)
         {
             _turn.WriteBuffer(envelope);
             return;
@@ -48,7 +46,7 @@ internal sealed class PeerLink(
         if (!_broken)
         {
             _broken = true;
-            LinkLog.Full(logger, peer, envelope.Length, MaxQueuedBytes);
+            LinkLog.Full(logger, peer, envelope.Length, CoordLimits.MaxGrainQueueBytes);
             observer.Unreachable(peer);
         }
     }
@@ -63,7 +61,7 @@ internal sealed class PeerLink(
 
         lock (_lock)
         {
-            bool fits = _pending.Length + _turn.Length <= MaxQueuedBytes;
+            bool fits = _pending.Length + _turn.Length <= CoordLimits.MaxGrainQueueBytes;
             if (!_stopped && fits)
             {
                 _pending.WriteRaw(_turn.Written);
@@ -71,7 +69,7 @@ internal sealed class PeerLink(
             else if (!fits && !_broken)
             {
                 _broken = true;
-                LinkLog.Full(logger, peer, _turn.Length, MaxQueuedBytes);
+                LinkLog.Full(logger, peer, _turn.Length, CoordLimits.MaxGrainQueueBytes);
                 observer.Unreachable(peer);
             }
 

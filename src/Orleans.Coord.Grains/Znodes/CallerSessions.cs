@@ -11,7 +11,7 @@ namespace Orleans.Coord.Grains.Znodes;
 internal sealed class CallerSessions : IDisposable
 {
     private const int MaxSchemeChars = 64;
-    private const int MaxSecretBytes = 4_096;
+    private const int MaxSecretBytes = CoordLimits.MaxCallSecretBytes;
     private const long MinIdleMs = 1_000;
     private const long MaxIdleMs = 120_000;
     private static readonly TimeSpan _sweep = TimeSpan.FromSeconds(30);

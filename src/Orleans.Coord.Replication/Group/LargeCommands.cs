@@ -13,7 +13,6 @@ internal sealed class LargeCommands(ReplicaCore core)
     private const int MaxRestMs = 250;
     private const int PartsOfSmallest = 5;
     private const int MostUnderWay = 4;
-    private const long MaxWaitingBytes = 128 << 20;
 
     private readonly List<(LargeBytes Command, bool InParts)> _waiting = [];
     private readonly Queue<LogIndex> _underWay = new();
@@ -60,7 +59,7 @@ internal sealed class LargeCommands(ReplicaCore core)
             return true;
         }
 
-        if (_waitingBytes > 0 && _waitingBytes + command.Length > MaxWaitingBytes)
+        if (_waitingBytes > 0 && _waitingBytes + command.Length > CoordLimits.MaxWaitingWriteBytes)
         {
             return false;
         }

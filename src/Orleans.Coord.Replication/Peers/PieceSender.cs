@@ -26,7 +26,6 @@ internal sealed class PieceSender(PieceSender.SendEnvelope send, int before)
     /// <summary>Bytes of pieces that may be under way.</summary>
     public const int WindowBytes = 2 << 20;
 
-    private const int MaxQueuedBytes = 128 << 20;
     private const int ResendMs = 1000;
     private const int GiveUpMs = 30_000;
 
@@ -56,7 +55,8 @@ internal sealed class PieceSender(PieceSender.SendEnvelope send, int before)
     public bool Enqueue(LargeBytes envelope, long nowMs)
     {
         Invariant.Check(IsBusy || envelope.Length > MaxWholeBytes);
-        if (envelope.Length > CoordLimits.MaxPeerMessageBytes || _queuedBytes + envelope.Length > MaxQueuedBytes)
+        if (envelope.Length > CoordLimits.MaxPeerMessageBytes
+            || _queuedBytes + envelope.Length > CoordLimits.MaxPieceQueueBytes)
         {
             envelope.Release();
             Clear();

@@ -8,9 +8,6 @@ namespace Orleans.Coord.Tree;
 /// </summary>
 internal sealed class LockTurns(TreeCore core)
 {
-    /// <summary>The znodes of a longer line are not searched in one turn. Its contenders must list them.</summary>
-    public const int MaxLine = 2000;
-
     public CoordErrorCode Read(ReadOnlySpan<byte> body, long sessionId, CallerIdentities who, JuteWriter reply)
     {
         var reader = new JuteReader(body);
@@ -32,7 +29,7 @@ internal sealed class LockTurns(TreeCore core)
             return CoordErrorCode.NoAuth;
         }
 
-        if (line.ChildCount > MaxLine)
+        if (line.ChildCount > CoordLimits.MaxLockContenders)
         {
             return CoordErrorCode.BadArguments;
         }

@@ -4,13 +4,16 @@ namespace Orleans.Coord.Server.Silo;
 
 /// <summary>
 /// Limits the messages from other members that wait for the replica. Beyond the limit, messages are dropped. Members
-/// expect links to lose messages, and the replica is hopelessly behind by then.
+/// expect links to lose messages, and the replica is hopelessly behind by then. One sender gets at most half of the
+/// room. A sender with little waiting always passes, so others' floods do not drop a leader's heartbeats.
 /// </summary>
 internal sealed partial class PeerIntake(ILogger logger)
 {
     /// <summary>What a waiting message takes besides its bytes. So tiny ones fill the limit too.</summary>
     public const int LetterBytes = 128;
 
+    // By the sender's id.
+    private readonly long[] _bytesOf = new long[byte.MaxValue + 1];
     private long _bytes;
     private long _dropped;
     private bool _isReported;
@@ -22,35 +25,41 @@ internal sealed partial class PeerIntake(ILogger logger)
     public bool TryEnter(ReplicaId from, int bytes)
     {
         bytes += LetterBytes;
-        if (Interlocked.Add(ref _bytes, bytes) <= CoordLimits.MaxQueuedPeerBytes)
+        (long own, long all) = Add(from, bytes);
+        if (own <= CoordLimits.SureQueuedPeerBytes
+            || (own <= CoordLimits.MaxQueuedPeerBytes / 2 && all <= CoordLimits.MaxQueuedPeerBytes))
         {
             return true;
         }
 
-        Interlocked.Add(ref _bytes, -bytes);
+        Add(from, -bytes);
         Interlocked.Increment(ref _dropped);
         if (!_isReported)
         {
             _isReported = true;
-            MessagesDropped(logger, CoordLimits.MaxQueuedPeerBytes >> 20, from);
+            MessagesDropped(logger, (int)(all >> 20), from);
         }
 
         return false;
     }
 
     /// <summary>Notes that the replica has taken a message.</summary>
-    public void Leave(int bytes)
+    public void Leave(ReplicaId from, int bytes)
     {
-        if (Interlocked.Add(ref _bytes, -bytes - LetterBytes) == 0 && _isReported)
+        if (Add(from, -bytes - LetterBytes).All == 0 && _isReported)
         {
             // The replica has caught up, so the next overload is worth a message again.
             _isReported = false;
         }
     }
 
+    private (long Own, long All) Add(ReplicaId from, int bytes) =>
+        (Interlocked.Add(ref _bytesOf[from.Value], bytes), Interlocked.Add(ref _bytes, bytes));
+
     [LoggerMessage(
         373, LogLevel.Warning,
-        "More than {Mebibytes} MiB of messages from other members wait for this replica. It drops messages from member "
-        + "{From} until it has caught up. The machine is too slow for this load, or it was paused")]
+        "About {Mebibytes} MiB of messages from other members wait for this replica. It drops messages from member "
+        + "{From} until it has caught up. This machine is too slow for the load or was paused, or that member sends "
+        + "too much")]
     private static partial void MessagesDropped(ILogger logger, int mebibytes, ReplicaId from);
 }

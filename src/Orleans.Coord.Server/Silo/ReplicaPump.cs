@@ -430,8 +430,8 @@ internal sealed partial class ReplicaPump(
                 replica.DiskLow(letter.Number != 0);
                 break;
             case LetterKind.PeerMessage:
-                _peers.Leave(letter.Bytes.Length);
                 var from = new ReplicaId((byte)letter.Number);
+                _peers.Leave(from, letter.Bytes.Length);
                 elections.Heard(from);
                 replica.PeerMessage(from, letter.Bytes);
                 break;

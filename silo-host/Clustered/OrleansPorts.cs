@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Net;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 using Orleans.Coord.Grains;
@@ -12,7 +13,7 @@ namespace Orleans.Coord.SiloHost.Clustered;
 /// Limits the connections at the ports for other silos and for Orleans clients, because Orleans has no limit. Without
 /// one, silent connections used up the process's descriptors, and the process ended. New connections replace those
 /// that have not identified themselves yet, and clients leave room for silos. Clients that do not read their answers
-/// are disconnected.
+/// are disconnected, and so are those whose calls Orleans cannot decode safely.
 /// </summary>
 /// <param name="most">The most connections at both ports together.</param>
 /// <param name="replicas">Knows how much is under way for Orleans clients.</param>
@@ -56,8 +57,12 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
     {
         options.ConfigureSiloInboundConnection(
             builder => builder.Use(next => connection => ServeSiloAsync(connection, next)));
-        options.ConfigureGatewayInboundConnection(
-            builder => builder.Use(next => connection => ServeClientAsync(connection, next)));
+        options.ConfigureGatewayInboundConnection(builder =>
+        {
+            var types = new Lazy<CallTypes>(
+                () => ActivatorUtilities.CreateInstance<CallTypes>(builder.ApplicationServices));
+            builder.Use(next => connection => ServeClientAsync(connection, types, next));
+        });
     }
 
     private static void Pace(IConnectionBuilder builder, SemaphoreSlim turns) => builder.Use(next => async connection =>
@@ -97,7 +102,7 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
         }
     }
 
-    private async Task ServeClientAsync(ConnectionContext connection, ConnectionDelegate next)
+    private async Task ServeClientAsync(ConnectionContext connection, Lazy<CallTypes> types, ConnectionDelegate next)
     {
         if (!await GreetsAsync(connection))
         {
@@ -108,6 +113,8 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
         {
             if (Interlocked.Increment(ref _clients) <= most - Math.Min(most / 4, KeptForSilos))
             {
+                var input = new JudgedReader(connection.Transport.Input, types.Value, why => Refuse(connection, why));
+                connection.Transport = new Paced(input, connection.Transport.Output);
                 await next(connection);
             }
             else
@@ -121,6 +128,13 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
         {
             Interlocked.Decrement(ref _clients);
         }
+    }
+
+    private void Refuse(ConnectionContext connection, string why)
+    {
+        replicas.Refusals.Add();
+        BadCall(logger, connection.RemoteEndPoint, why);
+        connection.Abort();
     }
 
     // Waits for Orleans' greeting, and leaves it for Orleans. It comes after its length in four bytes.
@@ -197,6 +211,12 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
         "Refused the Orleans client {Client}, because this process has too few open files left for it. Raise its limit "
         + "(ulimit -n), or lower Coord:MaxConnections")]
     private static partial void TooManyClients(ILogger logger, EndPoint? client);
+
+    [LoggerMessage(
+        423, LogLevel.Warning,
+        "Disconnected the Orleans client {Client}, because {Reason}. Check that program's calls and its RequestContext "
+        + "against docs/SECURITY.md")]
+    private static partial void BadCall(ILogger logger, EndPoint? client, string reason);
 
     private sealed record Paced(PipeReader Input, PipeWriter Output) : IDuplexPipe;
 }

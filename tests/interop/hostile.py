@@ -854,6 +854,23 @@ def test_few_descriptors(host="orleans"):
         assert server.running, server.log_tail()
 
 
+def test_nested_arrays():
+    """one silo: an Orleans client's call with 200,000 nested arrays ends only its connection"""
+    port = servers.free_port()
+    # What a client of the cluster "coord" sends first. The call has no target, and one entry in its request context.
+    greeting = bytes.fromhex(
+        "20081503212020606AFE65C741157379732E636C69656E74E0E02160550D7456410361E0E0C101410B636F6F7264E0")
+    nested = b"\x29\x2f\x00\x03" * 200_000 + b"\xe0" * 200_000
+    header = b"\x10" + bytes(11) + b"\x01" * 6 + b"\x03\x03" + nested
+    with servers.Server("coord", [f"Coord:GrainClientPort={port}"]) as server:
+        with socket.create_connection((zkwire.HOST, port), zkwire.DEADLINE) as stranger:
+            stranger.sendall(struct.pack("<i", len(greeting)) + greeting + struct.pack("<ii", len(header), 0) + header)
+            suite.eventually(lambda: "its request context has a value" in server.log_tail() or not server.running,
+                             "the reason in the log")
+        assert server.running, server.log_tail()
+        zkwire.Client(server.port).close()
+
+
 def test_few_descriptors_of_orleans():
     """one silo with few descriptors: silent connections at Orleans' ports do not end it, and it writes and serves"""
     ports = [servers.free_port(), servers.free_port()]
@@ -1048,6 +1065,26 @@ def few_descriptors_in_groups():
     return "; ".join(waits)
 
 
+def leaving_with_many_watches():
+    """with the default limits, four sessions with 200,000 watches each leave together"""
+    waits = []
+    for name, members in groups([servers.LONG_SESSIONS]):
+        group = Group(name, members, long=True)
+        with group.running():
+            clients = [group.client(-1) for _ in range(4)]
+            for number, client in enumerate(clients):
+                for first in range(0, 200_000, 5000):
+                    client.must(set_watches(f"/none/{number}/{index:08}" for index in range(first, first + 5000)))
+            assert group.figure("watch_count", -1) == 800_000
+            for client in clients:
+                client.abort()
+            suite.eventually(lambda: group.figure("watch_count", -1) == 0, "the watches to be gone")
+            group.check_alive()
+            group.neighbour.end()
+            waits.append(f"{name}: {group.neighbour.take_worst()}")
+    return "; ".join(waits)
+
+
 def removed_directory_in_groups():
     """one of three members or silos loses its data directory: it stops and says why, and the others go on"""
     for make in (servers.ensemble, servers.silos):
@@ -1134,7 +1171,7 @@ def main():
         run_in_database(report, options.match, extra)
         suite.run_tests(report, options.match, [through_orleans, orleans_clients_that_do_not_read, orleans_floods,
                                                 large_writes_on_one_silo, large_writes, large_writes_on_silos,
-                                                without_orleans, few_descriptors_in_groups,
+                                                without_orleans, few_descriptors_in_groups, leaving_with_many_watches,
                                                 removed_directory_in_groups, memory_after_a_burst])
     suite.run_tests(report, options.match, suite.tests_of(sys.modules[__name__], options.long))
     sys.exit(report.finish())

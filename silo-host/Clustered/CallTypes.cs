@@ -1,0 +1,98 @@
+using System.Buffers.Binary;
+using System.IO.Hashing;
+using System.Reflection;
+using System.Text;
+using Orleans.Coord.Grains;
+using Orleans.Core.Internal;
+using Orleans.Serialization.Session;
+using Orleans.Serialization.TypeSystem;
+
+namespace Orleans.Coord.SiloHost.Clustered;
+
+/// <summary>
+/// The types that an Orleans client may name. None of them can contain itself, a <see cref="Type"/> or an exception.
+/// Orleans would parse any name, and keep each type that it makes for good.
+/// </summary>
+internal sealed class CallTypes
+{
+    // What Orleans' client library calls. Some of these interfaces are internal.
+    private static readonly string[] _orleansInterfaces =
+    [
+        nameof(IManagementGrain), nameof(IGrainManagementExtension), nameof(IAsyncEnumerableGrainExtension),
+        "IClusterManifestSystemTarget", "IGrainCallCancellationExtension", "ICancellationSourcesExtension",
+    ];
+
+    private static readonly HashSet<Type> _ofContext =
+    [
+        typeof(string), typeof(bool), typeof(char), typeof(byte), typeof(sbyte), typeof(short), typeof(ushort),
+        typeof(int), typeof(uint), typeof(long), typeof(ulong), typeof(float), typeof(double), typeof(decimal),
+        typeof(Guid), typeof(DateTime), typeof(DateTimeOffset), typeof(DateOnly), typeof(TimeOnly), typeof(TimeSpan),
+        typeof(Uri), typeof(Version), typeof(GrainId), typeof(SiloAddress), typeof(byte[]), typeof(int[]),
+        typeof(string[]), typeof(List<int>), typeof(List<string>), typeof(HashSet<string>),
+        typeof(Dictionary<string, string>), typeof(List<KeyValuePair<string, string>>), typeof(CallerCredential[]),
+    ];
+
+    private readonly WellKnownTypeCollection _wellKnown;
+    private readonly HashSet<Type> _batches = [];
+
+    // By the hash that Orleans sends before the name. Orleans would remember a name once for each hash.
+    private readonly Dictionary<uint, (byte[] Name, Type Type)> _named = [];
+
+    /// <summary>Finds the types, and their names on the wire.</summary>
+    public CallTypes(TypeConverter names, WellKnownTypeCollection wellKnown)
+    {
+        _wellKnown = wellKnown;
+        foreach (Type type in Requests().Concat(_ofContext))
+        {
+            byte[] name = Encoding.UTF8.GetBytes(names.Format(type));
+            _named.Add(BinaryPrimitives.ReadUInt32LittleEndian(XxHash32.Hash(name)), (name, type));
+            if (InterfaceOf(type) == typeof(IZnodeBatchGrain))
+            {
+                _batches.Add(type);
+            }
+        }
+    }
+
+    /// <summary>Whether a request context may hold a value of this type. All other allowed types are calls.</summary>
+    public static bool IsOfContext(Type type) => _ofContext.Contains(type);
+
+    /// <summary>Whether a call takes an array of records, as those of <see cref="IZnodeBatchGrain"/> do.</summary>
+    public bool IsBatch(Type? call) => call is not null && _batches.Contains(call);
+
+    /// <summary>Finds an allowed type by its name; null if there is none.</summary>
+    public Type? Find(uint hash, ReadOnlySpan<byte> name) =>
+        _named.TryGetValue(hash, out (byte[] Name, Type Type) known) && name.SequenceEqual(known.Name)
+            ? known.Type
+            : null;
+
+    /// <summary>Finds an allowed type by Orleans' number for it; null if there is none.</summary>
+    public Type? Find(uint number) =>
+        _wellKnown.TryGetWellKnownType(number, out Type? type) && type is not null && IsOfContext(type) ? type : null;
+
+    // Orleans generates a class for each method of a grain interface.
+    private static IEnumerable<Type> Requests()
+    {
+        Type[] ours = [.. typeof(IZnodeGrain).Assembly.GetTypes().Where(static type => InterfaceOf(type) is not null)];
+        Type[] streamed =
+        [
+            .. ours.Select(static request => request.BaseType!)
+                .Where(static kind => kind.Name == typeof(AsyncEnumerableRequest<>).Name)
+                .Select(static kind => kind.GenericTypeArguments[0]).Distinct(),
+        ];
+        return new[] { typeof(IGrain), typeof(IManagementGrain) }
+            .SelectMany(static type => type.Assembly.GetTypes())
+            .Where(static type => _orleansInterfaces.Contains(InterfaceOf(type)?.Name) && !TakesGrain(type))
+            .SelectMany(request => !request.IsGenericType ? [request]
+                : InterfaceOf(request) != typeof(IAsyncEnumerableGrainExtension) ? []
+                : streamed.Select(item => request.MakeGenericType(item)))
+            .Concat(ours);
+    }
+
+    // A reference to a grain has the name of its interface, which Orleans would parse.
+    private static bool TakesGrain(Type request) => request.GetFields().Any(
+        static argument => argument.FieldType.IsAssignableTo(typeof(IAddressable)));
+
+    private static Type? InterfaceOf(Type request) => request.Name.StartsWith("Invokable_", StringComparison.Ordinal)
+        ? request.GetCustomAttributes<CompoundTypeAliasAttribute>().FirstOrDefault()?.Components.OfType<Type>().Last()
+        : null;
+}

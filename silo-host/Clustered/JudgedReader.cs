@@ -1,0 +1,68 @@
+using System.Buffers;
+using System.IO.Pipelines;
+
+namespace Orleans.Coord.SiloHost.Clustered;
+
+/// <summary>Hands an Orleans client's messages over only after <see cref="CallJudge"/> has read them.</summary>
+/// <param name="inner">The client's greeting, and then its messages.</param>
+/// <param name="types">The types that it may name.</param>
+/// <param name="refused">Learns what was wrong. The input then ends.</param>
+internal sealed class JudgedReader(PipeReader inner, CallTypes types, Action<string> refused) : PipeReader
+{
+    private ReadOnlySequence<byte> _given;
+
+    // The bytes at the start of the input that are judged. Orleans decodes a message only when all of it is there.
+    private long _judged;
+    private bool _hasGreeted;
+
+    public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default) =>
+        Judge(await inner.ReadAsync(cancellationToken));
+
+    public override bool TryRead(out ReadResult result)
+    {
+        bool isThere = inner.TryRead(out result);
+        result = isThere ? Judge(result) : result;
+        return isThere;
+    }
+
+    public override void AdvanceTo(SequencePosition consumed) => AdvanceTo(consumed, consumed);
+
+    public override void AdvanceTo(SequencePosition consumed, SequencePosition examined)
+    {
+        _judged -= _given.Slice(0, consumed).Length;
+        inner.AdvanceTo(consumed, examined);
+    }
+
+    public override void CancelPendingRead() => inner.CancelPendingRead();
+
+    public override void Complete(Exception? exception = null) => inner.Complete(exception);
+
+    private ReadResult Judge(in ReadResult read)
+    {
+        _given = read.Buffer;
+
+        // The inner reader may give less than it gave before.
+        var reader = new SequenceReader<byte>(_given.Slice(Math.Min(_judged, _given.Length)));
+        int header = 0;
+        while ((!_hasGreeted || reader.TryReadLittleEndian(out header))
+            && reader.TryReadLittleEndian(out int body) && (long)header + body <= reader.Remaining)
+        {
+            if (FaultOf(reader.UnreadSequence, header, body) is { } fault)
+            {
+                refused(fault);
+                return new ReadResult(_given = _given.Slice(0, 0), isCanceled: false, isCompleted: true);
+            }
+
+            reader.Advance((long)header + body);
+            _judged += (_hasGreeted ? 2 : 1) * sizeof(int) + (long)header + body;
+            _hasGreeted = true;
+        }
+
+        return read;
+    }
+
+    private string? FaultOf(in ReadOnlySequence<byte> message, int header, int body) =>
+        header < 0 || body < 0 ? "its message has a negative length"
+        : (_hasGreeted ? CallJudge.FaultOfHeader(types, message.Slice(0, header)) : null)
+            ?? CallJudge.FaultOfBody(types, message.Slice(header, body));
+}

@@ -1,0 +1,278 @@
+using System.Buffers;
+using System.IO.Hashing;
+using System.IO.Pipelines;
+using System.Net;
+using System.Reflection;
+using System.Text;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Orleans.Configuration;
+using Orleans.Coord.SiloHost.Clustered;
+using Orleans.Coord.Testing;
+using Orleans.Serialization.TypeSystem;
+
+namespace Orleans.Coord.Grains.Tests;
+
+/// <summary>Orleans decodes only those messages of a client that cannot harm the silo.</summary>
+public sealed class CallJudgeTests : IDisposable
+{
+    // The tags of Orleans' fields: the wire type, how the type is given, and the step to the field's id.
+    private const byte Open = 0x20;
+    private const byte Reference = 0xC0;
+    private const byte Named = 0x10;
+    private const byte End = 0xE0;
+    private const byte BaseEnd = 0xE8;
+
+    private static readonly byte[] _greeting = [2, 0, 0, 0, Open, End];
+
+    private static readonly object[] _contextValues =
+    [
+        "text", true, 'c', -1, long.MinValue, 1.5, 2.5m, Guid.NewGuid(), DateTime.UnixEpoch, TimeSpan.MaxValue,
+        DateTimeOffset.MaxValue, DateOnly.MaxValue, new Uri("http://a/b"), new Version(1, 2), new byte[16],
+        GrainId.Create("a", "b"), SiloAddress.New(IPAddress.IPv6Loopback, 1, 2), new[] { int.MaxValue, int.MinValue },
+        new[] { "same", "same", null }, new List<int> { int.MaxValue }, new List<string> { "a" },
+        new HashSet<string> { "a" }, new Dictionary<string, string> { ["a"] = "a" },
+        new List<KeyValuePair<string, string>> { new("sixteen letters.", "b") },
+        new[] { CallerCredential.Digest("a", "b"), CallerCredential.Digest("c", "d") },
+    ];
+
+    private readonly IHost _client = Host.CreateEmptyApplicationBuilder(new())
+        .UseOrleansClient(static client => client.UseLocalhostClustering()).Build();
+
+    private readonly CallTypes _types;
+
+    // Orleans' own encoder and decoder of messages. The class is internal.
+    private readonly object _orleans;
+
+    public CallJudgeTests()
+    {
+        _types = ActivatorUtilities.CreateInstance<CallTypes>(_client.Services);
+        _orleans = _client.Services.GetRequiredService(Internal("Messaging.MessageSerializer"));
+    }
+
+    public void Dispose() => _client.Dispose();
+
+    [Fact]
+    public async Task What_Orleans_writes_for_our_calls_passes_however_it_is_cut()
+    {
+        byte[] all = [.. _greeting, .. Healthy().SelectMany(static message => message)];
+        foreach (int piece in (int[])[1, 7, all.Length])
+        {
+            var pipe = new Pipe(new PipeOptions(minimumSegmentSize: 16, pauseWriterThreshold: 0));
+            var reader = new JudgedReader(pipe.Reader, _types, static why => Assert.Fail(why));
+            foreach (byte[] bytes in all.Chunk(piece))
+            {
+                await pipe.Writer.WriteAsync(bytes);
+                ReadResult read = await reader.ReadAsync();
+                reader.AdvanceTo(read.Buffer.Start, read.Buffer.End);
+            }
+        }
+    }
+
+    [Fact]
+    public void A_batch_of_many_writes_with_lists_of_their_own_passes()
+    {
+        ZnodeWrite[] writes =
+        [
+            .. Enumerable.Range(0, 25_000).Select(static i =>
+                ZnodeWrite.Create($"/{i}", []) with { Acl = [Acl.Open, Acl.Open, Acl.Open, Acl.Open] }),
+        ];
+        Assert.Null(FaultOf(Encode(Batch(writes))));
+    }
+
+    [Fact]
+    public void Deep_objects_are_refused_in_the_greeting_the_context_and_the_call()
+    {
+        byte[] deep = [.. Enumerable.Repeat(Open, 200_000), .. Enumerable.Repeat(End, 200_000)];
+        Assert.Contains("MaxCallDepth", FaultOf([], greeting: [.. BitConverter.GetBytes(deep.Length), .. deep]));
+        Assert.Contains("MaxCallDepth", FaultOf(WithContext([.. Start(typeof(List<string>)), .. deep, End])));
+        Assert.Contains("MaxCallDepth", FaultOf(WithCall(deep, method: "SetAclAsync")));
+    }
+
+    [Fact]
+    public void A_skipped_field_cannot_have_both_a_type_and_a_reference() => Assert.Contains(
+        "inner objects",
+        FaultOf(WithCall([.. Start(Batch([]).GetType()), Reference, .. Small(2), End], method: "SetAclAsync")));
+
+    [Theory]
+    [InlineData(typeof(object[]))]
+    [InlineData(typeof(List<List<string>>))]
+    [InlineData(typeof(KeyValuePair<string, string>))]
+    [InlineData(typeof(ZnodeException))]
+    public void Other_types_are_refused_by_their_name(Type type)
+    {
+        Assert.Contains("not allowed", FaultOf(WithContext([.. Start(type), End])));
+        Assert.Contains("not allowed", FaultOf(Frame(Header(null), [.. Start(type), End])));
+    }
+
+    [Theory]
+    [InlineData("IManagementGrain", "GetActivationAddress")]
+    [InlineData("IManagementGrain", "GetGrainActivationCount")]
+    [InlineData("IMembershipService", "Ping")]
+    public void Calls_that_only_silos_make_or_that_name_a_grain_are_refused(string face, string method) =>
+        Assert.Contains("not allowed", FaultOf(Frame(Header(null), [.. Start(Call(face, method).GetType()), End])));
+
+    [Fact]
+    public void A_known_name_with_another_hash_is_refused()
+    {
+        byte[] start = Start(typeof(List<string>));
+        Assert.Null(FaultOf(WithContext([.. start, End])));
+        start[2]++;
+        Assert.Contains("not allowed", FaultOf(WithContext([.. start, End])));
+    }
+
+    [Fact]
+    public void An_end_of_the_wrong_kind_cannot_hide_fields_in_a_key()
+    {
+        Assert.Contains("damaged", FaultOf(WithContext([.. Start(typeof(List<string>)), BaseEnd, End])));
+        Assert.Contains("damaged", FaultOf(WithContext([.. Start(typeof(CallerCredential[])), Open, End, End])));
+    }
+
+    // Orleans would decode the skipped object as a record, and with it all objects that follow it.
+    [Fact]
+    public void Only_a_whole_record_can_stand_for_a_write()
+    {
+        byte[] Writes(byte[] first, int field) => WithCall([Open, .. first, Reference, .. Small(field), End]);
+        Assert.Null(FaultOf(Writes([Open, BaseEnd, Open, End, End], field: 3)));
+        Assert.Contains("reference", FaultOf(Writes([Open, BaseEnd, Open, End, End], field: 4)));
+        Assert.Contains("damaged", FaultOf(Writes([Open, End], field: 3)));
+
+        byte[] same = [.. Enumerable.Repeat<byte[]>([Reference, .. Small(1)], 100).SelectMany(static one => one)];
+        Assert.Contains("reference", FaultOf(WithContext([.. Start(typeof(CallerCredential[])), .. same, End])));
+    }
+
+    [Fact]
+    public void Arrays_cannot_announce_what_they_do_not_contain()
+    {
+        byte[] length = [0x60, .. BitConverter.GetBytes(10_000)];
+        byte[] wide = [0x40, .. Small(16), .. BitConverter.GetBytes(10_000), .. new byte[12]];
+        byte[] Often(byte[] bytes) => [.. Enumerable.Repeat(bytes, 50).SelectMany(static same => same)];
+        Assert.Contains("announces", FaultOf(WithCall(Often([Open, .. length, End]))));
+        Assert.Contains("announces", FaultOf(WithCall(Often([Open, .. wide, End]))));
+        byte[] set = [.. Start(typeof(HashSet<string>)), 0x61, 0, 0, 0, 0, .. Often(length), End];
+        Assert.Contains("announces", FaultOf(WithContext(set)));
+    }
+
+    [Fact]
+    public void Too_many_values_are_refused() => Assert.Contains(
+        "MaxCallValues",
+        FaultOf(WithCall([.. Enumerable.Range(0, 2 * CoordLimits.MaxCallValues).Select(static i => (byte)(i % 2))])));
+
+    [Fact]
+    public async Task A_bad_message_is_found_after_good_ones_were_taken()
+    {
+        var pipe = new Pipe();
+        string? fault = null;
+        var reader = new JudgedReader(pipe.Reader, _types, why => fault = why);
+        byte[] bad = WithCall([End]);
+        await pipe.Writer.WriteAsync((byte[])[.. _greeting, .. WithCall([]), .. bad[..^1]]);
+        ReadOnlySequence<byte> first = (await reader.ReadAsync()).Buffer;
+        reader.AdvanceTo(first.GetPosition(first.Length - bad.Length + 1), first.End);
+        Assert.Null(fault);
+
+        await pipe.Writer.WriteAsync(bad.AsMemory(^1..));
+        ReadResult last = await reader.ReadAsync();
+        Assert.Equal((true, 0, "its message is damaged"), (last.IsCompleted, last.Buffer.Length, fault));
+    }
+
+    [Fact]
+    public void Damaged_messages_that_pass_cost_Orleans_little_memory()
+    {
+        var random = new SplitMix64(13);
+        byte[][] healthy = [.. Healthy()];
+        int passed = 0;
+        for (int round = 0; round < 30_000; round++)
+        {
+            byte[] message = [.. healthy[round % healthy.Length]];
+            Corpus.Damage(random, message.AsSpan(2 * sizeof(int)));
+            if (FaultOf(message) is null)
+            {
+                passed++;
+                long before = GC.GetAllocatedBytesForCurrentThread();
+                Record.Exception(() => _orleans.GetType().GetMethod("TryRead")!.Invoke(
+                    _orleans, [new ReadOnlySequence<byte>(message), null]));
+                Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 4 << 20);
+            }
+        }
+
+        Assert.InRange(passed, 1_000, 25_000);
+    }
+
+    private static Type Internal(string name) =>
+        typeof(ClusterOptions).Assembly.GetType($"Orleans.Runtime.{name}", throwOnError: true)!;
+
+    private static byte[] Small(int number) => BitConverter.GetBytes((number << 3) | 4)[..3];
+
+    private static byte[] Frame(byte[] header, byte[] body) =>
+        [.. BitConverter.GetBytes(header.Length), .. BitConverter.GetBytes(body.Length), .. header, .. body];
+
+    // No names of grains and silos. The context has one entry, with an empty key.
+    private static byte[] Header(byte[]? context) => context is null
+        ? [.. new byte[12], 1, 1, 1, 1, 1, 1]
+        : [0x10, .. new byte[11], 1, 1, 1, 1, 1, 1, 3, 3, .. context];
+
+    private static byte[] WithContext(byte[] value) => Frame(Header(value), []);
+
+    private static IEnumerable<object> Calls(Assembly assembly, string face) => assembly.GetTypes()
+        .Where(type => type.Name.StartsWith($"Invokable_{face}", StringComparison.Ordinal) && !type.IsGenericType)
+        .Select(static type => Activator.CreateInstance(type)!);
+
+    private static object Call(string face, string method) => new[] { typeof(IZnodeGrain), typeof(IManagementGrain) }
+        .SelectMany(type => Calls(type.Assembly, face))
+        .First(call => ((Serialization.Invocation.IInvokable)call).GetMethodName() == method);
+
+    private static object Batch(ZnodeWrite[] writes)
+    {
+        object call = Call(nameof(IZnodeBatchGrain), nameof(IZnodeBatchGrain.WriteAsync));
+        call.GetType().GetField("arg0")!.SetValue(call, writes);
+        return call;
+    }
+
+    private byte[] WithCall(byte[] fields, string method = "WriteAsync") =>
+        Frame(Header(null), [.. Start(Call("IZnode", method).GetType()), .. fields, End]);
+
+    private byte[] Start(Type type)
+    {
+        byte[] name = Encoding.UTF8.GetBytes(_client.Services.GetRequiredService<TypeConverter>().Format(type));
+        return [Open | Named, 1, .. XxHash32.Hash(name), .. Small(name.Length), .. name];
+    }
+
+    private IEnumerable<byte[]> Healthy()
+    {
+        ZnodeWrite write = ZnodeWrite.Create("/a", [1, 2]) with { Acl = [Acl.Open, Acl.Open] };
+        return
+        [
+            .. Calls(typeof(IZnodeGrain).Assembly, "").Select(call => Encode(call)),
+            .. _contextValues.Select(value => Encode(Batch([write, write]), value)),
+            Encode(Batch([write, write with { Path = "/b" }, ZnodeWrite.Check("/b"), write])),
+            Encode(Batch([]), "same", "same", new List<string>(), new List<string>()),
+            Encode(Batch([]), [.. Enumerable.Repeat(0, 9).Select(static _ => (object)DateTimeOffset.MaxValue)]),
+        ];
+    }
+
+    private byte[] Encode(object call, params object[] context)
+    {
+        object message = Activator.CreateInstance(Internal("Message"))!;
+        void Set(string property, object value) => message.GetType().GetProperty(property)!.SetValue(message, value);
+        Set("BodyObject", call);
+        Set("TargetGrain", GrainId.Create("znode", "/a"));
+        Set("TargetSilo", SiloAddress.New(IPAddress.Loopback, 1, 2));
+        Set("InterfaceType", GrainInterfaceType.Create("face"));
+        Set("InterfaceVersion", (ushort)300);
+        Set("TimeToLive", TimeSpan.FromDays(1));
+        Set("RequestContextData", context.Index().ToDictionary(static one => $"{one.Index}", static one => one.Item));
+        var pipe = new Pipe(new PipeOptions(pauseWriterThreshold: 0));
+        _orleans.GetType().GetMethod("Write")!.Invoke(_orleans, [pipe.Writer, message]);
+        pipe.Writer.Complete();
+        Assert.True(pipe.Reader.TryRead(out ReadResult read));
+        return read.Buffer.ToArray();
+    }
+
+    private string? FaultOf(byte[] message, byte[]? greeting = null)
+    {
+        string? fault = null;
+        var input = PipeReader.Create(new ReadOnlySequence<byte>([.. greeting ?? _greeting, .. message]));
+        Assert.True(new JudgedReader(input, _types, why => fault = why).TryRead(out _));
+        return fault;
+    }
+}

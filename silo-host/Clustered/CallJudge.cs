@@ -133,8 +133,8 @@ internal ref struct CallJudge
             var tag = new Tag((byte)ReadFixed(1));
             if (tag.HasExtendedWireType)
             {
-                // Orleans takes either end for the other. It would then read the next key of a context as fields, or
-                // fields as a key. A record would reach into the next ones. So there, both must be in their places.
+                // Orleans takes either kind of end for the other. In a context, it would then mix up keys and fields.
+                // In a batch, a record would reach into the next ones. So both must have each end in its place.
                 bool isBaseEnd = tag.ExtendedWireType == ExtendedWireType.EndBaseFields;
                 Require(
                     depth > 0 && tag.FieldIdDelta == 0 && tag.ExtendedWireType <= ExtendedWireType.EndBaseFields
@@ -212,7 +212,9 @@ internal ref struct CallJudge
             _isHeader ? "its request context has a value of a type that is not allowed" : "its call is not allowed");
 
         // With any other type, Orleans might decode the target again for each reference.
-        Require(tag.WireType != WireType.Reference || type == typeof(string) || type == typeof(byte[]), Damaged);
+        Require(
+            tag.WireType != WireType.Reference || type == typeof(string) || type == typeof(byte[]),
+            "its request context has the same object under two keys");
         return type;
     }
 

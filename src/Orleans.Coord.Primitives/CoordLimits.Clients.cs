@@ -133,6 +133,13 @@ public static partial class CoordLimits
     [Limit(LimitTopic.Clients, "bytes", "The list ends there, and says so")]
     public const int MaxReportBytes = 16 << 20;
 
+    /// <summary>
+    /// Requests of all clients that the silo has read, and not executed yet. Each counts for at most 64 KiB. Reading
+    /// further ahead would gain little, and would take time from other clients.
+    /// </summary>
+    [Limit(LimitTopic.Clients, "bytes", "Connections with 16 KiB or more of them are not read until some are answered")]
+    public const int MaxReadAheadBytes = 8 << 20;
+
     /// <summary>Contenders for a lock that the silo searches to tell one of them who is before it.</summary>
     [Limit(LimitTopic.Requests, "", "`BADARGUMENTS`. The SDK then lists the contenders itself")]
     public const int MaxLockContenders = 2_000;

@@ -4,6 +4,39 @@ namespace Orleans.Coord.Gateway.Tests;
 public sealed class LoadLimitTests
 {
     [Fact]
+    public async Task Floods_are_not_read_far_ahead_but_a_pipeline_of_tiny_requests_goes_on()
+    {
+        const int Batch = 64 << 10;
+        var shared = new SharedIntake(maxRequests: 65_536, 0, maxLargeBytes: 256 << 20);
+        IntakeGate Gate(int bytes)
+        {
+            IntakeGate gate = Learned(shared);
+            gate.Enter(bytes, frames: 20);
+            return gate;
+        }
+
+        // Large requests count for little.
+        shared.Enter(30 << 20, frames: 1);
+        Assert.True(Gate(Batch).WaitAsync().AsTask().IsCompleted);
+
+        IntakeGate[] flood = [.. Enumerable.Range(0, CoordLimits.MaxReadAheadBytes / Batch).Select(_ => Gate(Batch))];
+        Task waits = flood[0].WaitAsync().AsTask();
+        Assert.False(waits.IsCompleted);
+        Assert.True(Gate(1_000).WaitAsync().AsTask().IsCompleted);
+
+        // The same holds for a connection that has sent more before.
+        IntakeGate mixed = Gate(Batch);
+        Task first = mixed.WaitAsync().AsTask();
+        mixed.Leave(Batch, frames: 20);
+        await first.WaitAsync(Eventually.Patience);
+        mixed.Enter(1_000, frames: 20);
+        Assert.True(mixed.WaitAsync().AsTask().IsCompleted);
+
+        Array.ForEach(flood[1..], static gate => gate.Leave(Batch, frames: 20));
+        await waits.WaitAsync(Eventually.Patience);
+    }
+
+    [Fact]
     public async Task Too_many_requests_of_all_make_everybody_wait_until_half_of_them_are_executed()
     {
         var shared = new SharedIntake(maxRequests: 100, 0, 0);

@@ -32,6 +32,9 @@ internal sealed class IntakeGate(int maxBytes, int maxFrames, SharedIntake share
 
     // Whether the shared intake lists this gate. That stops the connection only while it has much under way.
     private bool _sharedFull;
+
+    // Whether many tiny requests count as much under way too.
+    private bool _sharedHasTooMany;
     private bool _stopped;
     private bool _waiting;
 
@@ -45,7 +48,7 @@ internal sealed class IntakeGate(int maxBytes, int maxFrames, SharedIntake share
 
     private bool IsModest => _frames < FewFrames && _bytes < FewBytes;
 
-    private bool WaitsForOthers => _sharedFull && !IsModest;
+    private bool WaitsForOthers => _sharedFull && (_sharedHasTooMany ? !IsModest : _bytes >= FewBytes);
 
     /// <summary>
     /// Learns the size of replies. A thousand requests of fifty bytes can produce a gigabyte of replies, so the size
@@ -108,7 +111,7 @@ internal sealed class IntakeGate(int maxBytes, int maxFrames, SharedIntake share
     {
         lock (_lock)
         {
-            _sharedFull = false;
+            _sharedFull = _sharedHasTooMany = false;
             if (!MayResume())
             {
                 return;
@@ -143,7 +146,8 @@ internal sealed class IntakeGate(int maxBytes, int maxFrames, SharedIntake share
     {
         lock (_lock)
         {
-            _sharedFull = _sharedFull || (!_stopped && !IsModest && shared.MustWait(this));
+            _sharedFull = _sharedFull || (!_stopped && !IsModest && shared.MustWait(this, _bytes >= FewBytes));
+            _sharedHasTooMany |= _sharedFull && shared.HasTooMany;
             if (_stopped || (!_outputFull && !WaitsForOthers && _bytes < maxBytes && _frames < _frameLimit))
             {
                 return ValueTask.CompletedTask;

@@ -16,6 +16,7 @@ internal sealed class SharedIntake(int maxRequests, int largeRequestBytes, long 
     private int _requests;
     private int _waiters;
     private long _smallBytes;
+    private long _aheadBytes;
     private long _largeBytes;
     private long _waits;
     private long _rejectedLarge;
@@ -29,8 +30,11 @@ internal sealed class SharedIntake(int maxRequests, int largeRequestBytes, long 
     /// <summary>Large requests that were refused because there was no room.</summary>
     public long RejectedLarge => Volatile.Read(ref _rejectedLarge);
 
-    /// <summary>Whether too many requests wait to be executed.</summary>
-    public bool IsFull =>
+    /// <summary>Whether the silo has read far enough ahead.</summary>
+    public bool IsFull => HasTooMany || Volatile.Read(ref _aheadBytes) >= CoordLimits.MaxReadAheadBytes;
+
+    /// <summary>Whether so many wait that pipelines of tiny requests must wait too.</summary>
+    public bool HasTooMany =>
         (maxRequests > 0 && Volatile.Read(ref _requests) >= maxRequests)
         || (_maxSmallBytes > 0 && Volatile.Read(ref _smallBytes) >= _maxSmallBytes);
 
@@ -39,6 +43,7 @@ internal sealed class SharedIntake(int maxRequests, int largeRequestBytes, long 
     {
         Interlocked.Add(ref _requests, frames);
         Interlocked.Add(ref _smallBytes, SmallOf(bytes, frames));
+        Interlocked.Add(ref _aheadBytes, AheadOf(bytes));
     }
 
     /// <summary>Notes requests that were executed. At half of the limit, the waiting connections continue.</summary>
@@ -46,9 +51,10 @@ internal sealed class SharedIntake(int maxRequests, int largeRequestBytes, long 
     {
         int requests = Interlocked.Add(ref _requests, -frames);
         long left = Interlocked.Add(ref _smallBytes, -SmallOf(bytes, frames));
-        Invariant.Check(requests >= 0 && left >= 0);
+        long ahead = Interlocked.Add(ref _aheadBytes, -AheadOf(bytes));
+        Invariant.Check(requests >= 0 && left >= 0 && ahead >= 0);
         bool hasRoom = (maxRequests <= 0 || requests <= maxRequests / 2)
-            && (_maxSmallBytes <= 0 || left <= _maxSmallBytes / 2);
+            && (_maxSmallBytes <= 0 || left <= _maxSmallBytes / 2) && ahead <= CoordLimits.MaxReadAheadBytes / 2;
         if (!hasRoom || Volatile.Read(ref _waiters) == 0)
         {
             return;
@@ -69,9 +75,11 @@ internal sealed class SharedIntake(int maxRequests, int largeRequestBytes, long 
     }
 
     /// <summary>Whether a connection must wait until its gate is told that there is room.</summary>
-    public bool MustWait(IntakeGate gate)
+    /// <param name="gate">The connection's gate.</param>
+    /// <param name="hasManyBytes">Whether its own requests are large enough to wait for the limit on bytes too.</param>
+    public bool MustWait(IntakeGate gate, bool hasManyBytes)
     {
-        if (!IsFull)
+        if (!(hasManyBytes ? IsFull : HasTooMany))
         {
             return false;
         }
@@ -82,7 +90,7 @@ internal sealed class SharedIntake(int maxRequests, int largeRequestBytes, long 
             // the list.
             _waiting.Add(gate);
             Interlocked.Exchange(ref _waiters, _waiting.Count);
-            if (IsFull)
+            if (hasManyBytes ? IsFull : HasTooMany)
             {
                 _waits++;
                 return true;
@@ -140,6 +148,9 @@ internal sealed class SharedIntake(int maxRequests, int largeRequestBytes, long 
 
     /// <summary>Gives the room back.</summary>
     public void LeaveLarge(int length) => Invariant.Check(Interlocked.Add(ref _largeBytes, -length) >= 0);
+
+    // A large request counts for one read only, so a few of them do not slow other connections down.
+    private static int AheadOf(int bytes) => Math.Min(bytes, InputBuffer.MaxReadBytes);
 
     // A large request is a batch of its own.
     private int SmallOf(int bytes, int frames) =>

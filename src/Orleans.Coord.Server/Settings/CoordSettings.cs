@@ -306,7 +306,7 @@ internal sealed class CoordSettings
 
     [Setting(
         "Requests of all clients that wait to be executed. Beyond this limit, the silo reads more slowly. 0 means no "
-        + "limit",
+        + "limit on their number",
         Min = 0, Max = int.MaxValue, ZooKeeper = "globalOutstandingLimit")]
     [Limit(LimitTopic.Clients, "", "Connections with 16 or more of them are not read until some are answered")]
     public int MaxOutstandingRequests { get; set; } = 65_536;
@@ -318,7 +318,8 @@ internal sealed class CoordSettings
 
     [Setting(
         "The total size of all large requests in progress. Requests that have not arrived as a whole may take as much "
-        + "again. Small requests that wait may take twice as much. Above a quarter, they are read more slowly",
+        + "again. Small requests that wait may take twice as much. Above a quarter or MaxReadAheadBytes, they are "
+        + "read more slowly",
         Min = 1, Unit = "bytes", ZooKeeper = "largeRequestMaxBytes")]
     [Limit(
         LimitTopic.Requests, "bytes",

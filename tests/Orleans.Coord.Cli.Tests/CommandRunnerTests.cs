@@ -139,4 +139,19 @@ public sealed class CommandRunnerTests
         Assert.Equal(ExitCode.Ok, await _coord.RunAsync("completion", shell));
         Assert.Contains(CompletionScripts.Word, _coord.Out.ToString(), StringComparison.Ordinal);
     }
+
+    // All runners share the commands. A change of their checks would disturb a runner that parses a line meanwhile.
+    [Fact]
+    public void A_further_runner_adds_no_checks_to_the_commands()
+    {
+        static int Checks(CliCommand command)
+        {
+            var made = new System.CommandLine.Command(command.Name);
+            command.Define(made);
+            return made.Arguments.Sum(static one => one.Validators.Count)
+                + made.Options.Sum(static one => one.Validators.Count);
+        }
+
+        Assert.All(CommandTable.All, static command => Assert.Equal(Checks(command), Checks(command)));
+    }
 }

@@ -5,7 +5,8 @@ namespace Orleans.Coord.Cli;
 /// <summary><c>coord completion</c>.</summary>
 internal sealed class CompletionCommand : CliCommand
 {
-    private readonly Argument<string> _shell = new("shell") { Description = "bash, zsh, fish or pwsh" };
+    private readonly Argument<string> _shell = new Argument<string>("shell") { Description = "bash, zsh, fish or pwsh" }
+        .AcceptOnlyFromAmong([.. CompletionScripts.All.Keys]);
 
     /// <inheritdoc/>
     public override string Name => "completion";
@@ -25,11 +26,7 @@ internal sealed class CompletionCommand : CliCommand
     public override bool InShell => false;
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        _shell.AcceptOnlyFromAmong([.. CompletionScripts.All.Keys]);
-        command.Arguments.Add(_shell);
-    }
+    public override void Define(Command command) => command.Arguments.Add(_shell);
 
     /// <inheritdoc/>
     public override Task<int> RunAsync(CommandContext context)

@@ -16,7 +16,8 @@ internal sealed class FindCommand : CliCommand
     {
         Description = "Ignore case",
     };
-    private readonly Option<string?> _kind = new("--kind") { Description = "Only this kind of znode" };
+    private readonly Option<string?> _kind = new Option<string?>("--kind") { Description = "Only this kind of znode" }
+        .AcceptOnlyFromAmong("persistent", "ephemeral");
     private readonly Option<string?> _newer = new("--newer")
     {
         Description = "Only znodes written within this time: 10m, 2h, 3d",
@@ -41,7 +42,6 @@ internal sealed class FindCommand : CliCommand
     /// <inheritdoc/>
     public override void Define(Command command)
     {
-        _kind.AcceptOnlyFromAmong("persistent", "ephemeral");
         command.Arguments.Add(_pattern);
         command.Arguments.Add(_path);
         command.Options.Add(_ignoreCase);

@@ -74,6 +74,7 @@ public sealed class RunningServersTests : IDisposable
             Enumerable.Range(0, 300).Select(i => client.CreateAsync($"/{i}{name}", mode: CreateMode.Ephemeral)));
         Assert.True(await RunAsync("sessions") == ExitCode.Ok, Said);
         Assert.Contains("MaxReportBytes", Said, StringComparison.Ordinal);
+        _coord.Out.GetStringBuilder().Clear();
         Assert.True(await RunAsync("locks") == ExitCode.Ok, Said);
         Assert.Contains("/locks/hidden", Said, StringComparison.Ordinal);
     }

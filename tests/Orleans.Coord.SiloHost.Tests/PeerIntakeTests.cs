@@ -43,7 +43,7 @@ public sealed class PeerIntakeTests
         {
             Assert.True(intake.TryEnter(new ReplicaId(2), Largest));
             Assert.False(intake.TryEnter(new ReplicaId(2), 1));
-            Assert.False(intake.TryEnter(new ReplicaId(2), 2));
+            Assert.False(intake.TryEnter(new ReplicaId(3), Largest + 1));
             Assert.Equal((2L * overload, overload), (intake.Dropped, log.Count(373)));
             intake.Leave(new ReplicaId(2), Largest);
         }

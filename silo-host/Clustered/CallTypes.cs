@@ -11,7 +11,7 @@ namespace Orleans.Coord.SiloHost.Clustered;
 
 /// <summary>
 /// The types that an Orleans client may name. None of them can contain itself, a <see cref="Type"/> or an exception.
-/// Orleans would parse any name, and keep each type that it makes for good.
+/// Without this list, Orleans would create a type for any name, and never free it.
 /// </summary>
 internal sealed class CallTypes
 {

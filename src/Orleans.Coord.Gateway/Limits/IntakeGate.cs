@@ -33,7 +33,7 @@ internal sealed class IntakeGate(int maxBytes, int maxFrames, SharedIntake share
     // Whether the shared intake lists this gate. That stops the connection only while it has much under way.
     private bool _sharedFull;
 
-    // Whether many tiny requests count as much under way too.
+    // Whether the connection must also wait while it has many tiny requests.
     private bool _sharedHasTooMany;
     private bool _stopped;
     private bool _waiting;

@@ -79,7 +79,8 @@ internal sealed class SharedIntake(int maxRequests, int largeRequestBytes, long 
     /// <param name="hasManyBytes">Whether its own requests are large enough to wait for the limit on bytes too.</param>
     public bool MustWait(IntakeGate gate, bool hasManyBytes)
     {
-        if (!(hasManyBytes ? IsFull : HasTooMany))
+        bool IsOverLimit() => hasManyBytes ? IsFull : HasTooMany;
+        if (!IsOverLimit())
         {
             return false;
         }
@@ -90,7 +91,7 @@ internal sealed class SharedIntake(int maxRequests, int largeRequestBytes, long 
             // the list.
             _waiting.Add(gate);
             Interlocked.Exchange(ref _waiters, _waiting.Count);
-            if (hasManyBytes ? IsFull : HasTooMany)
+            if (IsOverLimit())
             {
                 _waits++;
                 return true;

@@ -39,7 +39,7 @@ internal sealed class FourLetterAnswers(ReportSource source)
         report.Text!(text, found);
         if (found.Server.IsCutShort)
         {
-            text.Append("This list is not complete, because it is too long (MaxReportBytes).\n");
+            text.Append("This list is not complete, because it is too long (MaxReportBytes). mntr has the totals.\n");
         }
 
         return text.ToString();

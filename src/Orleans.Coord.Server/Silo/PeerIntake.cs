@@ -5,7 +5,7 @@ namespace Orleans.Coord.Server.Silo;
 /// <summary>
 /// Limits the messages from other members that wait for the replica. Beyond the limit, messages are dropped. Members
 /// expect links to lose messages, and the replica is hopelessly behind by then. One sender gets at most half of the
-/// room. A sender with little waiting always passes, so others' floods do not drop a leader's heartbeats.
+/// room. A few small messages of each sender always pass, so a flood cannot drop the leader's heartbeats.
 /// </summary>
 internal sealed partial class PeerIntake(ILogger logger)
 {

@@ -61,7 +61,9 @@ internal sealed class SessionsCommand : CliCommand
             await SessionReader.ReadAsync(context.Link.Settings, context.Cancellation);
         if (isCutShort)
         {
-            context.Note("sessions or watches are missing, because a server has too many to list (MaxReportBytes).");
+            context.Note(
+                "sessions or watches are missing, because a server has too many to list (MaxReportBytes). Its metrics "
+                + "have the totals.");
         }
 
         if (wanted is { } id)

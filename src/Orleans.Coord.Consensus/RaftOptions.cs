@@ -14,7 +14,9 @@ public sealed record RaftOptions
     /// <summary>Ticks between two heartbeats of a leader; well below <see cref="ElectionTicks"/>.</summary>
     public int HeartbeatTicks { get; init; } = 2;
 
-    /// <summary>About how many bytes of entries one Append message carries; at least one entry always fits.</summary>
+    /// <summary>
+    /// About how many bytes of entries one Append message carries, up to 2 MiB. At least one entry always fits.
+    /// </summary>
     public int MaxAppendBytes { get; init; } = 256 * 1024;
 
     /// <summary>Bytes of Append messages that may be under way to one follower, unacknowledged.</summary>
@@ -55,7 +57,7 @@ public sealed record RaftOptions
     {
         Invariant.Check(HeartbeatTicks >= 1 && ElectionTicks > HeartbeatTicks);
         Invariant.Check(MaxAppendBytes > 0 && SnapshotChunkBytes > 0 && MaxWindowBytes >= 0);
-        Invariant.Check(MaxUnappliedBytes >= 0);
+        Invariant.Check(MaxUnappliedBytes >= 0 && MaxAppendBytes <= MessageCodec.MaxBatchBytes);
         Invariant.Check(MaxInflightBytes > 0 && MaxInflightMessages > 0 && MaxUncommittedBytes > 0);
     }
 }

@@ -79,6 +79,19 @@ public sealed class DivergenceGuardTests
         Assert.Null(_guard.Own(3));
     }
 
+    [Fact]
+    public void Reports_from_far_ahead_push_out_no_others()
+    {
+        for (long index = 0; index < 1000; index++)
+        {
+            Take(2, long.MaxValue - index, 0);
+        }
+
+        Take(1, 128, 7);
+        Take(2, 128, 8);
+        Assert.Equal(DigestVerdict.Diverged, Take(3, 128, 8));
+    }
+
     private DigestVerdict Take(byte from, long index, ulong digest) =>
         _guard.Take(new ReplicaId(from), index, digest, _three);
 }

@@ -109,9 +109,11 @@ internal sealed class MemoryStore : ILogStore, ISnapshotStore
 
     public void Read(LogIndex from, LogIndex to, int maxBytes, List<Entry> entries)
     {
-        for (LogIndex at = from; at <= to; at = at.Next)
+        long budget = Math.Max(1, maxBytes);
+        for (LogIndex at = from; at <= to && budget > 0; at = at.Next)
         {
             entries.Add(_entries[(int)(at - FirstIndex)]);
+            budget -= entries[^1].Payload.Length;
         }
     }
 

@@ -50,8 +50,10 @@ public sealed class RolledBackTests
         }
     }
 
-    [Fact]
-    public void A_member_whose_committed_entries_a_new_leader_lacks_stops_at_once()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_member_whose_committed_entries_a_new_leader_lacks_stops_at_once(bool areInSnapshot)
     {
         // Members 1 and 2 commit, member 2 is put back, members 2 and 3 go on without it; then 1 comes back.
         var group = new TestGroup(3);
@@ -61,6 +63,14 @@ public sealed class RolledBackTests
         MemoryStore.Copy old = other.Store.Save();
         group.Isolate(behind);
         Write(group, leader, 3);
+        for (int snapshots = areInSnapshot ? 2 : 0; snapshots > 0; snapshots--)
+        {
+            Write(group, leader, 20);
+            leader.Turn(static replica => replica.SnapshotSoon());
+            group.Run(100);
+        }
+
+        Assert.Equal(areInSnapshot, leader.Replica.Raft.Log.BaseIndex > old.Last + 10);
         group.Isolate(leader);
         other.Crash();
         other.Store.PutBack(old);

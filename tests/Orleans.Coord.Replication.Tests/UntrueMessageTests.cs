@@ -38,6 +38,31 @@ public sealed class UntrueMessageTests
         AssertWrites();
     }
 
+    [Fact]
+    public void No_row_of_hand_overs_takes_a_term_beyond_the_highest()
+    {
+        _follower.WallMs = 1_000_000;
+        long highest = CoordLimits.MaxTerm + 1_000;
+        for (long term = highest - 5; term < highest + 5; term++)
+        {
+            Say(_leader, _follower, new TimeoutNow(_leader.Id, _follower.Id, new Term(term)));
+        }
+
+        Assert.NotEmpty(_follower.Blamed);
+        Assert.InRange(_follower.Replica.Raft.Term.Value, 1, highest);
+    }
+
+    [Theory]
+    [InlineData(1_000_000, 0)]
+    [InlineData(4, 1_000_000)]
+    public void A_message_with_more_entries_than_a_leader_sends_is_not_read(int count, int bytes)
+    {
+        Entry[] entries = [.. Enumerable.Repeat(new Entry(default, default, EntryKind.NoOp, new byte[bytes]), count)];
+        Envelope(_leader, _stranger, EnvelopeKind.Raft, Bytes(
+            new Append(_stranger, _leader.Id, default, default, default, default, entries)));
+        Assert.Contains("not a consensus message", Assert.Single(_leader.Blamed).Reason);
+    }
+
     [Theory]
     [InlineData(0x3F)]
     [InlineData(0xFF)]

@@ -10,6 +10,12 @@ namespace Orleans.Coord.Consensus;
 /// </summary>
 public static class MessageCodec
 {
+    /// <summary>
+    /// The most bytes of entries in one message, besides its last entry. No leader sends more. Decoding millions of
+    /// entries would take so long that the receiver would seem dead.
+    /// </summary>
+    internal const int MaxBatchBytes = 2 << 20;
+
     private const byte Version = 1;
 
     private enum Kind : byte
@@ -182,16 +188,20 @@ public static class MessageCodec
         Term previousTerm = from.Term();
         LogIndex commit = from.Index();
         int count = from.Length(Reader.EntryHeadBytes);
-        var entries = new Entry[count];
+        from.Require(count <= MaxBatchBytes / Reader.EntryHeadBytes);
+        var entries = new Entry[from.Failed ? 0 : count];
         Term last = previousTerm;
+        long bytes = 0;
         for (int i = 0; i < count && !from.Failed; i++)
         {
+            from.Require(bytes <= MaxBatchBytes);
             Term entryTerm = from.Term();
             byte kind = from.Byte();
             entries[i] = new Entry(previous + i + 1, entryTerm, (EntryKind)kind, from.Block());
             from.Require(entryTerm >= last && entryTerm <= term && kind <= (byte)EntryKind.Configuration);
             from.Require(!from.Failed && IsSound(entries[i]));
             last = entryTerm;
+            bytes += entries[i].Payload.Length;
         }
 
         from.Require(previousTerm <= term && previous.Value <= long.MaxValue - count);

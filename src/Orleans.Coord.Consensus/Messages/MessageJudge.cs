@@ -15,10 +15,13 @@ internal sealed class MessageJudge(RaftCore core, ReadIndexQueue reads)
             return null;
         }
 
+        long maxTerm = CoordLimits.MaxTerm + Math.Max(0, wallMs / 1000);
         return message.From == core.Id || message.From == ReplicaId.None || message.To != core.Id
                 ? $"member {core.Id} got a message from {message.From} to {message.To}"
-            : message.Term > core.Term && message.Term.Value > CoordLimits.MaxTerm + Math.Max(0, wallMs / 1000)
+            : message.Term > core.Term && message.Term.Value > maxTerm
                 ? $"its term is {message.Term}, but this member's is {core.Term}: no group has had so many elections"
+            : message is TimeoutNow && message.Term.Value >= maxTerm
+                ? $"it asks for an election after term {message.Term}: no group has had so many elections"
             : message.Term == core.Term ? WhyUntrueInTerm(message)
             : null;
     }
@@ -61,8 +64,10 @@ internal sealed class MessageJudge(RaftCore core, ReadIndexQueue reads)
         return null;
     }
 
-    // The terms of entries before the log's base are no longer known.
-    private bool Differs(LogIndex index, Term term) => core.Log.TryGetTerm(index, out Term own) && own != term;
+    // The terms of entries before the log's base are no longer known. But none of them is above that of the base.
+    private bool Differs(LogIndex index, Term term) =>
+        core.Log.TryGetTerm(LogIndex.Max(index, core.Log.BaseIndex), out Term own)
+        && (index < core.Log.BaseIndex ? term > own : term != own);
 
     private string? WhyUntrueInTerm(Message message) => message switch
     {

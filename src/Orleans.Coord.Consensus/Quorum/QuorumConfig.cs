@@ -203,7 +203,7 @@ public sealed class QuorumConfig : IEquatable<QuorumConfig>
     /// </summary>
     private bool IsWellFormed()
     {
-        bool overlap = Array.Exists(_learners, id => Has(_voters, id));
+        bool overlap = Array.Exists(_learners, id => _voters.AsSpan().BinarySearch(id) >= 0);
         bool joint = IsJoint && _voters.Length == 0;
         return Ascends(_voters) && Ascends(_outgoing) && Ascends(_learners) && !overlap && !joint;
     }

@@ -88,6 +88,8 @@ internal sealed class SnapshotSender(RaftCore core, Outbox outbox)
     {
         Invariant.Check(peer.Snapshot is not null);
         peer.SnapshotWaitTicks = 0;
+        // Only the newest read would be sent, and each may have to scan the whole snapshot.
+        _wanted.RemoveAll(read => read.To == peer.Id);
         _wanted.Add(new SnapshotRead(peer.Id, peer.Snapshot, peer.SnapshotOffset));
     }
 }

@@ -17,12 +17,15 @@ internal enum DigestVerdict
 
 /// <summary>
 /// Compares the state digests that the members report at regular entries. Its memory is bounded: it keeps only the
-/// newest entries reported, its own and others'.
+/// newest entries reported, its own and others'. Reports of entries that this member has not reached are kept apart.
+/// Otherwise false ones from far ahead would push out all others.
 /// </summary>
 internal sealed class DivergenceGuard(ReplicaId self)
 {
     private const int Kept = 64;
     private readonly SortedDictionary<long, Dictionary<ReplicaId, ulong>> _reports = [];
+    private readonly SortedDictionary<long, Dictionary<ReplicaId, ulong>> _ahead = [];
+    private long _reached;
 
     /// <summary>The newest entry on which a majority of voters and this member agreed; 0 if none.</summary>
     public long AgreedIndex { get; private set; }
@@ -30,17 +33,20 @@ internal sealed class DivergenceGuard(ReplicaId self)
     /// <summary>Takes a member's digest, or this member's own, and judges.</summary>
     public DigestVerdict Take(ReplicaId from, long index, ulong digest, QuorumConfig config)
     {
-        if (!_reports.TryGetValue(index, out Dictionary<ReplicaId, ulong>? votes))
+        _reached = from == self ? Math.Max(_reached, index) : _reached;
+        SortedDictionary<long, Dictionary<ReplicaId, ulong>> table = TableOf(index);
+        if (!table.TryGetValue(index, out Dictionary<ReplicaId, ulong>? votes))
         {
-            if (_reports.Count >= Kept && index < _reports.First().Key)
+            if (table.Count >= Kept && index < table.First().Key)
             {
                 return DigestVerdict.None;
             }
 
-            _reports.Add(index, votes = []);
-            if (_reports.Count > Kept)
+            votes = _ahead.Remove(index, out Dictionary<ReplicaId, ulong>? early) ? early : [];
+            table.Add(index, votes);
+            if (table.Count > Kept)
             {
-                _reports.Remove(_reports.First().Key);
+                table.Remove(table.First().Key);
             }
         }
 
@@ -71,8 +77,11 @@ internal sealed class DivergenceGuard(ReplicaId self)
     }
 
     /// <summary>Which member reported which digest of an entry, as text for people.</summary>
-    public string Describe(long index) => string.Join(", ", _reports[index].OrderBy(vote => vote.Key.Value).Select(
-        vote => $"member {vote.Key.Value}: {vote.Value:x16}"));
+    public string Describe(long index) => string.Join(", ", TableOf(index)[index]
+        .OrderBy(vote => vote.Key.Value).Select(vote => $"member {vote.Key.Value}: {vote.Value:x16}"));
+
+    private SortedDictionary<long, Dictionary<ReplicaId, ulong>> TableOf(long index) =>
+        index > _reached ? _ahead : _reports;
 
     private DigestVerdict Judge(long index, Dictionary<ReplicaId, ulong> votes, QuorumConfig config)
     {

@@ -11,6 +11,9 @@ internal sealed class DivergenceWatch(ReplicaCore core, PeerLinks links)
 {
     private const int DigestBytes = 2 * sizeof(long);
 
+    // No turn applies so many entries that a member would send more reports at once.
+    private const int MostReports = 4096;
+
     private readonly DivergenceGuard _guard = new(core.Options.Id);
     private readonly JuteWriter _digests = new();
 
@@ -58,6 +61,7 @@ internal sealed class DivergenceWatch(ReplicaCore core, PeerLinks links)
     public void Take(ReplicaId from, ReadOnlySpan<byte> body)
     {
         Span<byte> mine = stackalloc byte[DigestBytes];
+        body = body[..Math.Min(body.Length, MostReports * DigestBytes)];
         for (; body.Length >= DigestBytes; body = body[DigestBytes..])
         {
             long index = BinaryPrimitives.ReadInt64BigEndian(body);

@@ -15,6 +15,7 @@ internal sealed class LargeCommands(ReplicaCore core)
     private const int MostUnderWay = 4;
 
     private readonly List<(LargeBytes Command, bool InParts)> _waiting = [];
+    private readonly HashSet<(long Session, int Generation, long Position)> _waitingKeys = [];
     private readonly Queue<LogIndex> _underWay = new();
     private long _waitingBytes;
     private int _sentBytes;
@@ -52,7 +53,7 @@ internal sealed class LargeCommands(ReplicaCore core)
     public bool TryAdd(LargeBytes command, bool inParts)
     {
         ForgetEarlierTerm();
-        if (IsWaiting(command.Head.Span))
+        if (_waitingKeys.Contains(KeyOf(command)))
         {
             // Its sender has lost patience.
             command.Release();
@@ -65,6 +66,7 @@ internal sealed class LargeCommands(ReplicaCore core)
         }
 
         _waiting.Add((command, inParts));
+        _waitingKeys.Add(KeyOf(command));
         _waitingBytes += command.Length;
         core.RaftHasWork = true;
         return true;
@@ -111,6 +113,7 @@ internal sealed class LargeCommands(ReplicaCore core)
         {
             _heavy = Command.IsHeavy(command.Head.Span) ? index : _heavy;
             _waiting.RemoveAt(0);
+            _waitingKeys.Remove(KeyOf(command));
             _waitingBytes -= command.Length;
             _sentBytes = 0;
             command.Release();
@@ -131,20 +134,10 @@ internal sealed class LargeCommands(ReplicaCore core)
         return next >= 0;
     }
 
-    private bool IsWaiting(ReadOnlySpan<byte> bytes)
+    private static (long, int, long) KeyOf(LargeBytes bytes)
     {
-        Command.TryRead(bytes, out Command command);
-        foreach ((LargeBytes other, _) in _waiting)
-        {
-            Command.TryRead(other.Head.Span, out Command waiting);
-            if (waiting.SessionId == command.SessionId && waiting.Generation == command.Generation
-                && waiting.Position == command.Position)
-            {
-                return true;
-            }
-        }
-
-        return false;
+        Command.TryRead(bytes.Head.Span, out Command command);
+        return (command.SessionId, command.Generation, command.Position);
     }
 
     // What an earlier term has left is asked for again.
@@ -158,6 +151,7 @@ internal sealed class LargeCommands(ReplicaCore core)
         _term = core.Raft.Term;
         _waiting.ForEach(static one => one.Command.Release());
         _waiting.Clear();
+        _waitingKeys.Clear();
         _underWay.Clear();
         (_waitingBytes, _sentBytes, _heavy) = (0, 0, null);
     }

@@ -179,7 +179,8 @@ internal sealed class PeerInbox(
 
     private DivergenceException Contradiction(Message message, LogIndex index)
     {
-        core.Raft.Log.TryGetTerm(index, out Term own);
+        core.Raft.Log.TryGetTerm(LogIndex.Max(index, core.Raft.Log.BaseIndex), out Term known);
+        string own = index < core.Raft.Log.BaseIndex ? $"{known} or earlier" : $"{known}";
         return new DivergenceException(
             $"Member {message.From} leads term {message.Term} without entry {index} of term {own}, which this member "
             + $"({core.Options.Id}) knows to be committed. One of the members has lost acknowledged writes: most "

@@ -50,11 +50,12 @@ public static partial class CoordLimits
     public const int MaxCommandBytes = 48 << 20;
 
     /// <summary>
-    /// Names in all paths of one multi. Each operation counts as at least 8. Only larger frames than the default ones
-    /// can reach this.
+    /// Names in all paths of one write. A name counts as 8, or as 1 if the previous operation's path has the same
+    /// folder. A path counts as at least 1 for every 8 bytes. Each entry of an access control list counts as 4, even a
+    /// duplicate.
     /// </summary>
     [Limit(LimitTopic.Requests, "", "`BADARGUMENTS`")]
-    public const int MaxMultiNames = 1 << 20;
+    public const int MaxWriteNames = 1 << 20;
 
     /// <summary>Length of a watched path. Only larger frames than the default ones can reach this.</summary>
     [Limit(LimitTopic.Requests, "bytes", "`THROTTLEDOP`, as for one watch too many")]

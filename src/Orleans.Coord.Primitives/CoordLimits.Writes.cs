@@ -124,7 +124,7 @@ public static partial class CoordLimits
 
     /// <summary>
     /// Watch events that a member sends without a pause while it applies writes later than the group decides them. The
-    /// writes of all its clients wait for that.
+    /// writes of all its clients wait for that. Judging a long access control list for a watcher counts as several.
     /// </summary>
     [Limit(
         LimitTopic.Clients, "",

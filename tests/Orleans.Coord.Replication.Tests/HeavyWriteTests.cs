@@ -225,6 +225,33 @@ public sealed class HeavyWriteTests
     }
 
     [Fact]
+    public void Who_is_judged_at_length_for_changes_that_it_may_not_see_is_cut_and_others_are_not()
+    {
+        var group = new TestGroup(3, options: TestSilo.DefaultOptions with { MaxLateEvents = 10_000 });
+        TestMember leader = group.StartAll();
+        TestMember follower = group.Follower(leader);
+        TestClient plain = JoinAndWatch(group, follower);
+        TestClient costly = group.Join(follower);
+        costly.AddAuth("digest", new string('u', 15_000) + ":x");
+        Watch(group, costly);
+        TestClient writer = group.Join(leader);
+        writer.Add(OpCode.SetAcl, static w =>
+        {
+            w.WriteString("/");
+            w.WriteAcl([new Acl(Permissions.Write, "world", "anyone"), new Acl(Permissions.Read, "digest", "a:b")]);
+            w.WriteInt(-1);
+        });
+        for (int i = 0; i < 800; i++)
+        {
+            writer.AddSet("/", "");
+        }
+
+        writer.Send();
+        group.RunUntil(() => costly.Closed is not null, "the costly watcher to be cut");
+        Assert.Null(plain.Closed);
+    }
+
+    [Fact]
     public void Writers_wait_for_a_member_that_cannot_tell_its_watchers_as_fast()
     {
         const int Writes = 5_000;
@@ -430,9 +457,10 @@ public sealed class HeavyWriteTests
         Assert.Equal(isCut, watcher.Closed is not null);
     }
 
-    private static TestClient JoinAndWatch(TestGroup group, TestMember member)
+    private static TestClient JoinAndWatch(TestGroup group, TestMember member) => Watch(group, group.Join(member));
+
+    private static TestClient Watch(TestGroup group, TestClient watcher)
     {
-        TestClient watcher = group.Join(member);
         watcher.Add(OpCode.AddWatch, w =>
         {
             w.WriteString("/");

@@ -30,6 +30,18 @@ public sealed class LocalSessionTests
     }
 
     [Fact]
+    public void An_ephemeral_is_refused_after_a_write_that_had_to_wait()
+    {
+        var silo = new TestSilo(_local);
+        TestClient client = silo.Join();
+        client.AddCreate("/plain");
+        client.AddCreate("/ephemeral", mode: 1);
+        client.Send();
+        Assert.Equal(CoordErrorCode.Ok, client.Next().Code);
+        Assert.Equal(CoordErrorCode.EphemeralOnLocalSession, client.Next().Code);
+    }
+
+    [Fact]
     public void Only_so_many_wait_for_their_clients_and_nobody_is_refused()
     {
         var silo = new TestSilo(_local with { MaxSessions = 16 });

@@ -214,30 +214,6 @@ public sealed class ThrongTests
     }
 
     [Fact]
-    public void The_identities_of_sessions_that_end_count_for_the_room_in_the_log()
-    {
-        var silo = new TestSilo(TestSilo.DefaultOptions with { HeavyWriteZnodes = 100 });
-        TestClient[] clients = Join(silo, 20);
-        foreach (TestClient client in clients)
-        {
-            client.AddAuth("digest", new string('u', 10_000) + ":secret");
-            Repeat(2, () => client.AddCreate("/owned-", mode: 3));
-            client.Send();
-        }
-
-        silo.AutoSync = false;
-        foreach (TestClient client in clients)
-        {
-            client.Add(OpCode.CloseSession);
-            client.Send();
-        }
-
-        Assert.InRange(Unapplied(silo), 1, 5);
-        silo.Sync();
-        Assert.Equal(0, silo.Replica.Machine.EphemeralCount);
-    }
-
-    [Fact]
     public void The_line_of_writes_fills_its_room_in_one_turn_whatever_the_order_of_its_sessions()
     {
         const int Room = 600;

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Orleans.Coord.Consensus;
 using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Replication.Tests;
@@ -72,6 +73,47 @@ public sealed class UpkeepTests
         client.AddDelete("/a");
         client.Send();
         Assert.Equal(CoordErrorCode.Ok, client.Next().Code);
+    }
+
+    [Fact]
+    public void Repeats_of_a_numbered_write_wait_for_room_on_a_nearly_full_disk()
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { LowDiskLogBytes = 1_000_000 });
+        TestClient client = silo.Join(timeoutMs: 40_000);
+        Repeat();
+        silo.Turn(static replica => replica.DiskLow(true));
+        silo.Pass(1_000);
+        int answered = Enumerable.Range(0, 30).TakeWhile(_ => Repeat()).Count();
+        Assert.InRange(answered, 10, 20);
+        silo.Pass(10_000);
+        Assert.Equal(CoordErrorCode.Ok, client.Next().Code);
+
+        bool Repeat()
+        {
+            client.Add(OpCode.Numbered, static w =>
+            {
+                w.WriteLong(1);
+                w.WriteLong(1);
+                w.WriteInt((int)OpCode.Create);
+                TestClient.WriteCreate(w, "/a", new string('x', 100_000));
+            });
+            client.Send();
+            return client.HasFrame && client.Next().Code == CoordErrorCode.Ok;
+        }
+    }
+
+    [Fact]
+    public void The_end_of_a_session_takes_little_log_whatever_identities_it_has()
+    {
+        var silo = new TestSilo();
+        TestClient client = silo.Join();
+        client.AddAuth("digest", new string('u', 10_000) + ":x");
+        client.Add(OpCode.CloseSession);
+        client.Send();
+        Assert.Equal((CoordErrorCode.Ok, CoordErrorCode.Ok), (client.Next().Code, client.Next().Code));
+        var last = new List<Entry>();
+        silo.Store.Read(silo.Store.LastIndex, silo.Store.LastIndex, int.MaxValue, last);
+        Assert.InRange(Assert.Single(last).Payload.Length, 1, 64);
     }
 
     [Fact]

@@ -405,6 +405,30 @@ public sealed class ChildTableTests
         return GC.GetAllocatedBytesForCurrentThread() - before;
     }
 
+    [Fact]
+    public void A_path_does_not_lead_through_a_child_that_has_left()
+    {
+        ChildTable table = NewTable();
+        (int first, int second) = (NewChild(Name(1)), NewChild(Name(2)));
+        table.Add(first);
+        table.Add(second);
+        Assert.Equal([first, first, -1, second], ((int[])[1, 1, 3, 2]).Select(i => table.Enter(Name(i))));
+        table.Remove(second);
+        Assert.Equal(-1, table.Enter(Name(2)));
+    }
+
+    [Fact]
+    public void Moving_children_of_an_overflow_counts_more()
+    {
+        ChildTable table = NewTable();
+        table.Reserve(200_000);
+        int[] slots = [.. CrowdedNames(table.PathHash).Select(NewChild)];
+        Array.ForEach(slots, table.Add);
+        BeginEntry();
+        table.Remove(slots[0]);
+        Assert.InRange(_store.Moved, 4 * Crowd, 40 * Crowd);
+    }
+
     private static string Text(ReadOnlySpan<byte> name, ZnodeData data) =>
         $"{Encoding.UTF8.GetString(name)}={Convert.ToHexString(data.Bytes)}";
 

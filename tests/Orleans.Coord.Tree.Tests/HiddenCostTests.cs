@@ -98,8 +98,80 @@ public sealed class HiddenCostTests
         Assert.InRange(_grid.Result.Work, 1_000_000, 2_000_000);
     }
 
+    [Theory]
+    [InlineData("X{0}")]
+    [InlineData("/{0}/")]
+    public void Watches_that_only_look_like_the_folders_of_a_znode_cost_its_change_nothing(string decoy)
+    {
+        string path = "/" + new string('p', 10_000);
+        for (int depth = 0; depth < 100; depth++, path += "/a")
+        {
+            _grid.Create(path);
+            _grid.AddWatch(string.Format(null, decoy, path[1..]), Recursive, session: 1);
+        }
+
+        _grid.Create(path);
+        Assert.InRange(_grid.Result.Work, 1, 100_000);
+    }
+
     [Fact]
-    public void Watches_of_two_texts_with_the_same_hash_are_told_apart()
+    public void Watchers_that_may_not_see_a_change_count_as_work()
+    {
+        _grid.Create("/x", acl: WriteOnly());
+        _grid.Who = Crowd();
+        for (int session = 1; session <= 10; session++)
+        {
+            _grid.AddWatch("/x", Recursive, session);
+        }
+
+        _grid.Who = new CallerIdentities("127.0.0.1");
+        Assert.Equal(Ok, _grid.SetData("/x", ""));
+        Assert.Empty(_grid.Result.Events);
+        Assert.Equal(10, _grid.Result.Judged.Count);
+        Assert.InRange(_grid.Result.Work, 1_000_000, 2_000_000);
+    }
+
+    [Fact]
+    public void One_change_judges_only_so_many_watchers_with_many_identities()
+    {
+        _grid.Create("/x", acl: WriteOnly());
+        _grid.AddWatch("/x", Recursive, session: 1);
+        _grid.Who = Crowd();
+        for (int session = 2; session <= 2_000; session++)
+        {
+            _grid.AddWatch("/x", Recursive, session);
+        }
+
+        _grid.SetData("/x", "");
+        Assert.InRange(_grid.Result.Judged.Count, 100, 500);
+        Assert.InRange(_grid.Result.Overrun.Count, 1_500, 1_900);
+        Assert.DoesNotContain(1, _grid.Result.Overrun);
+    }
+
+    [Theory]
+    [InlineData(false, Ok)]
+    [InlineData(true, HistoryLost)]
+    public void The_history_of_one_write_is_judged_only_so_often(bool hasManyIdentities, CoordErrorCode expected)
+    {
+        _grid.Create("/0", acl: WriteOnly()[..4]);
+        _grid.Create("/1", acl: WriteOnly()[..5]);
+        long since = _grid.Machine.LastApplied;
+        _grid.Multi([.. Enumerable.Range(0, 20_000).Select(i => (OpCode.SetData, Body.SetData($"/{i % 2}", [], -1)))]);
+        _grid.Who = hasManyIdentities ? Crowd() : _grid.Who;
+        byte[] request = [.. Body.PathInt("/", 1), .. Body.Of(w => w.WriteLong(since))];
+        Assert.Equal(expected, _grid.Read(OpCode.GetChanges, request));
+        Assert.Equal(hasManyIdentities, _grid.Reply.Length == 0);
+    }
+
+    [Fact]
+    public void The_history_of_a_path_that_nobody_may_watch_is_refused()
+    {
+        string path = "/" + new string('p', CoordLimits.MaxWatchedPathBytes);
+        Assert.Equal(BadArguments, _grid.Read(OpCode.GetChanges, [.. Body.PathInt(path, 1), .. new byte[8]]));
+    }
+
+    [Fact]
+    public void A_watch_of_a_text_that_is_no_path_hears_nothing()
     {
         _grid.Create("/a");
         _grid.AddWatch("Xa", Recursive, session: 1);
@@ -315,6 +387,24 @@ public sealed class HiddenCostTests
         Assert.False(_grid.Machine.IsLongList(OpCode.GetChildren, list));
         _grid.Create("/" + new string('n', 256));
         Assert.True(_grid.Machine.IsLongList(OpCode.GetChildren, list));
+    }
+
+    // Anybody may write, and seven users may read.
+    private static Acl[] WriteOnly() =>
+    [
+        new(Permissions.Write, "world", "anyone"),
+        .. Enumerable.Range(0, 7).Select(i => new Acl(Permissions.Read, "digest", $"{i}:x")),
+    ];
+
+    private static CallerIdentities Crowd()
+    {
+        var who = new CallerIdentities("127.0.0.1");
+        for (int i = 0; i < 60; i++)
+        {
+            who.Add("digest", $"{i}{new string('u', 230)}:x");
+        }
+
+        return who;
     }
 
     private int Weight(OpCode op, byte[] body) => _grid.Machine.WeightOf(op, body, identityBytes: 0);

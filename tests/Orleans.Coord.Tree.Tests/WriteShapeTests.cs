@@ -48,6 +48,38 @@ public sealed class WriteShapeTests
         Assert.InRange(machine.WeightOf(OpCode.Multi, multi, identityBytes: 3_000), 500, 700);
     }
 
+    [Fact]
+    public void The_largest_ordinary_multi_has_few_enough_names()
+    {
+        const string Folder = "/clickhouse/tables/01/database/table/replicas/replica-1/parts";
+        Acl[] acl = [Acl.Open, Acl.Open, Acl.Open];
+        Assert.False(HasTooManyNames(CoordLimits.MaxWriteZnodes, i => (OpCode.Create, Body.Create(
+            $"{Folder}/202612_{i}_{i}_0/checksums", null, Persistent, acl))));
+    }
+
+    [Fact]
+    public void A_frame_of_deep_paths_has_too_many_names_only_if_they_differ()
+    {
+        string deep = string.Concat(Enumerable.Repeat("/a", 250));
+        Assert.False(HasTooManyNames(2_000, _ => (OpCode.Check, Body.PathInt(deep, -1))));
+        Assert.True(HasTooManyNames(2_000, i => (OpCode.Check, Body.PathInt($"/{i}{deep}", -1))));
+    }
+
+    [Fact]
+    public void Megabytes_of_one_path_or_of_duplicates_in_a_list_are_too_many_names()
+    {
+        Acl[] acl = [.. Enumerable.Repeat(Acl.Open, 300_000)];
+        (OpCode Op, byte[] Body)[] writes =
+        [
+            (OpCode.SetAcl, Body.SetAcl("/a", -1, acl)),
+            (OpCode.Create, Body.Create("/a", null, Persistent, acl)),
+            (OpCode.Multi, Body.Multi((OpCode.Create, Body.Create("/a", null, Persistent, acl)))),
+            (OpCode.Delete, Body.PathInt("/" + new string('é', 5_000_000), -1)),
+        ];
+        Assert.All(writes, static one => Assert.InRange(
+            WriteShape.Measure(one.Op, one.Body).Names, CoordLimits.MaxWriteNames + 1, long.MaxValue));
+    }
+
     [Theory]
     [InlineData(Persistent, false)]
     [InlineData(Ephemeral, true)]
@@ -70,4 +102,8 @@ public sealed class WriteShapeTests
         Assert.False(WriteShape.CreatesEphemeral(OpCode.Multi, [1, 2, 3]));
         Assert.False(WriteShape.CreatesEphemeral(OpCode.Delete, Body.PathInt("/a", -1)));
     }
+
+    private static bool HasTooManyNames(int count, Func<int, (OpCode, byte[])> operation) =>
+        WriteShape.Measure(OpCode.Multi, Body.Multi([.. Enumerable.Range(0, count).Select(operation)])).Names
+        > CoordLimits.MaxWriteNames;
 }

@@ -108,7 +108,8 @@ def identity(_):
 def deep_checks(client):
     if ensure(client, "/deep"):
         client.must(zkwire.multi(*(zkwire.create(DEEP[:length]) for length in range(7, len(DEEP) + 1, 2))))
-    return [zkwire.multi(*[check(DEEP), check("/zookeeper")] * 1800)]
+    # The second multi has too many names, and is refused.
+    return [zkwire.multi(*[check(DEEP), check("/zookeeper")] * pairs) for pairs in (500, 1800)]
 
 
 @flood("multis of thousands of creates that fail at the end")
@@ -160,6 +161,18 @@ def watched_writes(client):
     ensure(client, "/watched")
     client.must((hostile.ADD_WATCH, zkwire.text("/watched") + zkwire.integer(1)))
     return [zkwire.put("/watched", b"x")] * 1000
+
+
+@flood("writes whose watchers have many identities, and may not see them", connections=200)
+def unseen_writes(client):
+    users = [(1, "digest", f"reader{number}:p") for number in range(7)]
+    if client.call(create_with(zkwire.CREATE, "/unseen", [(2, "world", "anyone"), *users])).error == 0:
+        return [zkwire.put("/unseen", b"x")] * 1000
+    for number in range(60):
+        client.send(hostile.auth(b"%d" % number + b"u" * 220 + b":secret"))
+        assert client.receive_reply().error == 0
+    client.must((hostile.ADD_WATCH, zkwire.text("/unseen") + zkwire.integer(1)))
+    return [(PING, b"")]
 
 
 @flood("writes of a megabyte", connections=100)

@@ -48,7 +48,7 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
                 continue;
             }
 
-            if (_late.IsTooMuch(session))
+            if (_late.IsTooMuch(session, events: 1))
             {
                 table.Close(session, LateReason, ClosingKind.Limit);
             }
@@ -59,6 +59,14 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
                 core.Counters.EventBytes += session.Connection.Output.Length - before;
                 session.Connection.FlushAfterTurn();
                 JudgeOutput(session, e.Path.Length);
+            }
+        }
+
+        foreach ((long id, int events) in core.Result.Judged)
+        {
+            if (table.TryGet(id, out ClientSession? session) && _late.IsTooMuch(session, events))
+            {
+                table.Close(session, LateReason, ClosingKind.Limit);
             }
         }
 

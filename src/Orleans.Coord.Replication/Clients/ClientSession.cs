@@ -163,7 +163,7 @@ internal sealed class ClientSession(IClientConnection connection, ConnectRequest
     }
 }
 
-/// <summary>What is known about the weight of a session's next write.</summary>
+/// <summary>What is known about a session's next write.</summary>
 internal struct NextWrite
 {
     /// <summary>About how many znodes it changes; 0 until that is known.</summary>
@@ -177,4 +177,7 @@ internal struct NextWrite
 
     /// <summary>How many more writes belong to the short burst that the session sent when it was idle.</summary>
     public int BurstLeft;
+
+    /// <summary>Whether it has had to wait. Then it is known to create no forbidden ephemeral.</summary>
+    public bool HasWaited;
 }

@@ -13,7 +13,7 @@ internal sealed class LateEvents(int most)
 
     private long _row;
     private long _from;
-    private int _events;
+    private long _events;
     private int _share;
 
     /// <summary>This member has applied all that it knows to be decided. The count starts again.</summary>
@@ -34,12 +34,12 @@ internal sealed class LateEvents(int most)
     public bool IsFarBehind(long applied, long committed) =>
         _events * (committed - applied) > (long)most / PartToPause * (applied - _from);
 
-    /// <summary>Counts an event. Returns whether the session has had too many.</summary>
-    public bool IsTooMuch(ClientSession session)
+    /// <summary>Counts events, or work that takes as long. Returns whether the session has had too many.</summary>
+    public bool IsTooMuch(ClientSession session, int events)
     {
         int before = session.LateEvents.Row == _row ? session.LateEvents.Count : 0;
-        session.LateEvents = (_row, before + 1);
-        _events++;
-        return _events > most && before >= _share;
+        session.LateEvents = (_row, before + events);
+        _events += events;
+        return _events > most && before + events > _share;
     }
 }

@@ -391,6 +391,7 @@ internal sealed class RequestServer(
         // A read needs neither the log nor the leader.
         bool asks = request.Code == CoordErrorCode.Ok && Operation.Of(request.Op).Kind != OperationKind.Read;
         Step step = asks ? Begin(session, ref request, reader.Rest) : Step.Answer;
+        session.NextWrite.HasWaited = step == Step.Wait;
         if (step != Step.Answer)
         {
             return step == Step.Asked;
@@ -514,7 +515,8 @@ internal sealed class RequestServer(
     // The code for a request that this session may never send, or not now.
     private CoordErrorCode RefusalOf(ClientSession session, OpCode op, ReadOnlySpan<byte> body) =>
         session.IsReadOnly && NeedsQuorum(session, op) ? CoordErrorCode.NotReadOnly
-        : _refusesEphemerals && WriteShape.CreatesEphemeral(op, body) ? CoordErrorCode.EphemeralOnLocalSession
+        : _refusesEphemerals && !session.NextWrite.HasWaited && WriteShape.CreatesEphemeral(op, body)
+            ? CoordErrorCode.EphemeralOnLocalSession
         : CoordErrorCode.Ok;
 
     private static bool NeedsQuorum(ClientSession session, OpCode op) =>

@@ -15,6 +15,9 @@ internal sealed class SessionWrites(
     // What a command has besides the request's body and the identities; a generous estimate.
     private const int CommandBytes = 128;
 
+    // A name and its slash take two bytes, and may count as 8 names.
+    private const int MostNamesPerByte = 4;
+
     // A write counts for at least this.
     private const int MinBytes = 256;
 
@@ -57,6 +60,12 @@ internal sealed class SessionWrites(
         if (session.Pending.Count > 0 && IsRepeat(session, op, body))
         {
             // Its weight is that of the first answer, which is not known yet.
+            return true;
+        }
+
+        if (IsReserveSpent && op == OpCode.Numbered && core.Machine.HasRun(session.Id, body, out _))
+        {
+            // It must not be refused, but it takes room in the log like a new one. The next snapshot ends the wait.
             return true;
         }
 
@@ -104,7 +113,7 @@ internal sealed class SessionWrites(
         long own = core.Machine.WeightOf(op, body, session.Identities.Encoded.Length);
         if (op == OpCode.CloseSession && core.Machine.EphemeralCountOf(session.Id) is > 1 and int ephemerals)
         {
-            own = ephemerals + (session.Identities.Encoded.Length / BytesPerZnode);
+            own = ephemerals;
         }
 
         own += answers < ReadBudget.LargeReadWeight ? 0 : answers;
@@ -165,8 +174,8 @@ internal sealed class SessionWrites(
     {
         if (session.Identities.Encoded.Length + body.Length + CommandBytes > CoordLimits.MaxCommandBytes
             || (request.Op == OpCode.Reconfig && ReconfigRequest.NamesTooMany(body))
-            || (body.Length > CoordLimits.MaxMultiNames
-                && WriteShape.Measure(request.Op, body).Names > CoordLimits.MaxMultiNames))
+            || (body.Length > CoordLimits.MaxWriteNames / MostNamesPerByte
+                && WriteShape.Measure(request.Op, body).Names > CoordLimits.MaxWriteNames))
         {
             core.Counters.RefusedCommands++;
             session.Connection.Refused("its write is too large for the log, or names too many members or znodes");
@@ -216,11 +225,13 @@ internal sealed class SessionWrites(
             options |= core.Leads ? membership.LeadersView(body) : CommandOptions.None;
         }
 
+        // The end of a session needs no rights. It passes even on a full disk, so its entry must be small.
+        ReadOnlySpan<byte> identities = request.Op == OpCode.CloseSession ? default : session.Identities.Encoded;
         bool isLarge = proposals.GoesInParts(body.Length);
         core.Command.Clear();
         CommandCodec.WriteRequest(
-            core.Command, options, core.StampMs, session.Id, session.Generation, position, request.Op,
-            session.Identities.Encoded, isLarge ? default : body);
+            core.Command, options, core.StampMs, session.Id, session.Generation, position, request.Op, identities,
+            isLarge ? default : body);
         if (!isLarge)
         {
             return proposals.TrySubmit(core.Command.Written);

@@ -24,6 +24,12 @@ public sealed class ApplyResult
     public List<WatchEvent> Events { get; } = [];
 
     /// <summary>
+    /// Work for watchers that no event shows, counted in events. It is the judging of access control lists, and each
+    /// change that a session may not see.
+    /// </summary>
+    public List<(long SessionId, int Events)> Judged { get; } = [];
+
+    /// <summary>
     /// Sessions that watched for more events than one entry may report. Their watches are gone, and their connections
     /// must close.
     /// </summary>
@@ -71,6 +77,12 @@ public sealed class ApplyResult
         if (Events.Capacity > KeepEvents)
         {
             Events.Capacity = KeepEvents;
+        }
+
+        Judged.Clear();
+        if (Judged.Capacity > KeepEvents)
+        {
+            Judged.Capacity = KeepEvents;
         }
     }
 }

@@ -22,6 +22,12 @@ internal sealed record ChangeLimits
     /// </summary>
     public int MaxLooks { get; init; } = 8 * 1024;
 
+    /// <summary>
+    /// What judging access control lists may cost in one call, in looks: about ten milliseconds. Only a caller with
+    /// dozens of identities reaches this, in one write of thousands of znodes with different lists.
+    /// </summary>
+    public int MaxJudgedLooks { get; init; } = 128 * 1024;
+
     /// <summary>Bytes of one answer, without the rest of a write's changes.</summary>
     public int MaxReplyBytes { get; init; } = 256 * 1024;
 }
@@ -112,8 +118,8 @@ internal sealed class ChangeHistory
     /// <summary>
     /// Answers with the number of changes and each change's zxid, type and path. Then come the zxid up to which the
     /// answer is complete, whether there are more changes, and each change's time. Returns false without an answer if
-    /// changes after <paramref name="since"/> are gone. <paramref name="looks"/> is the number of changes that it has
-    /// looked at.
+    /// changes after <paramref name="since"/> are gone, or if judging those of one write would take too long. The
+    /// client then reads the znodes again. <paramref name="looks"/> is the number of changes that it has looked at.
     /// </summary>
     public bool TryRead(
         long since, ReadOnlySpan<byte> root, bool subtree, long newest, ReadOnlySpan<byte> identities, JuteWriter reply,
@@ -130,6 +136,7 @@ internal sealed class ChangeHistory
         _times.Clear();
         AclList? judged = null;
         bool mayRead = false;
+        int judgedLooks = 0;
         long last = since;
         foreach (Block block in _blocks)
         {
@@ -157,7 +164,14 @@ internal sealed class ChangeHistory
                     {
                         judged = record.Acl;
                         mayRead = AclRules.Allows(judged, Permissions.Read, identities);
-                        looks += LooksOf(judged, identities);
+                        int cost = LooksOf(judged, identities);
+                        looks += cost;
+                        judgedLooks += cost;
+                        if (judgedLooks > _limits.MaxJudgedLooks)
+                        {
+                            reply.Truncate(start);
+                            return false;
+                        }
                     }
 
                     if (concerns && mayRead)

@@ -180,7 +180,8 @@ internal sealed class TreeReads(TreeCore core, VirtualNodes virtualNodes)
             return CoordErrorCode.MarshallingError;
         }
 
-        if (!ZnodePath.IsValid(path) || scope is not (0 or 1) || since < 0)
+        if (path.Length > CoordLimits.MaxWatchedPathBytes || !ZnodePath.IsValid(path) || scope is not (0 or 1)
+            || since < 0)
         {
             return CoordErrorCode.BadArguments;
         }

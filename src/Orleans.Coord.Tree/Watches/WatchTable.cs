@@ -128,14 +128,11 @@ public sealed class WatchTable
         int count = CountAt(path) + CountAt(path[..folder]);
         ulong hash = ZnodeTree.RootHash;
         int names = _recursive.Count > 0 ? CoordLimits.MaxPathNames : 0;
-        for (int start = 1; names > 0 && start < path.Length; names--)
+        for (ReadOnlySpan<byte> rest = path; names > 0 && rest.Length > 1; names--)
         {
             (int watches, WatchedPath? guess) = _recursive.GetValueOrDefault(hash);
             count += Math.Max(watches, guess?.Count ?? 0);
-            int length = path[start..].IndexOf((byte)'/');
-            length = length < 0 ? path.Length - start : length;
-            hash = TreeHash.Bytes(path.Slice(start, length), hash);
-            start += length + 1;
+            hash = WatchersAbove.HashNext(hash, ref rest);
         }
 
         return count;
@@ -340,7 +337,7 @@ public sealed class WatchTable
         bool hasLeft = false;
         foreach (Watcher watcher in _above.Of(path))
         {
-            if (watcher.HasLeft || IsOverrun(watcher, path, result))
+            if (watcher.HasLeft || IsOverrun(watcher, path, acl, result))
             {
                 hasLeft = true;
             }
@@ -395,7 +392,7 @@ public sealed class WatchTable
         for (int i = audience.Count - 1; i >= 0; i--)
         {
             Watcher watcher = audience[i];
-            if (!IsOverrun(watcher, watched.Path, result))
+            if (!IsOverrun(watcher, watched.Path, acl, result))
             {
                 Tell(watcher, type, watched.Path, acl, ref shared, result);
                 WatchKinds set = watcher.Paths[watched].Kinds;
@@ -408,7 +405,7 @@ public sealed class WatchTable
         Watcher watcher, WatchEventType type, ReadOnlySpan<byte> path, AclList acl, ref byte[]? shared,
         ApplyResult result)
     {
-        if (watcher.LastTrigger != _trigger && MayRead(watcher, acl))
+        if (watcher.LastTrigger != _trigger && MayRead(watcher, acl, result))
         {
             shared ??= path.ToArray();
             result.Events.Add(new WatchEvent(watcher.SessionId, type, shared));
@@ -417,7 +414,7 @@ public sealed class WatchTable
         watcher.LastTrigger = _trigger;
     }
 
-    private bool MayRead(Watcher watcher, AclList acl)
+    private bool MayRead(Watcher watcher, AclList acl, ApplyResult result)
     {
         if (acl.IsOpen)
         {
@@ -425,17 +422,22 @@ public sealed class WatchTable
         }
 
         ref bool may = ref CollectionsMarshal.GetValueRefOrAddDefault(_judged, (watcher, acl), out bool isKnown);
-        if (!isKnown)
+        may = isKnown ? may : AclRules.Allows(acl, Permissions.Read, watcher.Who.Encoded);
+        int unseen = (isKnown ? 0 : EventsOfJudging(watcher, acl)) + (may ? 0 : 1);
+        if (unseen > 0)
         {
-            Charge(watcher, (int)(CostOfJudging * ReadWork.Judgement(acl, watcher.Who.Encoded) / ReadWork.Event));
-            may = AclRules.Allows(acl, Permissions.Read, watcher.Who.Encoded);
+            _visits += unseen;
+            result.Judged.Add((watcher.SessionId, unseen));
         }
 
         return may;
     }
 
-    // Once the entry has reported all that it may, drops a session that has had more than an equal share.
-    private bool IsOverrun(Watcher watcher, ReadOnlySpan<byte> path, ApplyResult result)
+    private static int EventsOfJudging(Watcher watcher, AclList acl) =>
+        CostOfJudging * (int)(ReadWork.Judgement(acl, watcher.Who.Encoded) / ReadWork.Event);
+
+    // Once the entry has reported all that it may, drops a session that would get more than an equal share.
+    private bool IsOverrun(Watcher watcher, ReadOnlySpan<byte> path, AclList acl, ApplyResult result)
     {
         if (watcher.LastEntry != _entry)
         {
@@ -443,7 +445,10 @@ public sealed class WatchTable
             watcher.Events = 0;
         }
 
-        Charge(watcher, 1 + (path.Length / BytesPerEvent));
+        bool isJudged = acl.IsOpen || _judged.ContainsKey((watcher, acl));
+        int events = 1 + (path.Length / BytesPerEvent) + (isJudged ? 0 : EventsOfJudging(watcher, acl));
+        watcher.Events += events;
+        _events += events;
         if (_events <= MaxEvents || watcher.Events <= _share)
         {
             return false;
@@ -452,12 +457,6 @@ public sealed class WatchTable
         result.Overrun.Add(watcher.SessionId);
         Forget(watcher.SessionId);
         return true;
-    }
-
-    private void Charge(Watcher watcher, int events)
-    {
-        watcher.Events += events;
-        _events += events;
     }
 
     private void Update(Watcher watcher, WatchedPath watched, WatchKinds before, WatchKinds after)
@@ -541,17 +540,13 @@ public sealed class WatchTable
         }
     }
 
-    // The path hash that a znode there would have. Clients may name something that is not a path; nothing is ever below
-    // it.
+    // Clients may name something that is not a path. It gets a hash of its own, and nothing is ever below it.
     private static ulong HashOf(ReadOnlySpan<byte> path)
     {
         ulong hash = ZnodeTree.RootHash;
-        for (int start = 1; start < path.Length;)
+        for (ReadOnlySpan<byte> rest = path.SequenceEqual("/"u8) ? default : path; !rest.IsEmpty;)
         {
-            int length = path[start..].IndexOf((byte)'/');
-            length = length < 0 ? path.Length - start : length;
-            hash = TreeHash.Bytes(path.Slice(start, length), hash);
-            start += length + 1;
+            hash = WatchersAbove.HashNext(hash, ref rest);
         }
 
         return hash;

@@ -21,6 +21,19 @@ internal sealed class WatchersAbove
     /// <summary>Adds the sessions that watch a folder recursively.</summary>
     public delegate void FindWatchers(ReadOnlySpan<byte> folder, ulong hash, List<Watcher> found);
 
+    /// <summary>
+    /// Continues a folder's hash with the next slash and name, and removes them from the rest of the path. The hash
+    /// contains this process's secret. Otherwise a client could watch decoys with the hashes of real folders, and each
+    /// change below those would have to look up all their paths.
+    /// </summary>
+    public static ulong HashNext(ulong folder, ref ReadOnlySpan<byte> rest)
+    {
+        int slash = rest[1..].IndexOf((byte)'/');
+        ReadOnlySpan<byte> name = slash < 0 ? rest : rest[..(slash + 1)];
+        rest = rest[name.Length..];
+        return TreeHash.Bytes(name, TreeHash.Pair(folder, BytesComparer.Instance.GetHashCode(name)));
+    }
+
     /// <summary>Forgets everything, because watches may have changed.</summary>
     public void Clear()
     {
@@ -38,7 +51,8 @@ internal sealed class WatchersAbove
     private Folder Look(Folder above, ReadOnlySpan<byte> folder, int name)
     {
         Keep(above.Watchers);
-        ulong hash = folder.IsEmpty ? ZnodeTree.RootHash : TreeHash.Bytes(folder[name..], above.Hash);
+        ReadOnlySpan<byte> last = folder.IsEmpty ? default : folder[(name - 1)..];
+        ulong hash = folder.IsEmpty ? ZnodeTree.RootHash : HashNext(above.Hash, ref last);
         _find(folder.IsEmpty ? "/"u8 : folder, hash, _watchers);
         int kept = above.Watchers;
         for (int i = kept; i < _watchers.Count; i++)

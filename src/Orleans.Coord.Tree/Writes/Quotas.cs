@@ -94,7 +94,7 @@ internal sealed class Quotas
             return new Folder(_quotas, null);
         }
 
-        Znode? quotas = above.Quotas?.FindChild(folder[name..]);
+        Znode? quotas = above.Quotas?.EnterChild(folder[name..]);
         return new Folder(quotas, quotas?.FindChild("zookeeper_limits"u8) is null ? above.Quota : quotas);
     }
 

@@ -70,26 +70,28 @@ public static class WriteShape
     }
 
     /// <summary>
-    /// Counts the names in a write's paths, and estimates the bytes of its answer from above. Stops counting beyond
-    /// <see cref="CoordLimits.MaxMultiNames"/>.
+    /// Counts the names in a write as <see cref="CoordLimits.MaxWriteNames"/> describes, and estimates the bytes of its
+    /// answer from above. Stops counting beyond that limit.
     /// </summary>
     /// <param name="op">The operation on the wire.</param>
     /// <param name="body">Its body.</param>
     public static (long Names, long AnswerBytes) Measure(OpCode op, ReadOnlySpan<byte> body)
     {
-        const int LeastNames = 8;
         var reader = new JuteReader(body);
         op = op == OpCode.Numbered ? WrappedRequest.Read(op, ref reader).Op : op;
         if (op != OpCode.Multi)
         {
-            return (0, AnswerBytes(op, reader.ReadString()));
+            ReadOnlySpan<byte> own = new JuteReader(reader.Rest).ReadString();
+            return (NamesOfPath(own, previous: default) + NamesOfList(op, reader), AnswerBytes(op, own));
         }
 
         (long names, long bytes) = (0, 0);
-        while (names <= CoordLimits.MaxMultiNames && MultiHeader.TryReadNext(ref reader, out OpCode part))
+        ReadOnlySpan<byte> previous = default;
+        while (names <= CoordLimits.MaxWriteNames && MultiHeader.TryReadNext(ref reader, out OpCode part))
         {
             ReadOnlySpan<byte> path = new JuteReader(reader.Rest).ReadString();
-            names += Math.Max(LeastNames, path.Count((byte)'/'));
+            names += NamesOfPath(path, previous) + NamesOfList(part, reader);
+            previous = path;
             bytes += AnswerBytes(part, path);
             if (!Operation.Of(part).MayStandInMulti || !MultiHeader.Skip(part, ref reader))
             {
@@ -149,6 +151,31 @@ public static class WriteShape
         // Small writes of one znode are counted by their size alone.
         weight += weight > 1 || bytes > OrdinaryBytes ? bytes / BytesPerZnode : 0;
         return (int)Math.Clamp(weight, 1, int.MaxValue);
+    }
+
+    // Names that the previous path had too are in the processor's cache. Each other one may be anywhere in memory.
+    private static long NamesOfPath(ReadOnlySpan<byte> path, ReadOnlySpan<byte> previous)
+    {
+        const int NamesPerNew = 8;
+        const int BytesPerName = 8;
+        int shared = path[..path.CommonPrefixLength(previous)].Count((byte)'/');
+        int known = Math.Max(0, shared - 1);
+        long names = known + (NamesPerNew * Math.Max(1L, path.Count((byte)'/') - known));
+        return Math.Max(names, path.Length / BytesPerName);
+    }
+
+    // The limits on a list do not count its duplicates, but finding them takes time. The reader is a copy.
+    private static long NamesOfList(OpCode op, JuteReader reader)
+    {
+        const int NamesPerEntry = 4;
+        if (op != OpCode.SetAcl && !Operation.Of(op).Creates)
+        {
+            return 0;
+        }
+
+        reader.ReadString();
+        _ = op == OpCode.SetAcl ? default : reader.ReadBuffer();
+        return (long)NamesPerEntry * Math.Max(0, reader.ReadCount(AclRules.MinEntryBytes));
     }
 
     // A header, mostly a stat, and for a create its path with a sequence number.

@@ -21,8 +21,15 @@ internal sealed class ChildTable(ZnodeStore store, int owner, ChildTable? above,
     // Evenly distributed names never need one bucket for every 16 children.
     private const int ChildrenPerBucket = 16;
 
+    // Moving a child of an overflow may compare its name with a dozen others, if a client has chosen equal hashes.
+    private const int MovesPerOverflowed = 8;
+    private const int MovesPerLongName = 64;
+
     // Its length is a power of two. A bucket that was split less often than others occupies several slots in a row.
     private ChildBucket[]? _buckets;
+
+    // The child that a path has led through last; −1 for none.
+    private int _entered = -1;
 
     /// <summary>The table that the owner is in; null for the root.</summary>
     public ChildTable? Above { get; } = above;
@@ -65,6 +72,22 @@ internal sealed class ChildTable(ZnodeStore store, int owner, ChildTable? above,
         ChildNames names = Names;
         ulong hash = names.HashOf(name);
         return BucketOf(hash).Look(name, hash, names);
+    }
+
+    /// <summary>
+    /// Finds a child that a path leads through; −1 if there is none. A client can make a search slow at every level of
+    /// a deep path. But the next path through this table mostly has the same child, and needs no search.
+    /// </summary>
+    public int Enter(ReadOnlySpan<byte> name)
+    {
+        if (_entered >= 0 && store.IsNamed(_entered, name))
+        {
+            return _entered;
+        }
+
+        int slot = Find(name);
+        _entered = slot < 0 ? _entered : slot;
+        return slot;
     }
 
     /// <summary>Makes space for a number of children at once.</summary>
@@ -135,13 +158,15 @@ internal sealed class ChildTable(ZnodeStore store, int owner, ChildTable? above,
         ChildBucket bucket = BucketOf(hash);
         store.CopiedBytes += bucket.BytesToCopy;
         bucket.Take(slot, hash);
+        _entered = _entered == slot ? -1 : _entered;
         Count--;
         if (Count == 0)
         {
             _buckets = null;
             Clear();
         }
-        else if (_buckets is not null && Count < _buckets.Length && store.MayMove)
+        else if (_buckets is not null && Count < _buckets.Length && store.MayMove
+            && (!HasLongNames || Count <= ZnodeStore.MaxMoved / MovesPerLongName))
         {
             Rebuild(_buckets);
         }
@@ -200,12 +225,15 @@ internal sealed class ChildTable(ZnodeStore store, int owner, ChildTable? above,
         Invariant.Check(low.Held + high.Held == full.Held);
         buckets.AsSpan(first..middle).Fill(low);
         buckets.AsSpan(middle..end).Fill(high);
-        store.Moved += full.Held;
+        store.Moved += MovesOf(full);
         // The table's own bucket is not used any more.
         full.Clear();
         _buckets = buckets;
         return true;
     }
+
+    private long MovesOf(ChildBucket bucket) =>
+        bucket.Held + ((long)bucket.Overflowed * (HasLongNames ? MovesPerLongName : MovesPerOverflowed));
 
     private static ChildBucket[] Double(ChildBucket[] buckets)
     {
@@ -223,7 +251,6 @@ internal sealed class ChildTable(ZnodeStore store, int owner, ChildTable? above,
     {
         Invariant.Check(Held == 0);
         int count = Count;
-        store.Moved += count;
         _buckets = null;
         Count = 0;
         Reserve(count);
@@ -233,6 +260,7 @@ internal sealed class ChildTable(ZnodeStore store, int owner, ChildTable? above,
             if (!ReferenceEquals(bucket, last))
             {
                 last = bucket;
+                store.Moved += MovesOf(bucket);
                 foreach (int child in bucket.Filled.Span)
                 {
                     if (child != 0)

@@ -128,6 +128,10 @@ internal readonly record struct Znode(ZnodeStore Store, int Slot)
     public Znode? FindChild(ReadOnlySpan<byte> name) =>
         ChildTable?.Find(name) is >= 0 and int slot ? new Znode(Store, slot) : null;
 
+    /// <summary>The child that a path leads through, see <see cref="ChildTable.Enter"/>; null for none.</summary>
+    public Znode? EnterChild(ReadOnlySpan<byte> name) =>
+        ChildTable?.Enter(name) is >= 0 and int slot ? new Znode(Store, slot) : null;
+
     /// <summary>The absolute path as UTF-8.</summary>
     public byte[] FullPath()
     {

@@ -121,7 +121,7 @@ internal sealed partial class ZnodeTree
             int slash = rest.IndexOf((byte)'/');
             ReadOnlySpan<byte> name = slash < 0 ? rest : rest[..slash];
             rest = rest[name.Length..];
-            table = table.Find(name) is >= 0 and int slot ? _store.TableBelow(slot) : null;
+            table = table.Enter(name) is >= 0 and int slot ? _store.TableBelow(slot) : null;
         }
 
         if (table is not null && path.Length <= _folderPath.Length)

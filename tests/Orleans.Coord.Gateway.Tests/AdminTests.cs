@@ -27,6 +27,17 @@ public sealed class AdminTests
         }
     }
 
+    [Theory]
+    [InlineData(false, null)]
+    [InlineData(true, true)]
+    public async Task Only_a_list_that_is_cut_short_is_marked(bool isCutShort, bool? mark)
+    {
+        await using GatewayFixture gateway = await StartAsync(
+            new FakeReport { Statistics = FakeReport.Sample with { IsCutShort = isCutShort } });
+        using var http = new HttpClient { BaseAddress = AddressOf(gateway) };
+        Assert.Equal(mark, (bool?)(await RunAsync(http, "watches"))["coord.incomplete"]);
+    }
+
     [Fact]
     public async Task Silent_connections_keep_no_probe_out()
     {

@@ -131,6 +131,15 @@ public sealed class DashboardTests
             StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_sessions_say_whether_some_are_missing(bool isCutShort)
+    {
+        await using GatewayFixture gateway = await StartAsync(FakeReport.Sample with { IsCutShort = isCutShort });
+        Assert.Equal(isCutShort, (bool)(await ApiAsync(gateway, "sessions"))["incomplete"]!);
+    }
+
     [Fact]
     public async Task Sessions_have_their_ephemerals_and_watches_and_ids_of_all_their_bits()
     {

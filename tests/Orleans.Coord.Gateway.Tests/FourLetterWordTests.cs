@@ -245,6 +245,16 @@ public sealed partial class FourLetterWordTests
     }
 
     [Fact]
+    public async Task A_list_that_is_cut_short_says_so_in_its_last_line()
+    {
+        var report = new FakeReport { Statistics = FakeReport.Sample with { IsCutShort = true } };
+        await using GatewayFixture gateway = await GatewayFixture.StartAsync(_all, report);
+        Assert.EndsWith(
+            "\t/a\n\nThis list is not complete, because it is too long (MaxReportBytes). mntr has the totals.\n",
+            await gateway.AskAsync("wchc"), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Dump()
     {
         var report = new FakeReport();

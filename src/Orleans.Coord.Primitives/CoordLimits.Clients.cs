@@ -58,7 +58,7 @@ public static partial class CoordLimits
     public const int MaxWriteNames = 1 << 20;
 
     /// <summary>Length of a watched path. Only larger frames than the default ones can reach this.</summary>
-    [Limit(LimitTopic.Requests, "bytes", "`THROTTLEDOP`, as for one watch too many")]
+    [Limit(LimitTopic.Requests, "bytes", "`THROTTLEDOP`, as for one watch too many; `BADARGUMENTS` from getChanges")]
     public const int MaxWatchedPathBytes = 1 << 20;
 
     /// <summary>

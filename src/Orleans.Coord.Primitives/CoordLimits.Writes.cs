@@ -115,7 +115,8 @@ public static partial class CoordLimits
 
     /// <summary>
     /// Watch events that one entry fires for the sessions of one member. An event with a long path counts once for
-    /// every 64 bytes.
+    /// every 64 bytes. Judging an access control list for a watcher counts too: as hundreds of events, if the watcher
+    /// has kilobytes of identities.
     /// </summary>
     [Limit(
         LimitTopic.Clients, "",
@@ -124,7 +125,7 @@ public static partial class CoordLimits
 
     /// <summary>
     /// Watch events that a member sends without a pause while it applies writes later than the group decides them. The
-    /// writes of all its clients wait for that. Judging a long access control list for a watcher counts as several.
+    /// writes of all its clients wait for that. Judging counts as for <c>MaxEntryEvents</c>.
     /// </summary>
     [Limit(
         LimitTopic.Clients, "",

@@ -148,19 +148,39 @@ public sealed class HiddenCostTests
         Assert.DoesNotContain(1, _grid.Result.Overrun);
     }
 
-    [Theory]
-    [InlineData(false, Ok)]
-    [InlineData(true, HistoryLost)]
-    public void The_history_of_one_write_is_judged_only_so_often(bool hasManyIdentities, CoordErrorCode expected)
+    [Fact]
+    public void The_longest_list_of_addresses_costs_no_ordinary_watcher_its_connection()
     {
-        _grid.Create("/0", acl: WriteOnly()[..4]);
-        _grid.Create("/1", acl: WriteOnly()[..5]);
+        _grid.Create("/x", acl: [.. Enumerable.Range(0, CoordLimits.MaxAclEntries)
+            .Select(i => new Acl(Permissions.All, "ip", $"127.0.{i / 256}.{i % 256}"))]);
+        for (int session = 1; session <= 20_000; session++)
+        {
+            _grid.AddWatch("/x", Recursive, session);
+        }
+
+        Assert.Equal(Ok, _grid.SetData("/x", ""));
+        Assert.Equal((20_000, 0), (_grid.Result.Events.Count, _grid.Result.Overrun.Count));
+    }
+
+    [Theory]
+    [InlineData(1_000, false, Ok)]
+    [InlineData(2, true, Ok)]
+    [InlineData(1_000, true, HistoryLost)]
+    public void The_history_of_one_write_is_judged_only_so_often(
+        int lists, bool hasManyIdentities, CoordErrorCode expected)
+    {
+        for (int i = 0; i < lists; i++)
+        {
+            _grid.Create($"/{i}", acl: [.. WriteOnly()[..4], new(Permissions.Read, "digest", $"own-{i}:x")]);
+        }
+
         long since = _grid.Machine.LastApplied;
-        _grid.Multi([.. Enumerable.Range(0, 20_000).Select(i => (OpCode.SetData, Body.SetData($"/{i % 2}", [], -1)))]);
+        _grid.Multi(
+            [.. Enumerable.Range(0, 20_000).Select(i => (OpCode.SetData, Body.SetData($"/{i % lists}", [], -1)))]);
         _grid.Who = hasManyIdentities ? Crowd() : _grid.Who;
         byte[] request = [.. Body.PathInt("/", 1), .. Body.Of(w => w.WriteLong(since))];
         Assert.Equal(expected, _grid.Read(OpCode.GetChanges, request));
-        Assert.Equal(hasManyIdentities, _grid.Reply.Length == 0);
+        Assert.Equal(expected == HistoryLost, _grid.Reply.Length == 0);
     }
 
     [Fact]
@@ -214,14 +234,14 @@ public sealed class HiddenCostTests
     {
         const int Changes = 100;
         Acl[] ListOf(int number) =>
-            [.. Enumerable.Range(0, 8).Select(i => new Acl(Permissions.All, "digest", $"user{number % 2}-{i}:x"))];
+            [.. Enumerable.Range(0, 8).Select(i => new Acl(Permissions.All, "digest", $"user{number}-{i}:x"))];
         long since = _grid.Machine.LastApplied;
         _grid.Multi([.. Enumerable.Range(0, Changes).Select(
             i => (OpCode.Create, Body.Create($"/{i}", null, 0, ListOf(i))))]);
         _grid.Who.Add("digest", new string('u', 16_000) + ":x");
         long before = _grid.Machine.ExtraWork;
         Assert.Equal(Ok, _grid.Read(OpCode.GetChanges, [.. Body.PathInt("/", 1), .. Body.Of(w => w.WriteLong(since))]));
-        // Each change hashes the identity.
+        // Each list hashes the identity.
         Assert.InRange(_grid.Machine.ExtraWork - before, Changes * 10_000, Changes * 100_000);
     }
 

@@ -63,12 +63,6 @@ internal sealed class SessionWrites(
             return true;
         }
 
-        if (IsReserveSpent && op == OpCode.Numbered && core.Machine.HasRun(session.Id, body, out _))
-        {
-            // It must not be refused, but it takes room in the log like a new one. The next snapshot ends the wait.
-            return true;
-        }
-
         ref int znodes = ref session.NextWrite.Znodes;
         if (session.Pending.Count == 0 && session.NextWrite.ReadsBefore.Count > 0)
         {
@@ -90,7 +84,9 @@ internal sealed class SessionWrites(
             table.Writes.ForgetLost(core.Now.MonotonicMs);
         }
 
-        return mustWait;
+        // A repeat must not be refused, but it takes room in the log like a new write. It waits for the next snapshot
+        // outside the lines, so that it holds up nobody.
+        return mustWait || (IsReserveSpent && op == OpCode.Numbered && core.Machine.HasRun(session.Id, body, out _));
     }
 
     private bool IsHeavy(int znodes) => znodes > core.Options.HeavyWriteZnodes;

@@ -66,6 +66,12 @@ internal sealed class DivergenceWatch(ReplicaCore core, PeerLinks links)
         {
             long index = BinaryPrimitives.ReadInt64BigEndian(body);
             ulong digest = BinaryPrimitives.ReadUInt64BigEndian(body[sizeof(long)..]);
+            if (index % core.Options.DigestEvery != 0)
+            {
+                // No member reports such an entry, and it would take the place of a real report.
+                continue;
+            }
+
             if (_guard.Own(index) is { } own && own != digest)
             {
                 // It may have missed this member's report, so it must learn that its digest differs.

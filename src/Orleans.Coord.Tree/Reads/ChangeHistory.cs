@@ -23,8 +23,8 @@ internal sealed record ChangeLimits
     public int MaxLooks { get; init; } = 8 * 1024;
 
     /// <summary>
-    /// What judging access control lists may cost in one call, in looks: about ten milliseconds. Only a caller with
-    /// dozens of identities reaches this, in one write of thousands of znodes with different lists.
+    /// What judging access control lists may cost in one call, in looks: about ten milliseconds. Each list counts once.
+    /// So it takes one write of hundreds of znodes with different lists, and long lists or many identities.
     /// </summary>
     public int MaxJudgedLooks { get; init; } = 128 * 1024;
 
@@ -134,9 +134,7 @@ internal sealed class ChangeHistory
         int start = reply.Length;
         reply.WriteInt(0);
         _times.Clear();
-        AclList? judged = null;
-        bool mayRead = false;
-        int judgedLooks = 0;
+        var verdicts = new Verdicts(identities);
         long last = since;
         foreach (Block block in _blocks)
         {
@@ -159,22 +157,14 @@ internal sealed class ChangeHistory
                     looks++;
                     last = record.Zxid;
                     ReadOnlySpan<byte> path = block.PathOf(record);
-                    bool concerns = Concerns(root, subtree, path, record.Type);
-                    if (concerns && record.Acl != judged)
+                    bool isTold = Concerns(root, subtree, path, record.Type) && verdicts.MayRead(record.Acl, ref looks);
+                    if (verdicts.Looks > _limits.MaxJudgedLooks)
                     {
-                        judged = record.Acl;
-                        mayRead = AclRules.Allows(judged, Permissions.Read, identities);
-                        int cost = LooksOf(judged, identities);
-                        looks += cost;
-                        judgedLooks += cost;
-                        if (judgedLooks > _limits.MaxJudgedLooks)
-                        {
-                            reply.Truncate(start);
-                            return false;
-                        }
+                        reply.Truncate(start);
+                        return false;
                     }
 
-                    if (concerns && mayRead)
+                    if (isTold)
                     {
                         _times.Add(block.TimeOf(record));
                         reply.WriteLong(record.Zxid);
@@ -188,9 +178,6 @@ internal sealed class ChangeHistory
         End(reply, start, Math.Max(since, newest), more: false);
         return true;
     }
-
-    private static int LooksOf(AclList list, ReadOnlySpan<byte> identities) =>
-        list.IsOpen ? 0 : (int)(ReadWork.Judgement(list, identities) / ReadWork.Visit);
 
     private void End(JuteWriter reply, int start, long upTo, bool more)
     {
@@ -243,6 +230,34 @@ internal sealed class ChangeHistory
     }
 
     private bool Has(TreeFaults fault) => (Faults & fault) != 0;
+
+    // Which lists let one caller read. Each is judged once.
+    private ref struct Verdicts(ReadOnlySpan<byte> identities)
+    {
+        private readonly ReadOnlySpan<byte> _identities = identities;
+        private Dictionary<AclList, bool>? _known;
+
+        public int Looks { get; private set; }
+
+        public bool MayRead(AclList list, ref int looks)
+        {
+            if (list.IsOpen)
+            {
+                return true;
+            }
+
+            ref bool may = ref CollectionsMarshal.GetValueRefOrAddDefault(_known ??= [], list, out bool isKnown);
+            if (!isKnown)
+            {
+                may = AclRules.Allows(list, Permissions.Read, _identities);
+                int cost = (int)(ReadWork.Judgement(list, _identities) / ReadWork.Visit);
+                looks += cost;
+                Looks += cost;
+            }
+
+            return may;
+        }
+    }
 
     // Ms is the time since the block's first change.
     [StructLayout(LayoutKind.Auto)]

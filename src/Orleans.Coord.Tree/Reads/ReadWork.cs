@@ -25,13 +25,16 @@ internal static class ReadWork
     /// <summary>Building a path from its names, in addition to its bytes.</summary>
     public const int Path = 400;
 
+    /// <summary>One step of judging a long access control list: a look-up, or a look at an address.</summary>
+    public const int IndexStep = 40;
+
     /// <summary>Finding a znode whose path has unusually many names. A request's own cost covers the others.</summary>
     public static long LookUp(ReadOnlySpan<byte> path) =>
         path.Length < 64 ? 0 : Visit * Math.Min(path.Count((byte)'/'), CoordLimits.MaxPathNames);
 
     /// <summary>Judging an access control list. A look-up in a long one costs more than a comparison.</summary>
     public static long Judgement(AclList list, ReadOnlySpan<byte> identities) =>
-        20 + ((list.Index is null ? 10 : 40) * AclRules.CostOf(list, identities));
+        20 + ((list.Index is null ? 10 : IndexStep) * AclRules.CostOf(list, identities));
 
     /// <summary>The cost of an entry that used part of its budget, with its watch events.</summary>
     /// <remarks>Replacing large data costs nothing: the entry neither copies nor hashes the old data.</remarks>

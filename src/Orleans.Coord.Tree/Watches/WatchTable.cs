@@ -433,8 +433,14 @@ public sealed class WatchTable
         return may;
     }
 
-    private static int EventsOfJudging(Watcher watcher, AclList acl) =>
-        CostOfJudging * (int)(ReadWork.Judgement(acl, watcher.Who.Encoded) / ReadWork.Event);
+    // A watcher chooses its identities, but not the list. Its addresses cost little, because they stay in the cache.
+    private static int EventsOfJudging(Watcher watcher, AclList acl)
+    {
+        const int AddressesPerEvent = 200;
+        int addresses = acl.Index?.AddressCount ?? 0;
+        long identities = ReadWork.Judgement(acl, watcher.Who.Encoded) - (ReadWork.IndexStep * addresses);
+        return (CostOfJudging * (int)(identities / ReadWork.Event)) + (addresses / AddressesPerEvent);
+    }
 
     // Once the entry has reported all that it may, drops a session that would get more than an equal share.
     private bool IsOverrun(Watcher watcher, ReadOnlySpan<byte> path, AclList acl, ApplyResult result)

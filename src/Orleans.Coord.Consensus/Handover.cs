@@ -8,12 +8,22 @@ internal sealed class Handover(RaftCore core, PersistQueue writes, ReadConfirmat
     private Term _savedTerm = saved.Term;
     private ReplicaId _savedVote = saved.Vote;
     private LogIndex _savedCommit;
+    private int _quietTicks;
     private LogIndex _delivered = core.Snapshot.Index;
     private bool _restarts = !core.FitsStore;
     private SoftState _softState;
 
     /// <summary>The newest entry that the host was told to apply, or that its state machine was loaded with.</summary>
     public LogIndex Delivered => _delivered;
+
+    // A member knows after a restart only what it has stored. Without the commit index, it would let a leader with an
+    // old copy of its data replace the last writes unnoticed. A member that is alone has no such leader.
+    private bool IsCommitDue => _quietTicks >= core.Options.ElectionTicks && core.Log.Commit > _savedCommit
+        && core.Log.Commit > saved.Commit && core.Log.Stable == core.Log.LastIndex && core.Tracker.Peers.Count > 0;
+
+    /// <summary>Time has passed.</summary>
+    public void Tick(int ticks) =>
+        _quietTicks = (int)Math.Min((long)_quietTicks + ticks, core.Options.ElectionTicks);
 
     /// <summary>The log restarts after the newest snapshot, from which the host loads its state machine.</summary>
     public void Restart()
@@ -37,14 +47,15 @@ internal sealed class Handover(RaftCore core, PersistQueue writes, ReadConfirmat
     }
 
     /// <summary>
-    /// Takes term and vote whenever they have changed. The commit index is only a hint, and is stored only together
-    /// with entries. It never points to an entry of the same write. So after a crash, the commit index is never beyond
-    /// the log. A round of reads may wait for a write too, and then gets one without changes.
+    /// Takes term and vote whenever they have changed. The commit index is stored together with entries, or after an
+    /// election time-out without any. It never points to an entry of the same write. So after a crash, it is never
+    /// beyond the log. A round of reads may wait for a write too, and then gets one without changes.
     /// </summary>
     public HardState? TakeHardState(ReadOnlySpan<Entry> entries)
     {
         LogIndex commit = entries.IsEmpty ? core.Log.Commit : LogIndex.Min(core.Log.Commit, entries[0].Index - 1);
-        bool changed = core.Term != _savedTerm || core.Vote != _savedVote
+        _quietTicks = entries.IsEmpty ? _quietTicks : 0;
+        bool changed = core.Term != _savedTerm || core.Vote != _savedVote || IsCommitDue
             || (confirmations.IsDue && entries.IsEmpty);
         if (!changed && (entries.IsEmpty || commit <= _savedCommit))
         {

@@ -105,6 +105,7 @@ public sealed class RaftNode
     public void Tick(int ticks = 1)
     {
         Invariant.Check(ticks > 0);
+        _handover.Tick(ticks);
         if (!_core.Leads)
         {
             _elections.Tick(ticks);

@@ -87,6 +87,32 @@ public sealed class RolledBackTests
         Assert.Contains("Keep its data directory", e.Message);
     }
 
+    [Fact]
+    public void The_last_write_before_a_quiet_time_is_defended_after_a_restart()
+    {
+        var group = new TestGroup(3);
+        TestMember leader = group.StartAll();
+        TestMember other = group.Follower(leader);
+        TestMember behind = group.Members.Last(m => m != leader && m != other);
+        TestClient client = group.Join(leader, timeoutMs: 40_000);
+        group.Run(100);
+        MemoryStore.Copy old = other.Store.Save();
+        group.Isolate(behind);
+        client.AddCreate("/last");
+        client.Send();
+        Assert.Equal(CoordErrorCode.Ok, group.Next(client).Code);
+        group.Run(2000);
+        leader.Crash();
+        other.Crash();
+        other.Store.PutBack(old);
+        other.Start();
+        group.Heal();
+        group.RunUntil(() => group.Leader?.Replica.Raft.HasCommittedInTerm == true, "a leader without the write");
+
+        leader.Start();
+        Assert.Throws<DivergenceException>(() => group.Run(5000));
+    }
+
     private static void Write(TestGroup group, TestMember member, int count)
     {
         TestClient client = group.Join(member);

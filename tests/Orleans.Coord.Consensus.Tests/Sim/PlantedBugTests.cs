@@ -7,17 +7,17 @@ namespace Orleans.Coord.Consensus.Tests.Sim;
 public sealed class PlantedBugTests
 {
     [Theory]
-    [InlineData((int)RaftFaults.CommitOldTerm, 433)]
+    [InlineData((int)RaftFaults.CommitOldTerm, 1210)]
     [InlineData((int)RaftFaults.VoteTwice, 10)]
-    [InlineData((int)RaftFaults.PromiseEarly, 9)]
-    [InlineData((int)RaftFaults.VoteForStaleLog, 0)]
-    [InlineData((int)RaftFaults.CountLearners, 11)]
+    [InlineData((int)RaftFaults.PromiseEarly, 35)]
+    [InlineData((int)RaftFaults.VoteForStaleLog, 1)]
+    [InlineData((int)RaftFaults.CountLearners, 8)]
     [InlineData((int)RaftFaults.KeepConflict, 1)]
-    [InlineData((int)RaftFaults.StaleRead, 290)]
-    [InlineData((int)RaftFaults.SkipJoint, 8)]
+    [InlineData((int)RaftFaults.StaleRead, 75)]
+    [InlineData((int)RaftFaults.SkipJoint, 26)]
     [InlineData((int)RaftFaults.IgnoreOutgoing, 136)]
     [InlineData((int)RaftFaults.CommitUnmatched, 10)]
-    [InlineData((int)RaftFaults.CountTruncatedWrite, 9)]
+    [InlineData((int)RaftFaults.CountTruncatedWrite, 10)]
     [InlineData((int)RaftFaults.ReadBeforeNoOp, 6)]
     public void IsCaught_AndTheSameSeedIsCleanWithoutIt(int fault, int seed)
     {

@@ -73,6 +73,22 @@ public sealed class NativeDiskTests : IDisposable
     }
 
     [Fact]
+    public void Nothing_is_synced_in_a_locked_directory_that_another_one_has_replaced()
+    {
+        string directory = _folder["data"];
+        _disk.CreateDirectory(directory);
+        using IDisposable? owned = _disk.TryLock(Path.Combine(directory, "LOCK"), out _);
+        using IDiskFile file = _disk.Create(Path.Combine(directory, "a"));
+        file.Sync();
+        Directory.Move(directory, _folder["data.old"]);
+        Directory.CreateDirectory(directory);
+        using IDiskFile later = _disk.Create(Path.Combine(directory, "b"));
+        Action[] uses = [file.Sync, later.Sync, () => _disk.FreeBytes(directory)];
+        Assert.All(uses, static use => Assert.Contains(
+            "was moved or replaced", Assert.Throws<DiskException>(use).Message, StringComparison.Ordinal));
+    }
+
+    [Fact]
     public void A_directory_that_was_deleted_is_named_by_whoever_asks_for_its_space()
     {
         Directory.CreateDirectory(_folder["d"]);

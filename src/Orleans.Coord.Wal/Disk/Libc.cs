@@ -22,7 +22,10 @@ internal static partial class Libc
     internal const int NoLease = 2;
     internal const int HarmlessSignal = 23; // SIGURG, which is ignored by default.
     internal const int EmptyPath = 0x1000;
+    internal const int CurrentDirectory = -100;
+    internal const int FromCache = 0x4000; // AT_STATX_DONT_SYNC: a network file system need not ask its server.
     internal const uint NumberOfLinks = 4;
+    internal const uint InodeNumber = 0x100;
 
     // The only constant here that differs between the two.
     internal static readonly int PastCache =

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text;
@@ -8,6 +9,8 @@ namespace Orleans.Coord.Wal;
 public sealed class NativeDisk : IDisk
 {
     private const int FileMode = 0x1A4; // rw-r--r--
+
+    private readonly ConcurrentDictionary<string, LockedDirectory> _locked = [];
 
     /// <inheritdoc/>
     public void CreateDirectory(string path)
@@ -98,6 +101,7 @@ public sealed class NativeDisk : IDisk
                 : Failure("statvfs", directory);
         }
 
+        _locked.GetValueOrDefault(directory)?.RequireSame("statvfs");
         return (long)(words[1] * words[4]);
     }
 
@@ -117,7 +121,8 @@ public sealed class NativeDisk : IDisk
         owner = Environment.ProcessId.ToString(CultureInfo.InvariantCulture);
         file.Truncate(0);
         file.Write(0, Encoding.ASCII.GetBytes(owner + "\n"));
-        return file;
+        string directory = Path.GetDirectoryName(path) ?? "";
+        return _locked[directory] = new LockedDirectory(directory, file);
     }
 
     internal static DiskException Failure(string operation, string path)
@@ -135,7 +140,7 @@ public sealed class NativeDisk : IDisk
         return new DiskException(error, operation, path, Marshal.GetPInvokeErrorMessage(number));
     }
 
-    private static NativeFile OpenNative(string path, int flags)
+    private NativeFile OpenNative(string path, int flags)
     {
         int descriptor;
         do
@@ -144,6 +149,8 @@ public sealed class NativeDisk : IDisk
         }
         while (descriptor < 0 && Marshal.GetLastPInvokeError() == Libc.Interrupted);
 
-        return descriptor >= 0 ? new NativeFile(path, descriptor) : throw Failure("open", path);
+        return descriptor >= 0
+            ? new NativeFile(path, descriptor, _locked.GetValueOrDefault(Path.GetDirectoryName(path) ?? ""))
+            : throw Failure("open", path);
     }
 }

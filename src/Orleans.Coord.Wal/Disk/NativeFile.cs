@@ -8,15 +8,17 @@ internal sealed class NativeFile : IDiskFile
     private const int NotTried = -2;
 
     private readonly string _path;
+    private readonly LockedDirectory? _directory;
     private int _descriptor;
 
     // The same file, opened again to write past the cache: durably, and not.
     private int _through = NotTried;
     private int _past = NotTried;
 
-    internal NativeFile(string path, int descriptor)
+    internal NativeFile(string path, int descriptor, LockedDirectory? directory)
     {
         _path = path;
+        _directory = directory;
         _descriptor = descriptor;
     }
 
@@ -152,6 +154,8 @@ internal sealed class NativeFile : IDiskFile
                 DiskError.NotFound, "fdatasync", _path,
                 "the file was deleted while this process wrote to it, so what it writes would be lost");
         }
+
+        _directory?.RequireSame("fdatasync");
     }
 
     // Returns null if the kernel does not say.

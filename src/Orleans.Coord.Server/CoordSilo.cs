@@ -19,7 +19,8 @@ public sealed class CoordSilo
 
     /// <summary>
     /// Completes with the reason if the replica has to stop by itself, for instance because its disk has failed. The
-    /// silo continues without it. Stop the silo, so that another one takes its place.
+    /// port for ZooKeeper clients closes, and the silo continues without the replica. Stop the silo, so that another
+    /// one takes its place.
     /// </summary>
     public Task<Exception> Failure => _silo.Failure;
 }

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.NetworkInformation;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
@@ -12,8 +13,12 @@ using Orleans.TestingHost;
 namespace Orleans.Coord.Server.Tests;
 
 /// <summary>An application's own silos host the group.</summary>
-public sealed class OwnSiloTests
+public sealed class OwnSiloTests : IDisposable
 {
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("coord-own-");
+
+    public void Dispose() => _folder.Delete(recursive: true);
+
     [Fact]
     public async Task A_silo_serves_grains_and_clients_from_one_tree()
     {
@@ -42,6 +47,23 @@ public sealed class OwnSiloTests
         await cluster.KillSiloAsync(cluster.Silos[0]);
         await client.CreateAsync("/a/b");
         Assert.NotNull(await client.ExistsAsync("/a/b", ReadMode.Linearizable));
+    }
+
+    [Fact]
+    public async Task A_replica_that_has_stopped_closes_its_port()
+    {
+        string data = Path.Combine(_folder.FullName, "data");
+        await using InProcessTestCluster cluster = await StartAsync(1, options => options.DataDirectory = data);
+        CoordSilo silo = cluster.Silos[0].ServiceProvider.GetRequiredService<CoordSilo>();
+        IPEndPoint port = (await silo.Serving)!;
+        Assert.True(Listens());
+        Directory.Move(data, data + ".old");
+        Directory.CreateDirectory(data);
+        Exception failure = await silo.Failure.WaitAsync(Eventually.Patience);
+        Assert.Contains("was moved or replaced", failure.Message, StringComparison.Ordinal);
+        await Eventually.TrueAsync(() => !Listens(), "the port closes");
+
+        bool Listens() => IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().Contains(port);
     }
 
     [Theory]

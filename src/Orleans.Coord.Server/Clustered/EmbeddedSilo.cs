@@ -165,6 +165,8 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
             Exception failure = await silo.Failure.WaitAsync(_stop.Token);
             Failed(_logger, failure);
             _failure.TrySetResult(failure);
+            // Clients move to other members at once, instead of waiting for answers that never come.
+            await (silo.Gateway?.StopAsync() ?? Task.CompletedTask);
         }
         catch (OperationCanceledException) when (_stop.IsCancellationRequested)
         {

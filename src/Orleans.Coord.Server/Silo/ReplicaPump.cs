@@ -249,6 +249,12 @@ internal sealed partial class ReplicaPump(
     {
         lock (_gate)
         {
+            if (_stopped)
+            {
+                // An application's silo may run on for days, and nobody would read the letters.
+                return;
+            }
+
             _inbox.Add(letter);
             if (_busy || _frozen || hasMore)
             {

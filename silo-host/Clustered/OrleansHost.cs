@@ -92,7 +92,7 @@ internal sealed class OrleansHost : ISiloHost
 
         if (_settings.IsInGrainStorage)
         {
-            _grainLinks = new GrainPeerTransport(_settings.Replica, _loggers);
+            _grainLinks = PeerAdmission.LinksOf(_settings.Replica, beginning.Founders, _loggers);
             _admission = new PeerAdmission(memory, _grainLinks);
             return _grainLinks;
         }
@@ -129,12 +129,9 @@ internal sealed class OrleansHost : ISiloHost
     {
         // Read this first. The log changes once the replica hears from others.
         PeerIdentity identity = PeerAdmission.IdentityOf(replica.Directory);
-        _replicas.Add(new LocalReplica(
-            _settings.Replica, replica.Pump, replica.Pump, (peer, data) => _admission?.Admit(peer, data) == true)
-        {
-            LargeBuffers = LargeBuffers.Shared,
-            Describe = Describe,
-        });
+        LocalReplica local = _admission?.Guard(_settings.Replica, replica.Pump)
+            ?? new LocalReplica(_settings.Replica, replica.Pump, replica.Pump, static (_, _) => false);
+        _replicas.Add(local with { LargeBuffers = LargeBuffers.Shared, Describe = Describe });
         if (_host is null)
         {
             await JoinAsync();

@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using Microsoft.Extensions.Logging;
+using Orleans.Coord.Grains;
 using Orleans.Coord.Grains.Links;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Wal;
@@ -19,6 +21,14 @@ internal sealed class PeerAdmission(PeerMemory memory, GrainPeerTransport links)
     public static PeerIdentity IdentityOf(DataDirectory directory) => new(
         directory.Incarnation, directory.Generation, Run: (ulong)Random.Shared.NextInt64(1, long.MaxValue),
         directory.Log.LastIndex.Value);
+
+    /// <summary>The links of a member that began with these voters.</summary>
+    public static GrainPeerTransport LinksOf(ReplicaId id, IEnumerable<ReplicaId> founders, ILoggerFactory loggers) =>
+        new(id, loggers) { Founders = string.Join(',', founders.Select(static one => one.Value).Order()) };
+
+    /// <summary>The replica as its grain sees it, with this object as its judge.</summary>
+    public LocalReplica Guard(ReplicaId id, ReplicaPump pump) =>
+        new(id, pump, pump, Admit) { Founders = links.Founders, HasMet = memory.Knows };
 
     /// <summary>Whether to take envelopes from a member.</summary>
     public bool Admit(ReplicaId peer, PeerIdentity shown) => !links.IsRefused(peer)

@@ -210,12 +210,12 @@ internal sealed partial class StandIns : IAsyncDisposable
             host = ReplicaHost.Open(_settings, storage, _loggers, isStandIn: true);
             IReadOnlyList<ReplicaId> voters = FirstVoters.Settle(
                 storage.Path, storage.Disk, _settings.VoterIds.Contains(id) ? _settings.VoterIds : []);
-            var links = new GrainPeerTransport(id, _loggers);
+            GrainPeerTransport links = PeerAdmission.LinksOf(id, voters, _loggers);
             var memory = new PeerMemory(storage);
             PeerIdentity identity = PeerAdmission.IdentityOf(host.Directory);
             host.Start(ReplicaHost.OptionsOf(_settings, id, voters) with { PeerMemory = memory }, links);
             _running.Add(id, new Running(host, disk, links, memory, Environment.TickCount64));
-            _local.Add(new LocalReplica(id, host.Pump, host.Pump, new PeerAdmission(memory, links).Admit));
+            _local.Add(new PeerAdmission(memory, links).Guard(id, host.Pump));
             links.Start(_silo, identity, host.Pump);
             Runs(_logger, id);
         }

@@ -16,6 +16,12 @@ public sealed record LocalReplica(
     /// </summary>
     public Func<string> Describe { get; init; } = () => "";
 
+    /// <summary>Its <see cref="Links.GrainPeerTransport.Founders"/>.</summary>
+    public string Founders { get; init; } = "";
+
+    /// <summary>Whether it has admitted a member before. Only then may that member name other founders.</summary>
+    public Func<ReplicaId, bool> HasMet { get; init; } = static _ => false;
+
     /// <summary>Its <see cref="ReplicaOptions.LargeBuffers"/>. Connections exchange buffers with it.</summary>
     public ArrayPool<byte>? LargeBuffers { get; init; }
 }

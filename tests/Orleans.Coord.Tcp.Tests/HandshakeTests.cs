@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Orleans.Coord.Replication;
 
 namespace Orleans.Coord.Tcp.Tests;
 
@@ -231,12 +232,14 @@ public sealed class HandshakeTests
         await second.TalkToAsync(first);
     }
 
-    [Fact]
-    public async Task Members_that_began_with_others_are_refused_by_name()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Members_that_began_with_others_are_refused_by_name(bool isFirst)
     {
         PeerTransportOptions[] options = Member.Configure(2);
         await using Member first = new Member(options[0] with { Founders = Ids(1, 2, 3) }).Start();
-        await using Member second = new Member(options[1] with { Founders = Ids(1, 2), IsFirstRun = true }).Start();
+        await using Member second = new Member(options[1] with { Founders = Ids(1, 2), IsFirstRun = isFirst }).Start();
         await Eventually.TrueAsync(
             () => first.Log.Has(220, "member 2 began with the members 1,2, but this member's with 1,2,3"),
             "the first one says so");
@@ -254,13 +257,15 @@ public sealed class HandshakeTests
     public async Task Members_that_have_met_or_joined_later_are_not_asked(bool isFirst, string founders, string others)
     {
         PeerTransportOptions[] options = Member.Configure(2);
-        await using Member first = new Member(options[0] with { Founders = Ids(others) }).Start();
-        await using Member second = new Member(options[1] with
+        await using var first = new Member(options[0] with { Founders = Ids(others) });
+        await using var second = new Member(options[1] with { Founders = Ids(founders), IsFirstRun = isFirst });
+        if (!isFirst)
         {
-            Founders = Ids(founders),
-            IsFirstRun = isFirst,
-        }).Start();
-        await second.TalkToAsync(first);
+            first.Registry.Judge(options[1].Self, new PeerIdentity(options[1].Incarnation, 0, 0, 0));
+            second.Registry.Judge(options[0].Self, new PeerIdentity(options[0].Incarnation, 0, 0, 0));
+        }
+
+        await second.Start().TalkToAsync(first.Start());
     }
 
     [Fact]

@@ -791,7 +791,18 @@ def run_in_database(report, match, extra):
             """an Orleans client poses as a member, and sends nonsense to the replicas' grains"""
             return call_grains(database.setting().partition("=")[2], "Replicas", "Arguments", "Batches", "Keys")
 
-        run_group(report, match, Group(name, servers.silos(3, stored), long=False), [*attacks(), forged_messages])
+        def wrong_voters(_):
+            """a silo that began as a group of its own is refused, however often it starts"""
+            with servers.Server("coord", [*stored, "Coord:ReplicaId=4", "Coord:Voters=4"]) as stray:
+                for start in range(3):
+                    if start > 0:
+                        stray.stop()
+                        stray.log.write_text("")
+                        stray.start()
+                    suite.eventually(lambda: "began with the voters 4" in stray.log.read_text(), "its refusal")
+
+        run_group(report, match, Group(name, servers.silos(3, stored), long=False),
+                  [*attacks(), forged_messages, wrong_voters])
 
 
 def _titled(attack, group):
@@ -1023,17 +1034,31 @@ def test_secrets():
 
 def test_removed_directory(host="orleans"):
     """a silo whose data directory is removed acknowledges nothing more, and stops with a clear sentence"""
+    _lose_directory(host, shutil.rmtree, "was deleted while this process wrote to it")
+
+
+def test_replaced_directory():
+    """so does a silo whose data directory is replaced with a copy"""
+    def replace(data):
+        shutil.copytree(data, data.with_name("copy"))
+        data.rename(data.with_name("old"))
+        data.with_name("copy").rename(data)
+
+    _lose_directory("standalone", replace, "was moved or replaced while this process wrote to it")
+
+
+def _lose_directory(host, lose, sentence):
     with servers.Server("coord", [f"Coord:Host={host}"]) as server:
         client = zkwire.Client(server.port)
         client.must(zkwire.create("/kept"))
-        shutil.rmtree(server.data)
+        lose(server.data)
         try:
             reply = client.call(zkwire.put("/kept", b"lost"))
             raise AssertionError(f"a write into a removed directory was answered with {reply.error}")
         except zkwire.Disconnected:
             pass
         suite.eventually(lambda: not server.running, "the silo to stop")
-        assert "was deleted while this process wrote to it" in server.log_tail(), server.log_tail()
+        assert sentence in server.log_tail(), server.log_tail()
 
 
 def without_orleans():

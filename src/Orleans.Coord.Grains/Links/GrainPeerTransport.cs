@@ -24,6 +24,12 @@ public sealed class GrainPeerTransport(ReplicaId self, ILoggerFactory loggers) :
     private volatile Func<ReplicaId, PeerLink>? _connect;
     private SiloConnections? _connections;
 
+    /// <summary>
+    /// The ids of the voters that this member began with, ascending and separated by commas. Empty if it joined later.
+    /// Members that began with others belong to another group, and refuse it.
+    /// </summary>
+    public string Founders { get; init; } = "";
+
     /// <summary>Starts linking. Anything sent before is dropped.</summary>
     /// <param name="silo">The services of this member's silo, which has joined its cluster.</param>
     /// <param name="data">This member's data.</param>
@@ -34,8 +40,7 @@ public sealed class GrainPeerTransport(ReplicaId self, ILoggerFactory loggers) :
         var silos = silo.GetRequiredService<ReplicaSilos>();
         _connections = silo.GetRequiredService<SiloConnections>();
         _connections.Closed += ConnectionClosed;
-        _connect = peer => new PeerLink(
-            (self, data), peer, grains, silos, observer, _logger);
+        _connect = peer => new PeerLink((self, data, Founders), peer, grains, silos, observer, _logger);
     }
 
     /// <summary>Whether the group has removed a member. Nothing is sent to it or taken from it.</summary>

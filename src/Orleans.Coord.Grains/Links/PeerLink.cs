@@ -10,7 +10,7 @@ namespace Orleans.Coord.Grains.Links;
 /// one before. So envelopes arrive in order, calls carry batches under load, and a failed call reveals a broken link.
 /// </summary>
 internal sealed class PeerLink(
-    (ReplicaId Id, PeerIdentity Data) self,
+    (ReplicaId Id, PeerIdentity Data, string Founders) self,
     ReplicaId peer,
     IGrainFactory grains,
     ReplicaSilos silos,
@@ -122,6 +122,7 @@ internal sealed class PeerLink(
     private async Task SendQueuedAsync()
     {
         RequestContext.Set(ReplicaGrain.RunKey, _run);
+        RequestContext.Set(ReplicaGrain.FoundersKey, self.Founders);
         while (TakeQueued() is { } batch)
         {
             Task gone = Volatile.Read(ref _gone).Task;

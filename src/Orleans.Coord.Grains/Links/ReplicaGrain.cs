@@ -18,6 +18,9 @@ internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas
     /// </summary>
     public const string RunKey = "coord.run";
 
+    /// <summary>This key has the sender's <see cref="GrainPeerTransport.Founders"/>.</summary>
+    public const string FoundersKey = "coord.founders";
+
     public IGrainContext GrainContext { get; } = context;
 
     /// <summary>Only silos speak for members. Their calls come from the client that each silo has inside.</summary>
@@ -34,6 +37,15 @@ internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas
         if (sender == ReplicaId.None || sender == local.Id)
         {
             throw new ReplicaRefusedException($"No other member of replica {local.Id}'s group has the id {from}.");
+        }
+
+        if (RequestContext.Get(FoundersKey) is string { Length: > 0 } founders && local.Founders.Length > 0
+            && founders != local.Founders && !local.HasMet(sender))
+        {
+            throw new ReplicaRefusedException(
+                $"The group of replica {sender} began with the voters {founders}, but that of replica {local.Id} with "
+                + $"{local.Founders}. Start all silos with the same Coord:Voters. Then give the silo that had the "
+                + "wrong list a new Coord:ReplicaId, because its data belong to another group.");
         }
 
         (long run, long lastIndex) =

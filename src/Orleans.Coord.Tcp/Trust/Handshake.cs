@@ -151,10 +151,11 @@ internal sealed class Handshake(
         : hello.Cluster != options.Cluster ? Verdict.OtherCluster
         : Verdict.Welcome;
 
-    // A group begins in one way only. Only a member's first run is checked: in later runs it has met the others.
+    // A group begins in one way only. Members that have met are not asked again.
     private Verdict JudgeFounders(Hello hello)
     {
-        bool tells = (hello.IsFirstRun || options.IsFirstRun) && !hello.Founders.IsEmpty && !_founders.IsEmpty;
+        bool isNew = hello.IsFirstRun || options.IsFirstRun || !registry.Knows(hello.From);
+        bool tells = isNew && !hello.Founders.IsEmpty && !_founders.IsEmpty;
         return tells && hello.Founders != _founders ? Verdict.OtherFounders : Verdict.Welcome;
     }
 

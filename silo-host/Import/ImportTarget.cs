@@ -38,8 +38,8 @@ internal sealed class ImportTarget : ILogStoreObserver
         var target = new ImportTarget();
         var metadata = new SnapshotMetadata(
             new LogIndex(machine.LastApplied), TermOf(machine.LastApplied), QuorumConfig.Create([.. voters]).Encode());
-        using DataDirectory directory = DataDirectory.Open(
-            path, new WalOptions { OwnThreads = false }, new NativeDisk());
+        var disk = new NativeDisk();
+        using DataDirectory directory = DataDirectory.Open(path, new WalOptions { OwnThreads = false }, disk);
         directory.Start(target);
         if (directory.Log.LastIndex.Value > 0)
         {
@@ -53,6 +53,9 @@ internal sealed class ImportTarget : ILogStoreObserver
         {
             throw new StorageException($"Reading {path} back gave different data than what was written.");
         }
+
+        // Otherwise a first start with wrong settings would decide this, and the others would refuse the member.
+        FirstVoters.Settle(path, disk, [.. voters]);
     }
 
     // A new group has zxids of a later epoch, and with them terms above those of the old group: an old member that is

@@ -84,10 +84,8 @@ internal sealed class Survivor
     /// <exception cref="Replication.StorageException">It cannot be written, or does not read back.</exception>
     public void Write(string target)
     {
-        var disk = new NativeDisk();
         ImportTarget.Write(target, [Id], _machine);
-        DirectoryOwner.Settle(target, disk, Id, _ensemble);
-        FirstVoters.Settle(target, disk, [Id]);
+        DirectoryOwner.Settle(target, new NativeDisk(), Id, _ensemble);
     }
 
     private EnsembleConfig Alone(SavedState saved)

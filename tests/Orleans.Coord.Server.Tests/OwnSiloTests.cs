@@ -7,6 +7,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 using Orleans.Coord.Grains;
+using Orleans.Coord.Replication;
 using Orleans.Hosting;
 using Orleans.TestingHost;
 
@@ -64,6 +65,22 @@ public sealed class OwnSiloTests : IDisposable
         await Eventually.TrueAsync(() => !Listens(), "the port closes");
 
         bool Listens() => IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().Contains(port);
+    }
+
+    [Fact]
+    public async Task A_replica_that_stops_before_it_has_a_quorum_says_so()
+    {
+        string data = Path.Combine(_folder.FullName, "data");
+        await using InProcessTestCluster cluster = await StartAsync(1, options =>
+        {
+            options.DataDirectory = data;
+            options.Voters.Add(1);
+            options.Voters.Add(2);
+        });
+        CoordSilo silo = cluster.Silos[0].ServiceProvider.GetRequiredService<CoordSilo>();
+        Directory.Move(data, data + ".old");
+        await Assert.ThrowsAsync<CoordServerException>(() => silo.Serving.WaitAsync(Eventually.Patience));
+        Assert.IsType<StorageException>(await silo.Failure.WaitAsync(Eventually.Patience));
     }
 
     [Theory]

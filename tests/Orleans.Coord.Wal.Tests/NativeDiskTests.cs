@@ -83,7 +83,7 @@ public sealed class NativeDiskTests : IDisposable
         Directory.Move(directory, _folder["data.old"]);
         Directory.CreateDirectory(directory);
         using IDiskFile later = _disk.Create(Path.Combine(directory, "b"));
-        Action[] uses = [file.Sync, later.Sync, () => _disk.FreeBytes(directory)];
+        Action[] uses = [file.Sync, later.Sync, () => _disk.FreeBytes(directory + "/")];
         Assert.All(uses, static use => Assert.Contains(
             "was moved or replaced", Assert.Throws<DiskException>(use).Message, StringComparison.Ordinal));
     }

@@ -44,8 +44,8 @@ internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas
         {
             throw new ReplicaRefusedException(
                 $"The group of replica {sender} began with the voters {founders}, but that of replica {local.Id} with "
-                + $"{local.Founders}. Start all silos with the same Coord:Voters. Then give the silo that had the "
-                + "wrong list a new Coord:ReplicaId, because its data belong to another group.");
+                + $"{local.Founders}. Coord:Voters must keep the list that the group began with. If a silo had another "
+                + "list, start it under a new Coord:ReplicaId. It joins as an observer, and you can then promote it.");
         }
 
         (long run, long lastIndex) =

@@ -162,11 +162,7 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
             (long zxid, int znodes) = await silo.ServeAsync(_stop.Token);
             Serves(_logger, _settings.ReplicaId, znodes, zxid, silo.Gateway?.EndPoint);
             _serving.TrySetResult(silo.Gateway?.EndPoint);
-            Exception failure = await silo.Failure.WaitAsync(_stop.Token);
-            Failed(_logger, failure);
-            _failure.TrySetResult(failure);
-            // Clients move to other members at once, instead of waiting for answers that never come.
-            await (silo.Gateway?.StopAsync() ?? Task.CompletedTask);
+            await GiveUpAsync(silo, await silo.Failure.WaitAsync(_stop.Token));
         }
         catch (OperationCanceledException) when (_stop.IsCancellationRequested)
         {
@@ -174,9 +170,25 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
         }
         catch (StartupException e)
         {
-            CannotServe(_logger, e);
+            if (silo.Failure.IsCompleted)
+            {
+                await GiveUpAsync(silo, await silo.Failure);
+            }
+            else
+            {
+                CannotServe(_logger, e);
+            }
+
             _serving.TrySetException(new CoordServerException(e.Message, e));
         }
+    }
+
+    private Task GiveUpAsync(RunningSilo silo, Exception failure)
+    {
+        Failed(_logger, failure);
+        _failure.TrySetResult(failure);
+        // Clients move to other members at once, instead of waiting for answers that never come.
+        return silo.Gateway?.StopAsync() ?? Task.CompletedTask;
     }
 
     // Runs while other silos can still be called, so that a leader can name its successor and clients can move to other

@@ -101,7 +101,7 @@ public sealed class NativeDisk : IDisk
                 : Failure("statvfs", directory);
         }
 
-        _locked.GetValueOrDefault(directory)?.RequireSame("statvfs");
+        _locked.GetValueOrDefault(Path.TrimEndingDirectorySeparator(directory))?.RequireSame("statvfs");
         return (long)(words[1] * words[4]);
     }
 

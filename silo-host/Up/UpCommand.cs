@@ -58,7 +58,12 @@ internal static class UpCommand
     {
         IConfigurationRoot configuration = SettingsLoader.Load(parsed.GetValue(Config), Overrides(parsed));
         CoordSettings settings = SettingsLoader.Bind(configuration);
-        AnswerOnPollingThread();
+        // A turn may wait for the database. On a polling thread, it would keep the database's answer from being read.
+        if (!settings.IsInGrainStorage)
+        {
+            AnswerOnPollingThread();
+        }
+
         HeapPages.Enlarge();
         return parsed.GetValue(Nodes) is { } nodes
             ? await Ensemble.RunAsync(settings, nodes, ForEveryMember(parsed), [.. Sets(parsed)], cancelled)

@@ -791,6 +791,19 @@ def run_in_database(report, match, extra):
             """an Orleans client poses as a member, and sends nonsense to the replicas' grains"""
             return call_grains(database.setting().partition("=")[2], "Replicas", "Arguments", "Batches", "Keys")
 
+        def late_member(group):
+            """a new silo catches up on data that the busy leader must read from the database"""
+            writer = group.client()
+            for number in range(50):
+                writer.must(zkwire.create(f"/late-{number}", bytes(1_000_000)))
+            with servers.Server("coord", [*stored, "Coord:ReplicaId=5", "Coord:Voters=1,2,3"]).launched() as late:
+                readers = [group.client(number) for number in range(len(group.members))]
+                deadline = time.monotonic() + servers.START_DEADLINE
+                while f"ready {late.address}" not in late.log.read_text():
+                    assert late.running and time.monotonic() < deadline, late.log_tail()
+                    for reader in readers:
+                        reader.must(zkwire.exists("/"))
+
         def wrong_voters(_):
             """a silo that began as a group of its own is refused, however often it starts"""
             with servers.Server("coord", [*stored, "Coord:ReplicaId=4", "Coord:Voters=4"]) as stray:
@@ -802,7 +815,7 @@ def run_in_database(report, match, extra):
                     suite.eventually(lambda: "began with the voters 4" in stray.log.read_text(), "its refusal")
 
         run_group(report, match, Group(name, servers.silos(3, stored), long=False),
-                  [*attacks(), forged_messages, wrong_voters])
+                  [*attacks(), forged_messages, late_member, wrong_voters])
 
 
 def _titled(attack, group):

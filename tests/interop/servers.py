@@ -1,5 +1,6 @@
 """Starts and stops the server under test: our silo, or Debian's real ZooKeeper to prove the tests."""
 
+import contextlib
 import fcntl
 import os
 import random
@@ -192,6 +193,15 @@ class Server:
 
     def __exit__(self, *_):
         self.destroy()
+
+    @contextlib.contextmanager
+    def launched(self):
+        """Like `with server`, but does not wait until it serves."""
+        try:
+            self.launch()
+            yield self
+        finally:
+            self.destroy()
 
     @staticmethod
     def real_ensemble(roles, **settings):

@@ -193,6 +193,8 @@ public sealed partial class TcpPeerTransport : IPeerTransport, IAsyncDisposable
             try
             {
                 incoming.Accept(await listener.AcceptAsync(_stopping.Token), _stopping.Token);
+                // A flood of connections must not keep the thread that polls other sockets.
+                await Task.Yield();
             }
             catch (Exception) when (_stopping.IsCancellationRequested)
             {

@@ -7,6 +7,8 @@ namespace Orleans.Coord.Tcp;
 /// <summary>Mutual TLS on a connection between members.</summary>
 internal sealed class PeerTls(PeerCertificates certificates)
 {
+    private static readonly SemaphoreSlim _turns = HandshakePace.NewTurns();
+
     /// <summary>The dialling side.</summary>
     /// <exception cref="AuthenticationException">One side does not trust the other.</exception>
     public async Task<Stream> DialAsync(Stream inner, string host, CancellationToken cancellationToken)
@@ -30,7 +32,8 @@ internal sealed class PeerTls(PeerCertificates certificates)
     /// <exception cref="AuthenticationException">One side does not trust the other.</exception>
     public async Task<Stream> AcceptAsync(Socket socket, CancellationToken cancellationToken)
     {
-        var inner = new StrangerStream(socket);
+        var pace = new HandshakePace(_turns);
+        var inner = new StrangerStream(socket, pace);
         PeerCertificates.State now = certificates.Current;
         var stream = new SslStream(inner, leaveInnerStreamOpen: false);
         string? refusal = null;
@@ -42,7 +45,15 @@ internal sealed class PeerTls(PeerCertificates certificates)
             RemoteCertificateValidationCallback =
                 (_, certificate, _, _) => (refusal = now.Trust.Refuse(certificate)) is null,
         };
-        await ShakeHandsAsync(stream, stream.AuthenticateAsServerAsync(options, cancellationToken), () => refusal);
+        try
+        {
+            await ShakeHandsAsync(stream, stream.AuthenticateAsServerAsync(options, cancellationToken), () => refusal);
+        }
+        finally
+        {
+            pace.EndTurn();
+        }
+
         inner.IsTrusted = true;
         return stream;
     }
@@ -76,21 +87,31 @@ internal sealed class PeerTls(PeerCertificates certificates)
         }
     }
 
-    private sealed class StrangerStream(Socket socket) : NetworkStream(socket, ownsSocket: true)
+    private sealed class StrangerStream(Socket socket, HandshakePace pace) : NetworkStream(socket, ownsSocket: true)
     {
-        // The port has only a few strangers at a time, so they need not take turns.
-        private readonly HandshakePace _pace = new(turns: null);
-
         public bool IsTrusted { get; set; }
 
         public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
             IsTrusted ? base.ReadAsync(buffer, cancellationToken) : ReadHandshakeAsync(buffer, cancellationToken);
 
+        public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
+        {
+            ValueTask sent = base.WriteAsync(buffer, cancellationToken);
+            if (!sent.IsCompleted)
+            {
+                // A stranger that does not read must not keep its turn.
+                pace.EndTurn();
+            }
+
+            return sent;
+        }
+
         private async ValueTask<int> ReadHandshakeAsync(Memory<byte> buffer, CancellationToken cancellationToken)
         {
+            pace.EndTurn();
             int count = await base.ReadAsync(buffer, cancellationToken);
-            _pace.Count(count);
-            await _pace.BeginTurnAsync(cancellationToken);
+            pace.Count(count);
+            await pace.BeginTurnAsync(cancellationToken);
             return count;
         }
     }

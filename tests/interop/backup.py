@@ -253,6 +253,8 @@ def back_up_to(kind):
         settings = {"To": "s3://backups/coord", "S3Endpoint": address, "IntervalMs": 200, "SnapshotIntervalMs": 1000}
         with servers.Server("coord", [f"Coord:Backup:{name}={value}" for name, value in settings.items()]) as silo:
             client = zkwire.Client(silo.port)
+            # A store may take seconds for its first answer, and the backup begins only then.
+            suite.eventually(lambda: figure(silo, "coord_backup_zxid") > 0, "the backup to begin", DEADLINE)
             # More than one part has room for.
             for number in range(70):
                 client.must(zkwire.create(f"/{number}", os.urandom(1_000_000)))

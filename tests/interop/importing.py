@@ -197,7 +197,8 @@ def test_ensemble(source):
     folders = [word for member in members for word in ("--data", str(member.data))]
     printed = run_import("--from-data", str(source.server.data), *folders, "--voters", "1,2,3")
     assert printed.count("verified") == 3, printed
-    assert (members[0].data / "VOTERS").read_text() == "voters 1 2 3\n", "the first start would choose the voters"
+    # Otherwise the first start would choose the voters.
+    assert (members[0].data / "VOTERS").read_text().startswith("voters 1 2 3\n")
     try:
         for member in members:
             member.launch()

@@ -10,7 +10,7 @@ public sealed class OutputTests
         await using GatewayFixture gateway = await GatewayFixture.StartAsync();
         using TestClient client = await gateway.ConnectAsync();
         IClientConnection connection = Assert.Single(gateway.Frontend.Connections);
-        long before = gateway.Server.Counters.SocketWrites;
+        await CountedAsync(gateway, writes: 1);
         gateway.Frontend.Turn(() =>
         {
             for (int xid = 1; xid <= 500; xid++)
@@ -24,7 +24,7 @@ public sealed class OutputTests
             Assert.Equal(xid, Wire.Xid((await client.ReadFrameAsync())!));
         }
 
-        Assert.Equal(1, gateway.Server.Counters.SocketWrites - before);
+        await CountedAsync(gateway, writes: 2);
     }
 
     [Fact]
@@ -33,7 +33,7 @@ public sealed class OutputTests
         await using GatewayFixture gateway = await GatewayFixture.StartAsync();
         using TestClient client = await gateway.ConnectAsync();
         IClientConnection connection = Assert.Single(gateway.Frontend.Connections);
-        long before = gateway.Server.Counters.SocketWrites;
+        await CountedAsync(gateway, writes: 1);
         gateway.Frontend.Turn(connection.FlushAfterTurn);
         gateway.Frontend.Turn(() =>
         {
@@ -41,7 +41,7 @@ public sealed class OutputTests
             connection.FlushAfterTurn();
         });
 
-        Assert.Equal(before, gateway.Server.Counters.SocketWrites);
+        Assert.Equal(1, gateway.Server.Counters.SocketWrites);
     }
 
     [Fact]
@@ -115,5 +115,12 @@ public sealed class OutputTests
             connection.Output.WriteInt(100);
             connection.FlushAfterTurn();
         }));
+    }
+
+    // A write is counted after it is sent, so the client may read it first. The first write is the welcome.
+    private static async Task CountedAsync(GatewayFixture gateway, int writes)
+    {
+        await Eventually.TrueAsync(() => gateway.Server.Counters.SocketWrites >= writes, "the writes are counted");
+        Assert.Equal(writes, gateway.Server.Counters.SocketWrites);
     }
 }

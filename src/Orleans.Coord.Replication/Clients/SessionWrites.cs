@@ -174,7 +174,9 @@ internal sealed class SessionWrites(
                 && WriteShape.Measure(request.Op, body).Names > CoordLimits.MaxWriteNames))
         {
             core.Counters.RefusedCommands++;
-            session.Connection.Refused("its write is too large for the log, or names too many members or znodes");
+            session.Connection.Refused(
+                "its write is too large for the log, or names too many members or znodes (MaxCommandBytes, "
+                + "MaxWriteNames); it must send smaller writes");
             request.Kind = PendingKind.Local;
             request.Code = CoordErrorCode.BadArguments;
             session.NextWrite.Znodes = 0;

@@ -23,8 +23,8 @@ internal sealed record ChangeLimits
     public int MaxLooks { get; init; } = 8 * 1024;
 
     /// <summary>
-    /// What judging access control lists may cost in one call, in looks: about ten milliseconds. Each list counts once.
-    /// So it takes one write of hundreds of znodes with different lists, and long lists or many identities.
+    /// Looks that one call may spend on access control lists: about ten milliseconds. Each list counts once. So only a
+    /// write with hundreds of different lists can reach this.
     /// </summary>
     public int MaxJudgedLooks { get; init; } = 128 * 1024;
 

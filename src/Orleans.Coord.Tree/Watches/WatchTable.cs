@@ -433,7 +433,7 @@ public sealed class WatchTable
         return may;
     }
 
-    // A watcher chooses its identities, but not the list. Its addresses cost little, because they stay in the cache.
+    // A watcher pays mainly for its own identities. The list's addresses cost little, because they stay in the cache.
     private static int EventsOfJudging(Watcher watcher, AclList acl)
     {
         const int AddressesPerEvent = 200;

@@ -174,7 +174,12 @@ public static class WriteShape
         }
 
         reader.ReadString();
-        _ = op == OpCode.SetAcl ? default : reader.ReadBuffer();
+        if (op != OpCode.SetAcl)
+        {
+            // A create has its data before its list.
+            reader.ReadBuffer();
+        }
+
         return (long)NamesPerEntry * Math.Max(0, reader.ReadCount(AclRules.MinEntryBytes));
     }
 

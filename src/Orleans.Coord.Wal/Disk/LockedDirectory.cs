@@ -13,7 +13,7 @@ internal sealed class LockedDirectory(string path, NativeFile lockFile) : IDispo
     private readonly (ulong Device, ulong Inode)? _identity = IdentityOf(path);
     private volatile bool _isReleased;
 
-    /// <summary>Throws if the path now leads to another directory, or to none. Takes about a microsecond.</summary>
+    /// <summary>Throws if the path now leads to another directory, or to none.</summary>
     public void RequireSame(string operation)
     {
         if (!_isReleased && _identity is { } own && IdentityOf(path) is { } now && now != own)

@@ -178,6 +178,6 @@ internal struct NextWrite
     /// <summary>How many more writes belong to the short burst that the session sent when it was idle.</summary>
     public int BurstLeft;
 
-    /// <summary>Whether it has had to wait. A retry then skips the search for ephemerals, which it has passed.</summary>
+    /// <summary>Whether it has had to wait. A retry then does not search it for ephemerals again.</summary>
     public bool HasWaited;
 }

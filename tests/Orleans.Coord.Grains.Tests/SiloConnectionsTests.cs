@@ -5,30 +5,49 @@ using Orleans.Coord.Grains.Links;
 namespace Orleans.Coord.Grains.Tests;
 
 /// <summary>Links notice at once that a silo's process has ended.</summary>
-public sealed class SiloConnectionsTests
+public sealed class SiloConnectionsTests : IDisposable
 {
+    // A busy machine must not make a silo look alive.
+    private static readonly TimeSpan _long = TimeSpan.FromMinutes(1);
+
+    // Keeps the port from other tests, without listening on it.
+    private readonly Socket _reservation = Bind(new IPEndPoint(IPAddress.Loopback, 0));
+
+    private IPEndPoint Silo => (IPEndPoint)_reservation.LocalEndPoint!;
+
+    public void Dispose() => _reservation.Dispose();
+
     [Fact]
-    public async Task A_silo_is_gone_when_its_port_refuses_connections()
+    public async Task A_silo_is_gone_when_its_port_refuses_connections() =>
+        Assert.True(await SiloConnections.IsGoneAsync(Silo, _long));
+
+    [Fact]
+    public async Task A_silo_that_keeps_the_connection_is_not_gone()
     {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        var silo = (IPEndPoint)listener.LocalEndpoint;
-        Assert.False(await SiloConnections.IsGoneAsync(silo));
-        listener.Stop();
-        Assert.True(await SiloConnections.IsGoneAsync(silo));
+        using Socket listener = Bind(Silo);
+        listener.Listen();
+        Assert.False(await SiloConnections.IsGoneAsync(Silo, TimeSpan.FromMilliseconds(200)));
     }
 
     [Fact]
     public async Task A_silo_whose_port_is_still_open_while_it_ends_is_gone_too()
     {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        Task<bool> asked = SiloConnections.IsGoneAsync((IPEndPoint)listener.LocalEndpoint);
-        using (await listener.AcceptSocketAsync())
+        using Socket listener = Bind(Silo);
+        listener.Listen();
+        Task<bool> asked = SiloConnections.IsGoneAsync(Silo, _long);
+        using (await listener.AcceptAsync())
         {
-            listener.Stop();
+            listener.Close();
         }
 
         Assert.True(await asked);
+    }
+
+    private static Socket Bind(IPEndPoint address)
+    {
+        var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+        socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReuseAddress, true);
+        socket.Bind(address);
+        return socket;
     }
 }

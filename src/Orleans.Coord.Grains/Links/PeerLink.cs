@@ -108,7 +108,7 @@ internal sealed class PeerLink(
             return;
         }
 
-        if (silos.EndpointOf(peer) is { } silo && await SiloConnections.IsGoneAsync(silo))
+        if (silos.EndpointOf(peer) is { } silo && await SiloConnections.IsGoneAsync(silo, TimeSpan.FromSeconds(1)))
         {
             Interlocked.Exchange(ref _gone, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
             Down(SiloGone());

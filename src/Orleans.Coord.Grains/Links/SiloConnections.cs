@@ -12,7 +12,6 @@ namespace Orleans.Coord.Grains.Links;
 internal sealed class SiloConnections
 {
     private const int MaxAttempts = 5;
-    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(1);
 
     /// <summary>A connection with another silo has closed. Raised on any thread.</summary>
     public event Action? Closed;
@@ -25,18 +24,20 @@ internal sealed class SiloConnections
     }
 
     /// <summary>Whether nothing listens at a silo's address any more.</summary>
-    public static async Task<bool> IsGoneAsync(IPEndPoint silo)
+    /// <param name="silo">The address.</param>
+    /// <param name="patience">The silo counts as alive if it neither refuses nor closes within this time.</param>
+    public static async Task<bool> IsGoneAsync(IPEndPoint silo, TimeSpan patience)
     {
         // The port of a process that is ending may still accept a connection, which then breaks. A live silo keeps it
         // open for longer.
         for (int attempt = 0; attempt < MaxAttempts; attempt++)
         {
             using var socket = new Socket(silo.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-            using var patience = new CancellationTokenSource(_patience);
+            using var timeout = new CancellationTokenSource(patience);
             try
             {
-                await socket.ConnectAsync(silo, patience.Token);
-                await socket.ReceiveAsync(new byte[1], patience.Token);
+                await socket.ConnectAsync(silo, timeout.Token);
+                await socket.ReceiveAsync(new byte[1], timeout.Token);
             }
             catch (OperationCanceledException)
             {

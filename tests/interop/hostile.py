@@ -253,6 +253,16 @@ def is_closed(connection):
         return False
 
 
+def queued_for(client, port):
+    """The bytes that the kernel keeps on the server's side of a client's connection."""
+    ports = (port, client.socket.getsockname()[1])
+    for table in Path("/proc/net").glob("tcp*"):
+        for _, local, remote, _, queues, *_ in map(str.split, table.read_text().splitlines()[1:]):
+            if (int(local[-4:], 16), int(remote[-4:], 16)) == ports:
+                return int(queues.split(":")[0], 16)
+    return 0
+
+
 # The attacks.
 
 def attack_huge_reply(group):
@@ -455,13 +465,15 @@ def attack_not_reading(group):
     time.sleep(3)
     after = group.resident_mib()
     assert after < before + 300, f"{before} MiB before, {after} MiB after"
+    queued = max(queued_for(hog, group.port(number)) for number, hog in enumerate(hogs))
+    assert queued < 1 << 20, f"the kernel keeps {queued} bytes for one of them"
     # Who reads late gets everything, in order, unless it was let go.
     with contextlib.suppress(zkwire.Disconnected, ConnectionError):
         for _ in range(500):
             assert len(hogs[0].receive_reply().body) > 1_000_000
     for hog in hogs:
         hog.abort()
-    return f"{before} MiB before, {after} MiB with 30 of them"
+    return f"{before} MiB before, {after} MiB with 30 of them, {queued >> 10} KiB in the kernel for each"
 
 
 def attack_kept_results(group):

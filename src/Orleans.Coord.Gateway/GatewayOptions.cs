@@ -80,7 +80,10 @@ public sealed record GatewayOptions
     /// <summary>The lowest value for <see cref="LargeRequestBytes"/>. Such requests travel alone.</summary>
     public const int MinLargeRequestBytes = 64 * 1024;
 
-    /// <summary>While this many bytes of replies to a connection are unsent, nothing more is read from it.</summary>
+    /// <summary>
+    /// While this many bytes of replies to a connection are unsent, nothing more is read from it. From half of them
+    /// on, the requests that were read already wait.
+    /// </summary>
     public int UnsentBytesToPause { get; init; } = 1024 * 1024;
 
     /// <summary>A client that leaves this many bytes of replies and events unread is disconnected.</summary>

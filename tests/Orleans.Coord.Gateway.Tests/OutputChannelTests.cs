@@ -104,6 +104,18 @@ public sealed class OutputChannelTests : IDisposable
     }
 
     [Fact]
+    public void Replies_stop_before_the_gate_closes()
+    {
+        Write(Pause / 2, 1);
+        _channel.EndTurn(last: false);
+        Assert.False(_channel.IsFull);
+        Write(1, 1);
+        _channel.EndTurn(last: false);
+        Assert.True(_channel.IsFull);
+        Assert.True(_gate.WaitAsync().AsTask().IsCompleted);
+    }
+
+    [Fact]
     public async Task Whoever_saw_it_full_hears_that_it_is_drained()
     {
         Write(8_000_000, 1);

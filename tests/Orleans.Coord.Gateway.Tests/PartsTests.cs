@@ -60,6 +60,15 @@ public sealed class PartsTests
     }
 
     [Fact]
+    public void The_large_buffers_of_a_hundred_clients_are_all_used_again()
+    {
+        var buffers = new LargeBuffers();
+        byte[][] held = [.. Enumerable.Range(0, 100).Select(_ => buffers.Rent(100_000))];
+        Array.ForEach(held, buffer => buffers.Return(buffer));
+        Assert.All(held.Reverse(), buffer => Assert.Same(buffer, buffers.Rent(100_000)));
+    }
+
+    [Fact]
     public async Task All_outputs_of_a_turn_are_sent_however_many_there_are()
     {
         const int Many = 1_000;

@@ -61,6 +61,43 @@ public sealed class FairnessTests
         Assert.Equal(CoordErrorCode.Ok, hog.Next().Code);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_client_whose_replies_have_filled_its_output_gets_no_more_until_it_reads(bool writesBetween)
+    {
+        const int Size = 100_000;
+        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 200_000, HeavyWriteZnodes = 20 });
+        TestClient slow = silo.Join();
+        slow.AddCreate("/large", new string('x', Size));
+        slow.Send();
+        silo.AutoSync = false;
+        for (int i = 0; i < 4; i++)
+        {
+            if (writesBetween)
+            {
+                slow.AddSet("/", "data");
+            }
+
+            slow.AddGet("/large");
+        }
+
+        slow.Send();
+        int before = slow.Output.Length;
+
+        // A connection counts the replies of a turn only when that turn ends.
+        slow.IsOutputFull = true;
+        silo.Sync();
+
+        // The read behind a write that is already under way is still answered.
+        Assert.Equal(writesBetween ? 1 : 0, (slow.Output.Length - before) / Size);
+        slow.IsOutputFull = false;
+        silo.Turn(replica => replica.Drained(slow));
+        silo.Sync();
+        Assert.Equal((0, null), (slow.Unreleased, slow.Closed));
+        Assert.True(slow.Output.Length > 4 * Size);
+    }
+
     [Fact]
     public void A_client_that_asks_for_little_does_not_wait_in_the_line_of_a_crowd()
     {

@@ -18,6 +18,8 @@ internal sealed class TestClient(ITurns silo) : IClientConnection
 
     public object? Attachment { get; set; }
 
+    public bool IsOutputFull { get; set; }
+
     /// <summary>Why the replica closed the connection, or null.</summary>
     public string? Closed { get; private set; }
 

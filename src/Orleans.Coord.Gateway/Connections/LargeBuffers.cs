@@ -11,7 +11,7 @@ namespace Orleans.Coord.Gateway;
 public sealed class LargeBuffers : ArrayPool<byte>
 {
     private const int LeastBits = 16;
-    private const int MostOfSize = 16;
+    private const int MostOfSize = 256;
 
     private readonly Lock _lock = new();
     private readonly Stack<WeakReference<byte[]>>[] _spare =

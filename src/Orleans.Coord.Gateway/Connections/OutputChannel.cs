@@ -44,7 +44,7 @@ internal sealed class OutputChannel(
         }
     }
 
-    private bool MustWait => _full || (_unsent > 0 && shared.IsHigh);
+    private bool MustWait => _unsent > (shared.IsHigh ? 0 : unsentBytesToPause / 2);
 
     /// <summary>Where the turn writes.</summary>
     public JuteWriter Turn => _turn ??= pools.RentWriter();

@@ -73,6 +73,18 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
         return true;
     }
 
+    /// <summary>Pauses a session if the replies of earlier turns fill its output. Returns whether they do.</summary>
+    public bool WaitsForClient(ClientSession session)
+    {
+        bool isFull = session.Connection.IsOutputFull;
+        if (isFull)
+        {
+            Pause(session);
+        }
+
+        return isFull;
+    }
+
     /// <summary>A session goes on in a later turn, or when its client has read its output.</summary>
     public void Pause(ClientSession session)
     {

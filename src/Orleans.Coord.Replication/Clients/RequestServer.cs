@@ -212,8 +212,11 @@ internal sealed class RequestServer(
     /// <summary>Continues with what a session had to postpone while it was stalled.</summary>
     public void ContinueWithBacklog(ClientSession session)
     {
-        budget.BeginSlice(session);
-        ServeBacklog(session);
+        if (session.State == SessionState.Live && !_paused.WaitsForClient(session))
+        {
+            budget.BeginSlice(session);
+            ServeBacklog(session);
+        }
     }
 
     private void Continue(ClientSession session)
@@ -225,7 +228,7 @@ internal sealed class RequestServer(
     private void ServeReady(ClientSession session)
     {
         session.Pause = SessionPause.None;
-        if (session.State == SessionState.Live)
+        if (session.State == SessionState.Live && !_paused.WaitsForClient(session))
         {
             Continue(session);
             ServeBacklog(session);

@@ -77,6 +77,32 @@ public sealed class FairShareTests
         Assert.InRange(replies[^1].Zxid - replies[0].Zxid, 1, 4);
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void A_heavy_write_does_not_wait_behind_a_client_that_has_stopped_reading(int moreTurns)
+    {
+        var silo = new TestSilo();
+        (TestClient first, TestClient deaf, TestClient last) = (silo.Join(), silo.Join(), silo.Join());
+        silo.AutoSync = false;
+        Array.ForEach([first, deaf, last], client => SendChecks(client, Heavy));
+
+        // Waiting sessions try again in an order that changes from turn to turn.
+        for (int i = 0; i < moreTurns; i++)
+        {
+            silo.RawTurn(static _ => { });
+        }
+
+        long token = silo.Store.Sync();
+        silo.RawTurn(replica =>
+        {
+            deaf.IsOutputFull = true;
+            replica.Persisted(token);
+        });
+        silo.Sync();
+        Assert.Equal((true, false, true), (first.HasFrame, deaf.HasFrame, last.HasFrame));
+    }
+
     [Fact]
     public void A_write_in_parts_passes_a_heavy_one_that_has_to_wait()
     {

@@ -466,7 +466,7 @@ def attack_not_reading(group):
     after = group.resident_mib()
     assert after < before + 300, f"{before} MiB before, {after} MiB after"
     queued = max(queued_for(hog, group.port(number)) for number, hog in enumerate(hogs))
-    assert queued < 1 << 20, f"the kernel keeps {queued} bytes for one of them"
+    assert 0 < queued < 1 << 20, f"the kernel keeps {queued} bytes for one of them"
     # Who reads late gets everything, in order, unless it was let go.
     with contextlib.suppress(zkwire.Disconnected, ConnectionError):
         for _ in range(500):

@@ -7,11 +7,6 @@ namespace Orleans.Coord.Gateway;
 /// <summary>Takes accepted sockets, and serves each until it ends.</summary>
 internal sealed class ClientConnectionHandler(GatewayContext gateway)
 {
-    // TCP_NOTSENT_LOWAT on Linux.
-    private const int UnsentLimitOption = 25;
-
-    private static readonly byte[] _unsentLimit = BitConverter.GetBytes(128 << 10);
-
     /// <summary>Serves a client until either side ends the connection, and closes the socket.</summary>
     /// <param name="socket">Its connection.</param>
     /// <param name="tls">Whether it came to the port for TLS.</param>
@@ -36,7 +31,6 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway)
             // Frees the accept loop, whatever the client's first bytes are.
             await Task.Yield();
             socket.NoDelay = true;
-            LimitUnsentBytes(socket);
             using ClientWire? wire = await OpenWireAsync(socket, client, tls, stopping);
             if (wire is not null)
             {
@@ -54,23 +48,6 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway)
         {
             gateway.Connections.Leave(admission);
             Close(socket);
-        }
-    }
-
-    // Linux would take megabytes for each slow client. No limit of ours counts them, and other clients wait while the
-    // kernel provides the memory. Bytes that are on their way do not count, so a distant client stays as fast.
-    private static void LimitUnsentBytes(Socket socket)
-    {
-        try
-        {
-            if (OperatingSystem.IsLinux())
-            {
-                socket.SetRawSocketOption((int)SocketOptionLevel.Tcp, UnsentLimitOption, _unsentLimit);
-            }
-        }
-        catch (SocketException)
-        {
-            // Some sandboxes do not know this option.
         }
     }
 

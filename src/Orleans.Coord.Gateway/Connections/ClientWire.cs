@@ -3,10 +3,18 @@ using System.Net.Sockets;
 namespace Orleans.Coord.Gateway;
 
 /// <summary>What a connection reads from and writes to: a plain socket, or TLS on one.</summary>
-internal abstract class ClientWire : IDisposable
+internal abstract class ClientWire(Socket socket) : IDisposable
 {
+    // TCP_NOTSENT_LOWAT on Linux.
+    private const int UnsentLimitOption = 25;
+
+    private static readonly byte[] _unsentLimit = BitConverter.GetBytes(128 << 10);
+
     /// <summary>What the connection proves about the client.</summary>
     public virtual IReadOnlyList<(string Scheme, string Id)> Identities => [];
+
+    /// <summary>The client's connection.</summary>
+    protected Socket Socket => socket;
 
     /// <summary>Waits for bytes from the client. It fails as <see cref="SendAsync"/> does.</summary>
     /// <returns>How many have come; 0 if the client has closed its half.</returns>
@@ -25,7 +33,27 @@ internal abstract class ClientWire : IDisposable
     public abstract void EndSending();
 
     /// <summary>Ends the connection at once.</summary>
-    public abstract void Abort();
+    public void Abort() => socket.Close(timeout: 0);
+
+    /// <summary>
+    /// Lets the kernel keep only a few unsent bytes. Linux would take megabytes for each slow client. No limit of ours
+    /// counts them, and other clients wait while the kernel provides the memory. Bytes that are on their way do not
+    /// count, so a distant client stays as fast.
+    /// </summary>
+    public void LimitUnsentBytes()
+    {
+        try
+        {
+            if (OperatingSystem.IsLinux())
+            {
+                socket.SetRawSocketOption((int)SocketOptionLevel.Tcp, UnsentLimitOption, _unsentLimit);
+            }
+        }
+        catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
+        {
+            // Some sandboxes do not know this option. Or the connection is over already.
+        }
+    }
 
     /// <inheritdoc/>
     public abstract void Dispose();
@@ -37,34 +65,26 @@ internal abstract class ClientWire : IDisposable
 /// </summary>
 internal sealed class SocketWire : ClientWire
 {
-    private readonly Socket _socket;
-
     public SocketWire(Socket socket)
-    {
-        _socket = socket;
-        socket.Blocking = false;
-    }
+        : base(socket) => socket.Blocking = false;
 
     /// <inheritdoc/>
-    public override ValueTask<int> ReceiveAsync(Memory<byte> room) => _socket.ReceiveAsync(room, SocketFlags.None);
+    public override ValueTask<int> ReceiveAsync(Memory<byte> room) => Socket.ReceiveAsync(room, SocketFlags.None);
 
     /// <summary>Takes the bytes that have arrived, without waiting. Returns their number, which may be 0.</summary>
     /// <exception cref="SocketException">The connection is broken.</exception>
     public int ReceiveArrived(Span<byte> room) =>
-        Checked(_socket.Receive(room, SocketFlags.None, out SocketError error), error);
+        Checked(Socket.Receive(room, SocketFlags.None, out SocketError error), error);
 
     /// <inheritdoc/>
     public override ValueTask SendAsync(ReadOnlyMemory<byte> bytes)
     {
-        int sent = Checked(_socket.Send(bytes.Span, SocketFlags.None, out SocketError error), error);
+        int sent = Checked(Socket.Send(bytes.Span, SocketFlags.None, out SocketError error), error);
         return sent == bytes.Length ? ValueTask.CompletedTask : SendRestAsync(bytes[sent..]);
     }
 
     /// <inheritdoc/>
-    public override void EndSending() => _socket.Shutdown(SocketShutdown.Send);
-
-    /// <inheritdoc/>
-    public override void Abort() => _socket.Close(timeout: 0);
+    public override void EndSending() => Socket.Shutdown(SocketShutdown.Send);
 
     /// <inheritdoc/>
     public override void Dispose()
@@ -77,5 +97,5 @@ internal sealed class SocketWire : ClientWire
 
     // On a stream socket, a send completes with everything or with an error.
     private async ValueTask SendRestAsync(ReadOnlyMemory<byte> rest) =>
-        Invariant.Check(await _socket.SendAsync(rest, SocketFlags.None) == rest.Length);
+        Invariant.Check(await Socket.SendAsync(rest, SocketFlags.None) == rest.Length);
 }

@@ -7,7 +7,7 @@ namespace Orleans.Coord.Gateway;
 /// <summary>TLS on a client's socket.</summary>
 internal sealed class TlsWire(
     Socket socket, TransportStream transport, SslStream stream, IReadOnlyList<(string Scheme, string Id)> identities)
-    : ClientWire
+    : ClientWire(socket)
 {
     /// <summary>What is spoken over TLS, as a stream.</summary>
     public SslStream Stream => stream;
@@ -40,9 +40,6 @@ internal sealed class TlsWire(
     public override void EndSending() => transport.BetweenReads(() => _ = EndSendingAsync());
 
     /// <inheritdoc/>
-    public override void Abort() => socket.Close(timeout: 0);
-
-    /// <inheritdoc/>
     public override void Dispose() => stream.Dispose();
 
     private async Task EndSendingAsync()
@@ -50,7 +47,7 @@ internal sealed class TlsWire(
         try
         {
             await stream.ShutdownAsync();
-            socket.Shutdown(SocketShutdown.Send);
+            Socket.Shutdown(SocketShutdown.Send);
         }
         catch (Exception exception) when (exception is IOException or SocketException or ObjectDisposedException
             or InvalidOperationException)

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Clients and recipes that others wrote, under load, while the server is killed: Curator, node-zookeeper-client."""
 
+import contextlib
 import glob
 import os
 import shutil
@@ -23,6 +24,28 @@ NODE_CLIENT = "node-zookeeper-client@1.1.3"
 DEADLINE = 120
 
 
+@contextlib.contextmanager
+def clients_return(ports):
+    """Waits after a kill until all clients work again.
+
+    Curator 5.4 cannot take a second loss while it repeats a protected create. It returns null as the path then, because
+    its nested retry loops share one flag for success.
+    """
+    def connected():
+        count = 0
+        for port in ports:
+            with contextlib.suppress(OSError):
+                count += servers.four_letter_word(port, "cons").count("sid=")
+        return count
+
+    before = connected()
+    assert before > 0, "no client is connected"
+    yield
+    time.sleep(0.5)
+    suite.eventually(lambda: connected() >= before, "the clients to return")
+    time.sleep(1)
+
+
 class One:
     """One silo, killed and started again."""
 
@@ -39,9 +62,9 @@ class One:
 
     def disturb(self):
         for _ in range(2):
-            self._server.kill()
-            self._server.start()
-            time.sleep(1)
+            with clients_return([self._server.port]):
+                self._server.kill()
+                self._server.start()
 
 
 class Three:
@@ -60,8 +83,8 @@ class Three:
 
     def disturb(self):
         for _ in range(3):
-            self._members.signal(self._members.leader(), signal.SIGKILL)
-            time.sleep(1)
+            with clients_return(self._members.ports):
+                self._members.signal(self._members.leader(), signal.SIGKILL)
         self._members.wait(self._members.all_serve, "all members to come back")
 
 

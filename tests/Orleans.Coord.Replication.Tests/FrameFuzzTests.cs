@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Replication.Tests;
 
@@ -40,6 +41,40 @@ public sealed class FrameFuzzTests
 
         silo.Turn(replica => replica.Disconnected(client));
         Assert.Equal(0, client.Unreleased);
+        Assert.Equal(0, silo.Replica.Counters.Faults);
+        neighbour.AddGet("/");
+        neighbour.Send();
+        Assert.Equal(CoordErrorCode.Ok, neighbour.Next().Code);
+    }
+
+    [Fact]
+    public void Damaged_connect_requests_harm_no_other_session()
+    {
+        const int Rounds = 3_000;
+        var random = new SplitMix64(74);
+        var silo = new TestSilo();
+        TestClient neighbour = silo.Join();
+        TestClient own = silo.Join();
+        int welcomed = 0;
+        for (int i = 0; i < Rounds; i++)
+        {
+            var body = new JuteWriter();
+            body.WriteInt(0);
+            body.WriteLong(0);
+            body.WriteInt(10_000);
+            body.WriteLong(i % 2 == 0 ? 0 : own.SessionId);
+            body.WriteBuffer(own.Password);
+            body.WriteBool(false);
+            if (ConnectRequest.TryRead(Corpus.Damage(random, body.Written.ToArray())) is { } request)
+            {
+                var client = new TestClient(silo);
+                silo.Turn(replica => replica.Connect(client, request));
+                welcomed += client.HasFrame && request.HasReadOnlyByte && client.Welcomed() ? 1 : 0;
+                silo.Turn(replica => replica.Disconnected(client));
+            }
+        }
+
+        Assert.InRange(welcomed, Rounds / 10, Rounds * 9 / 10);
         Assert.Equal(0, silo.Replica.Counters.Faults);
         neighbour.AddGet("/");
         neighbour.Send();

@@ -1,3 +1,4 @@
+using System.Text;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Simulation;
 
@@ -50,6 +51,40 @@ public sealed class CorpusTests
         }
 
         Assert.InRange(refused, Rounds / 10, Rounds * 9 / 10);
+    }
+
+    [Theory]
+    [InlineData(FileNames.Peers, "2 00000000000000a2\n3 ffffffffffffffff\n")]
+    [InlineData(FileNames.Shown, "2 7 00000000000000b2 900\n3 1 0000000000000000 0\n")]
+    [InlineData(FileNames.Member, "member 1\nensemble coord\n")]
+    [InlineData(FileNames.Voters, "voters 1 2 255\n")]
+    public void A_damaged_text_file_can_be_used_or_is_refused_with_a_sentence(string name, string healthy)
+    {
+        const int Rounds = 2_000;
+        var random = new SplitMix64(3);
+        Assert.True(IsUsable(healthy));
+        int usable = Enumerable.Range(0, Rounds).Count(
+            _ => IsUsable(Encoding.ASCII.GetString(Corpus.Damage(random, Encoding.ASCII.GetBytes(healthy)))));
+        Assert.InRange(usable, 1, Rounds - 1);
+
+        bool IsUsable(string text)
+        {
+            SimDisk disk = Fill([]).Disk;
+            TextFile.Write(disk, Rig.Folder, FileNames.Peers, "2 00000000000000a2\n");
+            TextFile.Write(disk, Rig.Folder, name, text);
+            try
+            {
+                new PeerRegistry(Rig.Folder, disk).Judge(new ReplicaId(2), new PeerIdentity(0xa2, 8, 1, 900));
+                DirectoryOwner.Settle(Rig.Folder, disk, new ReplicaId(1), "coord");
+                FirstVoters.Settle(Rig.Folder, disk, []);
+                return true;
+            }
+            catch (StorageException e)
+            {
+                Assert.Contains(Rig.Folder, e.Message, StringComparison.Ordinal);
+                return false;
+            }
+        }
     }
 
     [Fact]

@@ -84,7 +84,14 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
     {
         try
         {
-            _strangers.Add(connection, connection.RemoteEndPoint, Interlocked.Increment(ref _count) > most)?.Abort();
+            bool isFull = Interlocked.Increment(ref _count) > most;
+            if (_strangers.Add(connection, connection.RemoteEndPoint, isFull) is { } evicted)
+            {
+                string limit = isFull ? "the process's limit of open files" : "MaxOrleansStrangers";
+                replicas.Refusals.Add($"it has not identified itself, and others want to connect ({limit})");
+                evicted.Abort();
+            }
+
             await next(connection);
         }
         finally
@@ -143,6 +150,7 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
         connection.Features.Get<HandshakeReader>()?.EndHandshake();
         PipeReader input = connection.Transport.Input;
         using var patience = new CancellationTokenSource(_patience);
+        bool isTooLong = false;
         try
         {
             for (bool mayGreet = true; mayGreet;)
@@ -154,13 +162,20 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
                     return _strangers.Remove(connection);
                 }
 
-                mayGreet = !read.IsCompleted && read.Buffer.Length < MaxGreetingBytes;
+                isTooLong = read.Buffer.Length >= MaxGreetingBytes;
+                mayGreet = !read.IsCompleted && !isTooLong;
                 input.AdvanceTo(read.Buffer.Start, read.Buffer.End);
             }
         }
         catch (Exception e) when (e is OperationCanceledException or IOException)
         {
             // It is too slow, or gone.
+        }
+
+        // A probe that only connects and closes is no news.
+        if (isTooLong || patience.IsCancellationRequested)
+        {
+            replicas.Refusals.Add("it did not send Orleans' greeting");
         }
 
         connection.Abort();

@@ -25,7 +25,8 @@ public sealed partial class GrainRefusals
     public void Add() => Interlocked.Increment(ref _count);
 
     /// <summary>Counts one, and logs why.</summary>
-    internal void Add(string reason)
+    /// <param name="reason">Completes the line "Refused an Orleans client: …".</param>
+    public void Add(string reason)
     {
         Add();
         Log(reason);

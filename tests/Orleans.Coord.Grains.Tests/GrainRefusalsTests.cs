@@ -40,6 +40,25 @@ public sealed class GrainRefusalsTests : ILogger
         Assert.Equal(logged, _lines.SingleOrDefault(static line => line.Text.Contains("a good reason")).Event);
     }
 
+    [Fact]
+    public void A_session_with_too_much_unread_output_is_logged_and_counted_once()
+    {
+        var replica = new LocalReplica(
+            new ReplicaId(1), DispatchProxy.Create<ICoordFrontend, Idle>(), null!, static (_, _) => true);
+        var refusals = new GrainRefusals { Logger = this };
+        var unread = new OutputLog(new(0), () => { });
+        unread.TryAdd(new byte[CoordLimits.MaxGrainOutputBytes]);
+        var connection = new ReplicaConnection(replica, unread, refusals);
+        for (int turn = 0; turn < 2; turn++)
+        {
+            connection.Output.WriteInt(0);
+            connection.EndTurn();
+        }
+
+        Assert.Equal((true, 1), (connection.IsClosed, refusals.Count));
+        Assert.Contains("MaxGrainOutputBytes", Assert.Single(_lines).Text, StringComparison.Ordinal);
+    }
+
     IDisposable? ILogger.BeginScope<TState>(TState state) => null;
 
     bool ILogger.IsEnabled(LogLevel logLevel) => true;

@@ -926,6 +926,9 @@ def test_few_descriptors_of_orleans():
         for _ in range(24):
             client.must(zkwire.put("/written", bytes(900_000)))
         zkwire.Client(server.port).close()
+        for reason in ("has not identified itself", "Orleans' greeting"):
+            suite.eventually(lambda: reason in server.log.read_text(), f"the log to say {reason}")
+        assert Group("one", [server], long=False).figure("coord_refused_grain_calls") > 0
         for connection in silent:
             connection.close()
         client.close()

@@ -78,7 +78,7 @@ internal sealed class ReplicaConnection(
     /// <summary>Tells the replica that the client is gone.</summary>
     public void Disconnect() => OffGrain.Run(() => replica.Frontend.Disconnected(this));
 
-    /// <summary>Ends the connection, because its client takes too much memory.</summary>
+    /// <summary>Ends the connection at once.</summary>
     public void Abort()
     {
         Volatile.Write(ref _closed, true);
@@ -125,6 +125,11 @@ internal sealed class ReplicaConnection(
         _turn.Clear(KeptBufferBytes);
         if (!kept)
         {
+            if (!IsClosed)
+            {
+                refusals.Add("its session has too much unread output (MaxGrainOutputBytes)");
+            }
+
             Abort();
         }
 

@@ -142,7 +142,7 @@ internal sealed partial class SessionGrain : IGrainBase, ISessionGrain, ICounted
 
     public Task OnDeactivateAsync(DeactivationReason reason, CancellationToken token)
     {
-        _connection.Disconnect();
+        _connection.Abort();
         _output.Drop();
         return Task.CompletedTask;
     }

@@ -101,6 +101,9 @@ public sealed record GatewayOptions
     /// <summary>How long a closing connection may take to read its last replies and to close its own end.</summary>
     public TimeSpan CloseTimeout { get; init; } = TimeSpan.FromSeconds(2);
 
+    /// <summary>How long the kernel may take after that to send what it still has.</summary>
+    internal TimeSpan DrainTimeout { get; init; } = TimeSpan.FromSeconds(30);
+
     /// <summary>
     /// The most lines per second about closed connections. The rest is only counted, so nobody can flood the log.
     /// A quarter of them is kept for reasons that are new in that second.

@@ -74,7 +74,7 @@ public sealed class GatewayServer : IAsyncDisposable
         {
             var commands = new AdminCommands(reports);
             var access = new AdminAccess(authority, options.AdminHosts, options.AdminLogin);
-            var wire = new AdminWire(options, _context.Log, why => GatewayLog.OldCertificates(_logger, why));
+            var wire = new AdminWire(options, _context.Log, counters, why => GatewayLog.OldCertificates(_logger, why));
             AdminSnapshots? files = snapshots is null ? null : new(
                 snapshots, access, options.AdminSnapshotInterval, counters.Snapshots);
             Dashboard? dashboard = options.Dashboard && tree is not null

@@ -56,11 +56,40 @@ public sealed class AdminTests
 
             using var http = new HttpClient { BaseAddress = AddressOf(gateway) };
             Assert.Equal("ok\n", await http.GetStringAsync(new Uri("/livez", UriKind.Relative)));
+            await Eventually.TrueAsync(() => gateway.Log.Has(117, "MaxAdminConnections"), "the log names the limit");
+            Assert.NotEqual(0, gateway.Server.Counters.ConnectionsOverLimit);
         }
         finally
         {
             silent.ForEach(one => one.Dispose());
         }
+    }
+
+    [Fact]
+    public async Task A_caller_that_never_reads_its_last_answers_leaves_nothing_in_the_kernel()
+    {
+        await using GatewayFixture gateway = await GatewayFixture.StartAsync(
+            new GatewayOptions
+            {
+                AdminEndPoint = new IPEndPoint(IPAddress.Loopback, 0),
+                DrainTimeout = TimeSpan.FromMilliseconds(50),
+            },
+            new FakeReport());
+        const string Request = "GET /commands HTTP/1.1\r\nHost: localhost\r\n";
+        string requests = string.Concat(Enumerable.Repeat(Request + "\r\n", 20))
+            + Request + "Connection: close\r\n\r\n";
+
+        // On a busy machine, the answers may reach the kernel only after the server has looked for them.
+        for (int attempt = 0; attempt < 100 && !IsCutOff(); attempt++)
+        {
+            using TestClient caller = await TestClient.OpenAsync(gateway.Server.AdminEndPoint!, 2048);
+            await caller.SendAsync(requests);
+            await Task.Delay(500);
+        }
+
+        Assert.True(IsCutOff());
+
+        bool IsCutOff() => gateway.Log.Has(117, "last answers");
     }
 
     [Fact]

@@ -6,6 +6,10 @@ namespace Orleans.Coord.Gateway.Tests;
 public sealed class CloseTests
 {
     private const int ClosedEvent = 112;
+    private const int OverLimitEvent = 117;
+
+    // The silo's kernel takes all of this at once, but the client's does not.
+    private const int UnreadBytes = 30_000;
 
     [Theory]
     [InlineData(0)]
@@ -93,6 +97,27 @@ public sealed class CloseTests
     }
 
     [Fact]
+    public async Task A_client_that_closes_its_half_and_never_reads_leaves_nothing_in_the_kernel()
+    {
+        await using GatewayFixture gateway = await GatewayFixture.StartAsync(
+            new GatewayOptions { DrainTimeout = TimeSpan.FromMilliseconds(50) });
+        using TestClient client = await LeaveUnreadAsync(gateway);
+        await Eventually.TrueAsync(() => gateway.Log.Has(OverLimitEvent, "its last replies"), "it is cut off");
+        Assert.Equal(1, gateway.Server.Counters.ConnectionsUnread);
+    }
+
+    [Fact]
+    public async Task A_connection_keeps_its_place_until_the_kernel_has_sent_the_rest()
+    {
+        await using GatewayFixture gateway = await GatewayFixture.StartAsync(
+            new GatewayOptions { MaxConnections = 1, DrainTimeout = TimeSpan.FromHours(1) });
+        using TestClient client = await LeaveUnreadAsync(gateway);
+        using TestClient next = await gateway.OpenAsync();
+        await Eventually.TrueAsync(() => gateway.Server.Counters.ConnectionsRefused == 1, "the next one is refused");
+        Assert.Equal(20 + UnreadBytes, (await client.ReadToEndAsync()).Length);
+    }
+
+    [Fact]
     public async Task Only_the_first_reason_counts()
     {
         await using GatewayFixture gateway = await GatewayFixture.StartAsync();
@@ -119,6 +144,15 @@ public sealed class CloseTests
         await client.SendAsync(Wire.ConnectFrame());
 
         Assert.Empty(await client.ReadToEndAsync());
+    }
+
+    private static async Task<TestClient> LeaveUnreadAsync(GatewayFixture gateway)
+    {
+        TestClient client = await gateway.ConnectAsync(receiveBufferBytes: 2048);
+        gateway.Frontend.Turn(() => ReplyAndClose(Assert.Single(gateway.Frontend.Connections), UnreadBytes));
+        client.EndSending();
+        await Eventually.TrueAsync(() => gateway.Frontend.Gone.Count == 1, "the replica is told");
+        return client;
     }
 
     private static void ReplyAndClose(IClientConnection connection, int bodyBytes)

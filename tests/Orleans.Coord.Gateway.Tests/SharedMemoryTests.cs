@@ -1,3 +1,5 @@
+using Orleans.Coord.Replication;
+
 namespace Orleans.Coord.Gateway.Tests;
 
 /// <summary>At a limit that all clients share, the cause goes, and not the client that comes last.</summary>
@@ -83,6 +85,30 @@ public sealed class SharedMemoryTests
             connection.FlushAfterTurn();
         };
         await PassesAsync(gateway, Wire.Request(1), Wire.Request(2));
+    }
+
+    [Fact]
+    public async Task A_crowd_that_is_slow_to_read_one_large_reply_each_gets_them_all()
+    {
+        byte[] reply = Wire.Request(2, bodyBytes: 500_000);
+        await using GatewayFixture gateway = await GatewayFixture.StartAsync(
+            new GatewayOptions { UnsentBytesOfAll = 10L * reply.Length });
+        TestClient[] crowd = await Task.WhenAll(Enumerable.Range(0, 30).Select(_ => gateway.ConnectAsync()));
+        foreach (IClientConnection connection in gateway.Frontend.Connections)
+        {
+            gateway.Frontend.Turn(() =>
+            {
+                connection.Output.WriteRaw(reply);
+                connection.FlushAfterTurn();
+            });
+        }
+
+        foreach (TestClient client in crowd)
+        {
+            Assert.Equal(2, Wire.Xid((await client.ReadFrameAsync())!));
+        }
+
+        Array.ForEach(crowd, client => client.Dispose());
     }
 
     // Eleven clients send something for which ten have room. Then another one sends its request.

@@ -24,6 +24,7 @@ internal sealed class AdminServer : IHttpApplication<HttpContext>, IAsyncDisposa
 
     private static readonly JsonSerializerOptions _indented = new() { WriteIndented = true };
 
+    private readonly AdminWire _wire;
     private readonly AdminCommands _commands;
     private readonly AdminSnapshots? _snapshots;
     private readonly Dashboard? _dashboard;
@@ -35,6 +36,7 @@ internal sealed class AdminServer : IHttpApplication<HttpContext>, IAsyncDisposa
         IPEndPoint endPoint, AdminWire wire, AdminCommands commands, AdminSnapshots? snapshots, Dashboard? dashboard,
         AdminAccess access, ILoggerFactory loggers)
     {
+        _wire = wire;
         _commands = commands;
         _snapshots = snapshots;
         _dashboard = dashboard;
@@ -167,9 +169,15 @@ internal sealed class AdminServer : IHttpApplication<HttpContext>, IAsyncDisposa
             return;
         }
 
+        var caller = new IPEndPoint(context.Connection.RemoteIpAddress!, context.Connection.RemotePort);
+
         // A client that reads slowly keeps the answer in memory.
         using var tooSlow = new CancellationTokenSource(TimeSpan.FromSeconds(30));
-        await using CancellationTokenRegistration abort = tooSlow.Token.Register(context.Abort);
+        await using CancellationTokenRegistration abort = tooSlow.Token.Register(() =>
+        {
+            _wire.NoteOverLimit(caller, "it took more than 30 s to read a list from the admin port");
+            context.Abort();
+        });
         bool isServed = await LongAnswers.TryRunAsync(async () =>
             await WriteAsync(context, await _commands.RunAsync(command, context.Request.Query)));
         if (!isServed)

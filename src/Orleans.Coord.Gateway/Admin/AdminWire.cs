@@ -15,10 +15,12 @@ namespace Orleans.Coord.Gateway;
 /// </summary>
 /// <param name="options">The gateway's settings.</param>
 /// <param name="log">Logs callers that are not served.</param>
+/// <param name="counters">Counts callers that a limit has ended.</param>
 /// <param name="complain">
 /// Called with the reason if changed files cannot be used. The old ones then stay in use.
 /// </param>
-internal sealed class AdminWire(GatewayOptions options, ConnectionLog log, Action<string> complain)
+internal sealed class AdminWire(
+    GatewayOptions options, ConnectionLog log, GatewayCounters counters, Action<string> complain)
 {
     // An HTTP client cannot guess from a closed connection that it should have used TLS.
     private static readonly byte[] _useTls =
@@ -40,15 +42,38 @@ internal sealed class AdminWire(GatewayOptions options, ConnectionLog log, Actio
     public async Task ServeAsync(ConnectionContext connection, ConnectionDelegate next)
     {
         var caller = (IPEndPoint)connection.RemoteEndPoint!;
-        Admission place = _callers.TryAdmit(caller.Address, connection.Abort, out _)!;
+        Socket socket = connection.Features.Get<IConnectionSocketFeature>()!.Socket;
+        KernelQueue.Limit(socket);
+        Admission place = _callers.TryAdmit(
+            caller.Address, () => End("the admin port has too many connections (MaxAdminConnections)"), out _)!;
         try
         {
             await ServeAsync(connection, caller, next);
+
+            // Kestrel passes the last answer to the kernel on another thread, and does not say when.
+            await Task.Delay(20, connection.ConnectionClosed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!await KernelQueue.DrainsAsync(socket, options.DrainTimeout, CancellationToken.None))
+            {
+                End("it did not read the admin port's last answers");
+            }
         }
         finally
         {
             _callers.Leave(place);
         }
+
+        void End(string reason)
+        {
+            NoteOverLimit(caller, reason);
+            connection.Abort();
+        }
+    }
+
+    /// <summary>Logs and counts that a limit ends a caller's connection.</summary>
+    public void NoteOverLimit(IPEndPoint caller, string reason)
+    {
+        counters.AddOverLimit();
+        log.OverLimit(caller, reason);
     }
 
     private async Task ServeAsync(ConnectionContext connection, IPEndPoint caller, ConnectionDelegate next)

@@ -252,8 +252,8 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
 
         Volatile.Write(ref _deadline, long.MaxValue);
         Statistics.NoteFirstFrame();
-        // Not for a four-letter word: the kernel may deliver its answer after the connection is closed.
-        _wire.LimitUnsentBytes();
+        // Not for a four-letter word. A slow reader of its answer has more time once the kernel has all of it.
+        KernelQueue.Limit(_wire.Socket);
         _gateway.Connections.Spoke(_admission);
         _gateway.Counters.AddReceived(1, body.Length + FrameDecoder.PrefixBytes);
         _gateway.Counters.AddConnect(isReturn: request.SessionId != 0);

@@ -46,6 +46,14 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway)
         }
         finally
         {
+            // The connection keeps its place meanwhile. Otherwise a client could leave any number of queues behind.
+            if (!await KernelQueue.DrainsAsync(socket, gateway.Options.DrainTimeout, stopping))
+            {
+                gateway.Counters.AddUnread();
+                gateway.Log.OverLimit(client, "it did not read its last replies");
+                socket.Close(timeout: 0);
+            }
+
             gateway.Connections.Leave(admission);
             Close(socket);
         }
@@ -81,7 +89,7 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway)
 
         void Evict()
         {
-            Refused("it has sent nothing yet, and others want to connect");
+            Refused("it has not asked for a session, and others want to connect");
             socket.Close(timeout: 0);
         }
 

@@ -5,16 +5,11 @@ namespace Orleans.Coord.Gateway;
 /// <summary>What a connection reads from and writes to: a plain socket, or TLS on one.</summary>
 internal abstract class ClientWire(Socket socket) : IDisposable
 {
-    // TCP_NOTSENT_LOWAT on Linux.
-    private const int UnsentLimitOption = 25;
-
-    private static readonly byte[] _unsentLimit = BitConverter.GetBytes(128 << 10);
-
     /// <summary>What the connection proves about the client.</summary>
     public virtual IReadOnlyList<(string Scheme, string Id)> Identities => [];
 
     /// <summary>The client's connection.</summary>
-    protected Socket Socket => socket;
+    public Socket Socket => socket;
 
     /// <summary>Waits for bytes from the client. It fails as <see cref="SendAsync"/> does.</summary>
     /// <returns>How many have come; 0 if the client has closed its half.</returns>
@@ -34,26 +29,6 @@ internal abstract class ClientWire(Socket socket) : IDisposable
 
     /// <summary>Ends the connection at once.</summary>
     public void Abort() => socket.Close(timeout: 0);
-
-    /// <summary>
-    /// Lets the kernel keep only a few unsent bytes. Linux would take megabytes for each slow client. No limit of ours
-    /// counts them, and other clients wait while the kernel provides the memory. Bytes that are on their way do not
-    /// count, so a distant client stays as fast.
-    /// </summary>
-    public void LimitUnsentBytes()
-    {
-        try
-        {
-            if (OperatingSystem.IsLinux())
-            {
-                socket.SetRawSocketOption((int)SocketOptionLevel.Tcp, UnsentLimitOption, _unsentLimit);
-            }
-        }
-        catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
-        {
-            // Some sandboxes do not know this option. Or the connection is over already.
-        }
-    }
 
     /// <inheritdoc/>
     public abstract void Dispose();

@@ -24,6 +24,7 @@ internal sealed class OutputChannel(
     private bool _full;
     private bool _last;
     private bool _dead;
+    private bool _isQueueLifted;
 
     // The replica was told that it is full, and wants to know when it no longer is.
     private bool _toldFull;
@@ -143,6 +144,7 @@ internal sealed class OutputChannel(
         {
             while (buffer is not null)
             {
+                SizeKernelQueue(buffer.Length);
                 ValueTask send = wire.SendAsync(buffer.WrittenMemory);
                 if (!send.IsCompletedSuccessfully)
                 {
@@ -158,6 +160,23 @@ internal sealed class OutputChannel(
         {
             Fail(exception);
         }
+    }
+
+    // Hundreds of clients may read a large znode at the same moment. Their replies would exceed the shared limit before
+    // they can read them. So the kernel takes a whole buffer when memory is short, but not a second one.
+    private void SizeKernelQueue(int bytes)
+    {
+        bool lifts = bytes > KernelQueue.MaxBytes && shared.IsHigh && !KernelQueue.HasBytes(wire.Socket);
+        if (lifts)
+        {
+            KernelQueue.LiftLimit(wire.Socket);
+        }
+        else if (_isQueueLifted)
+        {
+            KernelQueue.Limit(wire.Socket);
+        }
+
+        _isQueueLifted = lifts;
     }
 
     private static bool IsBroken(Exception exception) =>

@@ -1,0 +1,83 @@
+using System.Net.Sockets;
+using System.Runtime.InteropServices;
+
+namespace Orleans.Coord.Gateway;
+
+/// <summary>
+/// The bytes that Linux has taken from a socket, and has not sent yet. No limit of ours counts them. Linux would take
+/// megabytes for each slow client, and keep them for minutes after the socket is closed.
+/// </summary>
+internal static class KernelQueue
+{
+    /// <summary>What <see cref="Limit"/> allows.</summary>
+    public const int MaxBytes = 128 << 10;
+
+    // TCP_NOTSENT_LOWAT and TCP_INFO.
+    private const int LimitOption = 25;
+    private const int InfoOption = 11;
+
+    // In struct tcp_info: the value TCP_CLOSE of its first byte, and the place of tcpi_notsent_bytes.
+    private const byte ClosedState = 7;
+    private const int UnsentOffset = 144;
+
+    private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>
+    /// Keeps the queue short. Bytes that are on their way do not count, so a distant client stays as fast.
+    /// </summary>
+    public static void Limit(Socket socket) => SetLimit(socket, MaxBytes);
+
+    /// <summary>Lets the queue grow as far as the system's settings allow.</summary>
+    public static void LiftLimit(Socket socket) => SetLimit(socket, 0);
+
+    /// <summary>
+    /// Waits until the queue is empty, or the server stops. Returns false if that takes too long. The caller then
+    /// resets the connection, which frees the memory.
+    /// </summary>
+    public static async Task<bool> DrainsAsync(Socket socket, TimeSpan patience, CancellationToken stopping)
+    {
+        for (TimeSpan left = patience; HasBytes(socket) && !stopping.IsCancellationRequested; left -= _pause)
+        {
+            if (left <= TimeSpan.Zero)
+            {
+                return false;
+            }
+
+            await Task.Delay(_pause, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        return true;
+    }
+
+    /// <summary>Whether the queue has any bytes.</summary>
+    public static bool HasBytes(Socket socket)
+    {
+        Span<byte> info = stackalloc byte[UnsentOffset + sizeof(int)];
+        try
+        {
+            return OperatingSystem.IsLinux() && !socket.SafeHandle.IsClosed
+                && socket.GetRawSocketOption((int)SocketOptionLevel.Tcp, InfoOption, info) == info.Length
+                && info[0] != ClosedState && BitConverter.ToInt32(info[UnsentOffset..]) > 0;
+        }
+        catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
+        {
+            return false;
+        }
+    }
+
+    private static void SetLimit(Socket socket, int bytes)
+    {
+        try
+        {
+            if (OperatingSystem.IsLinux())
+            {
+                socket.SetRawSocketOption(
+                    (int)SocketOptionLevel.Tcp, LimitOption, MemoryMarshal.AsBytes(new ReadOnlySpan<int>(in bytes)));
+            }
+        }
+        catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
+        {
+            // Some sandboxes do not know this option. Or the connection is over already.
+        }
+    }
+}

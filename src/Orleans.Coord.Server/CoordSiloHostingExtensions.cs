@@ -12,6 +12,10 @@ public static class CoordSiloHostingExtensions
     /// Gives the silo a replica of the tree, the grains over it and, if you ask for it, a port for ZooKeeper clients.
     /// Do this on all silos of the cluster. The service <see cref="CoordSilo"/> tells when the replica serves.
     /// </summary>
+    /// <remarks>
+    /// Protect Orleans' two ports yourself, with <c>UseTls</c> or a firewall. Anybody who can connect to them can use
+    /// the znodes, and can end the process.
+    /// </remarks>
     /// <param name="builder">The silo under construction.</param>
     /// <param name="configure">Sets options; null for a replica alone, in memory, without a port.</param>
     /// <exception cref="CoordServerException">An option cannot be used.</exception>

@@ -241,8 +241,8 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
 
     [LoggerMessage(
         434, LogLevel.Warning,
-        "Anybody who can connect to Orleans' ports {SiloPort} and {ClientPort} can use the znodes through grains. "
-        + "These ports belong to the application, and PeerTls does not protect them. Call UseTls on the silo, or "
-        + "use a firewall")]
+        "Anybody who can connect to Orleans' ports {SiloPort} and {ClientPort} can use the znodes through grains, "
+        + "and can end this process. These ports belong to the application, and PeerTls does not protect them. Call "
+        + "UseTls on the silo, or use a firewall")]
     private static partial void OwnPorts(ILogger logger, int siloPort, int clientPort);
 }

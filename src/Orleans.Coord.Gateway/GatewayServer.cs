@@ -272,6 +272,7 @@ public sealed class GatewayServer : IAsyncDisposable
                 foreach (ClientConnection connection in _context.Connections.All)
                 {
                     connection.EnforceDeadline(now);
+                    connection.ReportReading();
                 }
 
                 _context.Log.NextSecond();

@@ -382,7 +382,7 @@ public sealed class Replica
     /// <summary>Request frames arrived.</summary>
     public void Receive(IClientConnection connection, ClientFrames frames) => _server.Receive(connection, frames);
 
-    /// <summary>A connection's client has read the output that had filled up.</summary>
+    /// <summary>A connection's client has read some or all of the output that had filled up.</summary>
     public void Drained(IClientConnection connection) => _server.Drained(connection);
 
     /// <summary>The connection is gone. The session stays until it expires.</summary>

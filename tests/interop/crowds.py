@@ -9,6 +9,7 @@ import resource
 import selectors
 import socket
 import sys
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import hostile
@@ -108,6 +109,21 @@ def large_reads(group):
                     key.data.send(zkwire.get("/large"))
 
 
+def slow_reader(group):
+    """a client keeps its session while it reads two large replies slowly, and loses it when it stops reading"""
+    with crowd(group, 0) as (_, other):
+        size = 20 + len(other.must(zkwire.get("/large")))
+        slow = group.client(-1, timeout_ms=4000)
+        slow.must(zkwire.create("/slow", b"", zkwire.EPHEMERAL))
+        slow.send(*[zkwire.get("/large")] * 4)
+        for _ in range(2 * size // 20_000):
+            assert slow.socket.recv(20_000), "a client that reads was disconnected"
+            time.sleep(0.1)
+        other.must(zkwire.exists("/slow"))
+        suite.eventually(lambda: other.call(zkwire.exists("/slow")).error != 0, "the session to expire")
+        slow.abort()
+
+
 def lists_with_data(group):
     """a crowd that lists sixty megabytes of data each takes little memory"""
     with crowd(group) as (clients, other):
@@ -148,7 +164,8 @@ def main():
     options = suite.arguments(__doc__.splitlines()[0]).parse_args()
     report = suite.Report("crowds")
     extra = [*SETTINGS, *options.set]
-    attacks = [unread_output, unfinished_requests, all_watches, large_reads, lists_with_data, large_writes, words]
+    attacks = [unread_output, unfinished_requests, all_watches, large_reads, slow_reader, lists_with_data,
+               large_writes, words]
     for name, members in hostile.groups(extra):
         hostile.run_group(report, options.match, hostile.Group(name, members, long=True), attacks)
     sys.exit(report.finish())

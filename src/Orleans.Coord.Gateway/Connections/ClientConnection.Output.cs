@@ -14,6 +14,9 @@ internal sealed partial class ClientConnection
     private string? _closeReason;
     private string? _overflown;
 
+    // What the client had received at the last sweep; 0 if no send waited for it then.
+    private long _delivered;
+
     /// <inheritdoc/>
     public bool IsOutputFull => _output.IsFull;
 
@@ -102,6 +105,20 @@ internal sealed partial class ClientConnection
         }
 
         _output.Flush();
+    }
+
+    /// <summary>
+    /// Tells the replica that a slow client still reads. Its pings may be unread meanwhile, so its session would
+    /// expire. Called by the sweep.
+    /// </summary>
+    public void ReportReading()
+    {
+        long before = _delivered;
+        _delivered = _output.IsStalled ? KernelQueue.Delivered(_wire.Socket) : 0;
+        if (before > 0 && _delivered > before)
+        {
+            ((IOutputOwner)this).Drained();
+        }
     }
 
     void IOutputOwner.Evict()

@@ -252,7 +252,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
 
         Volatile.Write(ref _deadline, long.MaxValue);
         Statistics.NoteFirstFrame();
-        // Not for a four-letter word. A slow reader of its answer has more time once the kernel has all of it.
+        // Not for a four-letter word. Its client has little time, so the kernel should take the whole answer.
         KernelQueue.Limit(_wire.Socket);
         _gateway.Connections.Spoke(_admission);
         _gateway.Counters.AddReceived(1, body.Length + FrameDecoder.PrefixBytes);

@@ -16,8 +16,10 @@ internal static class KernelQueue
     private const int LimitOption = 25;
     private const int InfoOption = 11;
 
-    // In struct tcp_info: the value TCP_CLOSE of its first byte, and the place of tcpi_notsent_bytes.
+    // In struct tcp_info: the value TCP_CLOSE of its first byte, and the places of tcpi_bytes_acked and
+    // tcpi_notsent_bytes.
     private const byte ClosedState = 7;
+    private const int AckedOffset = 120;
     private const int UnsentOffset = 144;
 
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(50);
@@ -50,18 +52,26 @@ internal static class KernelQueue
     }
 
     /// <summary>Whether the queue has any bytes.</summary>
-    public static bool HasBytes(Socket socket)
+    public static bool HasBytes(Socket socket) => Read(socket).Unsent > 0;
+
+    /// <summary>How many bytes the client's machine has acknowledged so far; 0 if the system does not say.</summary>
+    public static long Delivered(Socket socket) => Read(socket).Delivered;
+
+    private static (int Unsent, long Delivered) Read(Socket socket)
     {
         Span<byte> info = stackalloc byte[UnsentOffset + sizeof(int)];
         try
         {
-            return OperatingSystem.IsLinux() && !socket.SafeHandle.IsClosed
+            bool isKnown = OperatingSystem.IsLinux() && !socket.SafeHandle.IsClosed
                 && socket.GetRawSocketOption((int)SocketOptionLevel.Tcp, InfoOption, info) == info.Length
-                && info[0] != ClosedState && BitConverter.ToInt32(info[UnsentOffset..]) > 0;
+                && info[0] != ClosedState;
+            return isKnown
+                ? (BitConverter.ToInt32(info[UnsentOffset..]), BitConverter.ToInt64(info[AckedOffset..]))
+                : default;
         }
         catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
         {
-            return false;
+            return default;
         }
     }
 

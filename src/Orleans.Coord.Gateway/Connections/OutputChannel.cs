@@ -45,6 +45,9 @@ internal sealed class OutputChannel(
         }
     }
 
+    /// <summary>Whether a send waits for the client to read.</summary>
+    public bool IsStalled => Volatile.Read(ref _stalled) is not null;
+
     private bool MustWait => _unsent > (shared.IsHigh ? 0 : unsentBytesToPause / 2);
 
     /// <summary>Where the turn writes.</summary>

@@ -92,17 +92,16 @@ internal sealed class RequestServer(
         ServeFrames(session, frames, 0);
     }
 
-    /// <summary>A connection's client has read the output that had filled up.</summary>
+    /// <summary>A connection's client has read some or all of the output that had filled up.</summary>
     public void Drained(IClientConnection connection)
     {
         ArgumentNullException.ThrowIfNull(connection);
-        if (connection.Attachment is ClientSession { Pause: SessionPause.Output } session)
+        if (connection.Attachment is ClientSession { State: SessionState.Live } session)
         {
-            session.Pause = SessionPause.None;
-            if (session.State == SessionState.Live)
+            // The client reads, so it is alive.
+            heartbeats.KeepAlive(session);
+            if (session.Pause == SessionPause.Output)
             {
-                // The client reads, so it is alive.
-                heartbeats.KeepAlive(session);
                 _paused.MakeReady(session);
             }
         }

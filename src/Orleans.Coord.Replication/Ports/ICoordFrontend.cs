@@ -22,7 +22,8 @@ public interface ICoordFrontend
     void Disconnected(IClientConnection connection);
 
     /// <summary>
-    /// The client has read the output that had made <see cref="IClientConnection.IsOutputFull"/> true.
+    /// The client has read the output that had made <see cref="IClientConnection.IsOutputFull"/> true, or a part of it.
+    /// That keeps its session alive, as a ping does.
     /// </summary>
     void Drained(IClientConnection connection) => Inspect(replica => replica.Drained(connection));
 

@@ -81,8 +81,8 @@ public sealed record GatewayOptions
     public const int MinLargeRequestBytes = 64 * 1024;
 
     /// <summary>
-    /// While this many bytes of replies to a connection are unsent, nothing more is read from it. From half of them
-    /// on, the requests that were read already wait.
+    /// While this many bytes of replies to a connection are unsent, nothing more is read from it. Above half of
+    /// this size, the silo also postpones the requests that it has already read.
     /// </summary>
     public int UnsentBytesToPause { get; init; } = 1024 * 1024;
 

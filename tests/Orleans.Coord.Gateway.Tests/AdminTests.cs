@@ -65,7 +65,7 @@ public sealed class AdminTests
         }
     }
 
-    [Fact]
+    [LinuxFact]
     public async Task A_caller_that_never_reads_its_last_answers_leaves_nothing_in_the_kernel()
     {
         await using GatewayFixture gateway = await GatewayFixture.StartAsync(

@@ -96,21 +96,22 @@ public sealed class CloseTests
         await Eventually.TrueAsync(() => gateway.Server.Connections == 0, "the connection is gone");
     }
 
-    [Fact]
+    [LinuxFact]
     public async Task A_client_that_closes_its_half_and_never_reads_leaves_nothing_in_the_kernel()
     {
         await using GatewayFixture gateway = await GatewayFixture.StartAsync(
-            new GatewayOptions { DrainTimeout = TimeSpan.FromMilliseconds(50) });
+            new GatewayOptions { CloseTimeout = TimeSpan.FromHours(1), DrainTimeout = TimeSpan.FromMilliseconds(50) });
         using TestClient client = await LeaveUnreadAsync(gateway);
         await Eventually.TrueAsync(() => gateway.Log.Has(OverLimitEvent, "its last replies"), "it is cut off");
         Assert.Equal(1, gateway.Server.Counters.ConnectionsUnread);
     }
 
-    [Fact]
+    [LinuxFact]
     public async Task A_connection_keeps_its_place_until_the_kernel_has_sent_the_rest()
     {
+        var never = TimeSpan.FromHours(1);
         await using GatewayFixture gateway = await GatewayFixture.StartAsync(
-            new GatewayOptions { MaxConnections = 1, DrainTimeout = TimeSpan.FromHours(1) });
+            new GatewayOptions { MaxConnections = 1, CloseTimeout = never, DrainTimeout = never });
         using TestClient client = await LeaveUnreadAsync(gateway);
         using TestClient next = await gateway.OpenAsync();
         await Eventually.TrueAsync(() => gateway.Server.Counters.ConnectionsRefused == 1, "the next one is refused");

@@ -87,7 +87,7 @@ public sealed class SharedMemoryTests
         await PassesAsync(gateway, Wire.Request(1), Wire.Request(2));
     }
 
-    [Fact]
+    [LinuxFact]
     public async Task A_crowd_that_is_slow_to_read_one_large_reply_each_gets_them_all()
     {
         byte[] reply = Wire.Request(2, bodyBytes: 500_000);

@@ -34,11 +34,12 @@ public sealed partial class LimitsPageTests
         the settings. With TLS for clients, add 200 KiB for each of `MaxConnections`. While a snapshot is written, the
         silo also keeps the old data of the znodes that change meanwhile.
 
-        The kernel's buffers come on top, and count for a container's limit. A client that does not read can make the
-        kernel keep about 128 KiB in each direction. Above half of `MaxUnsentBytes`, the kernel takes one whole reply
-        for each client instead. A very fast client can make these buffers grow too. `net.ipv4.tcp_wmem` and
-        `tcp_rmem` limit each of them, and only `net.ipv4.tcp_mem` limits their sum. So lower `MaxConnections` if you
-        do not trust your clients. Raise `MaxUnsentBytes` if hundreds of clients read a megabyte at the same moment.
+        The kernel's buffers come on top, and count towards a container's limit. A session that does not read makes
+        Linux keep about 128 KiB in each direction. These buffers grow for a very fast client, for the answer to a
+        four-letter word, and at the admin port. They also take a session's waiting replies once the silo holds half of
+        `MaxUnsentBytes`. `net.ipv4.tcp_wmem` and `tcp_rmem` limit each buffer, and only `net.ipv4.tcp_mem` limits their
+        sum. So lower `MaxConnections` if you do not trust your clients. Raise `MaxUnsentBytes` if hundreds of clients
+        read a megabyte at the same moment.
 
         | What | MiB |
         |---|---:|

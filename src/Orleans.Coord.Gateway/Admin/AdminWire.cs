@@ -43,7 +43,6 @@ internal sealed class AdminWire(
     {
         var caller = (IPEndPoint)connection.RemoteEndPoint!;
         Socket socket = connection.Features.Get<IConnectionSocketFeature>()!.Socket;
-        KernelQueue.Limit(socket);
         Admission place = _callers.TryAdmit(
             caller.Address, () => End("the admin port has too many connections (MaxAdminConnections)"), out _)!;
         try

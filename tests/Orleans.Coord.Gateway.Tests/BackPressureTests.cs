@@ -5,6 +5,32 @@ namespace Orleans.Coord.Gateway.Tests;
 
 public sealed class BackPressureTests
 {
+    [LinuxFact]
+    public async Task The_replica_hears_of_a_slow_reader_before_all_is_sent()
+    {
+        const int Replies = 2_000;
+        await using GatewayFixture gateway = await GatewayFixture.StartAsync(new GatewayOptions());
+        using TestClient client = await gateway.ConnectAsync(receiveBufferBytes: 4096);
+        IClientConnection connection = Assert.Single(gateway.Frontend.Connections);
+        gateway.Frontend.Turn(() =>
+        {
+            for (int i = 0; i < Replies; i++)
+            {
+                connection.Output.WriteRaw(Wire.Request(i, bodyBytes: 2_000));
+            }
+
+            connection.FlushAfterTurn();
+        });
+
+        for (int i = 0; i < Replies / 2 && gateway.Frontend.Readers.IsEmpty; i++)
+        {
+            Assert.NotNull(await client.ReadFrameAsync());
+            await Task.Delay(50);
+        }
+
+        Assert.Contains(connection, gateway.Frontend.Readers);
+    }
+
     [Fact]
     public async Task Reading_stops_while_too_many_requests_are_unexecuted_and_goes_on_after()
     {

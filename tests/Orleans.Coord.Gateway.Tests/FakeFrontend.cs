@@ -34,6 +34,9 @@ internal sealed class FakeFrontend : ICoordFrontend
 
     public ConcurrentQueue<IClientConnection> Gone { get; } = new();
 
+    /// <summary>Connections that were reported to read their output.</summary>
+    public ConcurrentQueue<IClientConnection> Readers { get; } = new();
+
     /// <summary>Number of requests in each batch received.</summary>
     public ConcurrentQueue<int> Batches { get; } = new();
 
@@ -74,6 +77,8 @@ internal sealed class FakeFrontend : ICoordFrontend
     }
 
     public void Disconnected(IClientConnection connection) => Gone.Enqueue(connection);
+
+    public void Drained(IClientConnection connection) => Readers.Enqueue(connection);
 
     public void Inspect(Action<Replica> inspection) => throw new NotSupportedException();
 

@@ -22,7 +22,7 @@ internal static class KernelQueue
     private const int AckedOffset = 120;
     private const int UnsentOffset = 144;
 
-    private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(50);
+    private const long FirstPauseMs = 50;
 
     /// <summary>
     /// Keeps the queue short. Bytes that are on their way do not count, so a distant client stays as fast.
@@ -38,14 +38,17 @@ internal static class KernelQueue
     /// </summary>
     public static async Task<bool> DrainsAsync(Socket socket, TimeSpan patience, CancellationToken stopping)
     {
-        for (TimeSpan left = patience; HasBytes(socket) && !stopping.IsCancellationRequested; left -= _pause)
+        for (long waitedMs = 0; HasBytes(socket) && !stopping.IsCancellationRequested;)
         {
-            if (left <= TimeSpan.Zero)
+            // The pauses grow, because thousands of hostile connections may wait here.
+            long pauseMs = Math.Min(FirstPauseMs + (waitedMs / 2), (long)patience.TotalMilliseconds - waitedMs);
+            if (pauseMs <= 0)
             {
                 return false;
             }
 
-            await Task.Delay(_pause, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay((int)pauseMs, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            waitedMs += pauseMs;
         }
 
         return true;

@@ -68,6 +68,21 @@ public sealed class SessionLifeTests
     }
 
     [Fact]
+    public void A_session_lives_as_long_as_its_client_reads()
+    {
+        TestClient client = _silo.Join(4_000);
+        for (int i = 0; i < 20; i++)
+        {
+            _silo.Pass(1_500);
+            _silo.Turn(replica => replica.Drained(client));
+        }
+
+        Assert.Null(client.Closed);
+        _silo.Pass(8_000);
+        Assert.NotNull(client.Closed);
+    }
+
+    [Fact]
     public void A_session_survives_its_connection_and_can_be_taken_up_again()
     {
         TestClient first = _silo.Join();

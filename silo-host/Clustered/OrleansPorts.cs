@@ -172,7 +172,7 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
             // It is too slow, or gone.
         }
 
-        // A probe that only connects and closes is no news.
+        // Health probes only connect and close, so they are not logged.
         if (isTooLong || patience.IsCancellationRequested)
         {
             replicas.Refusals.Add("it did not send Orleans' greeting");

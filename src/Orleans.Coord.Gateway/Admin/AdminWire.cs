@@ -15,7 +15,7 @@ namespace Orleans.Coord.Gateway;
 /// </summary>
 /// <param name="options">The gateway's settings.</param>
 /// <param name="log">Logs callers that are not served.</param>
-/// <param name="counters">Counts callers that a limit has ended.</param>
+/// <param name="counters">Counts connections that are closed because of a limit.</param>
 /// <param name="complain">
 /// Called with the reason if changed files cannot be used. The old ones then stay in use.
 /// </param>
@@ -68,7 +68,7 @@ internal sealed class AdminWire(
         }
     }
 
-    /// <summary>Logs and counts that a limit ends a caller's connection.</summary>
+    /// <summary>Logs and counts a connection that is closed because of a limit.</summary>
     public void NoteOverLimit(IPEndPoint caller, string reason)
     {
         counters.AddOverLimit();

@@ -97,7 +97,6 @@ internal sealed class RaftCore
     {
         bool fits = Log.Restore(
             start,
-            Options.MaxWindowBytes,
             entry => Configurations.Append(entry.Index, QuorumConfig.Decode(entry.Payload.Span)));
         if (!fits)
         {

@@ -294,7 +294,8 @@ public sealed class RaftNode
     {
         Invariant.Check(index <= _handover.Delivered);
         RaftOptions options = _core.Options;
-        Log.AppliedTo(index, _core.Tracker.Peers.Count == 0 ? 0 : options.MaxWindowBytes, options.MaxUnappliedBytes);
+        Log.AppliedTo(index, options.MaxWindowBytes, options.MaxUnappliedBytes);
+        Log.Release(_core.Leads ? _core.Tracker.SentToAllActive(index) : index);
     }
 
     /// <summary>A snapshot of this member's own state is durable; it may now be sent to followers.</summary>

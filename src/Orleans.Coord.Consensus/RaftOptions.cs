@@ -34,7 +34,7 @@ public sealed record RaftOptions
     /// <summary>About how many bytes of a snapshot the host supplies for one message.</summary>
     public int SnapshotChunkBytes { get; init; } = 256 * 1024;
 
-    /// <summary>Bytes of applied entries kept in memory for followers that are a little behind.</summary>
+    /// <summary>Bytes of applied entries that a leader keeps in memory for followers that are a little behind.</summary>
     public long MaxWindowBytes { get; init; } = 16 * 1024 * 1024;
 
     /// <summary>
@@ -89,6 +89,11 @@ public sealed record RaftStart
 
     /// <summary>The newest entry in the store.</summary>
     public LogIndex LastIndex { get; init; }
+
+    /// <summary>
+    /// No entry after this one is a configuration, so a start need not read those. Null if the store does not know.
+    /// </summary>
+    public LogIndex? NoConfigurationAfter { get; init; }
 
     /// <summary>Reads the store's entries.</summary>
     public required EntryReader ReadEntries { get; init; }

@@ -210,6 +210,7 @@ public sealed class Replica
                 ?? new SnapshotMetadata(default, default, QuorumConfig.Create([.. options.Voters]).Encode()),
             FirstIndex = log.FirstIndex,
             LastIndex = log.LastIndex,
+            NoConfigurationAfter = log.NoConfigurationAfter,
             ReadEntries = log.Read,
         };
         var raft = new RaftNode(start, options.Raft, random);

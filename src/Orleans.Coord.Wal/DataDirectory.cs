@@ -65,7 +65,11 @@ public sealed class DataDirectory : IDisposable
         Generation = manifest.Generation;
         Notes = recovery.Notes;
         _map = recovery.Map;
-        Log = new LogStore(_queue, _map, _writer, _factory, _snapshots, WakeBackground) { Faults = options.Faults };
+        Log = new LogStore(_queue, _map, _writer, _factory, _snapshots, WakeBackground)
+        {
+            Faults = options.Faults,
+            NoConfigurationAfter = recovery.NoConfigurationAfter,
+        };
         _threads = options.OwnThreads ? new BackgroundThreads(_queue, _backgroundWork) : null;
     }
 

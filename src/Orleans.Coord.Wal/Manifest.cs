@@ -16,7 +16,12 @@ internal sealed record Manifest(
     ulong Incarnation, long Generation, long NewestSegment, int Format = Manifest.FirstFormat)
 {
     /// <summary>In this format, a segment's file may contain parts of a former one.</summary>
-    internal const int NewestFormat = 2;
+    internal const int OverwritingFormat = 2;
+
+    /// <summary>In this format, a batch may contain packed entries.</summary>
+    internal const int PackedFormat = 3;
+
+    internal const int NewestFormat = PackedFormat;
     private const int FirstFormat = 1;
     private const string FormatLine = "orleans-coord data, format ";
 

@@ -10,12 +10,13 @@ public sealed class RaftLog
 {
     private const int EntryOverheadBytes = 40;
     private const int RestoreBatchBytes = 1024 * 1024;
-    private const int RestoredEntries = 10_000;
+    private const int LeastWindow = 256;
+    private const int MostSpareWindow = 16 * 1024;
 
     private readonly TermRuns _terms = new();
     private readonly EntryReader _reader;
     private readonly List<Entry> _readBack = [];
-    private Entry[] _window = new Entry[256];
+    private Entry[] _window = new Entry[LeastWindow];
     private int _head;
     private int _count;
 
@@ -82,7 +83,7 @@ public sealed class RaftLog
     /// <summary>
     /// Starts from a snapshot and the store's entries. Returns false if the entries do not fit the snapshot.
     /// </summary>
-    internal bool Restore(RaftStart start, long maxWindowBytes, Action<Entry> onConfiguration)
+    internal bool Restore(RaftStart start, Action<Entry> onConfiguration)
     {
         SnapshotMetadata snapshot = start.Snapshot;
         Reset(snapshot.Index, snapshot.Term);
@@ -104,22 +105,20 @@ public sealed class RaftLog
             return false;
         }
 
-        for (LogIndex at = snapshot.Index.Next; at <= start.LastIndex; at = LastIndex.Next)
+        LogIndex searched = LogIndex.Min(start.LastIndex, start.NoConfigurationAfter ?? start.LastIndex);
+        while (LastIndex < searched)
         {
-            foreach (Entry entry in ReadBack(at, start.LastIndex, RestoreBatchBytes))
+            foreach (Entry entry in ReadBack(LastIndex.Next, searched, RestoreBatchBytes))
             {
-                Append(entry);
-                HandedOut = entry.Index;
+                _terms.Append(entry.Index, entry.Term);
                 if (entry.Kind == EntryKind.Configuration)
                 {
                     onConfiguration(entry);
                 }
             }
-
-            // The garbage collector would copy each entry that stays for a while.
-            TrimWindow(LastIndex, start.LastIndex - LastIndex < RestoredEntries ? maxWindowBytes : 0);
         }
 
+        RestoreTerms(start.LastIndex);
         Stable = HandedOut = LastIndex;
         return true;
     }
@@ -197,6 +196,26 @@ public sealed class RaftLog
         TrimWindow(LogIndex.Min(Commit, HandedOut), Math.Max(maxWindowBytes, maxUnappliedBytes));
     }
 
+    /// <summary>
+    /// Drops the applied entries up to <paramref name="index"/> from memory, because no member will ask for them. If
+    /// they stayed, the garbage collector would copy each of them twice while all clients wait.
+    /// </summary>
+    internal void Release(LogIndex index)
+    {
+        TrimWindow(LogIndex.Min(index, LogIndex.Min(Applied, HandedOut)), 0);
+        if (_window.Length > MostSpareWindow + (8L * _count))
+        {
+            Grow();
+        }
+        else if (_head >= _count)
+        {
+            // This leaves room at the end, so a steady load needs no new arrays.
+            Array.Copy(_window, _head, _window, 0, _count);
+            Array.Clear(_window, _head, _count);
+            _head = 0;
+        }
+    }
+
     internal void StableTo(LogIndex index)
     {
         Invariant.Check(index <= LastIndex);
@@ -257,7 +276,7 @@ public sealed class RaftLog
     }
 
     // Followers may still ask for entries that the snapshot covers, except the first one in the store. Until then, only
-    // their terms are needed. Terms never fall, so a few entries show where each term ends.
+    // their terms are needed.
     private void RestoreCovered(LogIndex first, LogIndex snapshot)
     {
         if (first > snapshot)
@@ -266,12 +285,18 @@ public sealed class RaftLog
         }
 
         _terms.Reset(first, TermInStore(first));
-        while (_terms.Last < snapshot)
+        RestoreTerms(snapshot);
+    }
+
+    // Terms never fall, so a few entries show where each term ends.
+    private void RestoreTerms(LogIndex last)
+    {
+        while (_terms.Last < last)
         {
             LogIndex from = _terms.Last.Next;
             Term term = TermInStore(from);
             _terms.Append(from, term);
-            _terms.ExtendTo(LastInStore(from, snapshot, term));
+            _terms.ExtendTo(LastInStore(from, last, term));
         }
     }
 
@@ -312,7 +337,7 @@ public sealed class RaftLog
     /// </summary>
     private void Grow()
     {
-        var larger = new Entry[Math.Max(256, _count * 2)];
+        var larger = new Entry[Math.Max(LeastWindow, _count * 2)];
         Array.Copy(_window, _head, larger, 0, _count);
         _window = larger;
         _head = 0;

@@ -33,23 +33,27 @@ public static class MessageCodec
         TimeoutNow = 11,
         ReadIndexRequest = 12,
         ReadIndexResponse = 13,
+        PackedAppend = 14,
     }
 
     /// <summary>Appends the message's bytes to <paramref name="output"/>.</summary>
-    public static void Write(Message message, IBufferWriter<byte> output)
+    /// <param name="message">The message.</param>
+    /// <param name="output">Where to append.</param>
+    /// <param name="packs">Whether the receiver can read packed entries (<see cref="EntryPacker"/>).</param>
+    public static void Write(Message message, IBufferWriter<byte> output, bool packs = false)
     {
         var to = new Writer(output);
         to.Byte(Version);
-        to.Byte((byte)KindOf(message));
+        to.Byte((byte)(packs && message is Append ? Kind.PackedAppend : KindOf(message)));
         to.Byte(message.From.Value);
         to.Byte(message.To.Value);
         to.Long(message.Term.Value);
-        WriteBody(message, ref to);
+        WriteBody(message, packs, ref to);
     }
 
     /// <summary>
-    /// Reads one message that fills <paramref name="bytes"/>. Returns false if they are not one. Payloads are slices of
-    /// <paramref name="bytes"/>, not copies, so the buffer must not change.
+    /// Reads one message that fills <paramref name="bytes"/>. Returns false if they are not one. Payloads may lie in
+    /// <paramref name="bytes"/>, so the buffer must not change.
     /// </summary>
     public static bool TryRead(ReadOnlyMemory<byte> bytes, [NotNullWhen(true)] out Message? message)
     {
@@ -88,7 +92,7 @@ public static class MessageCodec
         _ => throw new InvariantException($"no kind for {message.GetType().Name}"),
     };
 
-    private static void WriteBody(Message message, ref Writer to)
+    private static void WriteBody(Message message, bool packs, ref Writer to)
     {
         switch (message)
         {
@@ -108,7 +112,7 @@ public static class MessageCodec
                 to.Flag(m.Granted);
                 break;
             case Append m:
-                WriteAppend(m, ref to);
+                WriteAppend(m, packs, ref to);
                 break;
             case AppendResponse m:
                 to.Flag(m.Success);
@@ -152,7 +156,7 @@ public static class MessageCodec
             Kind.PreVote => new PreVote(sender, receiver, term, from.Index(), from.Term()),
             Kind.RequestVoteResponse => new RequestVoteResponse(sender, receiver, term, from.Flag()),
             Kind.PreVoteResponse => new PreVoteResponse(sender, receiver, term, from.Flag()),
-            Kind.Append => ReadAppend(sender, receiver, term, ref from),
+            Kind.Append or Kind.PackedAppend => ReadAppend(kind, sender, receiver, term, ref from),
             Kind.AppendResponse => new AppendResponse(
                 sender, receiver, term, from.Flag(), from.Index(), from.Index(), from.Term()),
             Kind.Heartbeat => new Heartbeat(sender, receiver, term, from.Index(), from.Count()),
@@ -168,37 +172,52 @@ public static class MessageCodec
             _ => null,
         };
 
-    private static void WriteAppend(Append message, ref Writer to)
+    private static void WriteAppend(Append message, bool packs, ref Writer to)
     {
         to.Long(message.PrevLogIndex.Value);
         to.Long(message.PrevLogTerm.Value);
         to.Long(message.LeaderCommit.Value);
         to.Int(message.Entries.Length);
-        foreach (Entry entry in message.Entries.Span)
+        var packer = default(EntryPacker);
+        foreach (ref readonly Entry entry in message.Entries.Span)
         {
-            to.Long(entry.Term.Value);
-            to.Byte((byte)entry.Kind);
-            to.Block(entry.Payload.Span);
+            if (packs)
+            {
+                to.Packed(entry, ref packer);
+            }
+            else
+            {
+                to.Long(entry.Term.Value);
+                to.Byte((byte)entry.Kind);
+                to.Block(entry.Payload.Span);
+            }
         }
     }
 
-    private static Append? ReadAppend(ReplicaId sender, ReplicaId receiver, Term term, ref Reader from)
+    private static Append? ReadAppend(Kind kind, ReplicaId sender, ReplicaId receiver, Term term, ref Reader from)
     {
         LogIndex previous = from.Index();
         Term previousTerm = from.Term();
         LogIndex commit = from.Index();
-        int count = from.Length(Reader.EntryHeadBytes);
+        int count = from.Length(kind == Kind.PackedAppend ? EntryPacker.MinBytes : Reader.EntryHeadBytes);
         from.Require(count <= MaxBatchBytes / Reader.EntryHeadBytes);
         var entries = new Entry[from.Failed ? 0 : count];
+        if (kind == Kind.PackedAppend)
+        {
+            from.PackedEntries(previous, entries);
+        }
+        else
+        {
+            from.Entries(previous, entries);
+        }
+
         Term last = previousTerm;
         long bytes = 0;
         for (int i = 0; i < count && !from.Failed; i++)
         {
             from.Require(bytes <= MaxBatchBytes);
-            Term entryTerm = from.Term();
-            byte kind = from.Byte();
-            entries[i] = new Entry(previous + i + 1, entryTerm, (EntryKind)kind, from.Block());
-            from.Require(entryTerm >= last && entryTerm <= term && kind <= (byte)EntryKind.Configuration);
+            Term entryTerm = entries[i].Term;
+            from.Require(entryTerm >= last && entryTerm <= term && entries[i].Kind <= EntryKind.Configuration);
             from.Require(!from.Failed && IsSound(entries[i]));
             last = entryTerm;
             bytes += entries[i].Payload.Length;
@@ -256,6 +275,13 @@ public static class MessageCodec
         {
             BinaryPrimitives.WriteInt64LittleEndian(output.GetSpan(sizeof(long)), value);
             output.Advance(sizeof(long));
+        }
+
+        public void Packed(in Entry entry, ref EntryPacker packer)
+        {
+            Span<byte> head = output.GetSpan(EntryPacker.MaxHeadBytes);
+            output.Advance(packer.WriteHead(entry, head, out ReadOnlySpan<byte> rest));
+            output.Write(rest);
         }
 
         public void Block(ReadOnlySpan<byte> bytes)
@@ -324,6 +350,34 @@ public static class MessageCodec
         }
 
         public ReadOnlyMemory<byte> Block() => Take(Length(1));
+
+        public void Entries(LogIndex previous, Span<Entry> entries)
+        {
+            for (int i = 0; i < entries.Length && !Failed; i++)
+            {
+                entries[i] = new Entry(previous + i + 1, Term(), (EntryKind)Byte(), Block());
+            }
+        }
+
+        public void PackedEntries(LogIndex previous, Span<Entry> entries)
+        {
+            var packed = new EntryUnpacker(_rest.Span);
+            Memory<byte> room = default;
+            int count = 0;
+
+            // A short message can stand for many bytes, so the limit applies before they are copied.
+            for (long bytes = 0; count < entries.Length && bytes <= MaxBatchBytes && packed.MoveNext(); count++)
+            {
+                ReadOnlyMemory<byte> payload = packed.IsWhole
+                    ? _rest[(packed.End - packed.Length)..packed.End]
+                    : packed.CopyPayload(ref room, entries.Length - count);
+                entries[count] = new Entry(previous + count + 1, packed.Term, packed.Kind, payload);
+                bytes += payload.Length;
+            }
+
+            Require(count == entries.Length);
+            Take(packed.End);
+        }
 
         private ReadOnlyMemory<byte> Take(int count)
         {

@@ -162,6 +162,20 @@ internal sealed class ProgressTracker(ReplicaId self)
         return false;
     }
 
+    /// <summary>The newest entry, up to an index, that was sent to every member that follows the log.</summary>
+    public LogIndex SentToAllActive(LogIndex index)
+    {
+        foreach (Progress peer in _peers)
+        {
+            if (peer.IsActive && peer.State != ProgressState.Snapshot)
+            {
+                index = LogIndex.Min(index, peer.Next - 1);
+            }
+        }
+
+        return index;
+    }
+
     public Progress? Find(ReplicaId id) => _peers.Find(peer => peer.Id == id);
 
     /// <summary>Starts a term as its leader, which knows nothing about the others yet.</summary>

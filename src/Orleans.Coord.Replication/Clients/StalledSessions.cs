@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+
 namespace Orleans.Coord.Replication;
 
 /// <summary>Sessions whose next request waits for room in the log, or for an earlier answer.</summary>
@@ -56,7 +58,10 @@ internal sealed class StalledSessions(ReadBudget budget, SessionWrites writes)
         AnyReady = done < count;
         if (AnyReady)
         {
-            _stalled.InsertRange(0, Enumerable.Range(first + done, count - done).Select(i => _resuming[i % count]));
+            // The rest wraps around the end of the list.
+            ReadOnlySpan<ClientSession> all = CollectionsMarshal.AsSpan(_resuming);
+            _stalled.InsertRange(0, all[Math.Max(0, first + done - count)..first]);
+            _stalled.InsertRange(0, all[Math.Min(first + done, count)..]);
         }
 
         _resuming.Clear();

@@ -65,7 +65,7 @@ internal sealed class Proposals(
         // The copy of the command stays until the entry is no longer needed. Many commands share one chunk.
         if (_payloads.Length - _payloadsUsed < command.Length)
         {
-            _payloads = new byte[Math.Max(PayloadChunkBytes, command.Length)];
+            _payloads = GC.AllocateUninitializedArray<byte>(Math.Max(PayloadChunkBytes, command.Length));
             _payloadsUsed = 0;
         }
 

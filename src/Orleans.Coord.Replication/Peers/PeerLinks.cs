@@ -1,4 +1,5 @@
 using Orleans.Coord.Consensus;
+using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Replication;
 
@@ -54,7 +55,9 @@ internal sealed class PeerLinks
             return;
         }
 
-        MessageCodec.Write(message, Begin(EnvelopeKind.Raft).Body);
+        // A member that is too old for the group must be able to read the entry that tells it so.
+        bool packs = Math.Min(_core.Machine.FeatureLevel, FeatureLevelOf(message.To)) >= FeatureLevels.PackedEntries;
+        MessageCodec.Write(message, Begin(EnvelopeKind.Raft).Body, packs);
         if (message is Append or InstallSnapshot)
         {
             SendInOrder(message.To);

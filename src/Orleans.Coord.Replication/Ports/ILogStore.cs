@@ -20,6 +20,19 @@ public interface ILogStore
     LogIndex LastIndex { get; }
 
     /// <summary>
+    /// No recovered entry after this one is a configuration, so a start need not read those. Null if unknown.
+    /// </summary>
+    LogIndex? NoConfigurationAfter => null;
+
+    /// <summary>
+    /// Lets the store pack entries from now on. Versions before <see cref="Tree.FeatureLevels.PackedEntries"/> cannot
+    /// read them.
+    /// </summary>
+    void AllowPacking()
+    {
+    }
+
+    /// <summary>
     /// Queues entries and hard state to be written and synced, and returns at once.
     /// <see cref="ILogStoreObserver.Persisted"/> follows. Everything queued during one sync shares the next one (group
     /// commit). If the first entry's index is not above <see cref="LastIndex"/>, the stored entries from there on are

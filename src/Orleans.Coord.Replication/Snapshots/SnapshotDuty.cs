@@ -93,6 +93,11 @@ internal sealed class SnapshotDuty(
     /// <summary>Entries go to the log.</summary>
     public void Logged(ReadOnlySpan<Entry> entries)
     {
+        if (core.Machine.FeatureLevel >= FeatureLevels.PackedEntries)
+        {
+            log.AllowPacking();
+        }
+
         foreach (ref readonly Entry entry in entries)
         {
             core.Counters.NoteEntry(entry.Payload.Length, core.Leads);

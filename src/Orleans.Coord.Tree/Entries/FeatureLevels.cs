@@ -58,6 +58,9 @@ public static class FeatureLevels
     /// <summary>Snapshots store the numbers of a znode in fewer bytes. Entries do the same as before.</summary>
     public const byte Packed = 10;
 
+    /// <summary>Entries take fewer bytes on the disk and between members. They do the same as before.</summary>
+    public const byte PackedEntries = 11;
+
     /// <summary>The newest level that this version knows.</summary>
-    public const byte Newest = Packed;
+    public const byte Newest = PackedEntries;
 }

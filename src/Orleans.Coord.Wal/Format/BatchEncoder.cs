@@ -14,16 +14,20 @@ internal sealed class BatchEncoder
 
     // Memory from which a disk can take the bytes itself starts at a multiple of this.
     private const int Alignment = 4096;
+    private readonly byte[] _header = new byte[EntryPacker.MaxHeadBytes];
     private Memory<byte> _buffer = Allocate(64 * Sector.Bytes);
     private int _position;
     private int _roomInSector;
     private int _bodyBytes;
+    private EntryPacker _packer;
+    private bool _packs;
+    private bool _hasConfiguration;
 
     internal int FramedBytes => Sector.Count(BatchHeader.Bytes + _bodyBytes) * Sector.Bytes;
 
     internal int BodyBytes => _bodyBytes;
 
-    internal void Begin()
+    internal void Begin(bool packs = false)
     {
         if (_buffer.Length > KeptBytes)
         {
@@ -33,16 +37,26 @@ internal sealed class BatchEncoder
         _position = BatchHeader.Bytes;
         _roomInSector = Sector.DataBytes - BatchHeader.Bytes;
         _bodyBytes = 0;
+        (_packer, _packs, _hasConfiguration) = (default, packs, false);
     }
 
     internal void Add(in Entry entry)
     {
-        Span<byte> header = stackalloc byte[EntryHeaderBytes];
-        BinaryPrimitives.WriteInt32LittleEndian(header, entry.Payload.Length);
-        BinaryPrimitives.WriteInt32LittleEndian(header[4..], (int)entry.Kind);
-        BinaryPrimitives.WriteInt64LittleEndian(header[8..], entry.Term.Value);
+        _hasConfiguration |= entry.Kind == EntryKind.Configuration;
+        Span<byte> header = _header.AsSpan(0, EntryHeaderBytes);
         ReadOnlySpan<byte> payload = entry.Payload.Span;
-        EnsureRoom(EntryHeaderBytes + payload.Length);
+        if (_packs)
+        {
+            header = _header.AsSpan(0, _packer.WriteHead(entry, _header, out payload));
+        }
+        else
+        {
+            BinaryPrimitives.WriteInt32LittleEndian(header, payload.Length);
+            BinaryPrimitives.WriteInt32LittleEndian(header[4..], (int)entry.Kind);
+            BinaryPrimitives.WriteInt64LittleEndian(header[8..], entry.Term.Value);
+        }
+
+        EnsureRoom(header.Length + payload.Length);
         Copy(header);
         Copy(payload);
     }
@@ -52,7 +66,7 @@ internal sealed class BatchEncoder
     {
         Invariant.Check(header.BodyBytes == _bodyBytes);
         Span<byte> framed = _buffer.Span[..FramedBytes];
-        header.Encode(framed);
+        (header with { IsPacked = _packs, HasNoConfiguration = !_hasConfiguration }).Encode(framed);
         int sectorStart = framed.Length - Sector.Bytes;
         framed[Math.Min(_position, sectorStart + Sector.DataBytes)..].Clear();
         for (int at = 0; at < framed.Length; at += Sector.Bytes)

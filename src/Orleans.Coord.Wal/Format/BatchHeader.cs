@@ -21,6 +21,14 @@ internal readonly record struct BatchHeader(
     private const long MaxIndex = long.MaxValue - int.MaxValue;
     private const int HasHardState = 1;
     private const int IsReset = 2;
+    private const int Packed = 4;
+    private const int NoConfiguration = 8;
+
+    /// <summary>Whether an <see cref="EntryPacker"/> wrote the entries.</summary>
+    internal bool IsPacked { get; init; }
+
+    /// <summary>Whether it is known that no entry is a configuration. Older versions do not say.</summary>
+    internal bool HasNoConfiguration { get; init; }
 
     /// <summary>Bytes in the file, including the sectors' framing.</summary>
     internal int FramedBytes => Sector.Count(Bytes + BodyBytes) * Sector.Bytes;
@@ -31,7 +39,8 @@ internal readonly record struct BatchHeader(
     {
         HardState state = HardState ?? default;
         BinaryPrimitives.WriteUInt32LittleEndian(bytes, Magic);
-        int flags = (HardState is null ? 0 : HasHardState) | (ResetTerm is null ? 0 : IsReset);
+        int flags = (HardState is null ? 0 : HasHardState) | (ResetTerm is null ? 0 : IsReset)
+            | (IsPacked ? Packed : 0) | (HasNoConfiguration ? NoConfiguration : 0);
         BinaryPrimitives.WriteInt32LittleEndian(bytes[4..], flags);
         BinaryPrimitives.WriteInt64LittleEndian(bytes[8..], Sequence);
         BinaryPrimitives.WriteInt32LittleEndian(bytes[16..], BodyBytes);
@@ -48,16 +57,17 @@ internal readonly record struct BatchHeader(
     internal static bool TryDecode(ReadOnlySpan<byte> bytes, out BatchHeader header)
     {
         header = default;
+        int flags = BinaryPrimitives.ReadInt32LittleEndian(bytes[4..]);
+        int entryBytes = (flags & Packed) != 0 ? EntryPacker.MinBytes : BatchEncoder.EntryHeaderBytes;
         int bodyBytes = BinaryPrimitives.ReadInt32LittleEndian(bytes[16..]);
         int count = BinaryPrimitives.ReadInt32LittleEndian(bytes[20..]);
         long first = BinaryPrimitives.ReadInt64LittleEndian(bytes[24..]);
         if (BinaryPrimitives.ReadUInt32LittleEndian(bytes) != Magic || bodyBytes is < 0 or > MaxBodyBytes
-            || (uint)count > bodyBytes / BatchEncoder.EntryHeaderBytes || first is < 1 or > MaxIndex)
+            || (uint)count > bodyBytes / entryBytes || first is < 1 or > MaxIndex)
         {
             return false;
         }
 
-        int flags = BinaryPrimitives.ReadInt32LittleEndian(bytes[4..]);
         HardState state = new(
             new Term(BinaryPrimitives.ReadInt64LittleEndian(bytes[32..])),
             new ReplicaId((byte)BinaryPrimitives.ReadInt64LittleEndian(bytes[48..])),
@@ -69,7 +79,11 @@ internal readonly record struct BatchHeader(
             count,
             (flags & HasHardState) != 0 ? state : null,
             (flags & IsReset) != 0 ? new Term(BinaryPrimitives.ReadInt64LittleEndian(bytes[56..])) : null,
-            BinaryPrimitives.ReadInt64LittleEndian(bytes[64..]));
+            BinaryPrimitives.ReadInt64LittleEndian(bytes[64..]))
+        {
+            IsPacked = (flags & Packed) != 0,
+            HasNoConfiguration = (flags & NoConfiguration) != 0,
+        };
         return true;
     }
 }

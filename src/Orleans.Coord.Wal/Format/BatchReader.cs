@@ -90,6 +90,11 @@ internal sealed class BatchReader
     internal bool TryCopyEntries(
         in BatchHeader header, LogIndex from, LogIndex to, ref long budget, List<Entry> entries)
     {
+        if (header.IsPacked)
+        {
+            return TryUnpackEntries(header, from, to, ref budget, entries);
+        }
+
         ReadOnlySpan<byte> body = Unframe(header);
         Memory<byte> room = default;
         for (int i = 0; i < header.Count && budget > 0; i++)
@@ -119,6 +124,29 @@ internal sealed class BatchReader
             }
 
             body = body[(BatchEncoder.EntryHeaderBytes + length)..];
+        }
+
+        return true;
+    }
+
+    private bool TryUnpackEntries(
+        in BatchHeader header, LogIndex from, LogIndex to, ref long budget, List<Entry> entries)
+    {
+        var packed = new EntryUnpacker(Unframe(header));
+        Memory<byte> room = default;
+        for (int i = 0; i < header.Count && budget > 0; i++)
+        {
+            LogIndex index = header.FirstIndex + i;
+            if (!packed.MoveNext())
+            {
+                return false;
+            }
+
+            if (index >= from && index <= to)
+            {
+                entries.Add(new Entry(index, packed.Term, packed.Kind, packed.CopyPayload(ref room, header.Count - i)));
+                budget -= packed.Length;
+            }
         }
 
         return true;

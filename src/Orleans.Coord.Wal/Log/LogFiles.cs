@@ -21,10 +21,10 @@ internal sealed class LogFiles(
         (IDiskFile file, string temporary, long former) = factory.Take(Sector.Bytes + (long)batchBytes);
         try
         {
-            if (former != 0 && _manifest.Format < Manifest.NewestFormat)
+            if (former != 0 && _manifest.Format < Manifest.OverwritingFormat)
             {
                 // From now on, older versions refuse the directory. They would take the old content for damage.
-                Write(_manifest with { Format = Manifest.NewestFormat });
+                Write(_manifest with { Format = Manifest.OverwritingFormat });
             }
 
             SegmentHeader header = new(
@@ -48,6 +48,27 @@ internal sealed class LogFiles(
         {
             file.Dispose();
             throw;
+        }
+    }
+
+    /// <summary>
+    /// Makes older versions refuse the directory, because they would take packed entries for damage. Returns false if
+    /// there is no space or no descriptor for that.
+    /// </summary>
+    internal bool TryAnnouncePacking()
+    {
+        try
+        {
+            if (_manifest.Format < Manifest.PackedFormat)
+            {
+                Write(_manifest with { Format = Manifest.PackedFormat });
+            }
+
+            return true;
+        }
+        catch (DiskException e) when (e.IsShortage)
+        {
+            return false;
         }
     }
 

@@ -21,6 +21,9 @@ internal sealed class LogRecovery(string directory, Manifest manifest, IDisk dis
     /// <summary>Number of the newest segment file, whole or not; 0 if there is none.</summary>
     internal long NewestNumber { get; private set; }
 
+    /// <summary>No entry after this one is a configuration.</summary>
+    internal LogIndex NoConfigurationAfter { get; private set; }
+
     /// <summary>Why the segments before the log that was found could not be used; null if there are none.</summary>
     internal StorageException? Gap { get; private set; }
 
@@ -136,6 +139,7 @@ internal sealed class LogRecovery(string directory, Manifest manifest, IDisk dis
             }
 
             Map.Add(segment, segment.End, batch);
+            NoConfigurationAfter = batch.HasNoConfiguration ? NoConfigurationAfter : Map.LastIndex;
             _hardState = batch.HardState ?? _hardState;
             _lastBatchAt = segment.End;
             segment.End += batch.FramedBytes;

@@ -35,6 +35,12 @@ internal sealed class LogStore(
     public LogIndex LastIndex => _last;
 
     /// <inheritdoc/>
+    public LogIndex? NoConfigurationAfter { get; init; }
+
+    /// <inheritdoc/>
+    public void AllowPacking() => writer.AllowPacking();
+
+    /// <inheritdoc/>
     public void Append(ReadOnlySpan<Entry> entries, HardState? hardState, long token)
     {
         TakeToken(token);

@@ -41,6 +41,7 @@ internal sealed class LogWriter(
     private BatchWork _work;
     private bool _inHand;
     private volatile bool _failed;
+    private volatile bool _mayPack;
     private long _writtenBytes;
 
     /// <summary>The newest durable hard state. The replica reads it while the writer changes it.</summary>
@@ -65,6 +66,9 @@ internal sealed class LogWriter(
 
     /// <summary>Measures the syncs.</summary>
     internal ISyncMeter? SyncMeter { get; init; }
+
+    /// <summary>See <see cref="ILogStore.AllowPacking"/>.</summary>
+    internal void AllowPacking() => _mayPack = true;
 
     /// <summary>Writes one batch of everything that waits, if anything does.</summary>
     internal WriterStep WriteOnce(ILogStoreObserver observer)
@@ -117,7 +121,7 @@ internal sealed class LogWriter(
 
     private void Encode()
     {
-        _encoder.Begin();
+        _encoder.Begin(packs: _mayPack && files.TryAnnouncePacking());
         foreach (ref readonly Entry entry in queue.InHand)
         {
             _encoder.Add(in entry);

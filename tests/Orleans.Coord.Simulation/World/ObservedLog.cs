@@ -17,6 +17,8 @@ internal sealed class ObservedLog(ILogStore log, ObservedLog.Appended appended) 
 
     public LogIndex LastIndex => log.LastIndex;
 
+    public LogIndex? NoConfigurationAfter => log.NoConfigurationAfter;
+
     /// <summary>The last entry said to be durable: whoever opens the log again must find it.</summary>
     public long Durable => Math.Min(_durable, log.LastIndex.Value);
 
@@ -34,6 +36,8 @@ internal sealed class ObservedLog(ILogStore log, ObservedLog.Appended appended) 
 
     public void Read(LogIndex from, LogIndex to, int maxBytes, List<Entry> entries) =>
         log.Read(from, to, maxBytes, entries);
+
+    public void AllowPacking() => log.AllowPacking();
 
     public void TrimTo(LogIndex index, bool mayOverwrite) => log.TrimTo(index, mayOverwrite);
 

@@ -1,8 +1,9 @@
 using System.Buffers.Binary;
+using System.Security.Cryptography;
 
 namespace Orleans.Coord.LoadGenerator;
 
-/// <summary>A request frame encoded ahead of the run: to send it is a copy, the xid and the path's digits.</summary>
+/// <summary>A request frame encoded ahead of the run: only xid, data and the path's digits change.</summary>
 internal sealed class RequestTemplate
 {
     private const int XidOffset = 4;
@@ -10,14 +11,21 @@ internal sealed class RequestTemplate
     private const int AllPermissions = 31;
     private const int AnyVersion = -1;
 
+    // Each write takes its data from another place here. Equal data would favour a server that packs its log.
+    private static readonly byte[] _noise = RandomNumberGenerator.GetBytes(1 << 16);
+
     private readonly byte[] _frame;
+    private readonly int _dataStart;
+    private readonly int _variedBytes;
     private readonly int _parentEnd;
     private readonly int _numberEnd;
     private readonly uint _parents;
 
-    private RequestTemplate(NodePath path, FrameWriter writer)
+    private RequestTemplate(NodePath path, FrameWriter writer, int dataBytes = 0)
     {
         _frame = writer.ToFrame();
+        _dataStart = PathOffset + BinaryPrimitives.ReadInt32BigEndian(_frame.AsSpan(PathOffset - 4)) + sizeof(int);
+        _variedBytes = Math.Min(dataBytes, _noise.Length / 2);
         _parentEnd = PathOffset + path.ParentEnd;
         _numberEnd = path.NumberEnd < 0 ? 0 : PathOffset + path.NumberEnd;
         _parents = (uint)path.Parents;
@@ -27,7 +35,8 @@ internal sealed class RequestTemplate
 
     public static RequestTemplate Create(NodePath path, ReadOnlySpan<byte> value) => new(
         path,
-        Begin(1, path).Buffer(value).Int(1).Int(AllPermissions).Text("world").Text("anyone").Int(0));
+        Begin(1, path).Buffer(value).Int(1).Int(AllPermissions).Text("world").Text("anyone").Int(0),
+        value.Length);
 
     public static RequestTemplate Delete(NodePath path) => new(path, Begin(2, path).Int(AnyVersion));
 
@@ -37,13 +46,18 @@ internal sealed class RequestTemplate
         new(path, Begin(4, path).Bool(watches));
 
     public static RequestTemplate Set(NodePath path, ReadOnlySpan<byte> value) =>
-        new(path, Begin(5, path).Buffer(value).Int(AnyVersion));
+        new(path, Begin(5, path).Buffer(value).Int(AnyVersion), value.Length);
 
     /// <summary>Writes the frame for the numbered node and returns its length.</summary>
     public int Write(Span<byte> destination, int xid, uint number)
     {
         _frame.CopyTo(destination);
         BinaryPrimitives.WriteInt32BigEndian(destination[XidOffset..], xid);
+        if (_variedBytes > 0)
+        {
+            _noise.AsSpan(Random.Shared.Next(_noise.Length / 2), _variedBytes).CopyTo(destination[_dataStart..]);
+        }
+
         if (_numberEnd > 0)
         {
             WriteDigits(destination[.._numberEnd], number);

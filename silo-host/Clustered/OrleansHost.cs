@@ -44,6 +44,7 @@ internal sealed class OrleansHost : ISiloHost
     private PeerAdmission? _admission;
     private StandIns? _standIns;
     private Roster? _roster;
+    private Task<IHost>? _prepared;
     private IHost? _host;
     private bool _stopping;
 
@@ -101,6 +102,8 @@ internal sealed class OrleansHost : ISiloHost
         _replicas.LinkPort = _siloLinks.Port;
         return _siloLinks;
     }
+
+    public void Prepare() => _prepared = _host is null ? Task.Run(BuildWithServices) : null;
 
     public PeerCounters? LinkCounters => _siloLinks?.Counters;
 
@@ -182,10 +185,7 @@ internal sealed class OrleansHost : ISiloHost
             await Database.CheckAsync(_settings.Database);
         }
 
-        int[] free = FreePorts.Find(2);
-        _siloPort = PortOf(nameof(_settings.SiloPort), _settings.SiloPort, free[0]);
-        _clientPort = PortOf(nameof(_settings.GrainClientPort), _settings.GrainClientPort, free[1]);
-        IHost host = Build();
+        IHost host = Interlocked.Exchange(ref _prepared, null) is { } prepared ? await prepared : Build();
         // The links need only the others' addresses, so they do not wait until Orleans has joined.
         _siloLinks?.Follow(host.Services.GetRequiredService<ReplicaSilos>());
         try
@@ -223,8 +223,19 @@ internal sealed class OrleansHost : ISiloHost
                 + "Choose another port, or 0 for any free one.");
     }
 
+    // Most of Orleans' start is the creation of its services. They open no port and join nothing yet.
+    private IHost BuildWithServices()
+    {
+        IHost host = Build();
+        _ = host.Services.GetServices<IHostedService>();
+        return host;
+    }
+
     private IHost Build()
     {
+        int[] free = FreePorts.Find(2);
+        _siloPort = PortOf(nameof(_settings.SiloPort), _settings.SiloPort, free[0]);
+        _clientPort = PortOf(nameof(_settings.GrainClientPort), _settings.GrainClientPort, free[1]);
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new HostApplicationBuilderSettings
         {
             DisableDefaults = true,

@@ -56,6 +56,11 @@ internal interface ISiloHost : IAsyncDisposable
     /// <exception cref="StartupException">Its port is not available.</exception>
     IPeerTransport? OpenLinks(ReplicaHost replica, PeerMemory memory, Beginning beginning);
 
+    /// <summary>Begins what the host can do in the background while the replica reads its snapshot.</summary>
+    void Prepare()
+    {
+    }
+
     /// <summary>Connects a replica, whose data this process owns, to the other members.</summary>
     /// <exception cref="StartupException">This silo cannot join them.</exception>
     Task StartAsync(ReplicaHost replica);

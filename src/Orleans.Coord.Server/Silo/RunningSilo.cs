@@ -99,8 +99,10 @@ internal sealed class RunningSilo : IAsyncDisposable
             {
                 PeerMemory = memory,
             };
-            replica.Start(
-                host.Complete(options), host.OpenLinks(replica, memory, new Beginning(voters, isFirstRun)));
+            options = host.Complete(options);
+            IPeerTransport? links = host.OpenLinks(replica, memory, new Beginning(voters, isFirstRun));
+            host.Prepare();
+            replica.Start(options, links);
             replica.Pump.Inspect(static replica => replica.Reachable(false));
             replica.Archiver = backups is null ? null : Archiver.Start(
                 replica, snapshots!, backups, settings.Backup, loggers.CreateLogger("Orleans.Coord.Backup"));

@@ -1,4 +1,4 @@
-using Orleans.Coord.Jute;
+using System.Runtime.CompilerServices;
 
 namespace Orleans.Coord.Tree;
 
@@ -14,6 +14,7 @@ internal static class PackedNumbers
     private const byte More = 1 << BitsPerByte;
 
     /// <summary>Writes a number at <paramref name="length"/>, and advances that position.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static void Pack(this Span<byte> output, ref int length, long number)
     {
         ulong rest = (ulong)number;
@@ -25,13 +26,18 @@ internal static class PackedNumbers
         output[length++] = (byte)rest;
     }
 
-    /// <summary>Reads a number. It ends after ten bytes, whatever the last one says.</summary>
-    public static long ReadPacked(this ref JuteReader reader)
+    /// <summary>
+    /// Reads a number at <paramref name="position"/>, and advances that position. A number ends after ten bytes,
+    /// whatever the last one says. If bytes are missing, the position moves past the end.
+    /// </summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static long Unpack(this ReadOnlySpan<byte> input, ref int position)
     {
         long number = 0;
         for (int shift = 0; shift < MaxBytes * BitsPerByte; shift += BitsPerByte)
         {
-            byte next = reader.ReadByte();
+            byte next = (uint)position < (uint)input.Length ? input[position] : default;
+            position++;
             number |= (long)(next & ~More) << shift;
             if (next < More)
             {

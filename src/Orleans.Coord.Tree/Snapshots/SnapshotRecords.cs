@@ -57,28 +57,30 @@ internal readonly ref struct ZnodeRecord
     /// <summary>Reads a record of <see cref="SnapshotGroup.PackedZnodes"/>.</summary>
     public static ZnodeRecord ReadPacked(scoped ref JuteReader reader)
     {
-        (long czxid, long ctime) = (reader.ReadPacked(), reader.ReadPacked());
-        (int nameBytes, int dataBytes) = ((int)reader.ReadPacked(), (int)reader.ReadPacked() - 1);
+        ReadOnlySpan<byte> head = reader.Rest;
+        int at = 0;
+        (long czxid, long ctime) = (head.Unpack(ref at), head.Unpack(ref at));
+        (int nameBytes, int dataBytes) = ((int)head.Unpack(ref at), (int)head.Unpack(ref at) - 1);
         return new ZnodeRecord
         {
-            Slot = (int)reader.ReadPacked(),
-            ParentSlot = (int)reader.ReadPacked() - 1,
-            ChildCount = (int)reader.ReadPacked(),
-            AclId = reader.ReadPacked(),
+            Slot = (int)head.Unpack(ref at),
+            ParentSlot = (int)head.Unpack(ref at) - 1,
+            ChildCount = (int)head.Unpack(ref at),
+            AclId = head.Unpack(ref at),
             Fields = new ZnodeFields
             {
-                Kind = (ZnodeKind)reader.ReadPacked(),
-                OwnerOrTtl = reader.ReadPacked(),
+                Kind = (ZnodeKind)head.Unpack(ref at),
+                OwnerOrTtl = head.Unpack(ref at),
                 Czxid = czxid,
-                Mzxid = czxid + reader.ReadPacked(),
-                Pzxid = czxid + reader.ReadPacked(),
+                Mzxid = czxid + head.Unpack(ref at),
+                Pzxid = czxid + head.Unpack(ref at),
                 Ctime = ctime,
-                Mtime = ctime + reader.ReadPacked(),
-                Version = (int)reader.ReadPacked(),
-                Aversion = (int)reader.ReadPacked(),
-                CreatedChildren = (int)reader.ReadPacked(),
+                Mtime = ctime + head.Unpack(ref at),
+                Version = (int)head.Unpack(ref at),
+                Aversion = (int)head.Unpack(ref at),
+                CreatedChildren = (int)head.Unpack(ref at),
             },
-            Name = reader.ReadRaw(nameBytes),
+            Name = reader.ReadRaw(at).IsEmpty ? default : reader.ReadRaw(nameBytes),
             Data = dataBytes == -1 ? new ZnodeData(default, true) : new ZnodeData(reader.ReadRaw(dataBytes), false),
         };
     }
@@ -87,11 +89,11 @@ internal readonly ref struct ZnodeRecord
     /// <returns>The record's last bytes if they are not in the znode's cell: the data. They never change.</returns>
     public static ReadOnlyMemory<byte> Write(Znode node, SnapshotGroup group, JuteWriter output)
     {
-        ZnodeData data = node.Data;
+        node.Store.Read(node.Slot, out ZnodeFields fields, out ReadOnlySpan<byte> name, out ZnodeData data);
         int dataBytes = data.IsNull ? -1 : data.Length;
         if (group == SnapshotGroup.PackedZnodes)
         {
-            WritePackedHead(node, dataBytes, output);
+            WritePackedHead(node, fields, name, dataBytes, output);
         }
         else
         {
@@ -108,10 +110,10 @@ internal readonly ref struct ZnodeRecord
     }
 
     // Later zxids and times are stored as differences, which are 0 for a znode that has never changed.
-    private static void WritePackedHead(Znode node, int dataBytes, JuteWriter output)
+    private static void WritePackedHead(
+        Znode node, in ZnodeFields fields, ReadOnlySpan<byte> name, int dataBytes, JuteWriter output)
     {
-        ZnodeFields fields = node.Fields;
-        ReadOnlySpan<byte> name = node.Name;
+        ZnodeStore store = node.Store;
         Span<byte> head = stackalloc byte[PackedCount * PackedNumbers.MaxBytes];
         int length = 0;
         head.Pack(ref length, fields.Czxid);
@@ -119,9 +121,9 @@ internal readonly ref struct ZnodeRecord
         head.Pack(ref length, name.Length);
         head.Pack(ref length, dataBytes + 1);
         head.Pack(ref length, node.Slot);
-        head.Pack(ref length, (node.Parent?.Slot ?? -1) + 1);
-        head.Pack(ref length, node.ChildCount);
-        head.Pack(ref length, node.Acl.Id);
+        head.Pack(ref length, (store.Tables[fields.Table]?.Owner ?? -1) + 1);
+        head.Pack(ref length, store.Tables[fields.Children]?.Count ?? 0);
+        head.Pack(ref length, store.Acls[fields.Acl].Id);
         head.Pack(ref length, (byte)fields.Kind);
         head.Pack(ref length, fields.OwnerOrTtl);
         head.Pack(ref length, fields.Mzxid - fields.Czxid);

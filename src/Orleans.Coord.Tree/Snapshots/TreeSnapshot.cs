@@ -277,7 +277,12 @@ public sealed class TreeSnapshot
         while (_nextSlot < end && HasRoom(chunk, left))
         {
             int slot = _nextSlot++;
-            if (_machine.Tree[slot] is { } node && TrySave(slot))
+            if (slot % SlotsPerWord == 0)
+            {
+                _machine.Prefetch.ReadSlots(slot, ~_savedSlots[slot / SlotsPerWord]);
+            }
+
+            if (TrySave(slot) && _machine.Tree[slot] is { } node)
             {
                 EndRecord(chunk, ZnodeRecord.Write(node, ZnodeGroup, chunk));
                 _savedZnodes++;

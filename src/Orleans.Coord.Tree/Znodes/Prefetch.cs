@@ -1,3 +1,4 @@
+using System.Numerics;
 using System.Runtime.InteropServices;
 using Orleans.Coord.Jute;
 
@@ -89,6 +90,21 @@ public sealed class Prefetch
         places.Clear();
         _count = 0;
         return found;
+    }
+
+    /// <summary>Reads the records of up to 64 neighbouring slots, for a snapshot. Their cells may be anywhere.</summary>
+    /// <param name="first">The first slot.</param>
+    /// <param name="wanted">A bit for each slot to read, the lowest one first.</param>
+    internal void ReadSlots(int first, ulong wanted)
+    {
+        int sum = 0;
+        for (; wanted != 0; wanted &= wanted - 1)
+        {
+            int slot = first + BitOperations.TrailingZeroCount(wanted);
+            sum += slot < _tree.HighWater && _store.Registry[slot] is not 0 and long cell ? _store.Touch(cell) : 0;
+        }
+
+        Sum = sum;
     }
 
     [StructLayout(LayoutKind.Auto)]

@@ -4,7 +4,7 @@ namespace Orleans.Coord.Wal;
 public sealed record WalOptions
 {
     /// <summary>Size of a log segment. A single batch larger than this gets a segment of its own.</summary>
-    public long SegmentBytes { get; init; } = 64L << 20;
+    public long SegmentBytes { get; init; } = 32L << 20;
 
     /// <summary>
     /// Size of a segment made in a hurry: the very first one, and any that is needed before the background has zeroed
@@ -44,6 +44,9 @@ public sealed record WalOptions
 
     /// <summary>Returns the incarnation of a new directory. The simulator derives it from its seed.</summary>
     internal Func<ulong> DrawIncarnation { get; init; } = Manifest.DrawIncarnation;
+
+    /// <summary>From this size on, a new snapshot is written over the oldest one, if the newest is intact.</summary>
+    internal long LargeSnapshotBytes { get; init; } = 64L << 20;
 
     /// <summary>Smaller files are deleted at once when they are no longer needed.</summary>
     internal long LeastReusedBytes { get; init; } = 1L << 20;

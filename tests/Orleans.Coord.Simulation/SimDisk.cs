@@ -222,6 +222,8 @@ public sealed class SimDisk(ulong seed) : IDisk
 
         public long Length => inode.Length;
 
+        public bool TryDropCache() => true;
+
         public bool IsUsedElsewhere() => inode.Users > 1;
 
         public int Read(long offset, Span<byte> buffer)

@@ -77,6 +77,12 @@ public interface ILogStoreObserver
     /// </summary>
     void SnapshotAborted(SnapshotMetadata metadata);
 
+    /// <summary>The newest snapshot is damaged on disk. The older one stays, and the next one replaces it.</summary>
+    /// <param name="finding">A sentence that names the file and the damage.</param>
+    void SnapshotDamaged(string finding)
+    {
+    }
+
     /// <summary>
     /// A write or sync failed. This is final: no completion follows, and the replica must stop. Retrying a failed sync
     /// could report success for lost data.
@@ -118,6 +124,9 @@ public interface ISnapshotWriter
     /// Bytes that were handed over and are not written yet. The replica pauses while there are too many.
     /// </summary>
     long PendingBytes { get; }
+
+    /// <summary>Whether the oldest snapshot has made room for this one, so that its log is of no use.</summary>
+    bool HasReplacedOldest => false;
 
     /// <summary>Queues one chunk, of <see cref="MaxChunkBytes"/> at most; the bytes are copied.</summary>
     void Write(ReadOnlySpan<byte> chunk);

@@ -18,7 +18,7 @@ internal sealed class SnapshotDuty(
     private const int LongestMs = 60_000;
 
     // A snapshot speeds up when the log grows quickly, because that log takes disk space and slows the next start.
-    private const int LogBytesPerZnode = 128;
+    private const int LogBytesPerZnode = 96;
 
     // A snapshot makes the next start quicker, so a silo takes one when it has time. After five seconds without writes,
     // half of the usual amount of log is enough, after ten a third, and so on. An eighth is the least.
@@ -56,7 +56,8 @@ internal sealed class SnapshotDuty(
 
     // The state of a snapshot that came whole and is not durable yet.
     private CoordStateMachine? _received;
-    private LogIndex _previousSnapshot;
+    private LogIndex _previousSnapshot = snapshots.Latest?.Index ?? default;
+    private bool _hasTrimmedEarly;
     private bool _snapshotAsked;
     private long _bytesSinceSnapshot;
     private long _appliedMs;
@@ -141,15 +142,8 @@ internal sealed class SnapshotDuty(
         core.LowDiskBytes = 0;
         core.Raft.SnapshotTaken(metadata);
         // Members that are a little behind are better served from the log, so it reaches back to the snapshot before.
-        LogIndex covered = core.IsAlone ? metadata.Index : _previousSnapshot;
+        TrimTo(core.IsAlone ? metadata.Index : _previousSnapshot);
         _previousSnapshot = metadata.Index;
-        if (KeepFrom is { } first && first <= covered && !core.IsDiskLow)
-        {
-            covered = first - 1;
-        }
-
-        core.Raft.Compact(covered);
-        log.TrimTo(covered, core.Machine.FeatureLevel >= FeatureLevels.Overwriting);
     }
 
     /// <summary>Takes a snapshot as soon as none is under way, however little was logged since the last one.</summary>
@@ -174,9 +168,9 @@ internal sealed class SnapshotDuty(
     }
 
     /// <summary>
-    /// Begins a snapshot if it is time to. It waits for a certain number of bytes in the log, and at least for the last
-    /// snapshot's size. So writing snapshots costs at most about as much as writing the log. The longer nobody writes,
-    /// the less it waits for.
+    /// Begins a snapshot if it is time to. It waits for a certain number of bytes in the log, and at least for three
+    /// quarters of the last snapshot's size. So the cost of snapshots for each write does not grow with the tree. The
+    /// longer nobody writes, the less it waits for.
     /// </summary>
     public void StartIfDue()
     {
@@ -201,7 +195,7 @@ internal sealed class SnapshotDuty(
         _own = new SnapshotMetadata(index, term, core.Raft.ConfigurationAt(index).Encode());
         _snapshotWriter = snapshots.Create(_own);
         _snapshot = core.Machine.BeginSnapshot();
-        (_begunMs, _slices) = (core.Now.MonotonicMs, 0);
+        (_begunMs, _slices, _hasTrimmedEarly) = (core.Now.MonotonicMs, 0, false);
         _bytesSinceSnapshot = 0;
         _lastSnapshotBytes = 0;
     }
@@ -212,6 +206,12 @@ internal sealed class SnapshotDuty(
         if (!WantsTurn)
         {
             return;
+        }
+
+        if (_snapshotWriter!.HasReplacedOldest && !_hasTrimmedEarly)
+        {
+            _hasTrimmedEarly = true;
+            TrimTo(_previousSnapshot);
         }
 
         _slices++;
@@ -304,10 +304,21 @@ internal sealed class SnapshotDuty(
         }
     }
 
+    private void TrimTo(LogIndex covered)
+    {
+        if (KeepFrom is { } first && first <= covered && !core.IsDiskLow)
+        {
+            covered = first - 1;
+        }
+
+        core.Raft.Compact(covered);
+        log.TrimTo(covered, core.Machine.FeatureLevel >= FeatureLevels.Overwriting);
+    }
+
     private bool IsDue()
     {
         long nowMs = core.Now.MonotonicMs;
-        long usual = Math.Max(core.Options.SnapshotLogBytes, _lastSnapshotBytes);
+        long usual = Math.Max(core.Options.SnapshotLogBytes, _lastSnapshotBytes / 4 * 3);
         bool isUrgent = core.LowDiskBytes > core.Options.LowDiskLogBytes / 2 && nowMs - _begunMs >= LowDiskSoonestMs;
         if (_bytesSinceSnapshot / MostLogGrowth >= usual
             || (core.IsDiskLow && (isUrgent || (_bytesSinceSnapshot > 0 && nowMs - _begunMs >= LowDiskEveryMs))))

@@ -339,12 +339,12 @@ internal sealed class CoordSettings
     public string FourLetterWords { get; set; } = "";
 
     [Setting("The size of a log file", Min = 1 << 20, Max = 1L << 34, Unit = "bytes")]
-    public long SegmentBytes { get; set; } = 64L << 20;
+    public long SegmentBytes { get; set; } = 32L << 20;
 
     [Setting(
-        "The silo takes a snapshot when the log has grown by this much, or by the size of the last snapshot if that "
-        + "is larger. Without writes, half of this is enough after 5 s, and an eighth after 35 s. A short write that "
-        + "takes long counts as more",
+        "The silo takes a snapshot when the log has grown by this much, or by three quarters of the last snapshot if "
+        + "that is more. Without writes, half of this is enough after 5 s, and an eighth after 35 s. A short write "
+        + "that takes long counts as more",
         Min = 1 << 16, Max = 1L << 40, Unit = "bytes", ZooKeeper = "snapSizeLimitInKb")]
     public long SnapshotLogBytes { get; set; } = 64L << 20;
 
@@ -442,8 +442,8 @@ internal sealed class CoordSettings
             MinTimeout <= MaxTimeout, nameof(MinSessionTimeoutMs), MinTimeout.ToString(),
             $"at most MaxSessionTimeoutMs, which is {MaxTimeout}");
         Require(
-            MaxFrameBytes < SegmentBytes / 2, nameof(MaxFrameBytes), MaxFrameBytes.ToString(),
-            $"less than half of SegmentBytes, which is {SegmentBytes}");
+            MaxFrameBytes < SegmentBytes, nameof(MaxFrameBytes), MaxFrameBytes.ToString(),
+            $"less than SegmentBytes, which is {SegmentBytes}");
     }
 
     internal ReplicaId Replica => new((byte)ReplicaId);

@@ -212,6 +212,8 @@ internal sealed partial class ReplicaPump(
         Post(new Letter(LetterKind.SnapshotAborted, metadata));
     }
 
+    public void SnapshotDamaged(string finding) => SnapshotIsDamaged(logger, finding);
+
     public void Failed(StorageException error) => Fail(error);
 
     public void DiskLow(bool low)
@@ -485,4 +487,10 @@ internal sealed partial class ReplicaPump(
         "There was no space in {Path} for a snapshot of zxid 0x{Zxid:x}. The log cannot shrink without one. Free some "
         + "space, or enlarge the disk")]
     private static partial void NoRoomForSnapshot(ILogger logger, string path, long zxid);
+
+    [LoggerMessage(
+        374,
+        LogLevel.Warning,
+        "{Finding} Nothing is lost: this silo keeps the older snapshot, and writes a new one. Check the disk")]
+    private static partial void SnapshotIsDamaged(ILogger logger, string finding);
 }

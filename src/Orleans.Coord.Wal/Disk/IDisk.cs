@@ -65,6 +65,12 @@ public interface IDiskFile : IDisposable
     /// </summary>
     bool TryWritePastCache(long offset, ReadOnlySpan<byte> bytes) => false;
 
+    /// <summary>
+    /// Drops a synced file from the system's cache, so that the next reads show what the disk has. Returns false if the
+    /// system cannot do that.
+    /// </summary>
+    bool TryDropCache() => false;
+
     /// <summary>Whether anybody else may have the file open, or it may have another name (a hard link).</summary>
     bool IsUsedElsewhere() => true;
 

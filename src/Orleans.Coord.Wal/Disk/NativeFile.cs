@@ -170,6 +170,13 @@ internal sealed class NativeFile : IDiskFile
     }
 
     /// <inheritdoc/>
+    public bool TryDropCache()
+    {
+        const int DontNeed = 4;
+        return Libc.Advise(Descriptor, 0, 0, DontNeed) == 0;
+    }
+
+    /// <inheritdoc/>
     public bool IsUsedElsewhere()
     {
         if (CountNames() != 1)

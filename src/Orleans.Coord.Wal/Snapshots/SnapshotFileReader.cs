@@ -43,6 +43,9 @@ internal sealed class SnapshotFileReader : IDisposable
 
     public void Dispose() => _file.Dispose();
 
+    /// <inheritdoc cref="IDiskFile.TryDropCache"/>
+    internal bool TryDropCache() => _file.TryDropCache();
+
     /// <summary>
     /// Reads the next chunk, and enlarges the buffer if necessary. Returns false after the last one, when everything is
     /// checked.

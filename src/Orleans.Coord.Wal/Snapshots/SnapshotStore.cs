@@ -15,6 +15,12 @@ internal sealed class SnapshotStore(
     private readonly int _kept = Math.Max(1, options.SnapshotsKept);
     private long _newestBytes;
 
+    // The steps that come before the first writer's own.
+    private IEnumerator<bool>? _preparation;
+
+    // A snapshot that has decayed since the directory was opened.
+    private SnapshotMetadata? _decayed;
+
     // Snapshots are written one after the other, because one that is abandoned or unfinished may be in the next one's
     // way.
     private readonly Queue<SnapshotFileWriter> _writers = new();
@@ -145,6 +151,12 @@ internal sealed class SnapshotStore(
             return false;
         }
 
+        _preparation ??= MakeRoom(writer, observer);
+        if (!writer.IsAborted && _preparation.MoveNext())
+        {
+            return true;
+        }
+
         bool finished = true;
         bool worked = true;
         try
@@ -196,6 +208,12 @@ internal sealed class SnapshotStore(
             }
 
             _bytes[metadata.Index] = bytes;
+            if (at < 0 && _decayed is not null && _decayed.Index < metadata.Index && _whole.Remove(_decayed))
+            {
+                tooOld.Add(_decayed);
+            }
+
+            _decayed = null;
             int excess = Math.Max(0, _whole.Count - _kept);
             tooOld.AddRange(_whole[..excess]);
             tooOld.ForEach(snapshot => _bytes.Remove(snapshot.Index));
@@ -218,9 +236,75 @@ internal sealed class SnapshotStore(
 
     internal void Close()
     {
+        _preparation?.Dispose();
         foreach (SnapshotFileWriter writer in _writers)
         {
             writer.Close();
+        }
+    }
+
+    // The oldest snapshot and its log serve only if the newest one is damaged. With a large tree, they would take a
+    // third of the directory while the next one is written. So they go first, once the disk has shown the newest one
+    // to be intact. Each step reads one chunk.
+    private IEnumerator<bool> MakeRoom(SnapshotFileWriter writer, ILogStoreObserver observer)
+    {
+        // Only the background changes the list, so it needs no lock to read it.
+        if (_whole.Count < Math.Max(2, _kept) || NewestBytes < options.LargeSnapshotBytes)
+        {
+            yield break;
+        }
+
+        (SnapshotMetadata oldest, SnapshotMetadata newest) = (_whole[0], _whole[^1]);
+        SnapshotFileReader? reader = null;
+        byte[] chunk = [];
+        bool isIntact = false;
+        try
+        {
+            while (CheckMore())
+            {
+                yield return true;
+            }
+        }
+        finally
+        {
+            reader?.Dispose();
+        }
+
+        if (isIntact)
+        {
+            lock (_gate)
+            {
+                _whole.RemoveAt(0);
+                _bytes.Remove(oldest.Index);
+            }
+
+            old.Add(PathOf(oldest));
+            writer.HasReplacedOldest = true;
+        }
+
+        bool CheckMore()
+        {
+            try
+            {
+                if (reader is null)
+                {
+                    reader = new SnapshotFileReader(disk, PathOf(newest));
+                    return reader.TryDropCache();
+                }
+
+                isIntact = !reader.TryReadChunk(ref chunk, out _);
+                return !isIntact;
+            }
+            catch (DiskException e) when (e.IsShortage)
+            {
+                return false;
+            }
+            catch (StorageException e)
+            {
+                _decayed = newest;
+                observer.SnapshotDamaged(Refusal.Finding(e));
+                return false;
+            }
         }
     }
 
@@ -231,6 +315,8 @@ internal sealed class SnapshotStore(
             return;
         }
 
+        _preparation!.Dispose();
+        _preparation = null;
         lock (_gate)
         {
             _writers.Dequeue();

@@ -331,6 +331,7 @@ public sealed record SimOptions
         AcceptTailLoss = false,
         OwnThreads = false,
         LeastReusedBytes = 1,
+        LargeSnapshotBytes = SnapshotSlice == 1 ? 0 : long.MaxValue,
         Faults = Bug.InWal(),
     };
 }

@@ -49,11 +49,12 @@ def build(project=GENERATOR):
         sys.exit(f"{project.name} does not build:\n{built.stdout}")
 
 
-def generate(server, operation, *arguments):
+def generate(server, operation, *arguments, addresses=None):
     """One run of the load generator; error replies and lost servers end the comparison."""
     command = [
         str(GENERATOR / "bin" / "Release" / "net10.0" / "coord-load"), operation, "--json",
-        "--server", ",".join(server.addresses()), "--pid", ",".join(map(str, server.pids())), *map(str, arguments),
+        "--server", ",".join(addresses or server.addresses()), "--pid", ",".join(map(str, server.pids())),
+        *map(str, arguments),
     ]
     run = subprocess.run(command, capture_output=True, text=True)
     if run.returncode != 0:

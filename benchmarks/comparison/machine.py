@@ -1,5 +1,6 @@
 """What figures depend on: the machine, and how long its disk and its loopback take at this moment."""
 
+import contextlib
 import os
 import socket
 import statistics
@@ -20,15 +21,30 @@ def describe(directory):
 
 def sync_us(directory):
     """Median microseconds of a write of one sector with its fdatasync, in a file that has its size already."""
+    return statistics.median(syncs_us(directory, TIMES))
+
+
+def syncs_us(directory, count):
+    """The microseconds of each of so many writes."""
     path = Path(directory) / f"coord-sync-{os.getpid()}"
     file = os.open(path, os.O_CREAT | os.O_RDWR)
     try:
-        os.write(file, ENTRY * TIMES)
+        os.write(file, ENTRY * count)
         os.fsync(file)
-        return _median_us(lambda number: (os.pwrite(file, ENTRY, number * len(ENTRY)), os.fdatasync(file)))
+        return _times_us(count, lambda number: (os.pwrite(file, ENTRY, number * len(ENTRY)), os.fdatasync(file)))
     finally:
         os.close(file)
         path.unlink()
+
+
+def bytes_below(directory):
+    """The disk space of all files in a directory. A file that is renamed meanwhile counts at most once."""
+    blocks = {}
+    for path in Path(directory).rglob("*"):
+        with contextlib.suppress(FileNotFoundError):
+            status = path.stat()
+            blocks[status.st_ino] = status.st_blocks
+    return sum(blocks.values()) * 512
 
 
 def written_bytes(directory):
@@ -46,16 +62,16 @@ def round_trip_us():
         far, _ = listener.accept()
         threading.Thread(target=_echo, args=(far,), daemon=True).start()
         near.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        return _median_us(lambda _: (near.send(b"."), near.recv(1)))
+        return statistics.median(_times_us(TIMES, lambda _: (near.send(b"."), near.recv(1))))
 
 
-def _median_us(act):
+def _times_us(count, act):
     times = []
-    for number in range(TIMES):
+    for number in range(count):
         start = time.perf_counter()
         act(number)
-        times.append(time.perf_counter() - start)
-    return statistics.median(times) * 1e6
+        times.append((time.perf_counter() - start) * 1e6)
+    return times
 
 
 def _echo(connection):

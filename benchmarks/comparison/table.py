@@ -1,5 +1,7 @@
 """Renders what was measured as Markdown tables."""
 
+import statistics
+
 MEBIBYTE = 1024 * 1024
 # What either host may cost against the other.
 LEAST_OF_HOSTS = 0.85
@@ -94,6 +96,21 @@ def of_memory(results):
         "restart to first read s", "after restart MiB", "bytes/znode",
     ]
     return render(headers, [_memory_row(name, result) for name, result in results.items()])
+
+
+def restart_cells(results):
+    """The headers and one row per server: its disk space, and the seconds from a start to the first read."""
+    return ["server", "most disk space, MB", "restart, s: best", "median", "worst"], [
+        [row["server"], f"{row['disk'] / 1e6:,.0f}",
+         *(f"{pick(row['seconds']):.1f}" for pick in (min, statistics.median, max))] for row in results]
+
+
+def latency_cells(results):
+    """The headers and one row per group: a single write beside the physical limit."""
+    return ["µs", "sync and round trip", "set, p50", "ratio", "sync, p99.9", "set, p99.9"], [
+        [f"{row['host']}, {row['members']} member{'s' * (row['members'] > 1)}", f"{row['limitUs']:,.0f}",
+         f"{row['p50Us']:,.0f}", f"{row['ratio']:.2f}", f"{row['syncP999Us']:,.0f}", f"{row['p999Us']:,.0f}"]
+        for row in results]
 
 
 def of_pauses(results):

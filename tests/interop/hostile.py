@@ -75,7 +75,7 @@ class Group:
             for member in self.members:
                 member.wait_ready()
             self._pids = [member.pid for member in self.members]
-            self.neighbour = Neighbour(self.members[-1].port, self._errands)
+            self.neighbour = Neighbour(self.members[-1].port, self._errands, watches_disk=self.long)
             yield self
         finally:
             for member in self.members:
@@ -118,20 +118,21 @@ class Neighbour:
 
     _count = itertools.count()
 
-    def __init__(self, port, errands=()):
+    def __init__(self, port, errands=(), watches_disk=False):
         context = multiprocessing.get_context("fork")
         self.path = f"/neighbour-{port}-{next(self._count)}"
         self._acknowledged = context.Value("q", 0)
         self._errands = errands
         self._worst = context.Array("d", 1 + len(errands))
+        self._disk = context.Value("d", 0)
         self._stop = context.Event()
         self._failure = context.SimpleQueue()
-        self._process = context.Process(target=self._run, args=(port,), daemon=True)
+        self._process = context.Process(target=self._run, args=(port, watches_disk), daemon=True)
         self._process.start()
         suite.eventually(lambda: self._acknowledged.value or not self._process.is_alive(), "the neighbour to be there")
         self.check()
 
-    def _run(self, port):
+    def _run(self, port, watches_disk):
         try:
             client = zkwire.Client(port)
             client.must(zkwire.create(self.path, b"0"))
@@ -140,11 +141,22 @@ class Neighbour:
                 steps = errand(zkwire.Client(port), f"{self.path}-{number}", port)
                 next(steps)
                 threading.Thread(target=self._repeat, args=(number, steps), daemon=True).start()
+            if watches_disk:
+                threading.Thread(target=self._watch_disk, daemon=True).start()
             while not self._stop.wait(0.02):
                 self._step(client, self._acknowledged.value + 1)
             client.close()
         except Exception as failure:  # told by whoever asks
             self._failure.put(repr(failure))
+
+    def _watch_disk(self):
+        """Syncs a file of its own. If that takes long, no server can acknowledge a write sooner."""
+        with tempfile.TemporaryFile() as file:
+            while not self._stop.wait(0.02):
+                started = time.monotonic()
+                os.pwrite(file.fileno(), b"x", 0)
+                os.fdatasync(file.fileno())
+                self._disk.value = max(self._disk.value, time.monotonic() - started)
 
     def _repeat(self, number, steps):
         try:
@@ -174,7 +186,9 @@ class Neighbour:
         own, *others = (round(seconds * 1000) for seconds in self._worst)
         self._worst[:] = [0.0] * len(self._worst)
         errands = ", ".join(f"{errand.__name__} {worst}" for errand, worst in zip(self._errands, others))
-        return f"the neighbour waited {own} ms at most" + (f" ({errands})" if errands else "")
+        disk, self._disk.value = self._disk.value, 0
+        return (f"the neighbour waited {own} ms at most" + (f" ({errands})" if errands else "")
+                + (f", a bare fdatasync {disk * 1000:.0f} ms" if disk else ""))
 
     def end(self):
         """Its path, and the last value that was acknowledged."""

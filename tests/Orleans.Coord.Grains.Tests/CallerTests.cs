@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Text;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Coord.Client;
@@ -64,21 +63,22 @@ public sealed class CallerTests(TestGrid grid)
     }
 
     [Fact]
-    public void Answers_that_were_refused_keep_no_calls_out()
+    public async Task Answers_that_were_refused_keep_no_calls_out()
     {
         var replicas = new LocalReplicas(grid.Members[0].Id) { MaxUnreadBytes = 8 << 20 };
         replicas.Add(grid.Members[0].Replicas.Own);
         var connection = new SiloConnection(replicas);
-        // An answer of zeros, after its length.
-        byte[] frame = new byte[1 << 20];
-        BinaryPrimitives.WriteInt32BigEndian(frame, frame.Length - sizeof(int));
+        connection.Start(timeoutMs: 40_000, []);
+        await connection.AskAsync(ZnodeRequest.Ensure("/refused-answers", new byte[1_000_000]));
+        List<Answer> kept = [];
         for (int i = 0; i < 20; i++)
         {
-            connection.TryAdd(frame);
+            kept.Add(await connection.AskAsync(ZnodeRequest.Read(Jute.OpCode.GetData, "/refused-answers")));
         }
 
         Assert.Equal((true, false), (replicas.Unsent.IsFull, replicas.Unsent.IsOver));
-        GC.KeepAlive(frame);
+        Assert.Equal((1_000_000, CoordErrorCode.ThrottledOp), (kept[0].Data?.Length, kept[^1].Code));
+        connection.Leave();
     }
 
     [Fact]

@@ -12,7 +12,7 @@ internal interface IOutputSink
     /// <summary>
     /// Takes the whole frames that a turn wrote. Returns false if too much is unread and the connection must end.
     /// </summary>
-    bool TryAdd(byte[] frames);
+    bool TryAdd(ReadOnlySpan<byte> frames);
 
     /// <summary>Ends the output. May be called again.</summary>
     void End();

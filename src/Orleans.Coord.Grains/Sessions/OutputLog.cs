@@ -36,7 +36,7 @@ internal sealed class OutputLog(SharedMemory<OutputLog> all, Action evicted) : I
         }
     }
 
-    public bool TryAdd(byte[] frames)
+    public bool TryAdd(ReadOnlySpan<byte> frames)
     {
         lock (_lock)
         {
@@ -46,7 +46,7 @@ internal sealed class OutputLog(SharedMemory<OutputLog> all, Action evicted) : I
                 return false;
             }
 
-            _kept.Enqueue(new SessionOutput(++_last, frames));
+            _kept.Enqueue(new SessionOutput(++_last, frames.ToArray()));
             Hold(bytes);
             Signal();
         }

@@ -121,7 +121,7 @@ internal sealed class ReplicaConnection(
     public void EndTurn()
     {
         _flushAsked = false;
-        bool kept = _turn.Length == 0 || output.TryAdd(_turn.Written.ToArray());
+        bool kept = _turn.Length == 0 || output.TryAdd(_turn.Written);
         _turn.Clear(KeptBufferBytes);
         if (!kept)
         {

@@ -10,8 +10,8 @@ internal sealed class SiloConnection : IOutputSink
     // What Orleans and this class keep for a call, besides its arguments.
     private const int CallBytes = 4096;
 
-    private readonly ConcurrentDictionary<int, TaskCompletionSource<Answer>> _asked = [];
-    private readonly TaskCompletionSource<int> _welcomed = NewSource<int>();
+    private readonly ConcurrentDictionary<int, Question> _asked = [];
+    private readonly TaskCompletionSource<int> _welcomed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly WatchSignals _signals = new();
     private readonly Lock _watching = new();
     private readonly ReplicaConnection _connection;
@@ -76,7 +76,7 @@ internal sealed class SiloConnection : IOutputSink
 
         // Always positive, however many there are: negative numbers have meanings of their own.
         int xid = (int)(Interlocked.Increment(ref _asks) % int.MaxValue) + 1;
-        TaskCompletionSource<Answer> answer = NewSource<Answer>();
+        var answer = new Question(request.GetsData);
         _asked[xid] = answer;
         var frames = new JuteWriter();
         request.WriteFrame(frames, xid);
@@ -152,25 +152,19 @@ internal sealed class SiloConnection : IOutputSink
         _connection.Disconnect();
     }
 
-    public bool TryAdd(byte[] frames)
+    public bool TryAdd(ReadOnlySpan<byte> frames)
     {
-        ReadOnlyMemory<byte> rest = frames;
+        ReadOnlySpan<byte> rest = frames;
         if (!_welcomed.Task.IsCompleted)
         {
             _welcomed.TrySetResult(TimeoutOf(TakeFrame(ref rest)));
         }
 
-        // Refused answers must not count. They would add up until the next collection, and all calls would be refused.
-        int kept = 0;
         while (!rest.IsEmpty)
         {
-            ReadOnlyMemory<byte> frame = TakeFrame(ref rest);
-            bool isRefused = frame.Length > UnsentAnswers.LargeBytes && _unsent.IsFull;
-            kept += isRefused ? 0 : frame.Length;
-            Take(frame, isRefused);
+            Take(TakeFrame(ref rest));
         }
 
-        _unsent.Add(frames, kept);
         return true;
     }
 
@@ -182,9 +176,9 @@ internal sealed class SiloConnection : IOutputSink
         _signals.End();
     }
 
-    private void Take(ReadOnlyMemory<byte> frame, bool isRefused)
+    private void Take(ReadOnlySpan<byte> frame)
     {
-        var reader = new JuteReader(frame.Span);
+        var reader = new JuteReader(frame);
         int xid = reader.ReadInt();
         long zxid = reader.ReadLong();
         var code = (CoordErrorCode)reader.ReadInt();
@@ -204,12 +198,30 @@ internal sealed class SiloConnection : IOutputSink
             _endCode = code;
         }
 
-        if (_asked.TryRemove(xid, out TaskCompletionSource<Answer>? answer))
+        if (_asked.TryRemove(xid, out Question? answer))
         {
-            answer.TrySetResult(isRefused
-                ? Refuse(zxid)
-                : new Answer(code, zxid, frame[reader.Position..], _unsent));
+            answer.TrySetResult(Keep(new Answer(code, zxid, default, _unsent), reader.Rest, answer.GetsData));
         }
+    }
+
+    // Large data go straight into the array that the caller gets. A second copy would double the garbage.
+    private Answer Keep(Answer answer, ReadOnlySpan<byte> body, bool hasData)
+    {
+        if (body.Length <= UnsentAnswers.LargeBytes)
+        {
+            return answer with { Body = body.ToArray() };
+        }
+
+        if (_unsent.IsFull)
+        {
+            return Refuse(answer.Zxid);
+        }
+
+        var reader = new JuteReader(body);
+        byte[]? data = hasData ? reader.ReadBuffer().ToArray() : null;
+        byte[] rest = reader.Rest.ToArray();
+        _unsent.Add(data ?? rest, body.Length);
+        return answer with { Data = data, Body = rest };
     }
 
     private void Post(ZnodeRequest request, int xid)
@@ -223,35 +235,39 @@ internal sealed class SiloConnection : IOutputSink
     {
         foreach (int xid in _asked.Keys)
         {
-            if (_asked.TryRemove(xid, out TaskCompletionSource<Answer>? answer))
+            if (_asked.TryRemove(xid, out Question? answer))
             {
                 answer.TrySetResult(new Answer(_endCode, 0, default));
             }
         }
     }
 
-    private static ReadOnlyMemory<byte> TakeFrame(ref ReadOnlyMemory<byte> rest)
+    private static ReadOnlySpan<byte> TakeFrame(ref ReadOnlySpan<byte> rest)
     {
-        int length = new JuteReader(rest.Span).ReadInt();
-        ReadOnlyMemory<byte> frame = rest.Slice(FrameDecoder.PrefixBytes, length);
+        int length = new JuteReader(rest).ReadInt();
+        ReadOnlySpan<byte> frame = rest.Slice(FrameDecoder.PrefixBytes, length);
         rest = rest[(FrameDecoder.PrefixBytes + length)..];
         return frame;
     }
 
-    private static int TimeoutOf(ReadOnlyMemory<byte> frame)
+    private static int TimeoutOf(ReadOnlySpan<byte> frame)
     {
-        var reader = new JuteReader(frame.Span);
+        var reader = new JuteReader(frame);
         reader.ReadInt();
         return reader.ReadInt();
     }
-
-    // The caller's code must not run in the replica's turn.
-    private static TaskCompletionSource<T> NewSource<T>() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     private Answer Refuse(long zxid)
     {
         _refusals.Add("all grain calls and their answers take too much memory (Coord:MaxUnsentBytes)");
         return new Answer(CoordErrorCode.ThrottledOp, zxid, default);
+    }
+
+    // The caller's code must not run in the replica's turn.
+    private sealed class Question(bool getsData)
+        : TaskCompletionSource<Answer>(TaskCreationOptions.RunContinuationsAsynchronously)
+    {
+        public bool GetsData => getsData;
     }
 }
 
@@ -263,6 +279,9 @@ internal sealed class SiloConnection : IOutputSink
 internal readonly record struct Answer(
     CoordErrorCode Code, long Zxid, ReadOnlyMemory<byte> Body, UnsentAnswers? Unsent = null)
 {
+    /// <summary>A znode's data if they are large; otherwise null. The body then has only what follows them.</summary>
+    public byte[]? Data { get; init; }
+
     /// <summary>Counts what was read from the body, because Orleans will keep it until the client reads.</summary>
     public T Counted<T>(T result)
         where T : class

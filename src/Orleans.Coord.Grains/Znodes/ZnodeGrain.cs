@@ -71,7 +71,7 @@ internal sealed class ZnodeGrain : IGrainBase, IZnodeGrain, IIncomingGrainCallFi
     {
         Answer answer = Checked(await ReadAsync(ZnodeRequest.Read(OpCode.GetData, _path), atLeast));
         var reader = new JuteReader(answer.Body.Span);
-        byte[] data = reader.ReadBuffer().ToArray();
+        byte[] data = answer.Data ?? reader.ReadBuffer().ToArray();
         return answer.Counted(new ZnodeValue(data, reader.ReadStat(), answer.Zxid));
     }
 

@@ -25,6 +25,9 @@ internal sealed record ZnodeRequest(OpCode Op, string Path, Action<JuteWriter> W
     private const int PersistentWatch = 4;
     private const int RecursiveWatch = 5;
 
+    /// <summary>Whether its answer begins with a znode's data.</summary>
+    public bool GetsData { get; private init; } = Op == OpCode.GetData;
+
     /// <summary>
     /// Whether it may take long. Such requests have a session of their own, so that short ones do not wait behind them.
     /// </summary>
@@ -124,7 +127,10 @@ internal sealed record ZnodeRequest(OpCode Op, string Path, Action<JuteWriter> W
     {
         new WrappedRequest { Op = Op }.Write(OpCode.LinearizableRead, writer);
         Write(writer);
-    });
+    })
+    {
+        GetsData = GetsData,
+    };
 
     /// <summary>Appends the frame.</summary>
     public void WriteFrame(JuteWriter frames, int xid)

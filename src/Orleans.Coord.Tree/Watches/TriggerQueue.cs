@@ -75,7 +75,8 @@ internal sealed class TriggerQueue
     /// <summary>Removes all triggers.</summary>
     public void Clear()
     {
-        const int KeepTriggers = 4096;
+        // Enough for the largest write. New lists of this size would cause full garbage collections.
+        const int KeepTriggers = 64 * 1024;
         const int KeepBytes = 64 * 1024;
         if (_triggers.Count == 0)
         {

@@ -92,7 +92,7 @@ public sealed class Prefetch
         return found;
     }
 
-    /// <summary>Reads the records of up to 64 neighbouring slots, for a snapshot. Their cells may be anywhere.</summary>
+    /// <summary>Reads the records of up to 64 neighbouring slots, for a snapshot. They may be far apart.</summary>
     /// <param name="first">The first slot.</param>
     /// <param name="wanted">A bit for each slot to read, the lowest one first.</param>
     internal void ReadSlots(int first, ulong wanted)

@@ -37,7 +37,8 @@ internal sealed partial class ZnodeTree
 
     private void EndUndoable()
     {
-        const int KeepEntries = 4096;
+        // Enough for the largest write. New lists of this size would cause full garbage collections.
+        const int KeepEntries = 32 * 1024;
         _undo = null;
         _undoEntries.Clear();
         if (_undoEntries.Capacity > KeepEntries)
@@ -60,7 +61,7 @@ internal sealed partial class ZnodeTree
                 _store.Mark(node.Slot, isDead: false);
                 _store.Registry.Revive();
                 Link(node);
-                SetFields(entry.Parent, entry.Parent.Fields with { Pzxid = entry.Zxid });
+                SetPzxid(entry.Parent, entry.Zxid);
                 break;
             default:
                 ZnodeData data = entry.Data is LargeBody body ? new ZnodeData(body) : (byte[]?)entry.Data;

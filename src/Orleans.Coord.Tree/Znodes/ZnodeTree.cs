@@ -195,12 +195,7 @@ internal sealed partial class ZnodeTree
         Snapshot?.BeforeChange(node);
         Snapshot?.BeforeChange(parent);
         _undo?.Add(UndoEntry.OfDelete(parent, node));
-        ZnodeFields fields = parent.Fields;
-        if (fields.Pzxid != change.Zxid)
-        {
-            SetFields(parent, fields with { Pzxid = change.Zxid });
-        }
-
+        SetPzxid(parent, change.Zxid);
         Unlink(node);
     }
 
@@ -422,6 +417,16 @@ internal sealed partial class ZnodeTree
         ulong path = PathHashOf(before, name);
         Digest += StatHash(fields, path) - StatHash(before, path);
         _store.Write(node.Slot, fields);
+    }
+
+    // The deletion of many children changes it only once.
+    private void SetPzxid(Znode node, long zxid)
+    {
+        ZnodeFields fields = node.Fields;
+        if (fields.Pzxid != zxid)
+        {
+            SetFields(node, fields with { Pzxid = zxid });
+        }
     }
 
     private Stat Replace(Znode node, ZnodeData data, int version, Change change)

@@ -295,7 +295,7 @@ public sealed class RaftNode
         Invariant.Check(index <= _handover.Delivered);
         RaftOptions options = _core.Options;
         Log.AppliedTo(index, options.MaxWindowBytes, options.MaxUnappliedBytes);
-        Log.Release(_core.Leads ? _core.Tracker.SentToAllActive(index) : index);
+        Log.Release(_core.Leads ? _core.Tracker.StoredByAllActive(index) : index);
     }
 
     /// <summary>A snapshot of this member's own state is durable; it may now be sent to followers.</summary>

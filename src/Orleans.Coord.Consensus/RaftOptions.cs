@@ -34,7 +34,7 @@ public sealed record RaftOptions
     /// <summary>About how many bytes of a snapshot the host supplies for one message.</summary>
     public int SnapshotChunkBytes { get; init; } = 256 * 1024;
 
-    /// <summary>Bytes of applied entries that a leader keeps in memory for followers that are a little behind.</summary>
+    /// <summary>Bytes of applied entries that a leader keeps in memory for followers that lack them.</summary>
     public long MaxWindowBytes { get; init; } = 16 * 1024 * 1024;
 
     /// <summary>

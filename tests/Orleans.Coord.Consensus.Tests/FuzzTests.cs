@@ -10,13 +10,20 @@ public sealed class FuzzTests
 {
     private const int Changes = 1000;
 
-    [Fact]
-    public void No_bytes_that_pass_the_judge_end_a_member()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void No_bytes_that_pass_the_judge_end_a_member(bool packs)
     {
         var random = new Random(7);
         foreach (string line in File.ReadLines(Path.Combine(AppContext.BaseDirectory, "Corpus", "messages.txt")))
         {
             byte[] whole = Convert.FromHexString(line);
+            if (packs && MessageCodec.TryRead(whole, out Message? message))
+            {
+                whole = PackingTests.Write(message, packs);
+            }
+
             RaftNode[] nodes = Nodes();
             for (int i = 0; i < Changes; i++)
             {

@@ -181,6 +181,33 @@ public sealed class RaftLogTests
         }
     }
 
+    [Fact]
+    public void AStartReadsFewEntriesAfterTheLastConfiguration()
+    {
+        Fill([.. Enumerable.Range(0, 3000).Select(i => 1L + (i / 1000))]);
+        Assert.True(Restored(0, 0, 1, 3000, out RaftLog log, hint: new LogIndex(10)));
+        Assert.InRange(_read, 10, 60);
+        Assert.All(_store, entry => Assert.True(log.Matches(entry.Index, entry.Term)));
+        Assert.Equal((3000, 3000), (log.LastIndex.Value, log.Stable.Value));
+    }
+
+    [Fact]
+    public void ASteadyLoadNeedsNoNewArrays()
+    {
+        RaftLog log = With(1, 1, 1);
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        for (int i = 0; i < 100_000; i++)
+        {
+            log.Append(new Entry(log.LastIndex.Next, new Term(1), EntryKind.NoOp, default));
+            log.TakeUnwritten();
+            log.CommitTo(log.LastIndex - 3);
+            log.AppliedTo(log.Commit, 1 << 20, 1 << 20);
+            log.Release(log.Commit);
+        }
+
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 100_000);
+    }
+
     private static void CompareWithList(SplitMix64 random)
     {
         List<Entry> plain = [];
@@ -206,6 +233,7 @@ public sealed class RaftLogTests
                 case 3:
                     LogIndex applied = log.Applied + random.Below((int)(log.Commit - log.Applied) + 1);
                     log.AppliedTo(applied, random.Below(500), random.Below(500));
+                    log.Release(applied - random.Below(20));
                     break;
                 default:
                     var index = new LogIndex(plain.Count + 1);
@@ -243,7 +271,7 @@ public sealed class RaftLogTests
         return log;
     }
 
-    private bool Restored(long index, long term, long first, long last, out RaftLog log)
+    private bool Restored(long index, long term, long first, long last, out RaftLog log, LogIndex? hint = null)
     {
         log = new RaftLog(Read);
         var start = new RaftStart
@@ -252,9 +280,10 @@ public sealed class RaftLogTests
             Snapshot = new SnapshotMetadata(new LogIndex(index), new Term(term), default),
             FirstIndex = new LogIndex(first),
             LastIndex = new LogIndex(last),
+            NoConfigurationAfter = hint,
             ReadEntries = Read,
         };
-        return log.Restore(start, 1000, _ => { });
+        return log.Restore(start, _ => { });
     }
 
     private void Read(LogIndex from, LogIndex to, int maxBytes, List<Entry> into)

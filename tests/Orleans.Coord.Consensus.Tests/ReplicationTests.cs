@@ -202,6 +202,7 @@ public sealed class ReplicationTests
     public void TheWindowKeepsToItsBound()
     {
         Group group = Group.Led(3, options: new RaftOptions { MaxWindowBytes = 1000 });
+        group.Isolate(3);
         for (int i = 0; i < 200; i++)
         {
             group.Propose(1, "twenty bytes of text");
@@ -256,6 +257,24 @@ public sealed class ReplicationTests
         Assert.Equal(new LogIndex(2), group[1].Log.Commit);
         var violation = Assert.Throws<Sim.SafetyViolationException>(() => ElectFive(group));
         Assert.StartsWith("leader completeness", violation.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void AppliedEntriesStayInMemoryOnlyForAFollowerThatNeedsThem()
+    {
+        Group group = Group.Led(3);
+        group.Propose(1);
+        Assert.Equal((0, 0), (group[1].Log.WindowBytes, group[2].Log.WindowBytes));
+
+        group.Isolate(3);
+        LogIndex lacked = group.Propose(1).Index;
+        group.Propose(1);
+        Assert.Equal((lacked, 0), (group[1].Log.WindowFirst, group[2].Log.WindowBytes));
+
+        // A member that is gone for long catches up from the store.
+        group.Tick(50, 1);
+        group.Propose(1);
+        Assert.Equal(0, group[1].Log.WindowBytes);
     }
 
     /// <summary>Up to (c) of the figure: member 1 leads again and has copied its old entry 2 to a majority.</summary>

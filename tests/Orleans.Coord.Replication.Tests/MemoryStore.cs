@@ -49,6 +49,13 @@ internal sealed class MemoryStore : ILogStore, ISnapshotStore
 
     public int Appends { get; private set; }
 
+    public bool MayPack { get; private set; }
+
+    /// <summary>Whether a new snapshot is written over the oldest one.</summary>
+    public bool ReplacesOldest { get; set; }
+
+    public void AllowPacking() => MayPack = true;
+
     public void Append(ReadOnlySpan<Entry> entries, HardState? hardState, long token)
     {
         Appends++;
@@ -179,6 +186,8 @@ internal sealed class MemoryStore : ILogStore, ISnapshotStore
     private sealed class Writer(MemoryStore store, SnapshotMetadata metadata) : ISnapshotWriter
     {
         private readonly List<ReadOnlyMemory<byte>> _chunks = [];
+
+        public bool HasReplacedOldest => store.ReplacesOldest;
 
         public long PendingBytes => store.IsSlow ? _chunks.Sum(static chunk => (long)chunk.Length) : 0;
 

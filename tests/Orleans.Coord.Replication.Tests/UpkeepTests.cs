@@ -424,6 +424,37 @@ public sealed class UpkeepTests
         Assert.Equal(0, client.Unreleased);
     }
 
+    [Theory]
+    [InlineData(Tree.FeatureLevels.PackedEntries - 1, false)]
+    [InlineData(Tree.FeatureLevels.PackedEntries, true)]
+    public void The_log_packs_entries_only_once_there_is_no_way_back(byte level, bool packs)
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { FeatureLevel = level });
+        TestClient client = silo.Join();
+        client.AddCreate("/n", "value");
+        client.Send();
+        Assert.Equal(packs, silo.Store.MayPack);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void The_log_of_a_snapshot_that_is_written_over_goes_at_once_unless_a_backup_needs_it(bool hasBackup)
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions);
+        TestClient client = silo.Join();
+        silo.Replica.KeepLogFrom(new LogIndex(1));
+        silo.Turn(replica => replica.SnapshotSoon());
+        client.AddCreate("/n", "value");
+        client.Send();
+
+        // The next snapshot never finishes.
+        (silo.Store.ReplacesOldest, silo.Store.IsFull) = (true, true);
+        silo.Replica.KeepLogFrom(hasBackup ? new LogIndex(1) : null);
+        silo.Turn(replica => replica.SnapshotSoon());
+        Assert.Equal(hasBackup ? new LogIndex(1) : silo.Store.Latest!.Index.Next, silo.Store.FirstIndex);
+    }
+
     private static void WriteAuth(JuteWriter w, string? credentials)
     {
         w.WriteInt(0);

@@ -186,8 +186,8 @@ public sealed class SnapshotTests
         Span<byte> packed = stackalloc byte[PackedNumbers.MaxBytes];
         int length = 0;
         packed.Pack(ref length, number);
-        var reader = new JuteReader(packed[..length]);
-        Assert.Equal((bytes, number, bytes), (length, reader.ReadPacked(), reader.Position));
+        int position = 0;
+        Assert.Equal((bytes, number, bytes), (length, packed[..length].Unpack(ref position), position));
     }
 
     [Theory]

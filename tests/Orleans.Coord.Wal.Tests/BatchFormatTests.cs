@@ -27,7 +27,7 @@ public sealed class BatchFormatTests
         BatchHeader written = Write(1024, 5, entries);
         _reader.Open(_file, Seed);
         Assert.True(_reader.TryRead(1024, out BatchHeader header));
-        Assert.Equal(written, header);
+        Assert.Equal(written with { HasNoConfiguration = true }, header);
         Make.AssertEqual(entries, Entries(header, 0, long.MaxValue));
         Assert.False(_reader.TryRead(512, out _));
         Assert.False(_reader.TryRead(1024 + header.FramedBytes, out _));

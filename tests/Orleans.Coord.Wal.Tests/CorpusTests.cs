@@ -21,13 +21,14 @@ public sealed class CorpusTests
     }
 
     [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    public void A_damaged_directory_can_be_used_or_is_refused_with_a_sentence(ulong seed)
+    [InlineData(1, false)]
+    [InlineData(2, false)]
+    [InlineData(3, true)]
+    public void A_damaged_directory_can_be_used_or_is_refused_with_a_sentence(ulong seed, bool packs)
     {
         const int Rounds = 4_000;
         var random = new SplitMix64(seed);
-        (string Name, byte[] Bytes)[] whole = [.. Corpus.All];
+        (string Name, byte[] Bytes)[] whole = packs ? MakeHealthy(packs) : [.. Corpus.All];
         ulong incarnation = Fill(whole).Open().Directory.Incarnation;
         int refused = 0;
         for (int round = 0; round < Rounds; round++)
@@ -90,16 +91,27 @@ public sealed class CorpusTests
     [Fact]
     public void The_corpus_of_healthy_runs_can_be_written_anew()
     {
+        (string Name, byte[])[] files = MakeHealthy(packs: false);
+        Corpus.Update(files);
+        Assert.True(files.Count(static file => FileNames.IsSegment(file.Name, out _)) > 1);
+    }
+
+    private static (string, byte[])[] MakeHealthy(bool packs)
+    {
         Rig rig = new Rig { Options = Make.SmallOptions with { SegmentBytes = 4 << 10, QuickSegmentBytes = 4 << 10 } };
-        rig.Open().Append(Make.Entries(1, 6), Make.HardState(1));
+        rig.Open();
+        if (packs)
+        {
+            rig.Log.AllowPacking();
+        }
+
+        rig.Append(Make.Entries(1, 6), Make.HardState(1));
         rig.Settle().AppendEach(7, Entries).Snapshot(5, chunks: 2);
-        (string, byte[])[] files =
+        return
         [
             .. rig.Disk.Files.Where(static path => !path.EndsWith(FileNames.Temporary, StringComparison.Ordinal))
                 .Select(path => (Path.GetFileName(path), Read(rig.Disk, path))),
         ];
-        Corpus.Update(files);
-        Assert.True(rig.Segments.Length > 1);
     }
 
     private static void Use(Rig rig)

@@ -156,4 +156,39 @@ public sealed class LogTests
         Assert.Throws<InvariantException>(() => _rig.Log.Read(new LogIndex(3), new LogIndex(4), 1, []));
         Assert.Throws<InvariantException>(() => _rig.Log.Read(new LogIndex(0), new LogIndex(1), 1, []));
     }
+
+    [Fact]
+    public void Packed_entries_follow_others_and_older_versions_refuse_the_directory_from_then_on()
+    {
+        Entry[] alike = [.. Make.Entries(2, 2000).Select(entry => entry with { Payload = Make.Entry(0).Payload })];
+        _rig.AppendEach(1, 1);
+        Assert.Equal(1, Manifest.Read(_rig.Disk, Rig.Folder)!.Format);
+
+        _rig.Log.AllowPacking();
+        _rig.Append(alike);
+        Assert.Single(_rig.Settle().Segments);
+        Assert.Equal(Manifest.PackedFormat, Manifest.Read(_rig.Disk, Rig.Folder)!.Format);
+        Make.AssertEqual([Make.Entry(1), .. alike], Make.ReadAll(_rig.Reopen().Log));
+
+        List<Entry> middle = [];
+        _rig.Log.Read(new LogIndex(1000), new LogIndex(2000), maxBytes: 1, middle);
+        Make.AssertEqual([alike[998]], middle);
+    }
+
+    [Fact]
+    public void A_manifest_that_finds_no_space_keeps_no_entry_from_being_written()
+    {
+        _rig.Disk.Fault = (call, path) => call == "write" && path.Contains("MANIFEST") ? DiskError.NoSpace : null;
+        _rig.Log.AllowPacking();
+        _rig.AppendEach(1, 2);
+        Assert.Equal(1, Manifest.Read(_rig.Disk, Rig.Folder)!.Format);
+    }
+
+    [Fact]
+    public void A_restart_knows_where_the_last_configuration_is()
+    {
+        _rig.AppendEach(1, 5).Append([Make.Entry(6) with { Kind = EntryKind.Configuration }, Make.Entry(7)]);
+        _rig.Settle().AppendEach(8, 20);
+        Assert.Equal(new LogIndex(7), _rig.Reopen().Log.NoConfigurationAfter);
+    }
 }

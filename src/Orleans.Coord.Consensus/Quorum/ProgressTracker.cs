@@ -162,14 +162,14 @@ internal sealed class ProgressTracker(ReplicaId self)
         return false;
     }
 
-    /// <summary>The newest entry, up to an index, that was sent to every member that follows the log.</summary>
-    public LogIndex SentToAllActive(LogIndex index)
+    /// <summary>The newest entry, up to an index, that every member has which answers and follows the log.</summary>
+    public LogIndex StoredByAllActive(LogIndex index)
     {
         foreach (Progress peer in _peers)
         {
             if (peer.IsActive && peer.State != ProgressState.Snapshot)
             {
-                index = LogIndex.Min(index, peer.Next - 1);
+                index = LogIndex.Min(index, peer.Match);
             }
         }
 

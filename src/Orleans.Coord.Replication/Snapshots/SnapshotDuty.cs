@@ -57,7 +57,6 @@ internal sealed class SnapshotDuty(
     // The state of a snapshot that came whole and is not durable yet.
     private CoordStateMachine? _received;
     private LogIndex _previousSnapshot = snapshots.Latest?.Index ?? default;
-    private bool _hasTrimmedEarly;
     private bool _snapshotAsked;
     private long _bytesSinceSnapshot;
     private long _appliedMs;
@@ -195,7 +194,7 @@ internal sealed class SnapshotDuty(
         _own = new SnapshotMetadata(index, term, core.Raft.ConfigurationAt(index).Encode());
         _snapshotWriter = snapshots.Create(_own);
         _snapshot = core.Machine.BeginSnapshot();
-        (_begunMs, _slices, _hasTrimmedEarly) = (core.Now.MonotonicMs, 0, false);
+        (_begunMs, _slices) = (core.Now.MonotonicMs, 0);
         _bytesSinceSnapshot = 0;
         _lastSnapshotBytes = 0;
     }
@@ -208,9 +207,9 @@ internal sealed class SnapshotDuty(
             return;
         }
 
-        if (_snapshotWriter!.HasReplacedOldest && !_hasTrimmedEarly)
+        if (_snapshotWriter!.HasReplacedOldest)
         {
-            _hasTrimmedEarly = true;
+            // This costs little once nothing is left to trim.
             TrimTo(_previousSnapshot);
         }
 

@@ -41,6 +41,7 @@ internal sealed class CrashWorld : ILogStoreObserver
             QuickSegmentBytes = (2 + _random.Below(8)) << 10,
             MaxBatchBytes = 1 << (8 + _random.Below(10)),
             SnapshotsKept = 1 + _random.Below(3),
+            LargeSnapshotBytes = seed % 2 == 0 ? 0 : long.MaxValue,
         };
     }
 
@@ -169,6 +170,11 @@ internal sealed class CrashWorld : ILogStoreObserver
 
     private void Append(ILogStore log)
     {
+        if (_states.Count % 16 == 0)
+        {
+            log.AllowPacking();
+        }
+
         LogState now = Now;
         HardState state = now.HardState;
         long term = Math.Max(1, state.Term.Value);

@@ -16,6 +16,8 @@ internal sealed class Recorder : ILogStoreObserver
 
     internal StorageException? Error { get; private set; }
 
+    internal List<string> Damaged { get; } = [];
+
     internal List<bool> Low { get; } = [];
 
     public void Persisted(long token) => Record(() =>
@@ -27,6 +29,8 @@ internal sealed class Recorder : ILogStoreObserver
     public void SnapshotPersisted(SnapshotMetadata metadata) => Record(() => Snapshots.Add(metadata));
 
     public void SnapshotAborted(SnapshotMetadata metadata) => Record(() => Aborted.Add(metadata));
+
+    public void SnapshotDamaged(string finding) => Record(() => Damaged.Add(finding));
 
     public void Failed(StorageException error) => Record(() =>
     {

@@ -102,7 +102,7 @@ public sealed record ReplicaOptions
     public int ContainerCheckMs { get; init; } = 60_000;
 
     /// <summary>
-    /// A snapshot is taken after this many bytes of log, or after three quarters of the last one if that is more.
+    /// A snapshot is taken after this many bytes of log, or after two thirds of the last one if that is more.
     /// </summary>
     public long SnapshotLogBytes { get; init; } = 64L << 20;
 

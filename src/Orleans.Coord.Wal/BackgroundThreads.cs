@@ -61,6 +61,11 @@ internal sealed class BackgroundThreads(AppendQueue queue, AutoResetEvent backgr
             {
                 directory.PassSecond();
             }
+            else if (directory.IsChecking)
+            {
+                // At full speed, these reads would hold up the log's syncs.
+                Thread.Sleep(1);
+            }
         }
     }
 }

@@ -176,13 +176,16 @@ public sealed class DataDirectory : IDisposable
             _threads.Stop();
         }
 
-        _snapshots.Close();
+        _snapshots.Dispose();
         _factory.Close();
         _map.Close();
         _queue.Dispose();
         _backgroundWork.Dispose();
         _lock.Dispose();
     }
+
+    /// <inheritdoc cref="SnapshotStore.IsChecking"/>
+    internal bool IsChecking => _snapshots.IsChecking;
 
     internal WriterStep RunWriterOnce() => _writer.WriteOnce(Observer);
 

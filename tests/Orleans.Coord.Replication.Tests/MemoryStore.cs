@@ -54,6 +54,15 @@ internal sealed class MemoryStore : ILogStore, ISnapshotStore
     /// <summary>Whether a new snapshot is written over the oldest one.</summary>
     public bool ReplacesOldest { get; set; }
 
+    /// <summary>Whether a new snapshot has to wait for the check of the newest one.</summary>
+    public bool IsChecking { get; set; }
+
+    public bool TryPrepare(out bool hasDroppedOldest)
+    {
+        hasDroppedOldest = ReplacesOldest && !IsChecking;
+        return !IsChecking;
+    }
+
     public void AllowPacking() => MayPack = true;
 
     public void Append(ReadOnlySpan<Entry> entries, HardState? hardState, long token)
@@ -186,8 +195,6 @@ internal sealed class MemoryStore : ILogStore, ISnapshotStore
     private sealed class Writer(MemoryStore store, SnapshotMetadata metadata) : ISnapshotWriter
     {
         private readonly List<ReadOnlyMemory<byte>> _chunks = [];
-
-        public bool HasReplacedOldest => store.ReplacesOldest;
 
         public long PendingBytes => store.IsSlow ? _chunks.Sum(static chunk => (long)chunk.Length) : 0;
 

@@ -449,9 +449,13 @@ public sealed class UpkeepTests
         client.Send();
 
         // The next snapshot never finishes.
-        (silo.Store.ReplacesOldest, silo.Store.IsFull) = (true, true);
+        (silo.Store.IsChecking, silo.Store.ReplacesOldest, silo.Store.IsFull) = (true, true, true);
         silo.Replica.KeepLogFrom(hasBackup ? new LogIndex(1) : null);
         silo.Turn(replica => replica.SnapshotSoon());
+        Assert.Equal((new LogIndex(1), 0), (silo.Store.FirstIndex, silo.Store.AbortedCount));
+
+        silo.Store.IsChecking = false;
+        silo.Turn(_ => { });
         Assert.Equal(hasBackup ? new LogIndex(1) : silo.Store.Latest!.Index.Next, silo.Store.FirstIndex);
     }
 

@@ -13,7 +13,7 @@ public sealed class LargeSnapshotTests
     {
         WriteTwo();
         long used = _rig.Disk.UsedBytes;
-        Assert.True(BeginNext().HasReplacedOldest);
+        Assert.True(BeginNext().HasDroppedOldest);
         Assert.InRange(_rig.Disk.UsedBytes, 0, used);
         Assert.InRange(_rig.Log.FirstIndex.Value, 92, 191);
 
@@ -27,7 +27,7 @@ public sealed class LargeSnapshotTests
     public void Small_ones_keep_the_older_one_until_the_third_is_done()
     {
         WriteTwo(chunks: 2);
-        Assert.False(BeginNext().HasReplacedOldest);
+        Assert.False(BeginNext().HasDroppedOldest);
         Assert.Equal(2, _rig.SnapshotFiles.Length);
     }
 
@@ -35,7 +35,7 @@ public sealed class LargeSnapshotTests
     public void The_only_one_is_never_written_over()
     {
         _rig.AppendEach(1, 300).Snapshot(190);
-        Assert.False(BeginNext().HasReplacedOldest);
+        Assert.False(BeginNext().HasDroppedOldest);
         Assert.Single(_rig.SnapshotFiles);
     }
 
@@ -47,7 +47,7 @@ public sealed class LargeSnapshotTests
     {
         string newest = WriteTwo();
         _rig.Disk.FlipBit(newest, offset, 0);
-        Assert.False(BeginNext().HasReplacedOldest);
+        Assert.False(BeginNext().HasDroppedOldest);
         Assert.Contains(newest, Assert.Single(_rig.Recorder.Damaged));
         Assert.Equal(90, _rig.Reopen().Directory.Snapshots.Latest!.Index.Value);
     }
@@ -56,7 +56,7 @@ public sealed class LargeSnapshotTests
     public void The_next_one_replaces_the_damaged_one()
     {
         _rig.Disk.FlipBit(WriteTwo(), 2000, 0);
-        BeginNext().Commit();
+        BeginNext().Writer.Commit();
         Assert.Collection(
             _rig.Settle().SnapshotFiles,
             file => Assert.Contains("0090-", file),
@@ -67,12 +67,14 @@ public sealed class LargeSnapshotTests
     private string WriteTwo(int chunks = 4) =>
         _rig.AppendEach(1, 300).Snapshot(90, chunks: chunks).Snapshot(190, chunks: chunks).SnapshotFiles[1];
 
-    private ISnapshotWriter BeginNext()
+    private (ISnapshotWriter Writer, bool HasDroppedOldest) BeginNext()
     {
+        _rig.Directory.Snapshots.TryPrepare(out _);
+        Assert.True(_rig.Settle().Directory.Snapshots.TryPrepare(out bool hasDroppedOldest));
         ISnapshotWriter writer = _rig.Directory.Snapshots.Create(Make.Metadata(290));
         writer.Write(new byte[1000]);
         _rig.Settle().Log.TrimTo(new LogIndex(190), mayOverwrite: true);
         _rig.Settle();
-        return writer;
+        return (writer, hasDroppedOldest);
     }
 }

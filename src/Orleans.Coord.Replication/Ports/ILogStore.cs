@@ -102,6 +102,17 @@ public interface ISnapshotStore
     SnapshotMetadata? Latest { get; }
 
     /// <summary>
+    /// Lets the store make room for the next snapshot. It may drop its oldest one, but first checks the newest.
+    /// </summary>
+    /// <param name="hasDroppedOldest">Whether the oldest one is gone, so that its log is of no use.</param>
+    /// <returns>False while the store is at work. The replica asks again in a later turn.</returns>
+    bool TryPrepare(out bool hasDroppedOldest)
+    {
+        hasDroppedOldest = false;
+        return true;
+    }
+
+    /// <summary>
     /// Starts to write a snapshot into a separate file. Waits for an earlier one until that is committed or abandoned.
     /// </summary>
     ISnapshotWriter Create(SnapshotMetadata metadata);
@@ -124,9 +135,6 @@ public interface ISnapshotWriter
     /// Bytes that were handed over and are not written yet. The replica pauses while there are too many.
     /// </summary>
     long PendingBytes { get; }
-
-    /// <summary>Whether the oldest snapshot has made room for this one, so that its log is of no use.</summary>
-    bool HasReplacedOldest => false;
 
     /// <summary>Queues one chunk, of <see cref="MaxChunkBytes"/> at most; the bytes are copied.</summary>
     void Write(ReadOnlySpan<byte> chunk);

@@ -18,7 +18,7 @@ internal sealed class SnapshotDuty(
     private const int LongestMs = 60_000;
 
     // A snapshot speeds up when the log grows quickly, because that log takes disk space and slows the next start.
-    private const int LogBytesPerZnode = 96;
+    private const int LogBytesPerZnode = 88;
 
     // A snapshot makes the next start quicker, so a silo takes one when it has time. After five seconds without writes,
     // half of the usual amount of log is enough, after ten a third, and so on. An eighth is the least.
@@ -167,8 +167,8 @@ internal sealed class SnapshotDuty(
     }
 
     /// <summary>
-    /// Begins a snapshot if it is time to. It waits for a certain number of bytes in the log, and at least for three
-    /// quarters of the last snapshot's size. So the cost of snapshots for each write does not grow with the tree. The
+    /// Begins a snapshot if it is time to. It waits for a certain number of bytes in the log, and at least for two
+    /// thirds of the last snapshot's size. So the cost of snapshots for each write does not grow with the tree. The
     /// longer nobody writes, the less it waits for.
     /// </summary>
     public void StartIfDue()
@@ -189,6 +189,17 @@ internal sealed class SnapshotDuty(
             return;
         }
 
+        if (!snapshots.TryPrepare(out bool hasDroppedOldest))
+        {
+            _snapshotAsked = true;
+            return;
+        }
+
+        if (hasDroppedOldest)
+        {
+            TrimTo(_previousSnapshot);
+        }
+
         bool known = core.Raft.Log.TryGetTerm(index, out Term term);
         Invariant.Check(known);
         _own = new SnapshotMetadata(index, term, core.Raft.ConfigurationAt(index).Encode());
@@ -205,12 +216,6 @@ internal sealed class SnapshotDuty(
         if (!WantsTurn)
         {
             return;
-        }
-
-        if (_snapshotWriter!.HasReplacedOldest)
-        {
-            // This costs little once nothing is left to trim.
-            TrimTo(_previousSnapshot);
         }
 
         _slices++;
@@ -317,7 +322,7 @@ internal sealed class SnapshotDuty(
     private bool IsDue()
     {
         long nowMs = core.Now.MonotonicMs;
-        long usual = Math.Max(core.Options.SnapshotLogBytes, _lastSnapshotBytes / 4 * 3);
+        long usual = Math.Max(core.Options.SnapshotLogBytes, _lastSnapshotBytes / 3 * 2);
         bool isUrgent = core.LowDiskBytes > core.Options.LowDiskLogBytes / 2 && nowMs - _begunMs >= LowDiskSoonestMs;
         if (_bytesSinceSnapshot / MostLogGrowth >= usual
             || (core.IsDiskLow && (isUrgent || (_bytesSinceSnapshot > 0 && nowMs - _begunMs >= LowDiskEveryMs))))

@@ -342,7 +342,7 @@ internal sealed class CoordSettings
     public long SegmentBytes { get; set; } = 32L << 20;
 
     [Setting(
-        "The silo takes a snapshot when the log has grown by this much, or by three quarters of the last snapshot if "
+        "The silo takes a snapshot when the log has grown by this much, or by two thirds of the last snapshot if "
         + "that is more. Without writes, half of this is enough after 5 s, and an eighth after 35 s. A short write "
         + "that takes long counts as more",
         Min = 1 << 16, Max = 1L << 40, Unit = "bytes", ZooKeeper = "snapSizeLimitInKb")]

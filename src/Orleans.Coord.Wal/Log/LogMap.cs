@@ -148,14 +148,14 @@ internal sealed class LogMap
 
     private LogIndex EndOfOldest()
     {
-        // Its extents come first.
-        (int low, int high) = (0, _extents.Count);
-        while (low < high)
+        foreach (Extent extent in _extents)
         {
-            int middle = (low + high) / 2;
-            (low, high) = ReferenceEquals(_extents[middle].Segment, _segments[0]) ? (middle + 1, high) : (low, middle);
+            if (!ReferenceEquals(extent.Segment, _segments[0]))
+            {
+                return extent.First - 1;
+            }
         }
 
-        return low < _extents.Count ? _extents[low].First - 1 : low > 0 ? _last : new LogIndex(long.MinValue);
+        return _extents.Count > 0 ? _last : new LogIndex(long.MinValue);
     }
 }

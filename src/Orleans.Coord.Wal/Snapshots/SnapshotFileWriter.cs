@@ -28,12 +28,7 @@ internal sealed class SnapshotFileWriter(SnapshotStore store, SnapshotMetadata m
     /// <inheritdoc/>
     public long PendingBytes => Interlocked.Read(ref _pendingBytes);
 
-    /// <inheritdoc/>
-    public bool HasReplacedOldest { get => Volatile.Read(ref field); internal set => Volatile.Write(ref field, value); }
-
     internal SnapshotMetadata Metadata => metadata;
-
-    internal bool IsAborted => _abort;
 
     /// <summary>Whether the snapshot is durable under its own name.</summary>
     internal bool Published { get; private set; }

@@ -6,7 +6,7 @@ namespace Orleans.Coord.Wal;
 /// <summary>The snapshots of a data directory.</summary>
 internal sealed class SnapshotStore(
     string directory, WalOptions options, IDisk disk, OldFiles old, Action wakeBackground)
-    : ISnapshotStore
+    : ISnapshotStore, IDisposable
 {
     private const string TemporaryName = "snapshot" + FileNames.Temporary;
     private readonly Lock _gate = new();
@@ -15,11 +15,9 @@ internal sealed class SnapshotStore(
     private readonly int _kept = Math.Max(1, options.SnapshotsKept);
     private long _newestBytes;
 
-    // The steps that come before the first writer's own.
-    private IEnumerator<bool>? _preparation;
-
-    // A snapshot that has decayed since the directory was opened.
-    private SnapshotMetadata? _decayed;
+    // The check before the next snapshot, while it runs and once it is over.
+    private volatile SnapshotCheck? _checking;
+    private SnapshotCheck? _checked;
 
     // Snapshots are written one after the other, because one that is abandoned or unfinished may be in the next one's
     // way.
@@ -52,11 +50,31 @@ internal sealed class SnapshotStore(
         }
     }
 
+    /// <summary>Whether the background is reading the newest snapshot back.</summary>
+    internal bool IsChecking => _checking is not null;
+
     /// <summary>Bugs to plant; for tests only.</summary>
     internal WalFaults Faults => options.Faults;
 
     /// <summary>Why snapshots newer than <see cref="Latest"/> were ignored when the directory was opened.</summary>
     internal List<(LogIndex Index, string Path, StorageException Why)> Damaged { get; } = [];
+
+    /// <inheritdoc/>
+    public bool TryPrepare(out bool hasDroppedOldest)
+    {
+        lock (_gate)
+        {
+            hasDroppedOldest = _checked is { IsIntact: true };
+            if (_checked is null && _checking is null
+                && _whole.Count >= Math.Max(2, _kept) && NewestBytes >= options.LargeSnapshotBytes)
+            {
+                _checking = new SnapshotCheck(disk, _whole[^1], PathOf(_whole[^1]));
+                wakeBackground();
+            }
+
+            return _checking is null;
+        }
+    }
 
     /// <inheritdoc/>
     public ISnapshotWriter Create(SnapshotMetadata metadata)
@@ -140,6 +158,12 @@ internal sealed class SnapshotStore(
     /// <summary>Does one step of writing. Returns false if there is nothing to do.</summary>
     internal bool RunOnce(ILogStoreObserver observer, SpaceMonitor space)
     {
+        if (_checking is { } check)
+        {
+            Continue(check, observer);
+            return true;
+        }
+
         SnapshotFileWriter? writer;
         lock (_gate)
         {
@@ -149,12 +173,6 @@ internal sealed class SnapshotStore(
         if (writer is null)
         {
             return false;
-        }
-
-        _preparation ??= MakeRoom(writer, observer);
-        if (!writer.IsAborted && _preparation.MoveNext())
-        {
-            return true;
         }
 
         bool finished = true;
@@ -208,12 +226,14 @@ internal sealed class SnapshotStore(
             }
 
             _bytes[metadata.Index] = bytes;
-            if (at < 0 && _decayed is not null && _decayed.Index < metadata.Index && _whole.Remove(_decayed))
+            if (_checked is { Damage: not null, Snapshot: var damaged }
+                && damaged.Index < metadata.Index && _whole.Remove(damaged))
             {
-                tooOld.Add(_decayed);
+                tooOld.Add(damaged);
             }
 
-            _decayed = null;
+            // A check that was asked for just now has not begun, and would read what is no longer the newest.
+            (_checking, _checked) = (null, null);
             int excess = Math.Max(0, _whole.Count - _kept);
             tooOld.AddRange(_whole[..excess]);
             tooOld.ForEach(snapshot => _bytes.Remove(snapshot.Index));
@@ -234,9 +254,9 @@ internal sealed class SnapshotStore(
         Damaged.Clear();
     }
 
-    internal void Close()
+    public void Dispose()
     {
-        _preparation?.Dispose();
+        _checking?.Dispose();
         foreach (SnapshotFileWriter writer in _writers)
         {
             writer.Close();
@@ -244,67 +264,33 @@ internal sealed class SnapshotStore(
     }
 
     // The oldest snapshot and its log serve only if the newest one is damaged. With a large tree, they would take a
-    // third of the directory while the next one is written. So they go first, once the disk has shown the newest one
-    // to be intact. Each step reads one chunk.
-    private IEnumerator<bool> MakeRoom(SnapshotFileWriter writer, ILogStoreObserver observer)
+    // third of the directory while the next one is written.
+    private void Continue(SnapshotCheck check, ILogStoreObserver observer)
     {
-        // Only the background changes the list, so it needs no lock to read it.
-        if (_whole.Count < Math.Max(2, _kept) || NewestBytes < options.LargeSnapshotBytes)
+        if (check.Continue())
         {
-            yield break;
+            return;
         }
 
-        (SnapshotMetadata oldest, SnapshotMetadata newest) = (_whole[0], _whole[^1]);
-        SnapshotFileReader? reader = null;
-        byte[] chunk = [];
-        bool isIntact = false;
-        try
+        check.Dispose();
+        SnapshotMetadata oldest;
+        lock (_gate)
         {
-            while (CheckMore())
-            {
-                yield return true;
-            }
-        }
-        finally
-        {
-            reader?.Dispose();
-        }
-
-        if (isIntact)
-        {
-            lock (_gate)
+            (oldest, _checked, _checking) = (_whole[0], check, null);
+            if (check.IsIntact)
             {
                 _whole.RemoveAt(0);
                 _bytes.Remove(oldest.Index);
             }
-
-            old.Add(PathOf(oldest));
-            writer.HasReplacedOldest = true;
         }
 
-        bool CheckMore()
+        if (check.IsIntact)
         {
-            try
-            {
-                if (reader is null)
-                {
-                    reader = new SnapshotFileReader(disk, PathOf(newest));
-                    return reader.TryDropCache();
-                }
-
-                isIntact = !reader.TryReadChunk(ref chunk, out _);
-                return !isIntact;
-            }
-            catch (DiskException e) when (e.IsShortage)
-            {
-                return false;
-            }
-            catch (StorageException e)
-            {
-                _decayed = newest;
-                observer.SnapshotDamaged(Refusal.Finding(e));
-                return false;
-            }
+            old.Add(PathOf(oldest));
+        }
+        else if (check.Damage is { } damage)
+        {
+            observer.SnapshotDamaged(Refusal.Finding(damage));
         }
     }
 
@@ -315,8 +301,6 @@ internal sealed class SnapshotStore(
             return;
         }
 
-        _preparation!.Dispose();
-        _preparation = null;
         lock (_gate)
         {
             _writers.Dequeue();

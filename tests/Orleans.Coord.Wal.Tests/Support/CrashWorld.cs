@@ -211,7 +211,7 @@ internal sealed class CrashWorld : ILogStoreObserver
     {
         LogState acknowledged = _states[(int)_acknowledged];
         long lowest = Math.Max(_persistedSnapshot?.Index.Value ?? 0, Now.Base);
-        if (_writingSnapshot)
+        if (_writingSnapshot || !store.TryPrepare(out _))
         {
             return;
         }

@@ -54,6 +54,9 @@ internal sealed class ChildTable(ZnodeStore store, int owner, ChildTable? above,
     /// <summary>Whether a child has had a name above 255 bytes. Then even a short list may be large.</summary>
     public bool HasLongNames { get; set; }
 
+    /// <summary>Its place in <see cref="RecentFolders"/>, if it is there.</summary>
+    public ushort RecentPlace { get; set; }
+
     /// <summary>Number of znodes below: children, their children, and so on.</summary>
     public int Below { get; set; }
 

@@ -15,10 +15,7 @@ internal sealed partial class ZnodeTree
 
     private readonly Dictionary<long, IndexedSet<int>> _ephemerals = [];
     private readonly ZnodeStore _store;
-
-    // The folder that was found last, and its path.
-    private readonly byte[] _folderPath = new byte[CoordLimits.MaxPathBytes];
-    private ChildTable? _folder;
+    private readonly FolderFinder _folders;
 
     /// <summary>Creates the tree of a new ZooKeeper.</summary>
     public ZnodeTree()
@@ -35,6 +32,7 @@ internal sealed partial class ZnodeTree
     public ZnodeTree(AclTable acls)
     {
         _store = new ZnodeStore(acls);
+        _folders = new FolderFinder(_store);
         Prefetch = new Prefetch(this, _store);
     }
 
@@ -106,51 +104,8 @@ internal sealed partial class ZnodeTree
         return folder?.Find(path[(last + 1)..]) is >= 0 and int slot ? new Znode(_store, slot) : null;
     }
 
-    /// <summary>The table of a znode's children. Callers mostly ask for the same one again and again.</summary>
-    public ChildTable? FindFolder(ReadOnlySpan<byte> path)
-    {
-        if (_folder is not null && path.SequenceEqual(_folderPath.AsSpan(0, _folder.PathLength)))
-        {
-            return _folder;
-        }
-
-        ChildTable? table = NearestFolder(path);
-        for (ReadOnlySpan<byte> rest = path[(table?.PathLength ?? 0)..]; !rest.IsEmpty && table is not null;)
-        {
-            rest = rest[1..];
-            int slash = rest.IndexOf((byte)'/');
-            ReadOnlySpan<byte> name = slash < 0 ? rest : rest[..slash];
-            rest = rest[name.Length..];
-            table = table.Enter(name) is >= 0 and int slot ? _store.TableBelow(slot) : null;
-        }
-
-        if (table is not null && path.Length <= _folderPath.Length)
-        {
-            path.CopyTo(_folderPath);
-            _folder = table;
-        }
-
-        return table;
-    }
-
-    /// <summary>
-    /// The folder where a path leaves the path of the last one. Neighbours in a deep subtree share most names.
-    /// </summary>
-    private ChildTable? NearestFolder(ReadOnlySpan<byte> path)
-    {
-        if (_folder is not { } table)
-        {
-            return Root.ChildTable;
-        }
-
-        int same = path.CommonPrefixLength(_folderPath.AsSpan(0, table.PathLength));
-        while (table.PathLength > same || (table.PathLength < path.Length && path[table.PathLength] != '/'))
-        {
-            table = table.Above!;
-        }
-
-        return table;
-    }
+    /// <inheritdoc cref="FolderFinder.Find"/>
+    public ChildTable? FindFolder(ReadOnlySpan<byte> path) => _folders.Find(Root, path);
 
     public Znode Create(
         Znode parent,
@@ -402,13 +357,11 @@ internal sealed partial class ZnodeTree
     {
         if (_store.Tables[number] is { Count: 0 } table)
         {
-            Forget(table);
+            _folders.Forget(table);
             _store.Write(table.Owner, _store.FieldsOf(table.Owner) with { Children = 0 });
             _store.Tables.Remove(number);
         }
     }
-
-    private void Forget(ChildTable? table) => _folder = table is not null && table == _folder ? null : _folder;
 
     /// <summary>Changes fields. A running snapshot has its copy already.</summary>
     private void SetFields(Znode node, in ZnodeFields fields)
@@ -527,7 +480,7 @@ internal sealed partial class ZnodeTree
         DataSize -= node.PathLength + data.Length;
         Acls.Release(Acls[fields.Acl]);
         _store.Tables[fields.Table]!.Remove(node.Slot, path);
-        Forget(_store.Tables[fields.Children]);
+        _folders.Forget(_store.Tables[fields.Children]);
         _store.Mark(node.Slot, isDead: true);
         _store.Registry.MarkDeleted(node.Slot);
     }

@@ -1,0 +1,75 @@
+namespace Orleans.Coord.Tree;
+
+/// <summary>Finds the table of a znode's children by its path. Callers mostly ask for the same ones again.</summary>
+internal sealed class FolderFinder(ZnodeStore store)
+{
+    // Fewer folders stay in the processor's cache, so a small tree saves the memory for recent ones.
+    private const int ManyFolders = 64;
+
+    // The folder that was found last, and its path.
+    private readonly byte[] _lastPath = new byte[CoordLimits.MaxPathBytes];
+    private ChildTable? _last;
+    private RecentFolders? _recent;
+
+    /// <summary>Returns null if there is no such table. The path begins with a slash, or is empty for the root.</summary>
+    public ChildTable? Find(Znode root, ReadOnlySpan<byte> path)
+    {
+        if (_last is not null && path.SequenceEqual(_lastPath.AsSpan(0, _last.PathLength)))
+        {
+            return _last;
+        }
+
+        bool mayBeRecent = store.Tables.Count >= ManyFolders && path.Length <= RecentFolders.MaxPathBytes;
+        RecentFolders? recent = mayBeRecent ? _recent ??= new RecentFolders() : null;
+        ChildTable? table = recent?.Find(path);
+        if (table is null && (table = Walk(root, path)) is not null)
+        {
+            recent?.Add(path, table);
+        }
+
+        if (table is not null && path.Length <= _lastPath.Length)
+        {
+            path.CopyTo(_lastPath);
+            _last = table;
+        }
+
+        return table;
+    }
+
+    /// <summary>Forgets a table that leaves the tree.</summary>
+    public void Forget(ChildTable? table)
+    {
+        if (table is not null)
+        {
+            _last = table == _last ? null : _last;
+            _recent?.Remove(table);
+        }
+    }
+
+    private ChildTable? Walk(Znode root, ReadOnlySpan<byte> path)
+    {
+        ChildTable? table = _last is null ? root.ChildTable : Nearest(_last, path);
+        for (ReadOnlySpan<byte> rest = path[(table?.PathLength ?? 0)..]; !rest.IsEmpty && table is not null;)
+        {
+            rest = rest[1..];
+            int slash = rest.IndexOf((byte)'/');
+            ReadOnlySpan<byte> name = slash < 0 ? rest : rest[..slash];
+            rest = rest[name.Length..];
+            table = table.Enter(name) is >= 0 and int slot ? store.TableBelow(slot) : null;
+        }
+
+        return table;
+    }
+
+    // The folder where a path leaves the path of the last one. Neighbours in a deep subtree share most names.
+    private ChildTable Nearest(ChildTable table, ReadOnlySpan<byte> path)
+    {
+        int same = path.CommonPrefixLength(_lastPath.AsSpan(0, table.PathLength));
+        while (table.PathLength > same || (table.PathLength < path.Length && path[table.PathLength] != '/'))
+        {
+            table = table.Above!;
+        }
+
+        return table;
+    }
+}

@@ -44,7 +44,8 @@ internal sealed class OrleansHost : ISiloHost
     private PeerAdmission? _admission;
     private StandIns? _standIns;
     private Roster? _roster;
-    private Task<IHost>? _prepared;
+    private Task<IHost>? _built;
+    private Task _services = Task.CompletedTask;
     private IHost? _host;
     private bool _stopping;
 
@@ -103,7 +104,15 @@ internal sealed class OrleansHost : ISiloHost
         return _siloLinks;
     }
 
-    public void Prepare() => _prepared = _host is null ? Task.Run(BuildWithServices) : null;
+    // Most of Orleans' start is the creation of its services. They open no port and join nothing yet.
+    public void Prepare()
+    {
+        if (_host is null)
+        {
+            Task<IHost> built = _built = Task.Run(Build);
+            _services = Task.Run(async () => (await built).Services.GetServices<IHostedService>());
+        }
+    }
 
     public PeerCounters? LinkCounters => _siloLinks?.Counters;
 
@@ -185,7 +194,10 @@ internal sealed class OrleansHost : ISiloHost
             await Database.CheckAsync(_settings.Database);
         }
 
-        IHost host = Interlocked.Exchange(ref _prepared, null) is { } prepared ? await prepared : Build();
+        IHost host = Interlocked.Exchange(ref _built, null) is { } built ? await built : Build();
+
+        // If a service cannot be created, the start below fails in the same way, and reports it.
+        await _services.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         // The links need only the others' addresses, so they do not wait until Orleans has joined.
         _siloLinks?.Follow(host.Services.GetRequiredService<ReplicaSilos>());
         try
@@ -221,14 +233,6 @@ internal sealed class OrleansHost : ISiloHost
             : throw new StartupException(
                 $"Coord:{setting}: {new IPEndPoint(address, chosen)} is in use, or not an address of this machine. "
                 + "Choose another port, or 0 for any free one.");
-    }
-
-    // Most of Orleans' start is the creation of its services. They open no port and join nothing yet.
-    private IHost BuildWithServices()
-    {
-        IHost host = Build();
-        _ = host.Services.GetServices<IHostedService>();
-        return host;
     }
 
     private IHost Build()

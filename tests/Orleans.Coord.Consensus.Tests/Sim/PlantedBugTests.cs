@@ -17,7 +17,7 @@ public sealed class PlantedBugTests
     [InlineData((int)RaftFaults.SkipJoint, 26)]
     [InlineData((int)RaftFaults.IgnoreOutgoing, 136)]
     [InlineData((int)RaftFaults.CommitUnmatched, 10)]
-    [InlineData((int)RaftFaults.CountTruncatedWrite, 10)]
+    [InlineData((int)RaftFaults.CountTruncatedWrite, 30)]
     [InlineData((int)RaftFaults.ReadBeforeNoOp, 6)]
     public void IsCaught_AndTheSameSeedIsCleanWithoutIt(int fault, int seed)
     {

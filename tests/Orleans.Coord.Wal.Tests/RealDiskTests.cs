@@ -5,7 +5,7 @@ namespace Orleans.Coord.Wal.Tests;
 /// <summary>The whole store with its threads on the machine's own disk.</summary>
 public sealed class RealDiskTests : IDisposable
 {
-    private static readonly WalOptions Options = Make.SmallOptions with { OwnThreads = true };
+    private static readonly WalOptions Options = Make.SmallOptions with { OwnThreads = true, LargeSnapshotBytes = 1 };
     private readonly TempFolder _folder = new();
     private readonly Recorder _recorder = new();
 
@@ -73,6 +73,24 @@ public sealed class RealDiskTests : IDisposable
         Assert.Equal(chunks, read);
         Assert.Equal(3100, again.Log.LastIndex.Value);
         Assert.True(again.Log.FirstIndex.Value <= 2501);
+    }
+
+    [Fact]
+    public void The_older_snapshot_goes_once_the_newest_was_read_back()
+    {
+        using DataDirectory directory = Open();
+        for (int index = 1; index <= 2; index++)
+        {
+            var writer = directory.Snapshots.Create(Make.Metadata(index));
+            writer.Write(new byte[1 << 20]);
+            writer.Commit();
+        }
+
+        _recorder.WaitFor(() => _recorder.Snapshots.Count == 2);
+        Assert.False(directory.Snapshots.TryPrepare(out _));
+        Assert.True(SpinWait.SpinUntil(
+            () => !File.Exists(directory.FileOf(Make.Metadata(1))), TimeSpan.FromMinutes(3)));
+        Assert.True(File.Exists(directory.FileOf(Make.Metadata(2))));
     }
 
     private DataDirectory Open()

@@ -11,7 +11,7 @@ internal sealed class FolderFinder(ZnodeStore store)
     private ChildTable? _last;
     private RecentFolders? _recent;
 
-    /// <summary>Returns null if there is no such table. The path begins with a slash, or is empty for the root.</summary>
+    /// <summary>Returns null if there is none. The path begins with a slash, or is empty for the root.</summary>
     public ChildTable? Find(Znode root, ReadOnlySpan<byte> path)
     {
         if (_last is not null && path.SequenceEqual(_lastPath.AsSpan(0, _last.PathLength)))

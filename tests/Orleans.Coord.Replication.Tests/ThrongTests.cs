@@ -325,6 +325,49 @@ public sealed class ThrongTests
         Assert.Empty(client.Refusals);
     }
 
+    [Fact]
+    public void A_client_is_not_cut_because_others_have_read_much_between_their_writes()
+    {
+        var silo = new TestSilo();
+        TestClient[] hogs = Join(silo, 29);
+        TestClient honest = silo.Join();
+        honest.AddCreate("/large", new string('x', 1_000_000));
+        honest.Send();
+
+        // Together, they leave less of the turn than the last read needs.
+        silo.AutoSync = false;
+        Array.ForEach(hogs, hog => SendBetweenWrites(hog, () => hog.AddGet("/" + new string('p', 100_000))));
+        SendBetweenWrites(honest, () => honest.AddGet("/large"));
+        silo.Sync();
+        Assert.Null(honest.Closed);
+        Assert.All(Enumerable.Range(0, 4), _ => Assert.Equal(CoordErrorCode.Ok, honest.Next().Code));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(16)]
+    public void A_client_may_read_more_between_its_writes_than_one_turn_allows(int readsInARow)
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 50_000 });
+        TestClient client = silo.Join();
+        client.AddCreate("/large", new string('x', 50_000));
+        client.Send();
+        client.AddSet("/", "");
+        for (int i = 1; i <= 16; i++)
+        {
+            client.AddGet("/large");
+            if (i % readsInARow == 0)
+            {
+                client.AddSet("/", "");
+            }
+        }
+
+        client.Send();
+        Assert.Null(client.Closed);
+        Assert.All(
+            Enumerable.Range(0, 18 + (16 / readsInARow)), _ => Assert.Equal(CoordErrorCode.Ok, client.Next().Code));
+    }
+
     private static TestClient[] Join(TestSilo silo, int count) =>
         [.. Enumerable.Range(0, count).Select(_ => silo.Join())];
 

@@ -82,6 +82,10 @@ public sealed class SeedTests(ITestOutputHelper output)
         Assert.Null(SimRun.Once(46, hostile: true).Failure);
 
     [Fact]
+    public void A_long_history_between_two_writes_costs_no_connection() =>
+        Assert.Null(SimRun.Once(175, hostile: true).Failure);
+
+    [Fact]
     public void Different_seeds_run_differently() =>
         Assert.NotEqual(Hash(1), Hash(2));
 

@@ -104,9 +104,6 @@ internal sealed class ClientSession(IClientConnection connection, ConnectRequest
     /// <summary>Bytes that its unfinished reply takes, as last counted.</summary>
     public int UnfinishedBytes { get; set; }
 
-    /// <summary>Work that could not wait, and the turn in which it was done.</summary>
-    public (long Turn, long Work) Must { get; set; }
-
     /// <summary>The newest row of events that <see cref="LateEvents"/> has counted, and how many it had.</summary>
     public (long Row, int Count) LateEvents { get; set; }
 

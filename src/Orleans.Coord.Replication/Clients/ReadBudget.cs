@@ -32,10 +32,8 @@ internal sealed class ReadBudget(long turnWork)
     private const int ReadyPart = 2;
     private const int ResumedPart = 4;
 
-    // What reads may take if they must be answered before the next write is applied, and the share that one session
-    // certainly gets.
+    // What the reads between two writes of a session may take. They must be answered before the second one is applied.
     private const int MustTurns = 12;
-    private const int FairPart = 2;
 
     // The longest slice. A multiRead gets it, because it shows one moment only if it ends in its first slice.
     private const int LongTurns = 4;
@@ -88,7 +86,7 @@ internal sealed class ReadBudget(long turnWork)
     /// Whether reads between two writes have used up their part of this turn. Further entries then wait for the next
     /// turn, because each could bring more such reads.
     /// </summary>
-    public bool IsMustSpent => _must > MustTurns * turnWork;
+    public bool IsMustSpent => _must > MustTurns * turnWork / 2;
 
     /// <summary>What is left of the slice.</summary>
     public long Left => Math.Max(0, _sliceEnd - _spent);
@@ -130,16 +128,21 @@ internal sealed class ReadBudget(long turnWork)
     public long Estimate(int requestBytes, long weight) => Math.Clamp(
         CostOf(requestBytes, 0) + (weight * LargeReplyBytes / LargeReadWeight), _freshWork, LongTurns * turnWork);
 
-    /// <summary>Records work that could not wait.</summary>
+    /// <summary>
+    /// Records the work for a read between two writes. What other sessions have read never counts against this one.
+    /// </summary>
     /// <param name="work">How much.</param>
-    /// <param name="ofSession">How much of it the session has had in this turn.</param>
+    /// <param name="ofSession">The work for all reads between these two writes, so far.</param>
     /// <returns>Whether the session asks for too much.</returns>
     public bool IsTooMuch(long work, long ofSession)
     {
         _must += work;
-        long limit = MustTurns * turnWork;
-        return ofSession > limit || (_must > limit && ofSession > turnWork / FairPart);
+        return ofSession > MustTurns * turnWork;
     }
+
+    /// <summary>Whether reads of this weight, in znodes, are far from too much. Weights are only estimates.</summary>
+    public bool FitsBetweenWrites(long weight) =>
+        weight * LargeReplyBytes / LargeReadWeight <= MustTurns * turnWork / 4;
 
     /// <summary>
     /// Judges a read between two writes, before it is answered. Its znode may have grown since the read was weighed.

@@ -247,6 +247,7 @@ internal sealed class RequestServer(
     // write cannot wait for another turn, because the write may be applied at any time.
     private void ServePending(ClientSession session)
     {
+        long start = budget.Spent;
         while (session.Pending.Count > 0 && session.Pending.Head.Kind == PendingKind.Local)
         {
             bool must = session.PendingWrites > 0;
@@ -297,7 +298,8 @@ internal sealed class RequestServer(
             ClientSession.Finished(request.Frames);
             if (must && session.State == SessionState.Live)
             {
-                JudgeMust(session, budget.Spent - before, session.Connection.Output.Length - written);
+                JudgeMust(
+                    session, budget.Spent - before, budget.Spent - start, session.Connection.Output.Length - written);
             }
         }
     }
@@ -447,8 +449,7 @@ internal sealed class RequestServer(
     {
         switch (Operation.Of(request.Op).Kind)
         {
-            case OperationKind.Write when session.Barriers > 0 || session.LongReads > 0
-                || session.Pending.Count - session.PendingWrites > MaxReadsBeforeWrite:
+            case OperationKind.Write when session.Barriers > 0 || HasLongReadsBefore(session):
                 // Reads between a sync and this write must be answered between them, and so must reads that take long.
                 return Step.Wait;
             case OperationKind.Write when session.IsLocal && request.Op == OpCode.CloseSession:
@@ -505,6 +506,10 @@ internal sealed class RequestServer(
         return Step.Answer;
     }
 
+    private bool HasLongReadsBefore(ClientSession session) =>
+        session.LongReads > 0 || session.Pending.Count - session.PendingWrites > MaxReadsBeforeWrite
+        || (session.Pending.Count > 0 && !budget.FitsBetweenWrites(session.NextWrite.ReadsBefore.Weight));
+
     private bool MustWaitItsTurn(ClientSession session, OpCode op, ReadOnlySpan<byte> body)
     {
         // The first look at a large write takes time, even if the write has to wait.
@@ -525,10 +530,9 @@ internal sealed class RequestServer(
         Operation.Of(op).Kind is OperationKind.Write or OperationKind.Sync
         && !(session.IsLocal && op == OpCode.CloseSession);
 
-    private void JudgeMust(ClientSession session, long work, int bytes)
+    private void JudgeMust(ClientSession session, long work, long ofSession, int bytes)
     {
-        session.Must = (_turn, work + (session.Must.Turn == _turn ? session.Must.Work : 0));
-        if (budget.IsTooMuch(work, session.Must.Work) || session.Connection.Output.Length > output.MaxOutputBytes)
+        if (budget.IsTooMuch(work, ofSession) || session.Connection.Output.Length > output.MaxOutputBytes)
         {
             table.Close(session, TooManyReads, ClosingKind.Limit);
         }

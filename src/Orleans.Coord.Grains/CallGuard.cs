@@ -16,9 +16,15 @@ internal sealed class CallGuard(LocalReplicas replicas, Serializer serializer) :
 
     public Task Invoke(IIncomingGrainCallContext context)
     {
-        if (context.TargetContext.GrainInstance is ICountedGrain { HasPlace: false })
+        if (context.TargetContext.GrainInstance is ICountedGrain grain)
         {
-            context.TargetContext.Deactivate(new(DeactivationReasonCode.ApplicationRequested, "It has no place."));
+            // A client chooses its own id, which may be long. So the silo keeps only a hash.
+            int client = HashCode.Combine(context.SourceId);
+            CallerSessions.NoteClient(client);
+            if (!grain.Place.TryTake(client))
+            {
+                context.TargetContext.Deactivate(new(DeactivationReasonCode.ApplicationRequested, "It has no place."));
+            }
         }
 
         if (context.TargetContext.GrainInstance?.GetType().Assembly != typeof(CallGuard).Assembly

@@ -1,26 +1,90 @@
 namespace Orleans.Coord.Grains;
 
 /// <summary>
-/// Counts the grains of one kind on this silo. Any Orleans client can make Orleans activate a grain for each of endless
-/// keys, and an idle grain stays for minutes.
+/// Places that all Orleans clients of a silo share: for grains of one kind, or for sets of credentials. The last eighth
+/// is for clients that have few, compared with what is left. So a client that leaks them cannot keep others out.
 /// </summary>
-internal sealed class GrainPlaces
+/// <param name="limit">The number of places.</param>
+internal sealed class GrainPlaces(int limit)
 {
+    private const int SparePart = 8;
+
+    private readonly Lock _lock = new();
+    private readonly Dictionary<int, int> _takenBy = [];
     private int _taken;
 
-    /// <summary>The grains that are counted.</summary>
+    /// <summary>How many are taken.</summary>
     public int Taken => Volatile.Read(ref _taken);
 
-    /// <summary>Counts a grain. Returns false if there are too many, so that it must not stay.</summary>
-    public bool TryEnter() => Interlocked.Increment(ref _taken) <= CoordLimits.MaxGrains;
+    /// <summary>Gives a client a place. Returns false if it gets no more.</summary>
+    public bool TryEnter(int client)
+    {
+        lock (_lock)
+        {
+            int own = _takenBy.GetValueOrDefault(client);
+            if (limit - _taken <= Math.Min(limit / SparePart, SparePart * own))
+            {
+                return false;
+            }
 
-    /// <summary>A counted grain ends, whether it had a place or not.</summary>
-    public void Leave() => Interlocked.Decrement(ref _taken);
+            _takenBy[client] = own + 1;
+            _taken++;
+            return true;
+        }
+    }
+
+    /// <summary>A client gives a place back.</summary>
+    public void Leave(int client)
+    {
+        lock (_lock)
+        {
+            _taken--;
+            if (--_takenBy[client] == 0)
+            {
+                _takenBy.Remove(client);
+            }
+        }
+    }
 }
 
-/// <summary>A grain that <see cref="GrainPlaces"/> counts.</summary>
+/// <summary>The place of one grain. It counts for the client that calls the grain first.</summary>
+/// <param name="places">The places for its kind; null if it must not stay anyway.</param>
+internal sealed class GrainPlace(GrainPlaces? places) : IDisposable
+{
+    private bool _isDecided;
+
+    /// <summary>The client that has it; null if none has.</summary>
+    public int? Client { get; private set; }
+
+    /// <summary>Returns whether the grain may stay. The first call decides.</summary>
+    public bool TryTake(int client)
+    {
+        if (!_isDecided)
+        {
+            _isDecided = true;
+            Client = places?.TryEnter(client) == true ? client : null;
+        }
+
+        return Client is not null;
+    }
+
+    public void Dispose()
+    {
+        if (Client is { } client)
+        {
+            places?.Leave(client);
+        }
+
+        (_isDecided, Client) = (true, null);
+    }
+}
+
+/// <summary>
+/// A grain that needs a place. Any Orleans client can make Orleans activate a grain for each of endless keys, and an
+/// idle grain stays for minutes.
+/// </summary>
 internal interface ICountedGrain
 {
-    /// <summary>Whether it may stay. If not, <see cref="CallGuard"/> ends it after its calls.</summary>
-    bool HasPlace { get; }
+    /// <summary>If the grain gets none, <see cref="CallGuard"/> ends it after its calls.</summary>
+    GrainPlace Place { get; }
 }

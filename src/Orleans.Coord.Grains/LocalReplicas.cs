@@ -68,11 +68,11 @@ public sealed class LocalReplicas
 
     internal ClientShares Shares { get; private init; }
 
-    internal GrainPlaces Sessions { get; } = new();
+    internal GrainPlaces Sessions { get; } = new(CoordLimits.MaxGrains);
 
-    internal GrainPlaces Streams { get; } = new();
+    internal GrainPlaces Streams { get; } = new(CoordLimits.MaxGrains);
 
-    internal GrainPlaces Znodes { get; } = new();
+    internal GrainPlaces Znodes { get; } = new(CoordLimits.MaxGrains);
 
     /// <summary>
     /// The port where the silo's own replica listens for the others. They find it in the silo's name. 0 if replicas

@@ -62,7 +62,8 @@ public static partial class CoordLimits
     public const int MaxWatchedPathBytes = 1 << 20;
 
     /// <summary>
-    /// Grains of each kind that Orleans clients keep busy on one silo: sessions, streams of changes, and znodes.
+    /// Grains of each kind that Orleans clients keep busy on one silo: sessions, streams of changes, and znodes. The
+    /// last eighth is for clients that have few.
     /// </summary>
     [Limit(
         LimitTopic.Clients, "",
@@ -105,7 +106,10 @@ public static partial class CoordLimits
     [Limit(LimitTopic.Clients, "", "The silo program disconnects the client")]
     public const int MaxCallValues = 2_000_000;
 
-    /// <summary>Callers of one silo's znode grains that have different credentials.</summary>
+    /// <summary>
+    /// Callers of one silo's znode grains that have different credentials. The last eighth is for clients that have
+    /// few.
+    /// </summary>
     [Limit(LimitTopic.Clients, "", "A new one replaces the longest idle one. If none is idle, it gets `THROTTLEDOP`")]
     public const int MaxGrainCallers = 256;
 

@@ -231,13 +231,18 @@ public sealed class CallerTests(TestGrid grid)
     public void A_caller_for_whom_no_place_is_left_is_told_to_try_again()
     {
         using var callers = new CallerSessions(new LocalReplicas(new ReplicaId(1)));
-        CallerLease[] leases = [.. Enumerable.Range(0, 256).Select(i => Lease(callers, i))];
-        ZnodeException refused = Assert.Throws<ZnodeException>(() => Lease(callers, 256));
+        CallerLease[] leases = [.. Enumerable.Range(0, 224).Select(i => Lease(callers, i))];
+        ZnodeException refused = Assert.Throws<ZnodeException>(() => Lease(callers, 224));
         Assert.Equal(CoordErrorCode.ThrottledOp, refused.Code);
         Assert.Contains("256 callers", refused.Message, StringComparison.Ordinal);
         // Those that are there are served, and the anonymous caller always has a place.
-        Lease(callers, 255).Dispose();
+        Lease(callers, 223).Dispose();
         callers.Lease([]).Dispose();
+
+        // The last places are for other clients.
+        CallerCredentials.Set(CallerCredential.Digest("another client", "x"));
+        CallerSessions.NoteClient(1);
+        callers.Lease().Dispose();
         Array.ForEach(leases, lease => lease.Dispose());
     }
 

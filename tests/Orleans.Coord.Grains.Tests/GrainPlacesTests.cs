@@ -3,19 +3,17 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Orleans.Coord.Grains.Tests;
 
 /// <summary>Orleans clients can activate only so many grains.</summary>
-[Collection(nameof(TestGrid))]
-public sealed class GrainPlacesTests(TestGrid grid)
+/// <param name="grid">A grid of its own, because grains of other tests would free places at any time.</param>
+public sealed class GrainPlacesTests(TestGrid grid) : IClassFixture<TestGrid>
 {
-    private static readonly int[] _all = [.. Enumerable.Range(0, CoordLimits.MaxGrains)];
-
     [Fact]
     public async Task Without_a_place_sessions_and_streams_are_refused_and_znodes_end_after_each_call()
     {
         IGrainFactory grains = grid.Silo(0).GetRequiredService<IGrainFactory>();
         LocalReplicas replicas = grid.Silo(0).GetRequiredService<LocalReplicas>();
         GrainPlaces[] kinds = [replicas.Sessions, replicas.Streams, replicas.Znodes];
-        Array.ForEach(kinds, kind => Array.ForEach(_all, _ => kind.TryEnter()));
-        (int before, long refusals) = (replicas.Znodes.Taken, replicas.Refusals.Count);
+        List<GrainPlace> taken = [.. kinds.SelectMany(static kind => TakeAllBut(kind, 0))];
+        long refusals = replicas.Refusals.Count;
         try
         {
             ReplicaRefusedException refused = await Assert.ThrowsAsync<ReplicaRefusedException>(
@@ -29,11 +27,15 @@ public sealed class GrainPlacesTests(TestGrid grid)
             Assert.Equal(refusals + 2, replicas.Refusals.Count);
             Assert.Null(await znode.ExistsAsync());
             await grains.GetGrain<IZnodeBatchGrain>(4711).ReadAsync([ZnodeRead.Stat("/")]);
-            await Eventually.TrueAsync(() => replicas.Znodes.Taken <= before, "the znode's and the batch's grain end");
+            GrainId[] called = [znode.GetGrainId(), grains.GetGrain<IZnodeBatchGrain>(4711).GetGrainId()];
+            await Eventually.TrueAsync(
+                async () => !(await grains.GetGrain<IManagementGrain>(0).GetDetailedGrainStatistics())
+                    .Any(grain => called.Contains(grain.GrainId)),
+                "the znode's and the batch's grain end");
         }
         finally
         {
-            Array.ForEach(kinds, kind => Array.ForEach(_all, _ => kind.Leave()));
+            taken.ForEach(static place => place.Dispose());
         }
 
         Assert.Null(await grains.GetGrain<IZnodeGrain>("/without-a-place").ExistsAsync());
@@ -74,5 +76,47 @@ public sealed class GrainPlacesTests(TestGrid grid)
         ZnodeException refused = await Assert.ThrowsAsync<ZnodeException>(() => Task.WhenAny(streams).Unwrap());
         Assert.Contains("Use a new key", refused.Message, StringComparison.Ordinal);
         await end.CancelAsync();
+    }
+
+    [Fact]
+    public async Task A_client_that_leaks_sessions_leaves_places_for_others()
+    {
+        IGrainFactory careless = grid.Silo(2).GetRequiredService<IGrainFactory>();
+        List<GrainPlace> taken = TakeAllBut(grid.Silo(2).GetRequiredService<LocalReplicas>().Sessions, 900);
+        static Task OpenAsync(IGrainFactory client) =>
+            client.GetGrain<ISessionGrain>(Guid.NewGuid()).SendAsync(0, 0, []);
+        await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => OpenAsync(careless)));
+        await Assert.ThrowsAsync<ReplicaRefusedException>(() => OpenAsync(careless));
+
+        // This client spreads its calls over all silos.
+        await Task.WhenAll(Enumerable.Range(0, 60).Select(_ => OpenAsync(grid.Client)));
+        taken.ForEach(static place => place.Dispose());
+        await OpenAsync(careless);
+    }
+
+    [Fact]
+    public void Forty_clients_that_take_all_they_can_leave_a_place_for_another_one()
+    {
+        var places = new GrainPlaces(CoordLimits.MaxGrains);
+        int TakeAll(int client) => Enumerable.Repeat(client, int.MaxValue).TakeWhile(places.TryEnter).Count();
+        int[] got = [.. Enumerable.Range(0, 41).Select(TakeAll)];
+        Assert.Equal(CoordLimits.MaxGrains / 8 * 7, got[0]);
+        Assert.DoesNotContain(0, got);
+
+        places.Leave(40);
+        Assert.Equal((0, 1), (TakeAll(0), TakeAll(40)));
+    }
+
+    // Each place goes to another client.
+    private static List<GrainPlace> TakeAllBut(GrainPlaces places, int left)
+    {
+        List<GrainPlace> taken = [];
+        while (places.Taken < CoordLimits.MaxGrains - left)
+        {
+            taken.Add(new GrainPlace(places));
+            taken[^1].TryTake(client: taken.Count);
+        }
+
+        return taken;
     }
 }

@@ -44,6 +44,12 @@ if (args.Contains(nameof(Neighbour.WellBehaved)))
 {
     all = [new Neighbour(grains, time).WellBehaved];
 }
+else if (args[^1].StartsWith("Leaked", StringComparison.Ordinal))
+{
+    // Each of these needs a fresh silo.
+    var leaks = new Leaks(grains, ConnectAsync);
+    all = [leaks.LeakedGrains, leaks.LeakedStreams, leaks.LeakedCredentials, leaks.LeakedSessions];
+}
 
 int unclear = 0;
 foreach (Func<Task<Tally>> attack in all.Where(each => args.Length == 2 || args.Contains(each.Method.Name)))

@@ -1026,6 +1026,19 @@ def orleans_floods():
     return beside_orleans_attacks(30, "Flood", "LargeWrites", "LargeLists", "Subtrees", "Sessions")[1]
 
 
+def orleans_leaks():
+    """an Orleans client leaks grains, streams, credentials or sessions up to the limit: another client gets its own"""
+    notes = []
+    for leak, logged, *settings in (("Grains", "MaxGrains"), ("Streams", "MaxGrains"), ("Credentials", "credentials"),
+                                    ("Sessions", "MaxSessions", "Coord:MaxSessions=64")):
+        group = Group("one silo", servers.silos(1, settings), long=True)
+        with group.running():
+            call_grains(group.members[0].folder / "cluster", "Leaked" + leak)
+            assert logged in group.members[0].log_tail(), f"{leak} did not reach the limit"
+            notes.append(f"{leak}: {group.neighbour.take_worst()}, {group.peak_mib()} MiB")
+    return "; ".join(notes)
+
+
 def memory_after_a_burst():
     """a silo that is quiet after a burst gives its memory back"""
     group = Group("one silo", servers.silos(1), long=True)
@@ -1239,7 +1252,7 @@ def main():
         suite.run_tests(report, options.match, [through_orleans, orleans_clients_that_do_not_read, orleans_floods,
                                                 large_writes_on_one_silo, large_writes, large_writes_on_silos,
                                                 without_orleans, few_descriptors_in_groups, leaving_with_many_watches,
-                                                removed_directory_in_groups, memory_after_a_burst])
+                                                removed_directory_in_groups, memory_after_a_burst, orleans_leaks])
     suite.run_tests(report, options.match, suite.tests_of(sys.modules[__name__], options.long))
     sys.exit(report.finish())
 

@@ -36,6 +36,9 @@ internal sealed class ReplicaConnection(
     /// </summary>
     public IPEndPoint RemoteEndPoint { get; } = new(IPAddress.None, 0);
 
+    /// <summary>The Orleans client. The silo's own sessions keep the default.</summary>
+    public object Origin { get; set; } = IPAddress.None;
+
     public JuteWriter Output => _turn;
 
     public bool IsOutputFull => output.IsFull;

@@ -33,7 +33,7 @@ internal sealed partial class SessionGrain : IGrainBase, ISessionGrain, ICounted
     {
         GrainContext = context;
         (_replicas, _loggers) = (replicas, loggers);
-        HasPlace = replicas.Sessions.TryEnter();
+        Place = new GrainPlace(replicas.Sessions);
         _output = new OutputLog(replicas.Unread, () =>
         {
             replicas.Refusals.Add();
@@ -45,7 +45,7 @@ internal sealed partial class SessionGrain : IGrainBase, ISessionGrain, ICounted
 
     public IGrainContext GrainContext { get; }
 
-    public bool HasPlace { get; }
+    public GrainPlace Place { get; }
 
     private ILogger Logger => _loggers.CreateLogger("Orleans.Coord.Silo");
 
@@ -148,15 +148,16 @@ internal sealed partial class SessionGrain : IGrainBase, ISessionGrain, ICounted
     }
 
     /// <summary>Orleans does this at the end of every grain, even if it never became active.</summary>
-    public void Dispose() => _replicas.Sessions.Leave();
+    public void Dispose() => Place.Dispose();
 
     private void RequirePlace()
     {
-        if (!HasPlace)
+        if (Place.Client is null)
         {
             _replicas.Refusals.Add($"this silo has too many sessions ({nameof(CoordLimits.MaxGrains)})");
             throw new ReplicaRefusedException(
-                $"This silo has {CoordLimits.MaxGrains} sessions of Orleans clients already. Ask another silo.");
+                $"This client has its share of the silo's {CoordLimits.MaxGrains} sessions. Close the sessions that it "
+                + "no longer needs, or ask another silo.");
         }
     }
 
@@ -177,6 +178,7 @@ internal sealed partial class SessionGrain : IGrainBase, ISessionGrain, ICounted
         int length = new JuteReader(frames).ReadInt();
         ConnectRequest request = ConnectRequest.TryRead(frames.AsSpan(FrameDecoder.PrefixBytes, length))
             ?? throw new ReplicaRefusedException("The first frame is not a connect request.");
+        _connection.Origin = Place.Client!;
         _connection.Connect(request);
         return frames.AsMemory(FrameDecoder.PrefixBytes + length);
     }

@@ -15,9 +15,11 @@ internal sealed class CallerSessions : IDisposable
     private const long MinIdleMs = 1_000;
     private const long MaxIdleMs = 120_000;
     private static readonly TimeSpan _sweep = TimeSpan.FromSeconds(30);
+    private static readonly AsyncLocal<int> _client = new();
 
     private readonly Lock _lock = new();
     private readonly Dictionary<string, CallerSession> _callers = [];
+    private readonly GrainPlaces _places = new(CoordLimits.MaxGrainCallers);
     private readonly LocalReplicas _replicas;
     private readonly CallerSession _anonymous;
     private readonly Timer _sweeper;
@@ -31,14 +33,15 @@ internal sealed class CallerSessions : IDisposable
     }
 
     /// <summary>How many callers with credentials there are.</summary>
-    public int Count
+    public int Count => _places.Taken;
+
+    /// <summary>Notes which client makes the present grain call. New credentials count for its share.</summary>
+    public static void NoteClient(int client)
     {
-        get
+        // Most calls have no credentials, and need not allocate.
+        if (RequestContext.Get(CallerCredentials.ContextKey) is not null)
         {
-            lock (_lock)
-            {
-                return _callers.Count;
-            }
+            _client.Value = client;
         }
     }
 
@@ -60,7 +63,7 @@ internal sealed class CallerSessions : IDisposable
         }
 
         string key = KeyOf(credentials);
-        CallerSession? gone = null;
+        List<CallerSession>? gone = null;
         try
         {
             lock (_lock)
@@ -68,8 +71,13 @@ internal sealed class CallerSessions : IDisposable
                 ObjectDisposedException.ThrowIf(_disposed, this);
                 if (!_callers.TryGetValue(key, out CallerSession? caller))
                 {
-                    gone = _callers.Count < CoordLimits.MaxGrainCallers ? null : TakeIdle();
-                    _callers.Add(key, caller = new CallerSession(_replicas, credentials));
+                    int client = _client.Value;
+                    while (!_places.TryEnter(client))
+                    {
+                        (gone ??= []).Add(TakeIdle());
+                    }
+
+                    _callers.Add(key, caller = new CallerSession(_replicas, credentials) { Client = client });
                 }
 
                 caller.Users++;
@@ -78,7 +86,7 @@ internal sealed class CallerSessions : IDisposable
         }
         finally
         {
-            gone?.Dispose();
+            gone?.ForEach(static caller => caller.Dispose());
         }
     }
 
@@ -145,10 +153,12 @@ internal sealed class CallerSessions : IDisposable
             throw new ZnodeException(
                 CoordErrorCode.ThrottledOp,
                 CallerCredentials.ContextKey,
-                $"{CoordLimits.MaxGrainCallers} callers with other credentials use this silo now; try again");
+                $"this client has its share of the silo's {CoordLimits.MaxGrainCallers} callers with different "
+                + "credentials; try again");
         }
 
         _callers.Remove(longest.Key);
+        _places.Leave(longest.Value.Client);
         return longest.Value;
     }
 
@@ -163,6 +173,7 @@ internal sealed class CallerSessions : IDisposable
                 if (caller.Users == 0 && now - caller.UsedMs >= MaxIdleMs)
                 {
                     _callers.Remove(key);
+                    _places.Leave(caller.Client);
                     gone.Add(caller);
                 }
             }
@@ -195,6 +206,9 @@ internal sealed class CallerSession(LocalReplicas replicas, CallerCredential[] c
 
     /// <summary>For large writes, and deletions of subtrees.</summary>
     public SiloSession LongWrites { get; } = new(replicas, credentials);
+
+    /// <summary>The client that has shown these credentials first.</summary>
+    public int Client { get; init; }
 
     /// <summary>How many calls and streams use it. The pool's lock guards it.</summary>
     public int Users { get; set; }

@@ -17,12 +17,12 @@ internal sealed class ZnodeBatchGrain(IGrainContext context, CallerSessions call
 
     public IGrainContext GrainContext { get; } = context;
 
-    public bool HasPlace { get; } = replicas.Znodes.TryEnter();
+    public GrainPlace Place { get; } = new(replicas.Znodes);
 
     /// <summary>Orleans does this at the end of every grain, even if it never became active.</summary>
     public void Dispose()
     {
-        replicas.Znodes.Leave();
+        Place.Dispose();
         _backlog.Dispose();
     }
 

@@ -13,7 +13,6 @@ internal sealed class ZnodeGrain : IGrainBase, IZnodeGrain, IIncomingGrainCallFi
     private const int MaxKeptPathChars = 1024;
 
     private readonly CallerSessions _callers;
-    private readonly GrainPlaces _places;
     private readonly IGrainFactory _grains;
     private readonly int _maxFrameBytes;
     private readonly ClientShares _shares;
@@ -27,22 +26,21 @@ internal sealed class ZnodeGrain : IGrainBase, IZnodeGrain, IIncomingGrainCallFi
         GrainContext = context;
         _callers = callers;
         _grains = grains;
-        _places = replicas.Znodes;
         _shares = replicas.Shares;
         _backlog = new GrainBacklog(replicas);
         _maxFrameBytes = replicas.MaxFrameBytes;
         _path = this.GetPrimaryKeyString();
-        HasPlace = _places.TryEnter() && _path.Length <= MaxKeptPathChars;
+        Place = new GrainPlace(_path.Length <= MaxKeptPathChars ? replicas.Znodes : null);
     }
 
     public IGrainContext GrainContext { get; }
 
-    public bool HasPlace { get; }
+    public GrainPlace Place { get; }
 
     /// <summary>Orleans does this at the end of every grain, even if it never became active.</summary>
     public void Dispose()
     {
-        _places.Leave();
+        Place.Dispose();
         _backlog.Dispose();
     }
 

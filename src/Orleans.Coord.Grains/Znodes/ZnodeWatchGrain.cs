@@ -16,19 +16,22 @@ internal sealed class ZnodeWatchGrain(IGrainContext context, CallerSessions call
 
     public IGrainContext GrainContext { get; } = context;
 
-    public bool HasPlace { get; } = replicas.Streams.TryEnter();
+    public GrainPlace Place { get; } = new(replicas.Streams);
 
     /// <summary>Orleans does this at the end of every grain, even if it never became active.</summary>
-    public void Dispose() => replicas.Streams.Leave();
+    public void Dispose() => Place.Dispose();
 
     public IAsyncEnumerable<ZnodeChanges> ReadAsync(
         string path, ZnodeScope scope, long since, CancellationToken cancellationToken)
     {
-        if (!HasPlace)
+        if (Place.Client is null)
         {
             replicas.Refusals.Add($"this silo has too many streams of changes ({nameof(CoordLimits.MaxGrains)})");
             throw new ZnodeException(
-                CoordErrorCode.ThrottledOp, path, $"this silo has {CoordLimits.MaxGrains} streams of changes already");
+                CoordErrorCode.ThrottledOp,
+                path,
+                $"this client has its share of the silo's {CoordLimits.MaxGrains} streams of changes. End the streams "
+                + "that it no longer needs");
         }
 
         ZnodeArguments.CheckPath(path);

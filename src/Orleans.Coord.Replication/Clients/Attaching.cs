@@ -226,7 +226,7 @@ internal sealed class Attaching(
     {
         session.State = SessionState.Live;
         table.Add(session);
-        table.NoteAddress(session);
+        table.NoteOrigin(session);
         WireFrames.Welcome(
             session.Connection.Output, timeoutMs, session.Id, session.Password.Span,
             session.Request.HasReadOnlyByte ? session.IsReadOnly : null);

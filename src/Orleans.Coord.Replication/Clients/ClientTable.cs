@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
-using System.Net;
 using System.Security.Cryptography;
 
 namespace Orleans.Coord.Replication;
@@ -15,8 +14,8 @@ internal sealed class ClientTable(ReplicaCore core)
     // Sessions that have lost their connections here, oldest first.
     private readonly Queue<(long SessionId, int Generation)> _left = [];
 
-    // How many sessions here each address has, and when they were counted.
-    private readonly Dictionary<IPAddress, int> _sessionsFrom = [];
+    // How many sessions here each origin has, and when they were counted.
+    private readonly Dictionary<object, int> _sessionsFrom = [];
     private long _countedMs = -CountAgainMs;
 
     // Ids have ZooKeeper's shape: the member in the high byte, then the time, then a counter.
@@ -57,12 +56,12 @@ internal sealed class ClientTable(ReplicaCore core)
     /// <summary>Starts serving a session's connection.</summary>
     public void Add(ClientSession session) => _live[session.Id] = session;
 
-    /// <summary>A session in the log counts for its client's address; see <see cref="TryCountIn"/>.</summary>
-    public void NoteAddress(ClientSession session)
+    /// <summary>A session in the log counts for its client's origin; see <see cref="TryCountIn"/>.</summary>
+    public void NoteOrigin(ClientSession session)
     {
         if (core.Machine.Sessions.TryGet(session.Id, out Tree.Session? known))
         {
-            known.ClientAddress = session.Connection.RemoteEndPoint.Address;
+            known.Origin = session.Connection.Origin;
         }
     }
 
@@ -146,10 +145,10 @@ internal sealed class ClientTable(ReplicaCore core)
     }
 
     /// <summary>
-    /// Whether clients at an address may have another session here. If so, it counts at once. Sessions that have ended
+    /// Whether clients of one origin may have another session here. If so, it counts at once. Sessions that have ended
     /// count for up to a second, because counting all of them takes milliseconds.
     /// </summary>
-    public bool TryCountIn(IPAddress address, int most)
+    public bool TryCountIn(object origin, int most)
     {
         if (core.Now.MonotonicMs - _countedMs >= CountAgainMs)
         {
@@ -157,20 +156,20 @@ internal sealed class ClientTable(ReplicaCore core)
             _sessionsFrom.Clear();
             foreach (Tree.Session session in core.Machine.Sessions.All)
             {
-                if (session.ClientAddress is { } from)
+                if (session.Origin is { } from)
                 {
                     _sessionsFrom[from] = _sessionsFrom.GetValueOrDefault(from) + 1;
                 }
             }
         }
 
-        int count = _sessionsFrom.GetValueOrDefault(address);
+        int count = _sessionsFrom.GetValueOrDefault(origin);
         if (count >= most)
         {
             return false;
         }
 
-        _sessionsFrom[address] = count + 1;
+        _sessionsFrom[origin] = count + 1;
         return true;
     }
 

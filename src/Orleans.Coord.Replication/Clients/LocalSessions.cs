@@ -131,7 +131,7 @@ internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposa
 
         session.IsLocal = false;
         session.Generation = core.Result.Generation;
-        table.NoteAddress(session);
+        table.NoteOrigin(session);
     }
 
     /// <summary>Ends the sessions whose time is up.</summary>

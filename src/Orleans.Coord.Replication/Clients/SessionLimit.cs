@@ -9,7 +9,8 @@ namespace Orleans.Coord.Replication;
 /// </summary>
 internal sealed class SessionLimit(ReplicaCore core, ClientTable table, SessionExpiry expiry)
 {
-    // The last eighth of the limit is for clients at addresses with few sessions.
+    // The last eighth of the limit is for clients at addresses with few sessions. An Orleans client counts as an
+    // address.
     private const int SparePart = 8;
 
     // Half of that part, divided by the members: clients at one address cannot fill it, even if they connect to all.
@@ -32,7 +33,7 @@ internal sealed class SessionLimit(ReplicaCore core, ClientTable table, SessionE
         int count = core.Machine.Sessions.Count + table.Attaching.Count;
         if (limit == 0 || count < limit - (limit / SparePart)
             || (count <= limit - (limit / (2 * SparePart)) && TryEndLeft())
-            || (count <= limit && table.TryCountIn(connection.RemoteEndPoint.Address, MostFromAddress)
+            || (count <= limit && table.TryCountIn(connection.Origin, MostFromAddress)
                 && (TryEndLeft() || count < limit)))
         {
             return null;

@@ -45,6 +45,11 @@ public interface IClientConnection
     /// <summary>The client's address.</summary>
     IPEndPoint RemoteEndPoint { get; }
 
+    /// <summary>
+    /// Who the client is, when sessions are short. Connections with equal origins have one share of them.
+    /// </summary>
+    object Origin => RemoteEndPoint.Address;
+
     /// <summary>What the connection itself proves, for instance <c>x509</c> and a certificate's subject.</summary>
     IReadOnlyList<(string Scheme, string Id)> TransportIdentities => [];
 

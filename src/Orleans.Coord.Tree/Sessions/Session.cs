@@ -1,5 +1,3 @@
-using System.Net;
-
 namespace Orleans.Coord.Tree;
 
 /// <summary>One client's session, as all replicas know it. The tree keeps its ephemerals.</summary>
@@ -41,7 +39,7 @@ public sealed class Session
     /// <summary>
     /// Where its client is, if it has connected to this replica. Each replica notes it for itself.
     /// </summary>
-    public IPAddress? ClientAddress { get; set; }
+    public object? Origin { get; set; }
 
     internal byte[] PasswordHash { get; }
 

@@ -1,3 +1,4 @@
+using System.Net;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Tree;
 
@@ -366,6 +367,69 @@ public sealed class ThrongTests
         Assert.Null(client.Closed);
         Assert.All(
             Enumerable.Range(0, 18 + (16 / readsInARow)), _ => Assert.Equal(CoordErrorCode.Ok, client.Next().Code));
+    }
+
+    [Theory]
+    [InlineData(150, 0)]
+    [InlineData(300, 0)]
+    [InlineData(0, 3_000)]
+    public void Older_and_newer_clients_and_those_elsewhere_pass_a_throng_that_sends_the_same(int checks, int bytes)
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { HeavyWriteZnodes = 200 });
+        TestClient older = silo.Join();
+        TestClient[] throng = Join(silo, checks > 0 ? 20 : 500);
+        TestClient elsewhere = JoinFromElsewhere(silo);
+        throng = [.. throng, .. Join(silo, throng.Length)];
+        TestClient[] others = [older, elsewhere, silo.Join()];
+        silo.AutoSync = false;
+        foreach (TestClient client in throng.Concat(others))
+        {
+            _ = checks > 0
+                ? client.Add(OpCode.Multi, w => Multi(w, checks, OpCode.Check, _ => Check(w)))
+                : client.AddSet("/", new string('x', bytes));
+            client.Send();
+        }
+
+        int underWay = (int)Unapplied(silo);
+        Assert.InRange(underWay, 1, throng.Length / 2);
+        silo.Sync();
+        long[] zxids = [.. throng.Concat(others).Select(static client => client.Next().Zxid)];
+        int[] places = [.. zxids.Select(own => zxids.Count(zxid => zxid < own))];
+        Assert.All(places[throng.Length..], place => Assert.InRange(place, underWay, underWay + 4));
+        Assert.All(places[..throng.Length], static (place, came) => Assert.InRange(place, 0, (2 * came) + 1));
+    }
+
+    [Theory]
+    [InlineData(3_200, long.MaxValue)]
+    [InlineData(int.MaxValue, 1_000_000)]
+    public void A_throng_that_takes_all_watches_leaves_some_for_another_address(int max, long maxBytes)
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { Watches = new() { Max = max, MaxBytes = maxBytes } });
+        TestClient[] clients = Join(silo, 200);
+        int[] watches = [.. clients.Select(TakeAll)];
+        Assert.Equal(0, watches[^1]);
+        Assert.NotEqual(0, TakeAll(JoinFromElsewhere(silo)));
+
+        silo.Turn(replica => replica.Disconnected(clients[0]));
+        Assert.InRange(TakeAll(clients[^1]), watches[0] / 2, watches[0]);
+
+        static int TakeAll(TestClient client) => Enumerable.Range(0, int.MaxValue).First(number =>
+        {
+            client.Add(OpCode.Exists, w =>
+            {
+                w.WriteString($"/{number}");
+                w.WriteBool(true);
+            });
+            client.Send();
+            return client.Next().Code == CoordErrorCode.ThrottledOp;
+        });
+    }
+
+    private static TestClient JoinFromElsewhere(TestSilo silo)
+    {
+        var client = new TestClient(silo) { RemoteEndPoint = IPEndPoint.Parse("192.0.2.1:1") };
+        Assert.True(client.Hello().Welcomed());
+        return client;
     }
 
     private static TestClient[] Join(TestSilo silo, int count) =>

@@ -60,7 +60,7 @@ public sealed class WatchersAboveTests
     }
 
     private void Watch(string path, long session) =>
-        _watchers[path] = new Watcher(session) { Who = new CallerIdentities("127.0.0.1") };
+        _watchers[path] = new Watcher(session, origin: "here") { Who = new CallerIdentities("127.0.0.1") };
 
     private IEnumerable<long> Of(string path) =>
         _above.Of(Encoding.UTF8.GetBytes(path)).Select(watcher => watcher.SessionId);

@@ -10,6 +10,8 @@ internal sealed class Attaching(
     ReplicaCore core, ClientTable table, LocalSessions local, SessionExpiry expiry, Proposals proposals,
     RequestServer server, Heartbeats heartbeats, Authenticator authenticator, SessionLimit limit)
 {
+    private long _connections;
+
     /// <summary>Why an older connection of a session is closed.</summary>
     public const string MovedReason = "the session has moved to another connection";
 
@@ -51,7 +53,10 @@ internal sealed class Attaching(
             return;
         }
 
-        var session = new ClientSession(connection, request, authenticator.IdentitiesOf(connection));
+        var session = new ClientSession(connection, request, authenticator.IdentitiesOf(connection))
+        {
+            Number = ++_connections,
+        };
         connection.Attachment = session;
         if (core.Machine.Sessions.TryGet(request.SessionId, out Tree.Session? known)
             && !known.HasPassword(request.Password.Span))

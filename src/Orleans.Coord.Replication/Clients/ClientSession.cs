@@ -47,6 +47,9 @@ internal sealed class ClientSession(IClientConnection connection, ConnectRequest
     /// <summary>The caller's proven identities. They go with each write.</summary>
     public CallerIdentities Identities { get; } = identities;
 
+    /// <summary>Its connection's number at this replica. Later connections have higher ones.</summary>
+    public long Number { get; init; }
+
     /// <summary>The SASL exchange, once one has begun.</summary>
     public DigestMd5Exchange? Sasl { get; set; }
 
@@ -174,6 +177,9 @@ internal struct NextWrite
 
     /// <summary>How many more writes belong to the short burst that the session sent when it was idle.</summary>
     public int BurstLeft;
+
+    /// <summary>Whether it came when no other request of the session was under way.</summary>
+    public bool CameAlone;
 
     /// <summary>Whether it has had to wait. A retry then does not search it for ephemerals again.</summary>
     public bool HasWaited;

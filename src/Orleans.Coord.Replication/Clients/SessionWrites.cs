@@ -39,8 +39,11 @@ internal sealed class SessionWrites(
     private readonly WriteLine _line = new();
     private readonly WriteLine _heavyLine = new();
 
-    /// <summary>The session whose write of several znodes passes next; null if none waits.</summary>
-    public ClientSession? NextInLine => _line.FindNext();
+    // Sessions that have no write under way, and whose next one counts as one znode but is not tiny.
+    private readonly WriteLine _smallLine = new();
+
+    /// <summary>The lines in which sessions wait, the one for the lightest writes first.</summary>
+    public WriteLine[] Lines => field ??= [_smallLine, _line, _heavyLine];
 
     /// <summary>Notes that a session has sent this many bytes. None of its requests waits before them.</summary>
     public static void NoteBurst(ClientSession session, int bytes)
@@ -48,6 +51,7 @@ internal sealed class SessionWrites(
         if (session.Pending.Count == 0)
         {
             session.NextWrite.BurstLeft = bytes <= BurstBytes ? BurstWrites : 0;
+            session.NextWrite.CameAlone = true;
         }
     }
 
@@ -129,8 +133,10 @@ internal sealed class SessionWrites(
         IsHeavy(znodes) || bytes > core.Options.MaxEntryBytes - CommandBytes - session.Identities.Encoded.Length;
 
     private bool MustWaitForRoom(ClientSession session, int bytes) =>
-        !HasRoom(session, bytes) && !HasRoomForBurst(session, bytes)
-        && (session.PendingWrites > 0 || bytes > TinyBytes);
+        session.PendingWrites > 0
+            ? !HasRoom(session, bytes) && !HasRoomForBurst(session, bytes)
+            : (bytes > TinyBytes || _smallLine.Has(session))
+                && !_smallLine.TryPass(session, bytes, HasRoom(session, bytes));
 
     // Sessions that send one write after the other have room of their own. The others cannot use it up.
     private bool HasRoom(ClientSession session, int bytes) => (!core.IsPaused || session.PendingWrites == 0)
@@ -206,6 +212,7 @@ internal sealed class SessionWrites(
         request.Bytes = hasRoom || request.IsInBurst ? bytes : 0;
         (session.NextWrite.Znodes, session.NextWrite.ReadsBefore) = (0, default);
         session.NextWrite.BurstLeft = Math.Max(0, session.NextWrite.BurstLeft - 1);
+        session.NextWrite.CameAlone = false;
         return true;
     }
 

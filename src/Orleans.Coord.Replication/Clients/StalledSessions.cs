@@ -30,10 +30,13 @@ internal sealed class StalledSessions(ReadBudget budget, SessionWrites writes)
             return;
         }
 
-        // The line may use up the time. Then the others get every other turn.
+        // The lines may use up the time. Then the others get every other turn.
         if (!AnyReady || turn % 2 == 0)
         {
-            ResumeLine(resume);
+            foreach (WriteLine line in writes.Lines)
+            {
+                ResumeLine(line, resume);
+            }
         }
 
         _resuming.AddRange(_stalled);
@@ -67,12 +70,12 @@ internal sealed class StalledSessions(ReadBudget budget, SessionWrites writes)
         _resuming.Clear();
     }
 
-    // Only the first session in the line for writes may pass. So this asks them in the order of the line.
-    private void ResumeLine(Action<ClientSession> resume)
+    // Only the first session in a line for writes may pass. So this asks them in the order of the line.
+    private void ResumeLine(WriteLine line, Action<ClientSession> resume)
     {
         int count = _stalled.Count;
         for (ClientSession? last = null;
-            writes.NextInLine is { Stalled: true } next && next != last && budget.HasTimeToResume;
+            line.FindNext() is { Stalled: true } next && next != last && budget.HasTimeToResume;
             last = next)
         {
             next.Stalled = false;

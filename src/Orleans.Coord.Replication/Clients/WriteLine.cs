@@ -6,6 +6,9 @@ internal sealed class WriteLine
     private readonly FairQueue _line = new();
     private readonly HashSet<ClientSession> _inLine = [];
 
+    /// <summary>Whether a session has a place. Others wait until it calls <see cref="TryPass"/> again.</summary>
+    public bool Has(ClientSession session) => _inLine.Count > 0 && _inLine.Contains(session);
+
     /// <summary>Finds the first session; null if none waits. One that is paused or dead loses its place.</summary>
     public ClientSession? FindNext()
     {
@@ -30,7 +33,7 @@ internal sealed class WriteLine
 
         if (_inLine.Add(session))
         {
-            _line.Enqueue(session, weight);
+            _line.Enqueue(session, weight, maySkip: session.NextWrite.CameAlone);
         }
 
         bool passes = hasRoom && _line.Next == session;

@@ -46,7 +46,7 @@ public interface IClientConnection
     IPEndPoint RemoteEndPoint { get; }
 
     /// <summary>
-    /// Who the client is, when sessions are short. Connections with equal origins have one share of them.
+    /// Who the client is. If sessions, watches or time are short, connections with equal origins have one share.
     /// </summary>
     object Origin => RemoteEndPoint.Address;
 

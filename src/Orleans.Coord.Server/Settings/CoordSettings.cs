@@ -261,7 +261,7 @@ internal sealed class CoordSettings
     public int MaxConnections { get; set; } = 20_000;
 
     [Setting(
-        "Connections from one address. 0 means no limit",
+        "Connections from one address, and at most three quarters of all. 0 means no limit",
         Min = 0, Max = int.MaxValue, ZooKeeper = "maxClientCnxns")]
     [Limit(LimitTopic.Clients, "", "The connection is closed at once")]
     public int MaxClientConnections { get; set; } = 10_000;
@@ -278,7 +278,7 @@ internal sealed class CoordSettings
     [Setting(
         "Watches of all clients of this silo. Further ones get `THROTTLEDOP`. If a client sets its old watches again "
         + "after a reconnect, it is disconnected instead. The last eighth is for sessions with few watches: at most "
-        + "1/32 of the number that is left",
+        + "1/32 of the number that is left. Clients at one address can have 31/32 of the limit",
         Min = 0, Max = 100_000_000)]
     [Limit(LimitTopic.Clients, "", "`THROTTLEDOP`, or the connection is closed")]
     public int MaxWatches { get; set; } = 1_200_000;

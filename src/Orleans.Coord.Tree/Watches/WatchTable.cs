@@ -35,7 +35,7 @@ public sealed class WatchTable
 
     // Whether sessions may read znodes with these lists. Each entry asks only once.
     private readonly Dictionary<(Watcher, AclList), bool> _judged = [];
-    private long _bytes;
+    private readonly WatchRoom _room;
     private long _trigger;
     private long _entry;
     private int _events;
@@ -43,14 +43,14 @@ public sealed class WatchTable
     private long _visits;
     private int _removedAtOnce;
 
-    /// <summary>An empty table.</summary>
-    public WatchTable() => _above = new WatchersAbove(FindRecursive);
+    internal WatchTable(SessionTable? sessions = null) =>
+        (_above, _room) = (new WatchersAbove(FindRecursive), new WatchRoom(sessions));
 
     /// <summary>How many watches there may be.</summary>
     public WatchLimits Limits { get; set; } = new();
 
     /// <summary>Bytes that all watches take, estimated.</summary>
-    public long Bytes => _bytes;
+    public long Bytes => _room.Bytes;
 
     /// <summary>Whether watches of departed sessions wait for <see cref="RemoveSome"/>.</summary>
     public bool IsRemoving => _leaving.Count > 0;
@@ -154,18 +154,15 @@ public sealed class WatchTable
             return false;
         }
 
-        _bySession.TryGetValue(sessionId, out Watcher? watcher);
-        int own = watcher?.Paths.Count ?? 0;
-        bool hasRoom = own < Limits.MaxOfSession && WatchLimits.Allows(Limits.Max, Count + 1, own)
-            && WatchLimits.Allows(Limits.MaxBytes, _bytes + WatchBytes(path), watcher?.Bytes ?? 0);
-        return hasRoom || KindsOf(sessionId, path) != WatchKinds.None;
+        return _room.Allows(Limits, sessionId, _bySession.GetValueOrDefault(sessionId), path)
+            || KindsOf(sessionId, path) != WatchKinds.None;
     }
 
     internal void Add(long sessionId, CallerIdentities who, ReadOnlySpan<byte> path, WatchKinds kinds)
     {
         Invariant.Check(kinds != WatchKinds.None);
         ref Watcher? watcher = ref CollectionsMarshal.GetValueRefOrAddDefault(_bySession, sessionId, out _);
-        watcher ??= new Watcher(sessionId) { Who = who };
+        watcher ??= new Watcher(sessionId, _room.OriginOf(sessionId)) { Who = who };
         watcher.Who = who;
         if (Find(path) is not { } watched)
         {
@@ -179,8 +176,7 @@ public sealed class WatchTable
         {
             watch.Position = watched.Count;
             watched.Add(watcher);
-            watcher.Bytes += WatchBytes(path);
-            _bytes += WatchBytes(path);
+            _room.Count(watcher, path, 1);
         }
 
         CountChange(watched, watch.Kinds, watch.Kinds | kinds);
@@ -480,8 +476,7 @@ public sealed class WatchTable
         }
 
         watcher.Paths.Remove(watched, out (WatchKinds, int Position) removed);
-        watcher.Bytes -= WatchBytes(watched.Path);
-        _bytes -= WatchBytes(watched.Path);
+        _room.Count(watcher, watched.Path, -1);
         if (watcher.Paths.Count == 0 && !watcher.HasLeft)
         {
             _bySession.Remove(watcher.SessionId);
@@ -511,9 +506,6 @@ public sealed class WatchTable
 
     private static ref (WatchKinds Kinds, int Position) WatchOf(Watcher watcher, WatchedPath watched) =>
         ref CollectionsMarshal.GetValueRefOrNullRef(watcher.Paths, watched);
-
-    // Two table entries, a list of watchers, and the path, which all its watchers share.
-    private static long WatchBytes(ReadOnlySpan<byte> path) => 250 + path.Length;
 
     private void CountChange(WatchedPath watched, WatchKinds before, WatchKinds after)
     {

@@ -1,9 +1,12 @@
 namespace Orleans.Coord.Tree;
 
 /// <summary>A session with watches at this replica.</summary>
-internal sealed class Watcher(long sessionId)
+internal sealed class Watcher(long sessionId, object origin)
 {
     public long SessionId { get; } = sessionId;
+
+    /// <summary>See <see cref="WatchRoom.OriginOf"/>.</summary>
+    public object Origin { get; } = origin;
 
     /// <summary>Its connection's identities. It gets no events of znodes that it may not read.</summary>
     public required CallerIdentities Who { get; set; }

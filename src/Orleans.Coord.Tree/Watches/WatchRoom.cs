@@ -1,0 +1,56 @@
+using System.Runtime.InteropServices;
+
+namespace Orleans.Coord.Tree;
+
+/// <summary>
+/// Divides the room for watches. The last eighth is for sessions that have little, compared with what is left. Hundreds
+/// of sessions could still use it up, so those of one <see cref="Session.Origin"/> must leave a quarter of it.
+/// </summary>
+/// <param name="sessions">Knows the origins. Sessions that it does not have share one.</param>
+internal sealed class WatchRoom(SessionTable? sessions)
+{
+    private const int SparePart = 8;
+    private const int OthersPart = 32;
+    private const int SessionPart = 32;
+
+    private readonly Dictionary<object, (int Count, long Bytes)> _byOrigin = [];
+    private (int Count, long Bytes) _all;
+
+    /// <summary>Bytes that all watches take, estimated.</summary>
+    public long Bytes => _all.Bytes;
+
+    /// <summary>The origin that a session's watches count for.</summary>
+    public object OriginOf(long sessionId) =>
+        sessions?.TryGet(sessionId, out Session? session) == true && session.Origin is { } origin ? origin : this;
+
+    /// <summary>Whether a session gets another watch. The watcher is null if it has none yet.</summary>
+    public bool Allows(WatchLimits limits, long sessionId, Watcher? watcher, ReadOnlySpan<byte> path)
+    {
+        (int count, long bytes) = _byOrigin.GetValueOrDefault(watcher?.Origin ?? OriginOf(sessionId));
+        int own = watcher?.Paths.Count ?? 0;
+        return own < limits.MaxOfSession && Allows(limits.Max, _all.Count + 1, count + 1, own)
+            && Allows(limits.MaxBytes, _all.Bytes + BytesOf(path), bytes + BytesOf(path), watcher?.Bytes ?? 0);
+    }
+
+    /// <summary>Counts a watch that was set (1) or removed (−1).</summary>
+    public void Count(Watcher watcher, ReadOnlySpan<byte> path, int change)
+    {
+        long bytes = change * BytesOf(path);
+        watcher.Bytes += bytes;
+        _all = (_all.Count + change, _all.Bytes + bytes);
+        ref (int Count, long Bytes) origin =
+            ref CollectionsMarshal.GetValueRefOrAddDefault(_byOrigin, watcher.Origin, out _);
+        origin = (origin.Count + change, origin.Bytes + bytes);
+        if (origin.Count == 0)
+        {
+            _byOrigin.Remove(watcher.Origin);
+        }
+    }
+
+    private static bool Allows(long limit, long all, long ofOrigin, long ofSession) =>
+        limit - all >= Math.Min(limit / SparePart, SessionPart * ofSession)
+        && limit - ofOrigin >= Math.Min(limit / SparePart, (limit / OthersPart) + (SessionPart * ofSession));
+
+    // Two table entries, a list of watchers, and the path, which all its watchers share.
+    private static long BytesOf(ReadOnlySpan<byte> path) => 250 + path.Length;
+}

@@ -140,6 +140,14 @@ internal sealed class TestClient(ITurns silo) : IClientConnection
         SendRaw(batch);
     }
 
+    /// <summary>Posts the batch in the turn that is running.</summary>
+    public void SendIn(Replica replica)
+    {
+        Unreleased++;
+        replica.Receive(this, new Frames(this, _requests.Written.ToArray()));
+        _requests.Clear();
+    }
+
     /// <summary>Posts bytes as they are.</summary>
     public void SendRaw(byte[] batch)
     {

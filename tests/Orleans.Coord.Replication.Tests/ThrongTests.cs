@@ -425,6 +425,23 @@ public sealed class ThrongTests
         });
     }
 
+    [Fact]
+    public void A_short_request_passes_idle_sessions_that_begin_a_flood_at_the_same_moment()
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 100_000 });
+        TestClient[] clients = Join(silo, 400);
+        TestClient other = clients[200];
+        silo.RawTurn(replica => Array.ForEach(clients, client =>
+        {
+            Repeat(client == other ? 1 : 20, () => client.AddGet("/"));
+            client.SendIn(replica);
+        }));
+        silo.RawTurn(static _ => { });
+
+        Assert.True(other.HasFrame);
+        Assert.InRange(clients.Count(static client => client.HasFrame), 1, 100);
+    }
+
     private static TestClient JoinFromElsewhere(TestSilo silo)
     {
         var client = new TestClient(silo) { RemoteEndPoint = IPEndPoint.Parse("192.0.2.1:1") };

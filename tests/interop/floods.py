@@ -4,6 +4,7 @@
 Each flood is as expensive as its kind of request can be. The attacks run as those of hostile.py do.
 """
 
+import resource
 import selectors
 import sys
 import time
@@ -211,6 +212,25 @@ def large_reads(client):
     return [zkwire.get("/large-read")] * 10
 
 
+@flood("thousands of connections begin to read 30 kB at the same moment", connections=3000)
+def wave_of_reads(client):
+    if client.call(zkwire.exists("/wave")).error:
+        client.must(zkwire.create("/wave", bytes(30_000)))
+    return [zkwire.get("/wave")] * 20
+
+
+@flood("the same writes of 50 kB as another client sends", connections=1000)
+def same_writes(client):
+    ensure(client, "/same")
+    return [zkwire.put("/same", bytes(50_000))]
+
+
+@flood("writes of clients that watch the whole tree, and so make all writes expensive", connections=500)
+def watched_tree(client):
+    client.must((hostile.ADD_WATCH, zkwire.text("/") + zkwire.integer(1)))
+    return [zkwire.put("/", b"x")] * 20
+
+
 @flood("long lists", connections=100)
 def long_lists(client):
     if ensure(client, "/listed-once"):
@@ -294,6 +314,8 @@ def unread_replies(group):
 def main():
     options = suite.arguments(__doc__.splitlines()[0]).parse_args()
     report = suite.Report("floods")
+    _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
     extra = [servers.LONG_SESSIONS, *options.set]
     for name, members in hostile.groups(extra):
         hostile.run_group(report, options.match, hostile.Group(name, members, long=True, errands=ERRANDS),

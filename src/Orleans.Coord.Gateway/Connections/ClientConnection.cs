@@ -295,6 +295,11 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
             }
 
             _input.Add(count);
+            if (reads == 0 && _input.IsFull && _gateway.Intake.IsFull)
+            {
+                await _gateway.Intake.WaitInLineAsync();
+            }
+
             if (_input.IsFull && _input.Length < BurstBytes && _wire is SocketWire plain)
             {
                 // Requests that were sent together share a turn, and a sync of the log.

@@ -10,6 +10,10 @@ internal sealed class Backlog
     /// <summary>Whether no frames wait to be read.</summary>
     public bool IsEmpty => _interrupted.Frames is null && _waiting is null;
 
+    /// <summary>The length of what <see cref="Take"/> returns next; 0 if no frames wait.</summary>
+    public int NextBytes => _interrupted is ({ } frames, int offset)
+        ? frames.Bytes.Length - offset : _waiting?.Peek().Bytes.Length ?? 0;
+
     /// <summary>Keeps frames for later, after all that wait already.</summary>
     public void Add(ClientFrames frames) => (_waiting ??= []).Enqueue(frames);
 

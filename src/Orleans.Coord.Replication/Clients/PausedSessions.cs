@@ -15,7 +15,10 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
     private const int LargeRequestBytes = 16 << 10;
 
     private readonly FairQueue _ready = new();
-    private readonly Queue<ClientSession> _modest = [];
+
+    // Thousands of sessions that were idle may begin a flood at the same moment. So short requests pass long ones.
+    private readonly FairQueue _modest = new();
+    private bool _servesOthers;
     private bool _wasLong;
 
     /// <summary>Whether sessions continue in the next turn.</summary>
@@ -26,7 +29,6 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
     {
         // A short turn follows a long one. So no client waits for two long turns in a row.
         int others = _wasLong ? 0 : _ready.Count;
-        bool servesOthers = others > 0;
         budget.ServesModest = true;
         for (int left = _modest.Count; left > 0 && budget.HasTimeForModest; left--)
         {
@@ -34,12 +36,13 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
         }
 
         budget.ServesModest = false;
+        _servesOthers = others > 0;
         for (; others > 0 && budget.HasTimeForReady; others--)
         {
             serve(_ready.Dequeue());
         }
 
-        _wasLong = servesOthers && budget.IsTurnSpent;
+        (_wasLong, _servesOthers) = (_servesOthers && budget.IsTurnSpent, false);
     }
 
     /// <summary>Whether the session being served has had its share.</summary>
@@ -110,11 +113,12 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
         session.Pause = SessionPause.Turn;
         if (budget.IsModest(session))
         {
-            _modest.Enqueue(session);
+            _modest.Enqueue(session, Math.Max(1, session.Backlog.NextBytes), maySkip: true);
         }
         else
         {
-            _ready.Enqueue(session, session.SliceWork);
+            // A pipeline that has just had its turn in this line waits for all others.
+            _ready.Enqueue(session, session.SliceWork, maySkip: !_servesOthers || session.Backlog.IsEmpty);
         }
     }
 }

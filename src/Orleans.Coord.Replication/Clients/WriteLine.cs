@@ -33,7 +33,7 @@ internal sealed class WriteLine
 
         if (_inLine.Add(session))
         {
-            _line.Enqueue(session, weight, maySkip: session.NextWrite.CameAlone);
+            _line.Enqueue(session, weight, maySkip: session.NextWrite.CameAlone || session.NextWrite.BurstLeft > 0);
         }
 
         bool passes = hasRoom && _line.Next == session;

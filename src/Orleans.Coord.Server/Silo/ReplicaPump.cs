@@ -35,6 +35,9 @@ internal sealed partial class ReplicaPump(
     private const int TurnsPerLoan = 16;
     private const int LoanMs = 5;
 
+    [ThreadStatic]
+    private static PollingDebt _debt;
+
     private readonly Lock _gate = new();
     private readonly TaskCompletionSource<Exception> _failure = NewSource<Exception>();
     private readonly TaskCompletionSource _removed = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -268,7 +271,28 @@ internal sealed partial class ReplicaPump(
             _busy = true;
         }
 
+        if (letter.Kind == LetterKind.Receive && _replica!.LocalSessionCount >= PollingDebt.ManyConnections)
+        {
+            RunUnlessInDebt();
+        }
+        else
+        {
+            Run();
+        }
+    }
+
+    private void RunUnlessInDebt()
+    {
+        static long NowUs() => Stopwatch.GetTimestamp() / (Stopwatch.Frequency / 1_000_000);
+        long startUs = NowUs();
+        if (_debt.MustOnlyPoll(startUs))
+        {
+            _standby.Post(this);
+            return;
+        }
+
         Run();
+        _debt.Add(startUs, NowUs());
     }
 
     // Only one thread at a time is here: the one that set _busy.

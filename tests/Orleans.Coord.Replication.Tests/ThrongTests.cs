@@ -442,6 +442,25 @@ public sealed class ThrongTests
         Assert.InRange(clients.Count(static client => client.HasFrame), 1, 100);
     }
 
+    [Fact]
+    public void A_long_request_does_not_wait_for_all_short_ones()
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 20_000 });
+        TestClient[] clients = Join(silo, 1_000);
+        TestClient other = silo.Join();
+        Array.ForEach(clients, static client => client.AddGet("/"));
+        other.AddGet("/");
+        other.AddSet("/", new string('x', 900_000));
+        silo.RawTurn(replica => Array.ForEach([.. clients, other], client => client.SendIn(replica)));
+        while (!other.HasFrame && silo.Replica.WantsTurn)
+        {
+            silo.RawTurn(static _ => { });
+        }
+
+        Assert.True(other.HasFrame);
+        Assert.InRange(clients.Count(static client => client.HasFrame), 1, 500);
+    }
+
     private static TestClient JoinFromElsewhere(TestSilo silo)
     {
         var client = new TestClient(silo) { RemoteEndPoint = IPEndPoint.Parse("192.0.2.1:1") };

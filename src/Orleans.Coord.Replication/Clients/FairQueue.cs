@@ -5,7 +5,7 @@ namespace Orleans.Coord.Replication;
 /// <summary>
 /// Sessions that wait for their turn. Those that ask for similar work form a class, and each class gets an equal
 /// share of the work. This is self-clocked fair queueing (Golestani, 1994). Within a class, the sessions' origins take
-/// turns. So a client with thousands of connections delays others no more than a client with one.
+/// turns. So thousands of connections at one address get no more turns than one elsewhere.
 /// </summary>
 internal sealed class FairQueue
 {
@@ -26,7 +26,7 @@ internal sealed class FairQueue
     /// <param name="session">It must not wait here yet.</param>
     /// <param name="work">What it asks for. All sessions must use the same unit.</param>
     /// <param name="maySkip">Whether it may skip ahead in its <see cref="OriginLine"/>.</param>
-    public void Enqueue(ClientSession session, long work, bool maySkip = false)
+    public void Enqueue(ClientSession session, long work, bool maySkip)
     {
         WorkClass own = _classes[BitOperations.Log2((ulong)work)] ??= new WorkClass();
         if (own.IsEmpty)

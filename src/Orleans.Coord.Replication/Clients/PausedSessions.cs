@@ -12,6 +12,7 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
     // What one turn writes to one client before it looks at that client again.
     private const int TurnOutputBytes = 1 << 20;
 
+    private const int ShortRequestBytes = 64;
     private const int LargeRequestBytes = 16 << 10;
 
     private readonly FairQueue _ready = new();
@@ -113,7 +114,9 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
         session.Pause = SessionPause.Turn;
         if (budget.IsModest(session))
         {
-            _modest.Enqueue(session, Math.Max(1, session.Backlog.NextBytes), maySkip: true);
+            // Without the bounds, tens of thousands of short requests could pass a long one.
+            int bytes = Math.Clamp(session.Backlog.NextBytes, ShortRequestBytes, LargeRequestBytes);
+            _modest.Enqueue(session, bytes, maySkip: true);
         }
         else
         {

@@ -133,9 +133,10 @@ def test_feature_level():
         silo.stop()
         silo.program = old
         silo.start()
-        # In the words of that version.
-        group.wait(lambda: silo.says(f"is of feature level {after}; this member takes part up to level {before}"),
-                   "the old version to be refused by name")
+        # In the words of that version. The format rises with the first packed batch, soon after the level.
+        refusals = (f"is of feature level {after}; this member takes part up to level {before}",
+                    "MANIFEST says format 3, written by a newer release")
+        group.wait(lambda: any(map(silo.says, refusals)), "the old version to be refused by name")
         group.wait(lambda: silo.process.poll() not in (None, 0), "the old version to end")
         assert sum(silo.mode() is not None for silo in group.silos.values()) == 2, "the others do not serve on"
         silo.program = new

@@ -215,7 +215,7 @@ def large_reads(client):
 @flood("thousands of connections begin to read 30 kB at the same moment", connections=3000)
 def wave_of_reads(client):
     if client.call(zkwire.exists("/wave")).error:
-        client.must(zkwire.create("/wave", bytes(30_000)))
+        ensure(client, "/wave", bytes(30_000))
     return [zkwire.get("/wave")] * 20
 
 

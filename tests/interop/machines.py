@@ -57,6 +57,8 @@ CONTAINED = ["unshare", "--mount", "--propagation=private", "--pid", "--fork", "
 
 def contain():
     """Starts the program again in namespaces of its own, where that is permitted."""
+    if Path(__file__).resolve().is_relative_to("/var/tmp"):
+        sys.exit("This suite hides /var/tmp, and the repository is there. Move the repository to another folder.")
     if os.getpid() != 1 and subprocess.run([*CONTAINED, "true"], stderr=subprocess.DEVNULL).returncode == 0:
         os.execvp(CONTAINED[0], [*CONTAINED, sys.executable, *sys.argv])
 

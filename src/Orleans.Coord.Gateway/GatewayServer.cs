@@ -89,6 +89,9 @@ public sealed class GatewayServer : IAsyncDisposable
     /// <summary>Where clients connect. It has the real port once started.</summary>
     public IPEndPoint EndPoint { get; private set; }
 
+    /// <summary>Connections that wait to read many bytes.</summary>
+    internal ReadLine ReadLine => _context.Intake.Line;
+
     /// <summary>Where TLS clients connect, once started; null if they have no port of their own.</summary>
     public IPEndPoint? TlsEndPoint { get; private set; }
 

@@ -82,6 +82,8 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
         : DateTimeOffset.UtcNow.AddMilliseconds(
             Statistics.TimeoutMs - (Environment.TickCount64 - Statistics.LastResponseMs));
 
+    private int ArrivedBytes => _input.Length + _wire.Socket.Available;
+
     /// <summary>Serves the client until either side ends it. Never throws.</summary>
     public async Task RunAsync()
     {
@@ -263,6 +265,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
 
     private async ValueTask ReadFramesAsync()
     {
+        ReadLine.Reader reader = _gateway.Intake.Line.NewReader(RemoteEndPoint.Address);
         for (int reads = 0, bytes = 0; ;)
         {
             int posted;
@@ -281,7 +284,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
             if (reads >= ReadsInARow || bytes >= BytesInARow || (_input.IsFull && _input.Length >= BytesInARow))
             {
                 (reads, bytes) = (0, 0);
-                await Task.Yield();
+                await reader.TurnFor(ArrivedBytes);
             }
 
             ValueTask<int> read = _wire.ReceiveAsync(_input.Room());
@@ -295,9 +298,10 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
             }
 
             _input.Add(count);
-            if (reads == 0 && _input.IsFull && _gateway.Intake.IsFull)
+            bool isStart = reads == 0 || count == _input.Length;
+            if (isStart && _input.IsFull && (_gateway.Intake.IsFull || _gateway.Intake.Line.IsLong))
             {
-                await _gateway.Intake.WaitInLineAsync();
+                await reader.TurnFor(ArrivedBytes);
             }
 
             if (_input.IsFull && _input.Length < BurstBytes && _wire is SocketWire plain)

@@ -13,7 +13,6 @@ internal sealed class SharedIntake(int maxRequests, int largeRequestBytes, long 
 
     private readonly Lock _lock = new();
     private readonly HashSet<IntakeGate> _waiting = [];
-    private Task _line = Task.CompletedTask;
     private int _requests;
     private int _waiters;
     private long _smallBytes;
@@ -21,6 +20,9 @@ internal sealed class SharedIntake(int maxRequests, int largeRequestBytes, long 
     private long _largeBytes;
     private long _waits;
     private long _rejectedLarge;
+
+    /// <summary>Connections that wait to read many bytes.</summary>
+    public ReadLine Line { get; } = new();
 
     /// <summary>Requests of all connections that are not executed yet.</summary>
     public int Outstanding => Volatile.Read(ref _requests);
@@ -101,19 +103,6 @@ internal sealed class SharedIntake(int maxRequests, int largeRequestBytes, long 
             _waiting.Remove(gate);
             Volatile.Write(ref _waiters, _waiting.Count);
             return false;
-        }
-    }
-
-    /// <summary>
-    /// Moves a connection from the thread that polls sockets to the pool, after all that have asked before. Thousands
-    /// may begin a flood at the same moment. Reading their bytes must hold up neither that thread nor the whole pool.
-    /// </summary>
-    public Task WaitInLineAsync()
-    {
-        lock (_lock)
-        {
-            return _line = _line.ContinueWith(
-                static _ => { }, CancellationToken.None, TaskContinuationOptions.PreferFairness, TaskScheduler.Default);
         }
     }
 

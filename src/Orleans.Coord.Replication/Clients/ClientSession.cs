@@ -35,6 +35,7 @@ internal enum SessionPause : byte
 /// session table.
 /// </summary>
 internal sealed class ClientSession(IClientConnection connection, ConnectRequest request, CallerIdentities identities)
+    : IWaiting
 {
     private NextWrite _nextWrite;
 
@@ -49,6 +50,9 @@ internal sealed class ClientSession(IClientConnection connection, ConnectRequest
 
     /// <summary>Its connection's number at this replica. Later connections have higher ones.</summary>
     public long Number { get; init; }
+
+    /// <inheritdoc/>
+    public object Origin => Connection.Origin;
 
     /// <summary>The SASL exchange, once one has begun.</summary>
     public DigestMd5Exchange? Sasl { get; set; }

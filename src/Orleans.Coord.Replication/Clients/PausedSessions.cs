@@ -15,10 +15,10 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
     private const int ShortRequestBytes = 64;
     private const int LargeRequestBytes = 16 << 10;
 
-    private readonly FairQueue _ready = new();
+    private readonly FairQueue<ClientSession> _ready = new();
 
     // Thousands of sessions that were idle may begin a flood at the same moment. So short requests pass long ones.
-    private readonly FairQueue _modest = new();
+    private readonly FairQueue<ClientSession> _modest = new();
     private bool _servesOthers;
     private bool _wasLong;
 

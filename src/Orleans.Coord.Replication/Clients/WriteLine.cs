@@ -3,7 +3,7 @@ namespace Orleans.Coord.Replication;
 /// <summary>Sessions whose next write waits for room. Light writes pass heavier ones.</summary>
 internal sealed class WriteLine
 {
-    private readonly FairQueue _line = new();
+    private readonly FairQueue<ClientSession> _line = new();
     private readonly HashSet<ClientSession> _inLine = [];
 
     /// <summary>Whether a session has a place. Others wait until it calls <see cref="TryPass"/> again.</summary>

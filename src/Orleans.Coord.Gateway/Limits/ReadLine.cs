@@ -1,0 +1,92 @@
+using System.Runtime.CompilerServices;
+
+namespace Orleans.Coord.Gateway;
+
+/// <summary>
+/// Connections that have many bytes to read. They leave the thread that polls sockets, and continue on the pool in a
+/// fair order. Thousands may begin a flood at the same moment. If all had equal turns, another client's large request
+/// would be complete only when all of theirs are.
+/// </summary>
+internal sealed class ReadLine : IThreadPoolWorkItem
+{
+    private const int LongFrom = 16;
+
+    private readonly Lock _lock = new();
+    private readonly FairQueue<Reader> _readers = new();
+    private long _connections;
+
+    /// <summary>Runs the next turn on another thread. Tests replace it.</summary>
+    public Action<IThreadPoolWorkItem> Schedule { get; set; } =
+        static turn => ThreadPool.UnsafeQueueUserWorkItem(turn, preferLocal: false);
+
+    /// <summary>How many connections wait.</summary>
+    public int Count => _readers.Count;
+
+    /// <summary>Whether so many wait that others must not read more than a small request outside the line.</summary>
+    public bool IsLong => Count >= LongFrom;
+
+    /// <summary>Makes what a new connection waits with.</summary>
+    public Reader NewReader(object origin) => new(this, origin, Interlocked.Increment(ref _connections));
+
+    // The pool's queue holds one turn at most, so replies and other work never wait for the whole line.
+    void IThreadPoolWorkItem.Execute()
+    {
+        Reader next;
+        bool hasMore;
+        lock (_lock)
+        {
+            next = _readers.Dequeue();
+            hasMore = _readers.Count > 0;
+        }
+
+        if (hasMore)
+        {
+            Schedule(this);
+        }
+
+        next.Continuation!();
+    }
+
+    private void Add(Reader reader, int bytes)
+    {
+        lock (_lock)
+        {
+            _readers.Enqueue(reader, Math.Clamp(bytes, 1, InputBuffer.MaxReadBytes), maySkip: true);
+            if (_readers.Count > 1)
+            {
+                return;
+            }
+        }
+
+        Schedule(this);
+    }
+
+    /// <summary>One connection. It waits for one turn at a time.</summary>
+    internal sealed class Reader(ReadLine line, object origin, long number) : IWaiting
+    {
+        public object Origin => origin;
+
+        public long Number => number;
+
+        public Action? Continuation { get; set; }
+
+        /// <summary>Await the result before you read this many bytes.</summary>
+        public Turn TurnFor(int bytes) => new(line, this, bytes);
+    }
+
+    /// <summary>Completes when a reader may continue, and never at once.</summary>
+    internal readonly struct Turn(ReadLine line, Reader reader, int bytes) : INotifyCompletion
+    {
+        public bool IsCompleted => false;
+
+        public void GetResult() => reader.Continuation = null;
+
+        public Turn GetAwaiter() => this;
+
+        public void OnCompleted(Action continuation)
+        {
+            reader.Continuation = continuation;
+            line.Add(reader, bytes);
+        }
+    }
+}

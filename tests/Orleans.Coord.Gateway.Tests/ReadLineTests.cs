@@ -1,0 +1,76 @@
+using System.Collections.Concurrent;
+
+namespace Orleans.Coord.Gateway.Tests;
+
+public sealed class ReadLineTests
+{
+    private const int ReadsOfRequest = 16;
+
+    private readonly ConcurrentQueue<IThreadPoolWorkItem> _turns = [];
+
+    [Theory]
+    [InlineData(0, "flood")]
+    [InlineData(500, "elsewhere")]
+    [InlineData(999, "flood")]
+    public Task A_large_request_is_read_long_before_those_of_a_flood(int place, string origin) => Task.Run(() =>
+    {
+        var line = new ReadLine { Schedule = _turns.Enqueue };
+        Task[] requests =
+            [.. Enumerable.Range(0, 1000).Select(i => ReadAsync(line.NewReader(i == place ? origin : "flood")))];
+
+        Assert.InRange(TurnsUntil(requests[place]), ReadsOfRequest, 4 * ReadsOfRequest);
+        TurnsUntil(Task.WhenAll(requests));
+        Assert.Empty(_turns);
+    });
+
+    [Fact]
+    public async Task In_a_flood_a_tiny_request_skips_the_line_and_a_small_one_goes_first()
+    {
+        await using GatewayFixture gateway = await GatewayFixture.StartAsync();
+        ReadLine line = gateway.Server.ReadLine;
+        Action<IThreadPoolWorkItem> onPool = line.Schedule;
+        TestClient[] flood = await Task.WhenAll(Enumerable.Range(0, 20).Select(_ => gateway.ConnectAsync()));
+        using TestClient other = await gateway.ConnectAsync();
+        line.Schedule = _turns.Enqueue;
+        Task<byte[]>[] large = [.. flood.Select(client => client.RequestAsync(Wire.Request(1, bodyBytes: 200_000)))];
+        await Eventually.TrueAsync(() => line.Count == flood.Length && !_turns.IsEmpty, "the flood to wait");
+
+        Assert.Equal(2, Wire.Xid(await other.RequestAsync(Wire.Request(2))));
+        Task<byte[]> small = other.RequestAsync(Wire.Request(3, bodyBytes: 1000));
+        await Eventually.TrueAsync(() => line.Count > flood.Length, "the small request to wait");
+        await Task.Run(RunTurn);
+        Assert.Equal(3, Wire.Xid(await small));
+        Assert.DoesNotContain(large, static reply => reply.IsCompleted);
+
+        line.Schedule = onPool;
+        RunTurn();
+        await Task.WhenAll(large);
+        Array.ForEach(flood, static client => client.Dispose());
+    }
+
+    private static async Task ReadAsync(ReadLine.Reader reader)
+    {
+        for (int i = 0; i < ReadsOfRequest; i++)
+        {
+            await reader.TurnFor(InputBuffer.MaxReadBytes);
+        }
+    }
+
+    private int TurnsUntil(Task done)
+    {
+        int count = 0;
+        for (; !done.IsCompleted; count++)
+        {
+            RunTurn();
+        }
+
+        return count;
+    }
+
+    private void RunTurn()
+    {
+        IThreadPoolWorkItem turn = Assert.Single(_turns);
+        _turns.Clear();
+        turn.Execute();
+    }
+}

@@ -16,18 +16,27 @@ internal sealed class GrainPlaces(int limit)
     /// <summary>How many are taken.</summary>
     public int Taken => Volatile.Read(ref _taken);
 
+    /// <summary>How many places others must give back before a client gets one more.</summary>
+    public int MissingFor(int client)
+    {
+        lock (_lock)
+        {
+            int mustStayFree = Math.Min(limit / SparePart, SparePart * _takenBy.GetValueOrDefault(client));
+            return Math.Max(0, mustStayFree + 1 - (limit - _taken));
+        }
+    }
+
     /// <summary>Gives a client a place. Returns false if it gets no more.</summary>
     public bool TryEnter(int client)
     {
         lock (_lock)
         {
-            int own = _takenBy.GetValueOrDefault(client);
-            if (limit - _taken <= Math.Min(limit / SparePart, SparePart * own))
+            if (MissingFor(client) > 0)
             {
                 return false;
             }
 
-            _takenBy[client] = own + 1;
+            _takenBy[client] = _takenBy.GetValueOrDefault(client) + 1;
             _taken++;
             return true;
         }

@@ -246,6 +246,23 @@ public sealed class CallerTests(TestGrid grid)
         Array.ForEach(leases, lease => lease.Dispose());
     }
 
+    [Fact]
+    public async Task A_client_that_is_refused_closes_no_idle_sessions_of_others()
+    {
+        using var callers = new CallerSessions(new LocalReplicas(new ReplicaId(1)));
+        CallerLease[] leases = [.. Enumerable.Range(0, 224).Select(i => Lease(callers, i))];
+        CallerCredentials.Set(CallerCredential.Digest("another client", "x"));
+        CallerSessions.NoteClient(1);
+        callers.Lease().Dispose();
+        // A caller counts as idle after a second.
+        await Task.Delay(1_100);
+
+        CallerSessions.NoteClient(0);
+        Assert.Throws<ZnodeException>(() => Lease(callers, 224));
+        Assert.Equal(225, callers.Count);
+        Array.ForEach(leases, lease => lease.Dispose());
+    }
+
     private static CallerLease Lease(CallerSessions callers, int caller) =>
         callers.Lease([CallerCredential.Digest($"caller-{caller}", "x")]);
 

@@ -74,7 +74,7 @@ internal sealed class CallerSessions : IDisposable
                     int client = _client.Value;
                     while (!_places.TryEnter(client))
                     {
-                        (gone ??= []).Add(TakeIdle());
+                        (gone ??= []).Add(TakeIdle(client));
                     }
 
                     _callers.Add(key, caller = new CallerSession(_replicas, credentials) { Client = client });
@@ -140,14 +140,18 @@ internal sealed class CallerSessions : IDisposable
         return Convert.ToBase64String(SHA256.HashData(writer.Written));
     }
 
-    private CallerSession TakeIdle()
+    private CallerSession TakeIdle(int client)
     {
         long now = Environment.TickCount64;
-        KeyValuePair<string, CallerSession>? idle = _callers
-            .Where(caller => caller.Value.Users == 0 && now - caller.Value.UsedMs >= MinIdleMs)
-            .Cast<KeyValuePair<string, CallerSession>?>()
-            .MinBy(caller => caller!.Value.Value.UsedMs);
-        if (idle is not { } longest)
+        List<KeyValuePair<string, CallerSession>> idle =
+            [.. _callers.Where(caller => caller.Value.Users == 0 && now - caller.Value.UsedMs >= MinIdleMs)];
+        if (idle.Count < _places.MissingFor(client))
+        {
+            // Other clients would lose their sessions in vain.
+            idle.RemoveAll(caller => caller.Value.Client != client);
+        }
+
+        if (idle.Count == 0)
         {
             _replicas.Refusals.Add("too many callers with different credentials use this silo");
             throw new ZnodeException(
@@ -157,6 +161,7 @@ internal sealed class CallerSessions : IDisposable
                 + "credentials; try again");
         }
 
+        KeyValuePair<string, CallerSession> longest = idle.MinBy(static caller => caller.Value.UsedMs);
         _callers.Remove(longest.Key);
         _places.Leave(longest.Value.Client);
         return longest.Value;

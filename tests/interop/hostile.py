@@ -75,7 +75,7 @@ class Group:
             for member in self.members:
                 member.wait_ready()
             self._pids = [member.pid for member in self.members]
-            self.neighbour = Neighbour(self.members[-1].port, self._errands, watches_disk=self.long)
+            self.neighbour = Neighbour(self.members[-1].port, self._errands)
             yield self
         finally:
             for member in self.members:
@@ -118,7 +118,7 @@ class Neighbour:
 
     _count = itertools.count()
 
-    def __init__(self, port, errands=(), watches_disk=False):
+    def __init__(self, port, errands=()):
         context = multiprocessing.get_context("fork")
         self.path = f"/neighbour-{port}-{next(self._count)}"
         self._acknowledged = context.Value("q", 0)
@@ -127,12 +127,12 @@ class Neighbour:
         self._disk = context.Value("d", 0)
         self._stop = context.Event()
         self._failure = context.SimpleQueue()
-        self._process = context.Process(target=self._run, args=(port, watches_disk), daemon=True)
+        self._process = context.Process(target=self._run, args=(port,), daemon=True)
         self._process.start()
         suite.eventually(lambda: self._acknowledged.value or not self._process.is_alive(), "the neighbour to be there")
         self.check()
 
-    def _run(self, port, watches_disk):
+    def _run(self, port):
         try:
             client = zkwire.Client(port)
             client.must(zkwire.create(self.path, b"0"))
@@ -141,8 +141,7 @@ class Neighbour:
                 steps = errand(zkwire.Client(port), f"{self.path}-{number}", port)
                 next(steps)
                 threading.Thread(target=self._repeat, args=(number, steps), daemon=True).start()
-            if watches_disk:
-                threading.Thread(target=self._watch_disk, daemon=True).start()
+            threading.Thread(target=self._watch_disk, daemon=True).start()
             while not self._stop.wait(0.02):
                 self._step(client, self._acknowledged.value + 1)
             client.close()

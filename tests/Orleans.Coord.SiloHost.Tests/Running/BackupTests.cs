@@ -78,8 +78,7 @@ public sealed class BackupTests : IDisposable
         Assert.Contains(_folder.FullName, told, StringComparison.Ordinal);
         Directory.Move(away, _folder.FullName);
         await BackedUpAsync(silo, 1, during);
-        await Eventually.TrueAsync(() => silo.Told(1, 453).ToList().Count > 0, "the news that backups work again");
-        Assert.Single(silo.Told(1, 453));
+        Assert.Single(await silo.ToldAsync(1, 453));
         Assert.Empty(Assert.Single(await LinesAsync()).Gaps());
     }
 

@@ -76,8 +76,9 @@ public sealed class EnsembleFiguresTests
         int leader = await ensemble.LeaderAsync();
         int[] others = [.. Enumerable.Range(1, 3).Where(id => id != leader)];
         Assert.Equal((200, "ok\n"), await ensemble.GetAsync(leader, "/readyz"));
-        Assert.Single(ensemble.Told(leader, 300), text => text.Contains("leads term", StringComparison.Ordinal));
-        Assert.NotEmpty(ensemble.Told(others[0], 301));
+        Assert.Single(
+            await ensemble.ToldAsync(leader, 300), text => text.Contains("leads term", StringComparison.Ordinal));
+        await ensemble.ToldAsync(others[0], 301);
         await ensemble.StopAsync(others[0]);
         await ensemble.StopAsync(others[1]);
         await Eventually.TrueAsync(
@@ -85,13 +86,11 @@ public sealed class EnsembleFiguresTests
         Assert.Equal(0, await ensemble.FigureAsync(leader, "coord_has_leader"));
         Assert.Equal(3, await ensemble.FigureAsync(leader, "quorum_size"));
         Assert.NotNull(await ensemble.FigureAsync(leader, "znode_count"));
-        string lost = Assert.Single(ensemble.Told(leader, 303));
+        string lost = Assert.Single(await ensemble.ToldAsync(leader, 303));
         Assert.Contains("not linked: " + string.Join(", ", others), lost, StringComparison.Ordinal);
-        await Eventually.TrueAsync(
-            () => Task.FromResult(ensemble.Told(leader, 304).Count > 0), "the reminder of a quorum");
         Assert.Matches(
             new Regex($"no leader for [0-9]+ s.*not linked: {others[0]}, {others[1]}.*voters 1, 2, 3"),
-            ensemble.Told(leader, 304)[0]);
+            (await ensemble.ToldAsync(leader, 304))[0]);
         ensemble.Start(others);
         await Eventually.TrueAsync(
             async () => (await ensemble.GetAsync(leader, "/readyz")).Status == 200, "all to be well again");
@@ -107,9 +106,8 @@ public sealed class EnsembleFiguresTests
         int leader = await ensemble.LeaderAsync();
         int other = leader == 1 ? 2 : 1;
         await ensemble.StopAsync(leader);
-        await Eventually.TrueAsync(
-            () => Task.FromResult(ensemble.Told(other, 306).Count > 0), "the news that the leader hands over");
-        Assert.Contains($"Member {leader} gave up leadership", ensemble.Told(other, 306)[^1], StringComparison.Ordinal);
+        string news = (await ensemble.ToldAsync(other, 306))[^1];
+        Assert.Contains($"Member {leader} gave up leadership", news, StringComparison.Ordinal);
         Assert.DoesNotContain(
             ensemble.Told(other, 302), text => text.Contains($"member {leader},", StringComparison.Ordinal));
     }

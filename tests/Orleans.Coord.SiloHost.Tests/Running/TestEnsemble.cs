@@ -52,6 +52,13 @@ internal sealed class TestEnsemble : IAsyncDisposable
     public IReadOnlyList<string> Told(int id, int eventId) =>
         [.. LogOf(id).Lines.Where(line => line.Id == eventId).Select(line => line.Text)];
 
+    /// <summary>Waits until the event is in the log. A member may log it after clients have seen its effect.</summary>
+    public async Task<IReadOnlyList<string>> ToldAsync(int id, int eventId)
+    {
+        await Eventually.TrueAsync(() => Told(id, eventId).Count > 0, $"event {eventId} of member {id}");
+        return Told(id, eventId);
+    }
+
     public string FolderOf(int id) => Path.Combine(_folder, id.ToString(CultureInfo.InvariantCulture));
 
     /// <summary>Starts members; the port for clients opens once they serve.</summary>

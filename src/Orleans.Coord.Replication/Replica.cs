@@ -63,6 +63,7 @@ public sealed class Replica
         var authenticator = new Authenticator(core.Options.Authentication, core.Options.PasswordSecret);
         var barriers = new Barriers(core);
         _table = new ClientTable(core);
+        core.Machine.Watches.Origins = _table.OriginOf;
         _table.NoteIdsInUse();
         _expiry = new SessionExpiry(core, _table, proposals);
         _heartbeats = new Heartbeats(core, _links, _table, _expiry.Leases, firstBatch);

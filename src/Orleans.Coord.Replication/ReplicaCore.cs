@@ -58,7 +58,15 @@ internal sealed class ReplicaCore
     public JuteWriter Body { get; } = new();
 
     /// <summary>The tree. An installed or restored snapshot replaces it with another object.</summary>
-    public CoordStateMachine Machine { get; set; }
+    public CoordStateMachine Machine
+    {
+        get;
+        set
+        {
+            value.Watches.Origins = field?.Watches.Origins;
+            field = value;
+        }
+    }
 
     /// <summary>The time at which the turn began.</summary>
     public TurnTime Now { get; set; }

@@ -10,7 +10,7 @@ internal sealed class TreeCore(ZnodeTree tree, SessionTable sessions, long lastA
 
     public SessionTable Sessions { get; } = sessions;
 
-    public WatchTable Watches { get; } = new(sessions);
+    public WatchTable Watches { get; } = new();
 
     /// <summary>The newest changes, for clients that were away.</summary>
     public ChangeHistory History { get; set; } = new(lastApplied, ChangeLimits.Default);

@@ -400,11 +400,16 @@ public sealed class ThrongTests
     }
 
     [Theory]
-    [InlineData(3_200, long.MaxValue)]
-    [InlineData(int.MaxValue, 1_000_000)]
-    public void A_throng_that_takes_all_watches_leaves_some_for_another_address(int max, long maxBytes)
+    [InlineData(3_200, long.MaxValue, false)]
+    [InlineData(3_200, long.MaxValue, true)]
+    [InlineData(int.MaxValue, 1_000_000, false)]
+    public void A_throng_that_takes_all_watches_leaves_some_for_another_address(int max, long maxBytes, bool areLocal)
     {
-        var silo = new TestSilo(TestSilo.DefaultOptions with { Watches = new() { Max = max, MaxBytes = maxBytes } });
+        var silo = new TestSilo(TestSilo.DefaultOptions with
+        {
+            Watches = new() { Max = max, MaxBytes = maxBytes },
+            LocalSessions = areLocal,
+        });
         TestClient[] clients = Join(silo, 200);
         int[] watches = [.. clients.Select(TakeAll)];
         Assert.Equal(0, watches[^1]);

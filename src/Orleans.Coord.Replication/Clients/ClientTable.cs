@@ -53,6 +53,9 @@ internal sealed class ClientTable(ReplicaCore core)
     public bool TryGet(long sessionId, [NotNullWhen(true)] out ClientSession? session) =>
         _live.TryGetValue(sessionId, out session);
 
+    /// <summary>Where a session's connection comes from; null if it is not here.</summary>
+    public object? OriginOf(long sessionId) => _live.GetValueOrDefault(sessionId)?.Origin;
+
     /// <summary>Starts serving a session's connection.</summary>
     public void Add(ClientSession session) => _live[session.Id] = session;
 
@@ -61,7 +64,7 @@ internal sealed class ClientTable(ReplicaCore core)
     {
         if (core.Machine.Sessions.TryGet(session.Id, out Tree.Session? known))
         {
-            known.Origin = session.Connection.Origin;
+            known.Origin = session.Origin;
         }
     }
 

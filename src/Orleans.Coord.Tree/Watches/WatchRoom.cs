@@ -4,10 +4,9 @@ namespace Orleans.Coord.Tree;
 
 /// <summary>
 /// Divides the room for watches. The last eighth is for sessions that have little, compared with what is left. Hundreds
-/// of sessions could still use it up, so those of one <see cref="Session.Origin"/> must leave a quarter of it.
+/// of sessions could still use it up, so those of one origin must leave a quarter of it.
 /// </summary>
-/// <param name="sessions">Knows the origins. Sessions that it does not have share one.</param>
-internal sealed class WatchRoom(SessionTable? sessions)
+internal sealed class WatchRoom
 {
     private const int SparePart = 8;
     private const int OthersPart = 32;
@@ -16,12 +15,17 @@ internal sealed class WatchRoom(SessionTable? sessions)
     private readonly Dictionary<object, (int Count, long Bytes)> _byOrigin = [];
     private (int Count, long Bytes) _all;
 
+    /// <summary>The number of watches.</summary>
+    public int Count => _all.Count;
+
     /// <summary>Bytes that all watches take, estimated.</summary>
     public long Bytes => _all.Bytes;
 
+    /// <summary>See <see cref="WatchTable.Origins"/>.</summary>
+    public Func<long, object?>? Origins { get; set; }
+
     /// <summary>The origin that a session's watches count for.</summary>
-    public object OriginOf(long sessionId) =>
-        sessions?.TryGet(sessionId, out Session? session) == true && session.Origin is { } origin ? origin : this;
+    public object OriginOf(long sessionId) => Origins?.Invoke(sessionId) ?? this;
 
     /// <summary>Whether a session gets another watch. The watcher is null if it has none yet.</summary>
     public bool Allows(WatchLimits limits, long sessionId, Watcher? watcher, ReadOnlySpan<byte> path)
@@ -33,7 +37,7 @@ internal sealed class WatchRoom(SessionTable? sessions)
     }
 
     /// <summary>Counts a watch that was set (1) or removed (−1).</summary>
-    public void Count(Watcher watcher, ReadOnlySpan<byte> path, int change)
+    public void Note(Watcher watcher, ReadOnlySpan<byte> path, int change)
     {
         long bytes = change * BytesOf(path);
         watcher.Bytes += bytes;

@@ -35,7 +35,7 @@ public sealed class WatchTable
 
     // Whether sessions may read znodes with these lists. Each entry asks only once.
     private readonly Dictionary<(Watcher, AclList), bool> _judged = [];
-    private readonly WatchRoom _room;
+    private readonly WatchRoom _room = new();
     private long _trigger;
     private long _entry;
     private int _events;
@@ -43,8 +43,13 @@ public sealed class WatchTable
     private long _visits;
     private int _removedAtOnce;
 
-    internal WatchTable(SessionTable? sessions = null) =>
-        (_above, _room) = (new WatchersAbove(FindRecursive), new WatchRoom(sessions));
+    internal WatchTable() => _above = new WatchersAbove(FindRecursive);
+
+    /// <summary>
+    /// Finds where a session's client comes from, by the session's id. Sessions of one origin cannot take all watches.
+    /// Sessions without an origin share one.
+    /// </summary>
+    public Func<long, object?>? Origins { get => _room.Origins; set => _room.Origins = value; }
 
     /// <summary>How many watches there may be.</summary>
     public WatchLimits Limits { get; set; } = new();
@@ -56,7 +61,7 @@ public sealed class WatchTable
     public bool IsRemoving => _leaving.Count > 0;
 
     /// <summary>Number of pairs of session and path.</summary>
-    public int Count { get; private set; }
+    public int Count => _room.Count;
 
     /// <summary>
     /// Number of pairs that ZooKeeper would have in its table of data watches (all except pure child watches).
@@ -176,7 +181,7 @@ public sealed class WatchTable
         {
             watch.Position = watched.Count;
             watched.Add(watcher);
-            _room.Count(watcher, path, 1);
+            _room.Note(watcher, path, 1);
         }
 
         CountChange(watched, watch.Kinds, watch.Kinds | kinds);
@@ -476,7 +481,7 @@ public sealed class WatchTable
         }
 
         watcher.Paths.Remove(watched, out (WatchKinds, int Position) removed);
-        _room.Count(watcher, watched.Path, -1);
+        _room.Note(watcher, watched.Path, -1);
         if (watcher.Paths.Count == 0 && !watcher.HasLeft)
         {
             _bySession.Remove(watcher.SessionId);
@@ -509,7 +514,6 @@ public sealed class WatchTable
 
     private void CountChange(WatchedPath watched, WatchKinds before, WatchKinds after)
     {
-        Count += Has(after, (WatchKinds)~0) - Has(before, (WatchKinds)~0);
         DataWatchCount += Has(after, DataKinds) - Has(before, DataKinds);
         ChildWatchCount += Has(after, ChildKinds) - Has(before, ChildKinds);
         int recursive = Has(after, WatchKinds.PersistentRecursive) - Has(before, WatchKinds.PersistentRecursive);

@@ -143,7 +143,7 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
         deadline.CancelAfter(context.Options.HandshakeTimeout);
         try
         {
-            newcomer.Socket.NoDelay = true;
+            PeerConnection.Prepare(newcomer.Socket);
             return await context.Handshake.AcceptAsync(newcomer.Socket, deadline.Token);
         }
         catch (PeerRefusedException exception)

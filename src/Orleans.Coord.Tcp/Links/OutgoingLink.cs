@@ -206,7 +206,7 @@ internal sealed class OutgoingLink(ReplicaId peer, DnsEndPoint address, PeerCont
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         try
         {
-            socket.NoDelay = true;
+            PeerConnection.Prepare(socket);
             await socket.ConnectAsync(address, deadline.Token);
             Stream stream = await context.Handshake.DialAsync(socket, peer, deadline.Token);
             return new PeerConnection(socket, stream, context.Options, context.Counters, received: null);

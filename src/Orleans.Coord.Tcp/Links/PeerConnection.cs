@@ -5,6 +5,12 @@ namespace Orleans.Coord.Tcp;
 /// <summary>One established connection, dialled or accepted. It reads, sends, and notices silence.</summary>
 internal sealed class PeerConnection : IFrameSink
 {
+    // Linux's TCP_RTO_MIN_US: the least time before a lost packet is sent again.
+    private const int ResendOption = 45;
+
+    // Longer than the 40 ms by which Linux may delay an acknowledgement.
+    private const int ResendAfterUs = 50_000;
+
     private readonly Socket _socket;
     private readonly FrameReader _reader;
     private readonly Action<byte[], bool> _received;
@@ -40,6 +46,27 @@ internal sealed class PeerConnection : IFrameSink
 
     /// <summary>Whether anything was ever received.</summary>
     public bool WasHeard { get; private set; }
+
+    /// <summary>
+    /// Prepares a socket for a link. Linux drops packets when a flood has used up its memory for TCP, and waits 200 ms
+    /// before it sends them again. All writes of the group would wait as long.
+    /// </summary>
+    public static void Prepare(Socket socket)
+    {
+        socket.NoDelay = true;
+        try
+        {
+            if (OperatingSystem.IsLinux())
+            {
+                socket.SetRawSocketOption(
+                    (int)SocketOptionLevel.Tcp, ResendOption, BitConverter.GetBytes(ResendAfterUs));
+            }
+        }
+        catch (SocketException)
+        {
+            // Linux has this option since 6.15.
+        }
+    }
 
     /// <summary>Reads until the connection ends.</summary>
     /// <returns>Why it ended.</returns>

@@ -34,11 +34,13 @@ public sealed partial class LimitsPageTests
         the settings. With TLS for clients, add 200 KiB for each of `MaxConnections`. While a snapshot is written, the
         silo also keeps the old data of the znodes that change meanwhile.
 
-        The kernel's buffers come on top, and count towards a container's limit. A session that does not read makes
-        Linux keep about 128 KiB in each direction. These buffers grow for a very fast client, for the answer to a
-        four-letter word, and at the admin port. They also take a session's waiting replies once the silo holds half of
-        `MaxUnsentBytes`. `net.ipv4.tcp_wmem` and `tcp_rmem` limit each buffer, and only `net.ipv4.tcp_mem` limits their
-        sum. So lower `MaxConnections` if you do not trust your clients. Raise `MaxUnsentBytes` if hundreds of clients
+        The kernel's buffers come on top, and count towards a container's limit. Linux keeps up to 512 KiB of a
+        session's requests. For later connections the silo allows less, down to 128 KiB from the 1,024th on. The first
+        16 have no such limit, and neither have the other ports. Linux also keeps about 128 KiB of a session's unread
+        replies. It takes more for a four-letter word, and once the silo holds half of `MaxUnsentBytes`.
+
+        Only `net.ipv4.tcp_mem` limits the sum. Near that limit, Linux drops packets of all connections, and writes
+        stall. So lower `MaxConnections` if you do not trust your clients. Raise `MaxUnsentBytes` if hundreds of clients
         read a megabyte at the same moment.
 
         | What | MiB |

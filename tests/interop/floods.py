@@ -4,8 +4,12 @@
 Each flood is as expensive as its kind of request can be. The attacks run as those of hostile.py do.
 """
 
+import platform
+import re
 import resource
 import selectors
+import socket
+import subprocess
 import sys
 import time
 
@@ -45,6 +49,8 @@ def send_for_a_while(batches):
     with selectors.DefaultSelector() as selector:
         for client in batches:
             client.socket.setblocking(False)
+            # As if it ran on another machine: its own unsent bytes must not use up this one's memory for TCP.
+            client.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT, 128 << 10)
             selector.register(client.socket, selectors.EVENT_READ | selectors.EVENT_WRITE, client)
         end = time.monotonic() + SECONDS
         while time.monotonic() < end:
@@ -311,6 +317,28 @@ def unread_replies(group):
         client.abort()
 
 
+def socket_figures(member, pattern):
+    """One number for each connection of a member, from what the kernel says about it."""
+    lines = subprocess.check_output(["ss", "--tcp", "--numeric", "--info", "--memory", "--processes", "--oneline"],
+                                    text=True).splitlines()
+    return [int(number) for line in lines if f"pid={member.pid}," in line for number in re.findall(pattern, line)]
+
+
+def grown_buffers(group):
+    """fast clients do not each earn megabytes of the kernel's memory, and links soon repeat a dropped packet"""
+    member, clients = group.members[0], [group.client(0) for _ in range(60)]
+    for client in clients:
+        client.send(*[zkwire.exists("/" + "p" * 900_000)] * 10)
+        for _ in range(10):
+            client.receive_reply()
+    buffers = socket_figures(member, rf"^\S+ +\d+ +\d+ +\S+:{member.port} .*,rb(\d+),")
+    assert len(buffers) >= 60 and sum(size > 512 << 10 for size in buffers) <= 16, buffers
+    if len(group.members) > 1 and tuple(map(int, re.findall(r"\d+", platform.release())[:2])) >= (6, 15):
+        assert min(socket_figures(member, r" rto:(\d+)")) < 200
+    for client in clients:
+        client.abort()
+
+
 def main():
     options = suite.arguments(__doc__.splitlines()[0]).parse_args()
     report = suite.Report("floods")
@@ -319,7 +347,7 @@ def main():
     extra = [servers.LONG_SESSIONS, *options.set]
     for name, members in hostile.groups(extra):
         hostile.run_group(report, options.match, hostile.Group(name, members, long=True, errands=ERRANDS),
-                          [*FLOODS, unread_replies])
+                          [*FLOODS, unread_replies, grown_buffers])
     sys.exit(report.finish())
 
 

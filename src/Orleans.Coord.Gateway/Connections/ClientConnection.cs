@@ -256,6 +256,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
         Statistics.NoteFirstFrame();
         // Not for a four-letter word. Its client has little time, so the kernel should take the whole answer.
         KernelQueue.Limit(_wire.Socket);
+        KernelQueue.LimitInput(_wire.Socket, _gateway.Connections.Count);
         _gateway.Connections.Spoke(_admission);
         _gateway.Counters.AddReceived(1, body.Length + FrameDecoder.PrefixBytes);
         _gateway.Counters.AddConnect(isReturn: request.SessionId != 0);

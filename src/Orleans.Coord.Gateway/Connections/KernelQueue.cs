@@ -4,8 +4,8 @@ using System.Runtime.InteropServices;
 namespace Orleans.Coord.Gateway;
 
 /// <summary>
-/// The bytes that Linux has taken from a socket, and has not sent yet. No limit of ours counts them. Linux would take
-/// megabytes for each slow client, and keep them for minutes after the socket is closed.
+/// The bytes that Linux keeps for a socket. No limit of ours counts them. Linux would take megabytes for each slow
+/// client, and keep them for minutes after the socket is closed.
 /// </summary>
 internal static class KernelQueue
 {
@@ -23,6 +23,26 @@ internal static class KernelQueue
     private const int UnsentOffset = 144;
 
     private const long FirstPauseMs = 50;
+
+    // The input of this many connections may grow as far as the system's settings allow.
+    private const int FewConnections = 16;
+    private const int SharedInputBytes = 128 << 20;
+    private const int MostInputBytes = 512 << 10;
+
+    /// <summary>
+    /// Limits the unread requests of a new connection. A fast client earns a buffer of megabytes, and keeps it while
+    /// it must wait. Hundreds of those would use up the machine's memory for TCP, which the members' links need.
+    /// </summary>
+    /// <param name="socket">The new connection.</param>
+    /// <param name="connections">How many the silo has.</param>
+    public static void LimitInput(Socket socket, int connections)
+    {
+        if (connections > FewConnections && OperatingSystem.IsLinux())
+        {
+            // Linux doubles the value.
+            socket.ReceiveBufferSize = Math.Clamp(SharedInputBytes / connections, MaxBytes, MostInputBytes) / 2;
+        }
+    }
 
     /// <summary>
     /// Keeps the queue short. Bytes that are on their way do not count, so a distant client stays as fast.

@@ -48,11 +48,24 @@ public sealed class ReadLineTests
         Array.ForEach(flood, static client => client.Dispose());
     }
 
-    private static async Task ReadAsync(ReadLine.Reader reader)
+    [Fact]
+    public Task A_flood_of_tiny_reads_does_not_starve_a_large_request() => Task.Run(() =>
+    {
+        var line = new ReadLine { Schedule = _turns.Enqueue };
+        Task large = ReadAsync(line.NewReader("elsewhere"));
+        for (int i = 0; i < 1000; i++)
+        {
+            _ = ReadAsync(line.NewReader("flood"), bytes: 1);
+        }
+
+        Assert.InRange(TurnsUntil(large), ReadsOfRequest, 17 * ReadsOfRequest);
+    });
+
+    private static async Task ReadAsync(ReadLine.Reader reader, int bytes = InputBuffer.MaxReadBytes)
     {
         for (int i = 0; i < ReadsOfRequest; i++)
         {
-            await reader.TurnFor(InputBuffer.MaxReadBytes);
+            await reader.TurnFor(bytes);
         }
     }
 

@@ -11,6 +11,9 @@ internal sealed class ReadLine : IThreadPoolWorkItem
 {
     private const int LongFrom = 16;
 
+    // Even a tiny read takes time. Without this minimum, thousands of them could pass each large one.
+    private const int LeastBytes = 4 << 10;
+
     private readonly Lock _lock = new();
     private readonly FairQueue<Reader> _readers = new();
     private long _connections;
@@ -22,10 +25,10 @@ internal sealed class ReadLine : IThreadPoolWorkItem
     /// <summary>How many connections wait.</summary>
     public int Count => _readers.Count;
 
-    /// <summary>Whether so many wait that others must not read more than a small request outside the line.</summary>
+    /// <summary>Whether the line is long. Then only tiny requests may be read without a turn.</summary>
     public bool IsLong => Count >= LongFrom;
 
-    /// <summary>Makes what a new connection waits with.</summary>
+    /// <summary>Creates the reader for a new connection.</summary>
     public Reader NewReader(object origin) => new(this, origin, Interlocked.Increment(ref _connections));
 
     // The pool's queue holds one turn at most, so replies and other work never wait for the whole line.
@@ -51,7 +54,7 @@ internal sealed class ReadLine : IThreadPoolWorkItem
     {
         lock (_lock)
         {
-            _readers.Enqueue(reader, Math.Clamp(bytes, 1, InputBuffer.MaxReadBytes), maySkip: true);
+            _readers.Enqueue(reader, Math.Clamp(bytes, LeastBytes, InputBuffer.MaxReadBytes), maySkip: true);
             if (_readers.Count > 1)
             {
                 return;

@@ -291,6 +291,18 @@ public sealed class ClientPartsTests
         Assert.False(feed.TryMoveTo(0) || feed.TryMoveTo(4) || feed.TryMoveTo(5));
     }
 
+    [Fact]
+    public void Watches_still_count_by_address_after_the_tree_is_replaced()
+    {
+        var parts = PartsOfOne.Follower();
+        (ClientSession session, PartClient client) = parts.Join();
+        parts.Core.Machine.Watches.Origins = parts.Table.OriginOf;
+
+        parts.Core.Machine = new();
+
+        Assert.Equal(client.RemoteEndPoint.Address, parts.Core.Machine.Watches.Origins?.Invoke(session.Id));
+    }
+
     private static Heartbeats HeartbeatsOf(PartsOfOne parts) =>
         new(parts.Core, parts.Links, parts.Table, new SessionLeases(1000), firstBatch: 7);
 

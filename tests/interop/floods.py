@@ -8,7 +8,6 @@ import platform
 import re
 import resource
 import selectors
-import socket
 import subprocess
 import sys
 import time
@@ -49,8 +48,6 @@ def send_for_a_while(batches):
     with selectors.DefaultSelector() as selector:
         for client in batches:
             client.socket.setblocking(False)
-            # As if it ran on another machine: its own unsent bytes must not use up this one's memory for TCP.
-            client.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT, 128 << 10)
             selector.register(client.socket, selectors.EVENT_READ | selectors.EVENT_WRITE, client)
         end = time.monotonic() + SECONDS
         while time.monotonic() < end:

@@ -25,4 +25,26 @@ public sealed class Crc32CTests
             Enumerable.Range(0, bytes.Length + 1),
             at => Assert.Equal(whole, Crc32C.Compute(Crc32C.Compute(0, bytes.AsSpan(..at)), bytes.AsSpan(at..))));
     }
+
+    // A faster way to compute it must not change the checksums of existing files, whatever their length.
+    [Theory]
+    [InlineData(0u)]
+    [InlineData(0xDEADBEEFu)]
+    public void Every_length_gives_the_checksum_that_the_polynomial_defines(uint seed)
+    {
+        const uint Polynomial = 0x82F63B78;
+        var random = new SplitMix64(seed);
+        byte[] bytes = [.. Enumerable.Range(0, 5000).Select(_ => (byte)random.Next())];
+        uint crc = ~seed;
+        for (int length = 1; length <= bytes.Length; length++)
+        {
+            crc ^= bytes[length - 1];
+            for (int bit = 0; bit < 8; bit++)
+            {
+                crc = (crc >> 1) ^ ((crc & 1) * Polynomial);
+            }
+
+            Assert.Equal(~crc, Crc32C.Compute(seed, bytes.AsSpan(0, length)));
+        }
+    }
 }

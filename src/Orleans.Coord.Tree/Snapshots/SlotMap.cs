@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Orleans.Coord.Tree;
 
 /// <summary>
@@ -19,6 +21,7 @@ internal sealed class SlotMap
     public void Reserve(int count) => Array.Resize(ref _near, Math.Max(count, _near.Length));
 
     /// <summary>Adds a znode. Returns false if there is one with this slot.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool TryAdd(int slot, int position)
     {
         if (TryGet(slot, out _))
@@ -45,6 +48,7 @@ internal sealed class SlotMap
     }
 
     /// <summary>Finds a znode's position.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool TryGet(int slot, out int position)
     {
         position = (uint)slot < (uint)_near.Length ? _near[slot] - 1 : -1;

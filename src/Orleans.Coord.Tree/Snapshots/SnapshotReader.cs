@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Orleans.Coord.Jute;
 
@@ -7,6 +8,10 @@ namespace Orleans.Coord.Tree;
 /// <summary>
 /// Builds the tree and the sessions from a snapshot's records as they arrive, and checks the result. Parents mostly
 /// come before their children. A znode that comes earlier waits until the end.
+/// <para>
+/// The code that runs for each znode is optimized from the first call on, or inlined into such code. The runtime would
+/// do that too late, because it waits while other threads run new code, as they do during a start.
+/// </para>
 /// </summary>
 internal sealed class SnapshotReader
 {
@@ -42,6 +47,7 @@ internal sealed class SnapshotReader
     public SnapshotHeader Header => _header ?? throw Bad("it has no header");
 
     /// <summary>Takes the records of one chunk.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void Add(ReadOnlySpan<byte> chunk)
     {
         var reader = new JuteReader(chunk);
@@ -99,6 +105,7 @@ internal sealed class SnapshotReader
         }
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private void AddRecord(SnapshotGroup group, ref JuteReader reader)
     {
         switch (group)
@@ -212,6 +219,7 @@ internal sealed class SnapshotReader
         Sessions.RestoreResults(session, state);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private void AddZnode(in ZnodeRecord record, bool cut)
     {
         Require(!cut, "a record is cut");

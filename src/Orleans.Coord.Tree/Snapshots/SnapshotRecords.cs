@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Orleans.Coord.Jute;
 
@@ -55,6 +56,7 @@ internal readonly ref struct ZnodeRecord
     }
 
     /// <summary>Reads a record of <see cref="SnapshotGroup.PackedZnodes"/>.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static ZnodeRecord ReadPacked(scoped ref JuteReader reader)
     {
         ReadOnlySpan<byte> head = reader.Rest;

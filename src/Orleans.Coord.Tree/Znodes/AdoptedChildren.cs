@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Orleans.Coord.Tree;
 
 /// <summary>
@@ -32,6 +34,7 @@ internal sealed class AdoptedChildren
     }
 
     /// <summary>Puts all into their tables. Returns false if two have the same path.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public bool TryFill(Numbered<ChildTable> tables)
     {
         int[] counts = new int[_lastTable + 1];
@@ -59,6 +62,7 @@ internal sealed class AdoptedChildren
     }
 
     // A counting sort. Children of one table stay in their order.
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static Child[] InOrderOfTables(ReadOnlySpan<Child> all, int[] counts)
     {
         int[] next = new int[counts.Length];

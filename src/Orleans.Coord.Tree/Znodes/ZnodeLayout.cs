@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 
 namespace Orleans.Coord.Tree;
@@ -81,6 +82,7 @@ internal static class ZnodeLayout
     /// <param name="cell">The cell.</param>
     /// <param name="fields">What to write.</param>
     /// <param name="body">See <see cref="ShapeOf"/>.</param>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static void Write(Span<byte> cell, in ZnodeFields fields, int body)
     {
         byte groups = GroupsOf(fields);
@@ -112,6 +114,7 @@ internal static class ZnodeLayout
     /// <summary>Where name and data begin in a cell with these fields.</summary>
     public static int StartOf(in ZnodeFields fields) => Starts[GroupsOf(fields)];
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static byte GroupsOf(in ZnodeFields fields)
     {
         int groups = 0;

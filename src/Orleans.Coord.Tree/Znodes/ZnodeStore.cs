@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 
 namespace Orleans.Coord.Tree;
@@ -134,6 +135,7 @@ internal sealed class ZnodeStore(AclTable acls)
     }
 
     /// <summary>Adds a znode. Returns its slot.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public int Add(in ZnodeFields fields, ReadOnlySpan<byte> name, ZnodeData data)
     {
         int slot = Registry.Take();
@@ -233,6 +235,7 @@ internal sealed class ZnodeStore(AclTable acls)
     private static int BodyBytesOf(in ZnodeLayout.Head head) =>
         head.IsOutside ? OutsideBytes : head.NameLength + head.DataLength;
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static int BytesFor(in ZnodeFields fields, ReadOnlySpan<byte> name, ZnodeData data) =>
         ZnodeLayout.StartOf(fields) + (IsOutside(name, data) ? OutsideBytes : name.Length + data.Length);
 
@@ -254,6 +257,7 @@ internal sealed class ZnodeStore(AclTable acls)
     }
 
     // The name may lie in the same cell, so it moves first.
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private void Fill(Span<byte> cell, int slot, in ZnodeFields fields, ReadOnlySpan<byte> name, ZnodeData data)
     {
         int start = ZnodeLayout.StartOf(fields);

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Orleans.Coord.Tree;
 
 /// <summary>
@@ -275,6 +277,7 @@ internal sealed partial class ZnodeTree
     /// At restore: adds a znode whose parent is in the tree. Its fields name the parent's table already, but only
     /// <see cref="TryFill"/> puts it there.
     /// </summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void Adopt(ReadOnlySpan<byte> name, ZnodeData data, in ZnodeFields fields, AdoptedChildren adopted)
     {
         int slot = _store.Add(fields, name, data);
@@ -314,11 +317,13 @@ internal sealed partial class ZnodeTree
     /// <summary>Slots of the znodes that a session owns; null if it owns none.</summary>
     public IndexedSet<int>? EphemeralsOf(long sessionId) => _ephemerals.GetValueOrDefault(sessionId);
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private ulong PathHashOf(in ZnodeFields fields, ReadOnlySpan<byte> name) =>
         _store.Tables[fields.Children] is { } own ? own.PathHash
         : _store.Tables[fields.Table] is { } table ? table.Names.HashOf(name)
         : RootHash;
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private ulong StatHash(in ZnodeFields fields, ulong pathHash)
     {
         ulong h = TreeHash.Step(pathHash, (ulong)fields.Czxid, (ulong)fields.Mzxid);
@@ -332,6 +337,7 @@ internal sealed partial class ZnodeTree
     /// <summary>
     /// Separate from the stat's hash, so that a new child does not cost a pass over its parent's data.
     /// </summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static ulong DataHash(ZnodeData data, ulong pathHash)
     {
         const ulong Null = 0x5EED_0000_0000_0005;
@@ -339,6 +345,7 @@ internal sealed partial class ZnodeTree
     }
 
     /// <summary>Does the same for a znode with these data. Hashes large ones only once.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private ulong DataHashOf(int slot, ZnodeData data, ulong pathHash) =>
         data.Length > ZnodeLayout.MaxBodyBytes && _store.LargeBodyOf(slot) is { } body
             ? body.DataHash ??= DataHash(data, pathHash)
@@ -410,6 +417,7 @@ internal sealed partial class ZnodeTree
     }
 
     /// <summary>Updates the sums of all znodes above.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private void CountAbove(in ZnodeFields fields, int znodes, long bytes)
     {
         for (ChildTable? table = _store.Tables[fields.Table]; table is not null; table = table.Above)
@@ -428,6 +436,7 @@ internal sealed partial class ZnodeTree
     }
 
     /// <summary>Adds a znode to everything but its parent's table. Returns the hash of its path.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private ulong Enlist(int slot, in ZnodeFields fields, ReadOnlySpan<byte> name, ZnodeData data)
     {
         ulong path = PathHashOf(fields, name);

@@ -9,8 +9,8 @@ namespace Orleans.Coord.Tree;
 /// Builds the tree and the sessions from a snapshot's records as they arrive, and checks the result. Parents mostly
 /// come before their children. A znode that comes earlier waits until the end.
 /// <para>
-/// The code that runs for each znode is optimized from the first call on, or inlined into such code. The runtime would
-/// do that too late, because it waits while other threads run new code, as they do during a start.
+/// The code that runs for each znode is optimized from the first call on, or inlined into such code. Otherwise the
+/// runtime would optimize it too late: it waits as long as other threads run new code.
 /// </para>
 /// </summary>
 internal sealed class SnapshotReader

@@ -85,6 +85,10 @@ internal sealed class OrleansHost : ISiloHost
     public IReadOnlyList<ReplicaId> Voters =>
         _settings.VoterIds.Contains(_settings.Replica) ? _settings.VoterIds : [];
 
+    // No setting says that other silos share this one's cluster.
+    private bool IsAlone =>
+        !_settings.IsGrouped && _settings.Database.Length == 0 && string.IsNullOrWhiteSpace(_settings.ClusterDirectory);
+
     public IPeerTransport? OpenLinks(ReplicaHost replica, PeerMemory memory, Beginning beginning)
     {
         if (!_settings.IsGrouped)
@@ -251,7 +255,7 @@ internal sealed class OrleansHost : ISiloHost
         ReplicaHomes homes = _settings.IsInGrainStorage ? ReplicaHomes.AnySilo : ReplicaHomes.OwnSilo;
         var ports = new OrleansPorts(
             DescriptorLimits.MaxOthers(_settings.UsableConnections), _replicas,
-            _loggers.CreateLogger("Orleans.Coord.Silo"));
+            _loggers.CreateLogger("Orleans.Coord.Silo")) { IsAlone = IsAlone };
         builder.UseOrleans(silo => silo
             .Configure<ClusterOptions>(options =>
             {

@@ -30,6 +30,12 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
     private int _clients;
     private int _notReading;
 
+    /// <summary>
+    /// Whether no other silo belongs to this cluster. Then all are refused, because Orleans trusts whoever connects as
+    /// a silo, and one message can end the process.
+    /// </summary>
+    public bool IsAlone { get; init; }
+
     /// <summary>Adds the limit. Must come before TLS, which waits for the first bytes too.</summary>
     public void Limit(SiloConnectionOptions options)
     {
@@ -103,7 +109,18 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
 
     private async Task ServeSiloAsync(ConnectionContext connection, ConnectionDelegate next)
     {
-        if (await GreetsAsync(connection))
+        if (!await GreetsAsync(connection))
+        {
+            return;
+        }
+
+        if (IsAlone)
+        {
+            replicas.Refusals.Add();
+            NoOtherSilos(logger, connection.RemoteEndPoint);
+            connection.Abort();
+        }
+        else
         {
             await next(connection);
         }
@@ -232,6 +249,12 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
         "Disconnected the Orleans client {Client}, because {Reason}. Check that program's calls and its RequestContext "
         + "against docs/SECURITY.md")]
     private static partial void BadCall(ILogger logger, EndPoint? client, string reason);
+
+    [LoggerMessage(
+        456, LogLevel.Warning,
+        "Refused {Stranger} at the port for other silos, because this silo is alone. To let other silos join, set "
+        + "Coord:Voters")]
+    private static partial void NoOtherSilos(ILogger logger, EndPoint? stranger);
 
     private sealed record Paced(PipeReader Input, PipeWriter Output) : IDuplexPipe;
 }

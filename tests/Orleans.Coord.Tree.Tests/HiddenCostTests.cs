@@ -23,6 +23,36 @@ public sealed class HiddenCostTests
         Assert.Equal(_grid.Replay().Digest, _grid.Machine.Digest);
     }
 
+    [Fact]
+    public void A_write_that_fires_thousands_of_watches_allocates_little_besides_their_paths()
+    {
+        const int Znodes = 10_000;
+        const int PathBytes = 32;
+        string[] paths = [.. Enumerable.Range(0, Znodes).Select(static number => $"/{number}")];
+        _grid.Open(1);
+        foreach (string path in paths)
+        {
+            _grid.Create(path);
+            _grid.AddWatch(path, Recursive, session: 1);
+        }
+
+        byte[] multi = Body.Multi([.. paths.Select(static path => (OpCode.SetData, Body.SetData(path, [], -1)))]);
+        long Allocated()
+        {
+            long before = GC.GetAllocatedBytesForCurrentThread();
+            _grid.Write(OpCode.Multi, multi);
+            return GC.GetAllocatedBytesForCurrentThread() - before;
+        }
+
+        // The first write makes the lists grow.
+        Allocated();
+        long watched = Allocated();
+        Assert.Equal(Znodes, _grid.Result.Events.Count);
+        _grid.Machine.Watches.Forget(1);
+        _grid.Machine.Watches.RemoveSome(int.MaxValue);
+        Assert.InRange(watched - Allocated(), 0, Znodes * (PathBytes + 8));
+    }
+
     [Theory]
     [InlineData(1, 1, 2)]
     [InlineData(10, 10, 10)]

@@ -71,7 +71,9 @@ public sealed class ApplyResult
 
     private void ClearEvents()
     {
-        const int KeepEvents = 4096;
+        // Enough for the largest write. New lists of this size would cause full garbage collections.
+        const int KeepEvents = 256 * 1024;
+        const int KeepJudged = 4096;
         Overrun.Clear();
         Events.Clear();
         if (Events.Capacity > KeepEvents)
@@ -80,9 +82,9 @@ public sealed class ApplyResult
         }
 
         Judged.Clear();
-        if (Judged.Capacity > KeepEvents)
+        if (Judged.Capacity > KeepJudged)
         {
-            Judged.Capacity = KeepEvents;
+            Judged.Capacity = KeepJudged;
         }
     }
 }

@@ -6,7 +6,7 @@ namespace Orleans.Coord.Tree;
 /// </summary>
 internal sealed class Audiences
 {
-    // A cache does not pay off for a few sessions and a few look-ups.
+    // A cache does not pay off for one session, nor for a few sessions and a few look-ups.
     private const int Few = 16;
 
     private readonly List<Watcher> _few = [];
@@ -24,7 +24,7 @@ internal sealed class Audiences
     /// <param name="kinds">The kinds.</param>
     public List<Watcher> Of(WatchedPath all, WatchKinds kinds)
     {
-        if (++_questions <= Few && all.Count <= Few)
+        if (all.Count <= 1 || (++_questions <= Few && all.Count <= Few))
         {
             _few.Clear();
             _few.AddRange(all);

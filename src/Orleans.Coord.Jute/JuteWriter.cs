@@ -161,7 +161,8 @@ public sealed class JuteWriter(int capacity = 256)
         BinaryPrimitives.WriteInt64BigEndian(_bytes.AsSpan(position), value);
     }
 
-    private Span<byte> Reserve(int count)
+    /// <summary>Appends bytes that the caller must fill before the next write.</summary>
+    public Span<byte> Reserve(int count)
     {
         int needed = checked(_length + count);
         if (needed > _bytes.Length)

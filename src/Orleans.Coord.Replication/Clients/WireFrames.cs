@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Replication;
@@ -17,6 +18,8 @@ internal static class WireFrames
     private const int XidOffset = 4;
     private const int ZxidOffset = 8;
     private const int ErrorOffset = 16;
+    private const int EventStateOffset = 24;
+    private const int EventPathOffset = 32;
     private const int NotificationXid = -1;
     private const int SyncConnected = 3;
 
@@ -87,11 +90,16 @@ internal static class WireFrames
     /// <param name="path">The znode.</param>
     public static void Event(JuteWriter output, long zxid, int type, ReadOnlySpan<byte> path)
     {
-        int start = BeginReply(output, NotificationXid, zxid);
-        output.WriteInt(type);
-        output.WriteInt(SyncConnected);
-        output.WriteBuffer(path);
-        EndReply(output, start, CoordErrorCode.Ok);
+        // In one piece, because one write may have a hundred thousand events.
+        Span<byte> frame = output.Reserve(EventPathOffset + path.Length);
+        BinaryPrimitives.WriteInt32BigEndian(frame, frame.Length - sizeof(int));
+        BinaryPrimitives.WriteInt32BigEndian(frame[XidOffset..], NotificationXid);
+        BinaryPrimitives.WriteInt64BigEndian(frame[ZxidOffset..], zxid);
+        BinaryPrimitives.WriteInt32BigEndian(frame[ErrorOffset..], (int)CoordErrorCode.Ok);
+        BinaryPrimitives.WriteInt32BigEndian(frame[ReplyHeaderBytes..], type);
+        BinaryPrimitives.WriteInt32BigEndian(frame[EventStateOffset..], SyncConnected);
+        BinaryPrimitives.WriteInt32BigEndian(frame[(EventPathOffset - sizeof(int))..], path.Length);
+        path.CopyTo(frame[EventPathOffset..]);
     }
 
     /// <summary>

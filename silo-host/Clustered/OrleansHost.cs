@@ -85,7 +85,7 @@ internal sealed class OrleansHost : ISiloHost
     public IReadOnlyList<ReplicaId> Voters =>
         _settings.VoterIds.Contains(_settings.Replica) ? _settings.VoterIds : [];
 
-    // No setting says that other silos share this one's cluster.
+    // With any of these settings, other silos may join the cluster.
     private bool IsAlone =>
         !_settings.IsGrouped && _settings.Database.Length == 0 && string.IsNullOrWhiteSpace(_settings.ClusterDirectory);
 

@@ -31,8 +31,8 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
     private int _notReading;
 
     /// <summary>
-    /// Whether no other silo belongs to this cluster. Then all are refused, because Orleans trusts whoever connects as
-    /// a silo, and one message can end the process.
+    /// Whether this is the cluster's only silo. It then refuses every connection at the port for other silos. Orleans
+    /// trusts whoever connects there, and one message can end the process.
     /// </summary>
     public bool IsAlone { get; init; }
 

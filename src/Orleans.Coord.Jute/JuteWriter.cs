@@ -161,7 +161,9 @@ public sealed class JuteWriter(int capacity = 256)
         BinaryPrimitives.WriteInt64BigEndian(_bytes.AsSpan(position), value);
     }
 
-    /// <summary>Appends bytes that the caller must fill before the next write.</summary>
+    /// <summary>
+    /// Appends <paramref name="count"/> bytes. They may contain old data, so fill all of them before the next write.
+    /// </summary>
     public Span<byte> Reserve(int count)
     {
         int needed = checked(_length + count);

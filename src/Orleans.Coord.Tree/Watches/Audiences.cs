@@ -6,7 +6,7 @@ namespace Orleans.Coord.Tree;
 /// </summary>
 internal sealed class Audiences
 {
-    // A cache does not pay off for one session, nor for a few sessions and a few look-ups.
+    // A cache never pays off for one session. For a few sessions, it pays off only after a few look-ups.
     private const int Few = 16;
 
     private readonly List<Watcher> _few = [];

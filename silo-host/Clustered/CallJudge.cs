@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using System.Net;
 using System.Numerics;
 using System.Runtime.CompilerServices;
 using Orleans.Coord.Grains;
@@ -10,11 +11,13 @@ namespace Orleans.Coord.SiloHost.Clustered;
 /// <summary>
 /// Reads what an Orleans client sends before Orleans does, without recursion. Orleans' decoder trusts its input: nested
 /// objects overflow the stack, references make it decode bytes again, and a few bytes can announce a huge array.
+/// Orleans also believes what a client says about itself, so a client could pose as a silo.
 /// </summary>
 /// <remarks>The format is that of <c>MessageSerializer</c> and <c>FieldHeaderCodec</c> in Orleans 10.</remarks>
 internal ref struct CallJudge
 {
     private const string Damaged = "its message is damaged";
+    private const string Posing = "it poses as a silo or a grain";
     private const string InnerTypes = "its call names the types of inner objects";
 
     // Orleans keeps the names and the addresses of a header in caches.
@@ -41,6 +44,7 @@ internal ref struct CallJudge
 
     private readonly CallTypes _types;
     private readonly bool _isHeader;
+    private bool _isGreeting;
     private SequenceReader<byte> _reader;
     private string? _fault;
     private long _values;
@@ -63,18 +67,26 @@ internal ref struct CallJudge
         _isHeader = isHeader;
     }
 
+    // How the key of the client inside a silo begins. Only that client may speak for a member.
+    private static ReadOnlySpan<byte> HostedClient => "hosted-"u8;
+
     /// <summary>Says what is wrong with the header of a message; null if Orleans may decode it.</summary>
-    public static string? FaultOfHeader(CallTypes types, in ReadOnlySequence<byte> header)
+    /// <param name="types">The types that it may name.</param>
+    /// <param name="gateways">The silos that it may name.</param>
+    /// <param name="header">The whole header.</param>
+    /// <param name="sender">Who sent the connection's earlier messages, as on the wire. Set by the first one.</param>
+    public static string? FaultOfHeader(
+        CallTypes types, NamedGateways gateways, in ReadOnlySequence<byte> header, ref byte[]? sender)
     {
         var judge = new CallJudge(types, header, isHeader: true);
-        judge.ReadHeader();
+        judge.ReadHeader(gateways, ref sender);
         return judge.End();
     }
 
     /// <summary>Says what is wrong with a greeting or the body of a message; null if Orleans may decode it.</summary>
-    public static string? FaultOfBody(CallTypes types, in ReadOnlySequence<byte> body)
+    public static string? FaultOfBody(CallTypes types, in ReadOnlySequence<byte> body, bool isGreeting)
     {
-        var judge = new CallJudge(types, body, isHeader: false);
+        var judge = new CallJudge(types, body, isHeader: false) { _isGreeting = isGreeting };
         if (!body.IsEmpty)
         {
             judge.ReadValue();
@@ -89,22 +101,21 @@ internal ref struct CallJudge
 
     private void Require(bool isTrue, string fault) => _fault ??= isTrue ? null : fault;
 
-    private void ReadHeader()
+    private void ReadHeader(NamedGateways gateways, ref byte[]? sender)
     {
         uint flags = (uint)ReadFixed(sizeof(uint));
 
-        // The message's number, the type and the key of its sender and of its target, and the addresses of two silos.
+        // The message's number, its sender, the type and the key of its target, and the addresses of two silos.
         Skip(sizeof(long));
-        SkipName(hashBytes: sizeof(int));
-        SkipName(hashBytes: sizeof(int));
-        SkipName(hashBytes: sizeof(int));
-        SkipName(hashBytes: sizeof(int), most: int.MaxValue);
-        SkipName(hashBytes: 0);
-        SkipName(hashBytes: 0);
+        ReadSender(ref sender);
+        bool isForSilo = SkipName("sys.svc."u8);
+        SkipName(most: int.MaxValue);
+        Require(ReadNumber() == 0, Posing);
+        ReadGateway(isForSilo ? gateways : null);
         Skip((flags & HasTimeToLive) != 0 ? sizeof(int) : 0);
         if ((flags & HasInterfaceType) != 0)
         {
-            SkipName(hashBytes: sizeof(int));
+            SkipName();
         }
 
         if ((flags & HasInterfaceVersion) != 0)
@@ -119,6 +130,45 @@ internal ref struct CallJudge
             Skip(Math.Max(0, ReadNumber() - 1));
             ReadValue();
         }
+    }
+
+    // The silo counts its limits for each sender, so a connection may have only one.
+    private void ReadSender(ref byte[]? sender)
+    {
+        if (sender is not null)
+        {
+            Require(_reader.IsNext(sender, advancePast: true), "it calls under several names");
+            return;
+        }
+
+        SequencePosition start = _reader.Position;
+        Require(SkipName("sys.client"u8) && !SkipName(HostedClient), Posing);
+        sender = _reader.Sequence.Slice(start, _reader.Position).ToArray();
+    }
+
+    // Orleans passes a call for a silo on to this address. It ignores the address in a call for a grain.
+    private void ReadGateway(NamedGateways? gateways)
+    {
+        long end = ReadNumber() is > 0 and long length ? _reader.Consumed + length : 0;
+        if (end == 0)
+        {
+            return;
+        }
+
+        // The address's hash, its IP address, its port and its generation.
+        Skip(sizeof(int));
+        long bytes = ReadNumber();
+        Span<byte> ip = stackalloc byte[bytes == 4 ? 4 : 16];
+        Require(bytes == ip.Length && _reader.TryCopyTo(ip), Damaged);
+        Skip(bytes);
+        long port = ReadNumber();
+
+        // Clients know silos without their generation. With it, a wrong hash would replace that of the real silo.
+        Require(ReadFixed(sizeof(int)) == 0, "it names a silo as only silos do");
+        Require(port <= IPEndPoint.MaxPort && _reader.Consumed == end, Damaged);
+        Require(
+            _fault is not null || gateways is null || gateways.Admit(new IPEndPoint(new IPAddress(ip), (int)port)),
+            "clients have named too many other silos (MaxNamedGateways)");
     }
 
     // Reads one field, with all that it contains.
@@ -254,7 +304,7 @@ internal ref struct CallJudge
             case WireType.Fixed64:
                 return Math.Max(0, ReadFixed(sizeof(long)));
             case WireType.LengthPrefixed:
-                return ReadBytes();
+                return ReadBytes(depth);
             case WireType.Reference:
                 Require(MayReferTo(ReadNumber(), outer, depth), "its call has a reference that is not allowed");
                 break;
@@ -286,9 +336,12 @@ internal ref struct CallJudge
     }
 
     // Orleans also accepts a field of 16 bytes as a number.
-    private long ReadBytes()
+    private long ReadBytes(int depth)
     {
         long length = ReadNumber();
+
+        // The client's key lies deeper in its greeting than the cluster's name. Answers go to whoever shows that key.
+        Require(!_isGreeting || depth < 2 || !_reader.IsNext(HostedClient), Posing);
         if (length != 2 * sizeof(long))
         {
             Skip(length);
@@ -299,11 +352,15 @@ internal ref struct CallJudge
         return ReadFixed(sizeof(long)) == 0 ? Math.Max(0, low) : 0;
     }
 
-    private void SkipName(int hashBytes, long most = MaxNameBytes)
+    // Returns whether the name begins with the prefix. A name comes after its length and its hash.
+    private bool SkipName(scoped ReadOnlySpan<byte> prefix = default, long most = MaxNameBytes)
     {
         long length = ReadNumber();
         Require(length <= most, Damaged);
-        Skip(length == 0 ? 0 : hashBytes + length);
+        Skip(length == 0 ? 0 : sizeof(int));
+        bool hasPrefix = length >= prefix.Length && _reader.IsNext(prefix);
+        Skip(length);
+        return hasPrefix;
     }
 
     // The zeros at the low end of the first byte count the further bytes. Orleans writes larger numbers in full.

@@ -6,14 +6,17 @@ namespace Orleans.Coord.SiloHost.Clustered;
 /// <summary>Hands an Orleans client's messages over only after <see cref="CallJudge"/> has read them.</summary>
 /// <param name="inner">The client's greeting, and then its messages.</param>
 /// <param name="types">The types that it may name.</param>
+/// <param name="gateways">The silos that it may name.</param>
 /// <param name="refused">Learns what was wrong. The input then ends.</param>
-internal sealed class JudgedReader(PipeReader inner, CallTypes types, Action<string> refused) : PipeReader
+internal sealed class JudgedReader(PipeReader inner, CallTypes types, NamedGateways gateways, Action<string> refused)
+    : PipeReader
 {
     private ReadOnlySequence<byte> _given;
 
     // The bytes at the start of the input that are judged. Orleans decodes a message only when all of it is there.
     private long _judged;
     private bool _hasGreeted;
+    private byte[]? _sender;
 
     public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default) =>
         Judge(await inner.ReadAsync(cancellationToken));
@@ -63,6 +66,6 @@ internal sealed class JudgedReader(PipeReader inner, CallTypes types, Action<str
 
     private string? FaultOf(in ReadOnlySequence<byte> message, int header, int body) =>
         header < 0 || body < 0 ? "its message has a negative length"
-        : (_hasGreeted ? CallJudge.FaultOfHeader(types, message.Slice(0, header)) : null)
-            ?? CallJudge.FaultOfBody(types, message.Slice(header, body));
+        : (_hasGreeted ? CallJudge.FaultOfHeader(types, gateways, message.Slice(0, header), ref _sender) : null)
+            ?? CallJudge.FaultOfBody(types, message.Slice(header, body), isGreeting: !_hasGreeted);
 }

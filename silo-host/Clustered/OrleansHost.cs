@@ -272,6 +272,7 @@ internal sealed class OrleansHost : ISiloHost
                 options.GrainWorkloadAnalysisPeriod = TimeSpan.Zero;
             })
             .ConfigureServices(OrleansSockets.Use)
+            .ConfigureServices(SiloDialer.Use)
             // A dead client's connection ends after two minutes.
             .Configure<SocketConnectionOptions>(options =>
                 (options.KeepAliveIntervalSeconds, options.KeepAliveRetryCount) = (10, 3))

@@ -67,7 +67,9 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
         {
             var types = new Lazy<CallTypes>(
                 () => ActivatorUtilities.CreateInstance<CallTypes>(builder.ApplicationServices));
-            builder.Use(next => connection => ServeClientAsync(connection, types, next));
+            var gateways = new NamedGateways(
+                builder.ApplicationServices.GetRequiredService<ILocalSiloDetails>().GatewayAddress.Endpoint);
+            builder.Use(next => connection => ServeClientAsync(connection, types, gateways, next));
         });
     }
 
@@ -126,7 +128,8 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
         }
     }
 
-    private async Task ServeClientAsync(ConnectionContext connection, Lazy<CallTypes> types, ConnectionDelegate next)
+    private async Task ServeClientAsync(
+        ConnectionContext connection, Lazy<CallTypes> types, NamedGateways gateways, ConnectionDelegate next)
     {
         if (!await GreetsAsync(connection))
         {
@@ -137,7 +140,8 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
         {
             if (Interlocked.Increment(ref _clients) <= most - Math.Min(most / 4, KeptForSilos))
             {
-                var input = new JudgedReader(connection.Transport.Input, types.Value, why => Refuse(connection, why));
+                var input = new JudgedReader(
+                    connection.Transport.Input, types.Value, gateways, why => Refuse(connection, why));
                 connection.Transport = new Paced(input, connection.Transport.Output);
                 await next(connection);
             }

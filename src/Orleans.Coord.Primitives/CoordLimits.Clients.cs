@@ -117,6 +117,12 @@ public static partial class CoordLimits
     [Limit(LimitTopic.Clients, "", "The oldest connection of the address with the most connections is closed")]
     public const int MaxOrleansStrangers = 1_000;
 
+    /// <summary>
+    /// Addresses of other silos that Orleans clients have asked a silo to pass a call to, since its start.
+    /// </summary>
+    [Limit(LimitTopic.Clients, "", "A client that names a further one is disconnected")]
+    public const int MaxNamedGateways = 1_000;
+
     /// <summary>Orleans clients that do not read their answers.</summary>
     [Limit(LimitTopic.Clients, "", "They are disconnected after 5 s instead of 30")]
     public const int MaxOrleansClientsNotReading = 1_000;

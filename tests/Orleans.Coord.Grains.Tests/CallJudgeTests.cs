@@ -40,6 +40,7 @@ public sealed class CallJudgeTests : IDisposable
         .UseOrleansClient(static client => client.UseLocalhostClustering()).Build();
 
     private readonly CallTypes _types;
+    private readonly NamedGateways _gateways = new(new IPEndPoint(IPAddress.Loopback, 1));
 
     // Orleans' own encoder and decoder of messages. The class is internal.
     private readonly object _orleans;
@@ -59,7 +60,7 @@ public sealed class CallJudgeTests : IDisposable
         foreach (int piece in (int[])[1, 7, all.Length])
         {
             var pipe = new Pipe(new PipeOptions(minimumSegmentSize: 16, pauseWriterThreshold: 0));
-            var reader = new JudgedReader(pipe.Reader, _types, static why => Assert.Fail(why));
+            var reader = new JudgedReader(pipe.Reader, _types, _gateways, static why => Assert.Fail(why));
             foreach (byte[] bytes in all.Chunk(piece))
             {
                 await pipe.Writer.WriteAsync(bytes);
@@ -112,6 +113,56 @@ public sealed class CallJudgeTests : IDisposable
     public void Calls_that_only_silos_make_or_that_name_a_grain_are_refused(string face, string method) =>
         Assert.Contains("not allowed", FaultOf(Frame(Header(null), [.. Start(Call(face, method).GetType()), End])));
 
+    [Theory]
+    [InlineData("sys.client", "hosted-127.0.0.1:1@2")]
+    [InlineData("replica", "hosted-1")]
+    [InlineData("znode", "/a")]
+    [InlineData("sys.svc.manifest", "1")]
+    public void A_client_cannot_call_as_a_silo_or_a_grain(string type, string key) =>
+        Assert.Contains("poses", FaultOf(CallWith(("SendingGrain", GrainId.Create(type, key)))));
+
+    [Theory]
+    [InlineData("1", "hosted-cluster", null)]
+    [InlineData("hosted-127.0.0.1:1@2", "coord", "it poses as a silo or a grain")]
+    public void A_client_cannot_greet_as_a_silo(string key, string cluster, string? fault)
+    {
+        Type type = Internal("Messaging.ConnectionPreamble");
+        object preamble = Activator.CreateInstance(type)!;
+        type.GetProperty("NodeIdentity")!.SetValue(preamble, GrainId.Create("sys.client", key));
+        type.GetProperty("ClusterId")!.SetValue(preamble, cluster);
+        object codec = _client.Services.GetRequiredService(typeof(Serialization.Serializer<>).MakeGenericType(type));
+        byte[] bytes = (byte[])codec.GetType().GetMethod("SerializeToArray")!.Invoke(codec, [preamble])!;
+        Assert.Equal(fault, FaultOf([], greeting: [.. BitConverter.GetBytes(bytes.Length), .. bytes]));
+    }
+
+    [Fact]
+    public void A_connection_has_one_sender()
+    {
+        Assert.Null(FaultOf([.. CallWith(), .. CallWith()]));
+        byte[] other = CallWith(("SendingGrain", GrainId.Create("sys.client", "2")));
+        Assert.Contains("several names", FaultOf([.. CallWith(), .. other]));
+    }
+
+    [Fact]
+    public void A_client_cannot_name_a_silo_with_its_generation()
+    {
+        SiloAddress silo = SiloAddress.New(IPAddress.Loopback, 1, 2);
+        Assert.Contains("only silos", FaultOf(CallWith(("TargetSilo", silo))));
+        Assert.Contains("poses", FaultOf(CallWith(("SendingSilo", silo))));
+    }
+
+    [Fact]
+    public void Clients_can_name_only_a_limited_number_of_other_silos()
+    {
+        string? FaultAt(int port, string type = "sys.svc.manifest") => FaultOf(CallWith(
+            ("TargetGrain", GrainId.Create(type, "1")), ("TargetSilo", SiloAddress.New(IPAddress.Loopback, port, 0))));
+        Assert.All(Enumerable.Range(2, CoordLimits.MaxNamedGateways), port => Assert.Null(FaultAt(port)));
+        Assert.Contains("MaxNamedGateways", FaultAt(60_000));
+
+        // This silo, one that was named before, and any address in a call for a grain.
+        Assert.All([FaultAt(1), FaultAt(2), FaultAt(60_000, "znode")], Assert.Null);
+    }
+
     [Fact]
     public void A_known_name_with_another_hash_is_refused()
     {
@@ -163,7 +214,7 @@ public sealed class CallJudgeTests : IDisposable
     {
         var pipe = new Pipe();
         string? fault = null;
-        var reader = new JudgedReader(pipe.Reader, _types, why => fault = why);
+        var reader = new JudgedReader(pipe.Reader, _types, _gateways, why => fault = why);
         byte[] bad = WithCall([End]);
         await pipe.Writer.WriteAsync((byte[])[.. _greeting, .. WithCall([]), .. bad[..^1]]);
         ReadOnlySequence<byte> first = (await reader.ReadAsync()).Buffer;
@@ -206,10 +257,12 @@ public sealed class CallJudgeTests : IDisposable
     private static byte[] Frame(byte[] header, byte[] body) =>
         [.. BitConverter.GetBytes(header.Length), .. BitConverter.GetBytes(body.Length), .. header, .. body];
 
-    // No names of grains and silos. The context has one entry, with an empty key.
-    private static byte[] Header(byte[]? context) => context is null
-        ? [.. new byte[12], 1, 1, 1, 1, 1, 1]
-        : [0x10, .. new byte[11], 1, 1, 1, 1, 1, 1, 3, 3, .. context];
+    // Only the sender's type has a name. The context has one entry, with an empty key.
+    private static byte[] Header(byte[]? context)
+    {
+        byte[] names = [.. Small(10), .. new byte[4], .. "sys.client"u8, 1, 1, 1, 1, 1];
+        return context is null ? [.. new byte[12], .. names] : [0x10, .. new byte[11], .. names, 3, 3, .. context];
+    }
 
     private static byte[] WithContext(byte[] value) => Frame(Header(value), []);
 
@@ -250,17 +303,23 @@ public sealed class CallJudgeTests : IDisposable
         ];
     }
 
-    private byte[] Encode(object call, params object[] context)
+    private byte[] Encode(object call, params object[] context) => EncodeWith(call, context);
+
+    private byte[] CallWith(params (string Property, object Value)[] changes) => EncodeWith(Batch([]), [], changes);
+
+    private byte[] EncodeWith(object call, object[] context, params (string Property, object Value)[] changes)
     {
         object message = Activator.CreateInstance(Internal("Message"))!;
         void Set(string property, object value) => message.GetType().GetProperty(property)!.SetValue(message, value);
         Set("BodyObject", call);
+        Set("SendingGrain", GrainId.Create("sys.client", "1"));
         Set("TargetGrain", GrainId.Create("znode", "/a"));
-        Set("TargetSilo", SiloAddress.New(IPAddress.Loopback, 1, 2));
+        Set("TargetSilo", SiloAddress.New(IPAddress.IPv6Loopback, 65_535, 0));
         Set("InterfaceType", GrainInterfaceType.Create("face"));
         Set("InterfaceVersion", (ushort)300);
         Set("TimeToLive", TimeSpan.FromDays(1));
         Set("RequestContextData", context.Index().ToDictionary(static one => $"{one.Index}", static one => one.Item));
+        Array.ForEach(changes, change => Set(change.Property, change.Value));
         var pipe = new Pipe(new PipeOptions(pauseWriterThreshold: 0));
         _orleans.GetType().GetMethod("Write")!.Invoke(_orleans, [pipe.Writer, message]);
         pipe.Writer.Complete();
@@ -272,7 +331,7 @@ public sealed class CallJudgeTests : IDisposable
     {
         string? fault = null;
         var input = PipeReader.Create(new ReadOnlySequence<byte>([.. greeting ?? _greeting, .. message]));
-        Assert.True(new JudgedReader(input, _types, why => fault = why).TryRead(out _));
+        Assert.True(new JudgedReader(input, _types, _gateways, why => fault = why).TryRead(out _));
         return fault;
     }
 }

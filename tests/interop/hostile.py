@@ -15,6 +15,7 @@ import itertools
 import multiprocessing
 import os
 import re
+import select
 import shutil
 import socket
 import struct
@@ -27,6 +28,7 @@ import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import orleanswire
 import postgres
 import servers
 import suite
@@ -906,24 +908,31 @@ def test_few_descriptors(host="orleans"):
 def test_nested_arrays():
     """one silo: a call with 200,000 nested arrays ends only its connection, at both of Orleans' ports"""
     ports = servers.free_port(), servers.free_port()
-    # What a client of the cluster "coord" sends first. The call has no target, and one entry in its request context.
-    greeting = bytes.fromhex(
-        "20081503212020606AFE65C741157379732E636C69656E74E0E02160550D7456410361E0E0C101410B636F6F7264E0")
-    nested = b"\x29\x2f\x00\x03" * 200_000 + b"\xe0" * 200_000
-    header = b"\x10" + bytes(11) + b"\x01" * 6 + b"\x03\x03" + nested
-    # What a silo at 127.0.0.1:21999 sends first.
-    of_silo = bytes.fromhex(
-        "20081503212020604256EA2A41117379732E73696C6FE0E021605A230FDD414930313131313131312D313131312D313131312D313131"
-        "312D313131313131313131313131E0E02140097F000001017CAF0261F54E6209E0410B636F6F7264E0")
-    call = struct.pack("<ii", len(header), 0) + header
     with servers.Server("coord", [f"Coord:GrainClientPort={ports[0]}", f"Coord:SiloPort={ports[1]}"]) as server:
-        for port, first, reason in ((ports[0], greeting, "its request context has a value"),
-                                    (ports[1], of_silo, "this silo is alone")):
-            with socket.create_connection((zkwire.HOST, port), zkwire.DEADLINE) as stranger:
-                with contextlib.suppress(ConnectionError):
-                    stranger.sendall(struct.pack("<i", len(first)) + first + call)
+        for port, first, reason in ((ports[0], orleanswire.greeting(), "its request context has a value"),
+                                    (ports[1], orleanswire.SILO_GREETING, "this silo is alone")):
+            with orleanswire.sent(port, first + orleanswire.nested_call()):
                 suite.eventually(lambda: reason in server.log_tail() or not server.running, "the reason in the log")
             assert server.running, server.log_tail()[-500:]
+        zkwire.Client(server.port).close()
+
+
+def test_false_silos():
+    """one silo: an Orleans client cannot pose as a silo, or make the silo connect to a false one"""
+    port = servers.free_port()
+    with servers.Server("coord", [f"Coord:GrainClientPort={port}"]) as server, \
+            socket.create_server((zkwire.HOST, 0)) as trap:
+        with orleanswire.sent(port, orleanswire.greeting() + orleanswire.call_of_silo(trap.getsockname()[1])) as client:
+            # The silo answers the call after it has tried to connect.
+            answers = b""
+            while b"No silo of this cluster" not in answers:
+                ready = select.select([client, trap], [], [], zkwire.DEADLINE)[0]
+                assert ready == [client], "the silo connected to the false one, or did not answer"
+                more = client.recv(1 << 16)
+                assert more, server.log_tail()
+                answers += more
+        with orleanswire.sent(port, orleanswire.greeting(b"hosted-127.0.0.1:1@2")):
+            suite.eventually(lambda: "it poses as a silo" in server.log_tail(), "the reason in the log")
         zkwire.Client(server.port).close()
 
 

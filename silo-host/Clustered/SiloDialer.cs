@@ -1,0 +1,30 @@
+using System.Net;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Orleans.Coord.SiloHost.Clustered;
+
+/// <summary>
+/// Connects only to the silos of this cluster. Orleans would connect to any address that a client's call names, and
+/// would trust whoever listens there as a silo.
+/// </summary>
+/// <param name="sockets">Orleans' own way to connect.</param>
+/// <param name="services">Has the membership, which itself depends on this class.</param>
+internal sealed class SiloDialer(IConnectionFactory sockets, IServiceProvider services) : IConnectionFactory
+{
+    /// <summary>Puts this class in front of Orleans' sockets.</summary>
+    public static void Use(IServiceCollection services)
+    {
+        ServiceDescriptor own = services.Single(static service => service.ServiceType == typeof(IConnectionFactory));
+        services.Remove(own);
+        services.AddKeyedSingleton<IConnectionFactory>(own.ServiceKey, (provider, key) =>
+            new SiloDialer((IConnectionFactory)own.KeyedImplementationFactory!(provider, key), provider));
+    }
+
+    public ValueTask<ConnectionContext> ConnectAsync(EndPoint endpoint, CancellationToken cancellationToken = default) =>
+        services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot.Members.Values.Any(
+            silo => silo.Status != SiloStatus.Dead && silo.SiloAddress.Endpoint.Equals(endpoint))
+            ? sockets.ConnectAsync(endpoint, cancellationToken)
+            : ValueTask.FromException<ConnectionContext>(
+                new ConnectionAbortedException($"No silo of this cluster listens on {endpoint}."));
+}

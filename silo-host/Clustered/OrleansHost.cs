@@ -57,7 +57,7 @@ internal sealed class OrleansHost : ISiloHost
     {
         _settings = settings;
         _cancelled = cancelled;
-        _security = PeerSecurity.OfSilos(settings, "the ports for other silos and Orleans clients");
+        _security = PeerSecurity.OfSilos(settings, "the ports for other silos");
         if (_security.Tls is { } tls)
         {
             tls.Logger = loggers.CreateLogger("Orleans.Coord.Tcp");
@@ -77,7 +77,7 @@ internal sealed class OrleansHost : ISiloHost
             : "one silo, Orleans host")
         + (_settings.IsInGrainStorage ? ", replicas in grain storage" : "");
 
-    public string? Warning => _security.Warning;
+    public string? Warning => IsAlone && IsOnLoopback ? null : _security.Warning ?? WarningAboutClients;
 
     public bool AddsMembers => true;
 
@@ -85,9 +85,25 @@ internal sealed class OrleansHost : ISiloHost
     public IReadOnlyList<ReplicaId> Voters =>
         _settings.VoterIds.Contains(_settings.Replica) ? _settings.VoterIds : [];
 
+    /// <summary>Where the port for Orleans clients listens.</summary>
+    public IPAddress GrainClientAddress =>
+        HasKeyOnNetwork && !_settings.TrustNetwork ? IPAddress.Loopback : IPAddress.Parse(_settings.SiloAddress);
+
     // With any of these settings, other silos may join the cluster.
     private bool IsAlone =>
         !_settings.IsGrouped && _settings.Database.Length == 0 && string.IsNullOrWhiteSpace(_settings.ClusterDirectory);
+
+    private bool IsOnLoopback => PeerSecurity.IsLoopback(_settings.SiloAddress);
+
+    // Orleans clients do not have the key, so it cannot protect their port.
+    private bool HasKeyOnNetwork => _security.Key is not null && !IsOnLoopback;
+
+    private string? WarningAboutClients => !HasKeyOnNetwork ? null
+        : _settings.TrustNetwork
+            ? "There is no authentication on the port for Orleans clients, because Coord:TrustNetwork is set. The "
+                + "ensemble's key protects only the ports for other silos. Set Coord:PeerTls instead of both."
+            : "Only Orleans clients on this machine can connect, because the ensemble's key does not protect their "
+                + "port. To admit others, set Coord:PeerTls instead of the key. ZooKeeper clients are not affected.";
 
     public IPeerTransport? OpenLinks(ReplicaHost replica, PeerMemory memory, Beginning beginning)
     {
@@ -103,7 +119,7 @@ internal sealed class OrleansHost : ISiloHost
             return _grainLinks;
         }
 
-        _siloLinks = SiloLinks.Listen(_settings, _security.Tls, replica, memory, beginning, _loggers);
+        _siloLinks = SiloLinks.Listen(_settings, _security, replica, memory, beginning, _loggers);
         _replicas.LinkPort = _siloLinks.Port;
         return _siloLinks;
     }
@@ -253,9 +269,9 @@ internal sealed class OrleansHost : ISiloHost
         builder.Services.AddSingleton<IHostLifetime, NoLifetime>();
         builder.Services.AddSingleton<IFatalErrorHandler>(new OrleansEnd(_loggers));
         ReplicaHomes homes = _settings.IsInGrainStorage ? ReplicaHomes.AnySilo : ReplicaHomes.OwnSilo;
-        var ports = new OrleansPorts(
-            DescriptorLimits.MaxOthers(_settings.UsableConnections), _replicas,
-            _loggers.CreateLogger("Orleans.Coord.Silo")) { IsAlone = IsAlone };
+        ILogger logger = _loggers.CreateLogger("Orleans.Coord.Silo");
+        int most = DescriptorLimits.MaxOthers(_settings.UsableConnections);
+        var ports = new OrleansPorts(most, _replicas, logger) { IsAlone = IsAlone };
         builder.UseOrleans(silo => silo
             .Configure<ClusterOptions>(options =>
             {
@@ -286,6 +302,12 @@ internal sealed class OrleansHost : ISiloHost
             .AddIncomingGrainCallFilter(new ManagementGuard(_replicas.Refusals)));
         builder.UseOrleans(UseClustering);
         builder.UseOrleans(UseTls);
+        if (_security.Key is { } key)
+        {
+            builder.Services.Configure<SiloConnectionOptions>(
+                new KeyedConnections(key, _replicas.Refusals, logger).Protect);
+        }
+
         builder.Services.Configure<SiloConnectionOptions>(ports.Recognise);
         if (_settings.IsInGrainStorage)
         {
@@ -360,6 +382,7 @@ internal sealed class OrleansHost : ISiloHost
         options.AdvertisedIPAddress = IPAddress.Parse(_settings.SiloAddress);
         options.SiloPort = _siloPort;
         options.GatewayPort = _clientPort;
+        options.GatewayListeningEndpoint = new IPEndPoint(GrainClientAddress, _clientPort);
     }
 
     private void Stopped()

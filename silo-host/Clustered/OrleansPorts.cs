@@ -44,7 +44,7 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
         options.ConfigureGatewayInboundConnection(builder => builder.Use(next => connection =>
         {
             var output = new PacedWriter(connection.Transport.Output, written => WatchAsync(connection, written));
-            connection.Transport = new Paced(
+            connection.Transport = new DuplexPipe(
                 new PacedReader(connection.Transport.Input, output, () => replicas.HasManyCalls), output);
             return next(connection);
         }));
@@ -58,7 +58,7 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
         options.ConfigureGatewayInboundConnection(builder => Pace(builder, HandshakePace.NewTurns()));
     }
 
-    /// <summary>Notes which connections belong to silos and clients. Must come after TLS.</summary>
+    /// <summary>Notes which connections belong to silos and clients. Must come after TLS and the key.</summary>
     public void Recognise(SiloConnectionOptions options)
     {
         options.ConfigureSiloInboundConnection(
@@ -76,7 +76,7 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
     private static void Pace(IConnectionBuilder builder, SemaphoreSlim turns) => builder.Use(next => async connection =>
     {
         var input = new HandshakeReader(connection.Transport.Input, turns, connection.ConnectionClosed);
-        connection.Transport = new Paced(input, connection.Transport.Output);
+        connection.Transport = new DuplexPipe(input, connection.Transport.Output);
         connection.Features.Set(input);
         try
         {
@@ -142,7 +142,7 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
             {
                 var input = new JudgedReader(
                     connection.Transport.Input, types.Value, gateways, why => Refuse(connection, why));
-                connection.Transport = new Paced(input, connection.Transport.Output);
+                connection.Transport = new DuplexPipe(input, connection.Transport.Output);
                 await next(connection);
             }
             else
@@ -259,6 +259,4 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
         "Refused {Stranger} at the port for other silos, because this silo is alone. To let other silos join, set "
         + "Coord:Voters")]
     private static partial void NoOtherSilos(ILogger logger, EndPoint? stranger);
-
-    private sealed record Paced(PipeReader Input, PipeWriter Output) : IDuplexPipe;
 }

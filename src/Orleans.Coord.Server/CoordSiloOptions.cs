@@ -76,11 +76,11 @@ public sealed class CoordSiloOptions
             .. Settings,
         ]);
         Hosts.Choose(settings);
-        if (!settings.IsGrouped && settings.PeerTls.CertificateFile.Length > 0)
+        if (!settings.IsGrouped && PeerSecurity.IsChosen(settings))
         {
             throw new StartupException(
-                "Setting PeerTls protects the links between replicas, and this replica has no Voters. To protect "
-                + "Orleans' own ports, call UseTls on the silo.");
+                "PeerTls and the ensemble's key protect the links between replicas, and this replica has no Voters. "
+                + "To protect Orleans' own ports, call UseTls on the silo.");
         }
 
         if (settings.IsGrouped && settings.LinkPort == 0)

@@ -86,6 +86,7 @@ public sealed class OwnSiloTests : IDisposable
     [Theory]
     [InlineData("Database", "Setting Database belongs to the silo program")]
     [InlineData("PeerTls:CertificateFile", "call UseTls")]
+    [InlineData("EnsembleKeyFile", "call UseTls")]
     public void Settings_that_are_the_application_s_are_refused(string setting, string reason)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
@@ -106,7 +107,7 @@ public sealed class OwnSiloTests : IDisposable
             .Configure<EndpointOptions>(static own => own.SiloListeningEndpoint = new(IPAddress.Any, 1)));
         await using InProcessTestCluster cluster = builder.Build();
         await cluster.DeployAsync();
-        Assert.True(log.Has(434, "PeerTls does not protect them"));
+        Assert.True(log.Has(434, "Neither PeerTls nor the ensemble's key protects them"));
     }
 
     [Fact]

@@ -22,8 +22,6 @@ public sealed partial class SettingsTests
         { "Members", "1=127.0.0.1:2888" },
         { "Join", "true" },
         { "EnsembleName", "mine" },
-        { "EnsembleKeyFile", "key" },
-        { "EnsembleKey", "secret" },
     };
 
     [Fact]

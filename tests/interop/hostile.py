@@ -809,10 +809,12 @@ def run_in_database(report, match, extra):
     if lacking:
         report.add("SKIP", name, lacking)
         return
-    with postgres.Postgres() as database:
-        code, text = postgres.coord("init-db", "--set", database.setting())
-        assert code == 0, text
-        stored = [*extra, database.setting(), "Coord:Storage=GrainStorage"]
+    with postgres.Postgres() as database, tempfile.TemporaryDirectory(prefix="interop-") as folder:
+        # These replicas talk through Orleans, so the attacks also load the connections that the key protects.
+        for command in (("init-db", "--set", database.setting()), ("key", "new", f"{folder}/key")):
+            code, text = postgres.coord(*command)
+            assert code == 0, text
+        stored = [*extra, database.setting(), "Coord:Storage=GrainStorage", f"Coord:EnsembleKeyFile={folder}/key"]
 
         def forged_messages(group):
             """an Orleans client poses as a member, and sends nonsense to the replicas' grains"""

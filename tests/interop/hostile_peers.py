@@ -6,6 +6,7 @@ import contextlib
 import inspect
 import itertools
 import os
+import re
 import select
 import shutil
 import socket
@@ -18,6 +19,7 @@ import time
 from pathlib import Path
 
 import membership
+import orleanswire
 import servers
 import suite
 import zkwire
@@ -269,14 +271,14 @@ def test_wrong_key(group):
     group.serve()
 
 
-def test_nodes_make_a_key():
-    """./coord up --nodes 3 with the standalone host creates a key that only its owner can read, and uses it"""
+def test_nodes_make_a_key(host="orleans"):
+    """./coord up --nodes 3 creates a key that only its owner can read, and uses it"""
     with tempfile.TemporaryDirectory(prefix="interop-") as folder:
         data, log = Path(folder) / "data", Path(folder) / "log"
         port = servers.free_port()
         with open(log, "wb") as output:
             process = subprocess.Popen(
-                ["./coord", "up", "--nodes", "3", "--host", "standalone", "--port", str(port), "--data", str(data)],
+                ["./coord", "up", "--nodes", "3", "--host", host, "--port", str(port), "--data", str(data)],
                 cwd=servers.REPOSITORY, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
         try:
             suite.eventually(lambda: "\nready " in log.read_text(), "three silos", servers.START_DEADLINE)
@@ -285,6 +287,12 @@ def test_nodes_make_a_key():
         finally:
             process.terminate()
             process.wait(servers.STOP_DEADLINE)
+
+
+@suite.long_only
+def test_standalone_nodes_make_a_key():
+    """./coord up --nodes 3 creates a key on the standalone host too"""
+    test_nodes_make_a_key("standalone")
 
 
 def test_forged_messages():
@@ -478,9 +486,14 @@ def _term(silo):
 class OrleansSilo(Silo):
     """A silo of an Orleans cluster."""
 
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        self.silo_port = servers.free_port()
+
     def own(self):
         return ["Coord:Host=orleans", f"Coord:ReplicaId={self.number}", "Coord:Voters=1,2,3",
-                f"Coord:ClusterDirectory={self.group.folder / 'cluster'}", f"Coord:LinkPort={self.peer_port}"]
+                f"Coord:ClusterDirectory={self.group.folder / 'cluster'}", f"Coord:LinkPort={self.peer_port}",
+                f"Coord:SiloPort={self.silo_port}"]
 
 
 class Silos(Keyed):
@@ -488,8 +501,8 @@ class Silos(Keyed):
 
     silo = OrleansSilo
 
-    def __init__(self, settings=()):
-        super().__init__(settings, key=False)
+    def __init__(self, settings=(), key=False):
+        super().__init__(settings, key)
 
 
 @suite.long_only
@@ -556,6 +569,36 @@ def test_guests_of_silos():
         write(silo, "/after")
 
 
+def test_orleans_key():
+    """silos of an Orleans cluster with a key refuse strangers at both ports, and a silo with another key"""
+    with Silos(key=True) as group:
+        one, two = group.add(1), group.add(2)
+        group.wait(lambda: _tried_again(group) == {"leader", "follower"}, "two silos")
+        assert not one.says("no authentication")
+        write(one, "/kept")
+        with socket.create_connection((servers.HOST, one.peer_port), timeout=DEADLINE) as stranger:
+            stranger.sendall(greeting(2, 1, 7))
+            assert _rest(stranger) == b""
+        deadly = orleanswire.SILO_GREETING + orleanswire.nested_call()
+        for opening, reason in ((b"", "its first bytes are not a member's greeting"),
+                                (b"OCPK" + struct.pack(">HH", 1, 40) + bytes(32), "was not sealed")):
+            silo = two if opening else one
+            with orleanswire.sent(silo.silo_port, opening + deadly) as stranger:
+                assert b"coord" not in _rest(stranger)
+            group.wait(lambda: silo.process.poll() is not None or silo.says(reason), "the reason in the log")
+            assert silo.process.poll() is None, silo.log.read_text()[-500:]
+
+        other = group.folder / "other"
+        coord("key", "new", other)
+        late = group.silos[3] = group.silo(group, 3)
+        late.start(f"Coord:EnsembleKeyFile={other}")
+        group.wait(lambda: re.search("Orleans' connection .* key is not the same", late.log.read_text()), "its refusal")
+        late.kill()
+        late.start()
+        group.wait(lambda: _tried_again(group) and late.mode() in ("leader", "follower"), "the silo with the right key")
+        assert read(late, "/kept") == b"x"
+
+
 def test_orleans_tls():
     """silos of an Orleans cluster link by TLS; one without a certificate stays outside"""
     with tempfile.TemporaryDirectory(prefix="interop-") as folder:
@@ -607,7 +650,7 @@ def main():
             report.add("SKIP", test.__doc__, "our own ensemble")
         print(suite.summary(0, 0, len(tests)))
         sys.exit(0)
-    sharing = [test for test in tests if inspect.signature(test).parameters]
+    sharing = [test for test in tests if "group" in inspect.signature(test).parameters]
     suite.run_with(_three_members(), report, options.match, sharing)
     suite.run_tests(report, options.match, [test for test in tests if test not in sharing])
     sys.exit(report.finish())

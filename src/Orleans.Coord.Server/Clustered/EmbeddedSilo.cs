@@ -83,7 +83,7 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
             return null;
         }
 
-        _links = SiloLinks.Listen(_settings, _security.Tls, replica, memory, beginning, _loggers);
+        _links = SiloLinks.Listen(_settings, _security, replica, memory, beginning, _loggers);
         return _links;
     }
 
@@ -141,7 +141,8 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
         EndpointOptions own = _services.GetRequiredService<IOptions<EndpointOptions>>().Value;
         IPAddress?[] addresses =
             [own.AdvertisedIPAddress, own.SiloListeningEndpoint?.Address, own.GatewayListeningEndpoint?.Address];
-        if (_security.Tls is not null || addresses.Any(static one => one is not null && !IPAddress.IsLoopback(one)))
+        if (_security.Tls is not null || _security.Key is not null
+            || addresses.Any(static one => one is not null && !IPAddress.IsLoopback(one)))
         {
             OwnPorts(_logger, own.SiloPort, own.GatewayPort);
         }
@@ -242,7 +243,7 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
     [LoggerMessage(
         434, LogLevel.Warning,
         "Anybody who can connect to Orleans' ports {SiloPort} and {ClientPort} can use the znodes through grains, "
-        + "and can end this process. These ports belong to the application, and PeerTls does not protect them. Call "
-        + "UseTls on the silo, or use a firewall")]
+        + "and can end this process. These ports belong to the application. Neither PeerTls nor the ensemble's key "
+        + "protects them. Call UseTls on the silo, or use a firewall")]
     private static partial void OwnPorts(ILogger logger, int siloPort, int clientPort);
 }

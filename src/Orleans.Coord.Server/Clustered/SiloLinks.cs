@@ -35,7 +35,7 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
     private Task _watch = Task.CompletedTask;
 
     private SiloLinks(
-        CoordSettings settings, PeerCertificates? tls, DataDirectory directory, PeerMemory memory, Beginning beginning,
+        CoordSettings settings, PeerSecurity security, DataDirectory directory, PeerMemory memory, Beginning beginning,
         ILoggerFactory loggers)
     {
         _settings = settings;
@@ -50,7 +50,8 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
                 LastIndex = () => directory.Log.LastIndex.Value,
                 Founders = beginning.Founders,
                 IsFirstRun = beginning.IsFirstRun,
-                Tls = tls,
+                Tls = security.Tls,
+                Key = security.Key,
                 Listen = new IPEndPoint(IPAddress.Parse(settings.SiloAddress), settings.LinkPort),
                 Peers = new Dictionary<ReplicaId, DnsEndPoint>(),
                 Introduced = Introduced,
@@ -72,17 +73,17 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
 
     /// <summary>Starts to listen. <see cref="Follow"/> connects to the other silos.</summary>
     /// <param name="settings">Checked settings.</param>
-    /// <param name="tls">TLS between the members; null for none.</param>
+    /// <param name="security">How the members authenticate each other.</param>
     /// <param name="replica">The replica, which receives the messages.</param>
     /// <param name="memory">What this member remembers about the others' data.</param>
     /// <param name="beginning">How this member's data began.</param>
     /// <param name="loggers">For the links.</param>
     /// <exception cref="StartupException">The port is not available.</exception>
     public static SiloLinks Listen(
-        CoordSettings settings, PeerCertificates? tls, ReplicaHost replica, PeerMemory memory, Beginning beginning,
+        CoordSettings settings, PeerSecurity security, ReplicaHost replica, PeerMemory memory, Beginning beginning,
         ILoggerFactory loggers)
     {
-        var links = new SiloLinks(settings, tls, replica.Directory, memory, beginning, loggers);
+        var links = new SiloLinks(settings, security, replica.Directory, memory, beginning, loggers);
         try
         {
             links._sockets.Start(replica.Pump);

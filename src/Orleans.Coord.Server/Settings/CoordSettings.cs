@@ -93,13 +93,11 @@ internal sealed class CoordSettings
 
     [Setting(
         "The file with the key that members use to authenticate each other. It must be the same on all members. "
-        + "`./coord key new FILE` creates one. Not needed with `PeerTls`",
-        Host = Hosts.Standalone)]
+        + "`./coord key new FILE` creates one. Not needed with `PeerTls`")]
     public string EnsembleKeyFile { get; set; } = "";
 
     [Setting(
-        "The key itself, instead of a file. Set it in the environment (`Coord__EnsembleKey`), never on a command line",
-        Host = Hosts.Standalone)]
+        "The key itself, instead of a file. Set it in the environment (`Coord__EnsembleKey`), never on a command line")]
     public string EnsembleKey { get; set; } = "";
 
     [Setting(

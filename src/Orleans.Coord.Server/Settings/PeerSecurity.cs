@@ -23,7 +23,26 @@ internal sealed record PeerSecurity(PeerCertificates? Tls, EnsembleKey? Key, str
     /// <param name="own">Where this member listens for the others.</param>
     /// <exception cref="StartupException">A key or certificate cannot be used, or the port would be open to
     /// all.</exception>
-    public static PeerSecurity OfMembers(CoordSettings settings, DnsEndPoint own)
+    public static PeerSecurity OfMembers(CoordSettings settings, DnsEndPoint own) =>
+        Of(settings, $"the port {own.Port} for the other members", own.Host);
+
+    /// <summary>The settings for a silo of an Orleans cluster.</summary>
+    /// <param name="settings">Checked settings.</param>
+    /// <param name="ports">The ports that these settings protect, in words.</param>
+    /// <exception cref="StartupException">A key or certificate cannot be used, or the ports would be open to
+    /// all.</exception>
+    public static PeerSecurity OfSilos(CoordSettings settings, string ports) =>
+        Of(settings, ports, settings.SiloAddress);
+
+    /// <summary>Whether the settings have a key or a certificate.</summary>
+    public static bool IsChosen(CoordSettings settings) =>
+        settings.EnsembleKey.Length + settings.EnsembleKeyFile.Length + settings.PeerTls.CertificateFile.Length > 0;
+
+    /// <summary>Whether a host name or address means this machine only.</summary>
+    public static bool IsLoopback(string host) =>
+        host == "localhost" || (IPAddress.TryParse(host, out IPAddress? address) && IPAddress.IsLoopback(address));
+
+    private static PeerSecurity Of(CoordSettings settings, string ports, string address)
     {
         PeerCertificates? tls = PeerTlsFiles.Open(settings.PeerTls);
         EnsembleKey? key = LoadKey(settings);
@@ -33,48 +52,29 @@ internal sealed record PeerSecurity(PeerCertificates? Tls, EnsembleKey? Key, str
                 "Coord:PeerTls and an ensemble key are both set, but only one is allowed. To use TLS, remove the key.");
         }
 
-        string? warning = tls is null && key is null
-            ? WarnOrRefuse(
-                settings, IsLoopback(own.Host), $"the port {own.Port} for the other members", own.Host,
-                "Create a key with ./coord key new FILE, copy it to all members and set Coord:EnsembleKeyFile; or set "
-                + "Coord:PeerTls.")
-            : null;
-        return new PeerSecurity(tls, key, warning ?? LooseFile(settings));
+        return new PeerSecurity(
+            tls, key, tls is null && key is null ? WarnOrRefuse(settings, ports, address) : LooseFile(settings));
     }
 
-    /// <summary>The settings for a silo of an Orleans cluster.</summary>
-    /// <param name="settings">Checked settings.</param>
-    /// <param name="ports">The ports that these settings protect, in words.</param>
-    /// <exception cref="StartupException">A certificate cannot be used, or the ports would be open to all.</exception>
-    public static PeerSecurity OfSilos(CoordSettings settings, string ports)
+    private static string WarnOrRefuse(CoordSettings settings, string what, string address)
     {
-        PeerCertificates? tls = PeerTlsFiles.Open(settings.PeerTls);
-        return new PeerSecurity(tls, null, tls is not null ? null : WarnOrRefuse(
-            settings, IsLoopback(settings.SiloAddress), ports, settings.SiloAddress,
-            "Set Coord:PeerTls, on all silos."));
-    }
-
-    /// <summary>Whether a host name or address means this machine only.</summary>
-    public static bool IsLoopback(string host) =>
-        host == "localhost" || (IPAddress.TryParse(host, out IPAddress? address) && IPAddress.IsLoopback(address));
-
-    private static string WarnOrRefuse(
-        CoordSettings settings, bool loopback, string what, string address, string remedy)
-    {
+        const string Remedy = "Create a key with ./coord key new FILE, copy it to all members and set "
+            + "Coord:EnsembleKeyFile; or set Coord:PeerTls.";
+        bool loopback = IsLoopback(address);
         if (!loopback && !settings.TrustNetwork)
         {
             throw new StartupException(
                 $"Without a key or TLS, anybody who can reach {address} can pose as a member, and read and change all "
-                + $"data. So {what} must not be open there. {remedy} If nobody else can reach this network, you can "
+                + $"data. So {what} must not be open there. {Remedy} If nobody else can reach this network, you can "
                 + "set Coord:TrustNetwork=true instead.");
         }
 
         const string Harm = "can pose as a member, and read and change all data";
         return loopback
             ? $"There is no authentication on {what}. Any program on this machine {Harm}. Other machines cannot "
-                + $"connect. {remedy}"
+                + $"connect. {Remedy}"
             : $"There is no authentication on {what}, because Coord:TrustNetwork is set. Anybody who can reach "
-                + $"{address} {Harm}. {remedy}";
+                + $"{address} {Harm}. {Remedy}";
     }
 
     private static EnsembleKey? LoadKey(CoordSettings settings)

@@ -16,28 +16,31 @@ namespace Orleans.Coord.Tcp;
 /// recorded traffic. TLS prevents that; this does not.
 /// </para>
 /// </summary>
-internal static class KeyExchange
+public static class KeyExchange
 {
     /// <summary>Bytes of a nonce, and of a proof.</summary>
-    public const int NonceBytes = 32;
+    internal const int NonceBytes = 32;
 
     /// <summary>Bytes of the dialling side's opening: magic, version, length, nonce.</summary>
-    public const int OpeningBytes = PrefixBytes + NonceBytes;
+    internal const int OpeningBytes = PrefixBytes + NonceBytes;
 
     /// <summary>Bytes of the answer: the same, and a proof.</summary>
-    public const int AnswerBytes = OpeningBytes + NonceBytes;
+    internal const int AnswerBytes = OpeningBytes + NonceBytes;
 
     /// <summary>How an opening begins. A greeting without a key begins differently.</summary>
-    public const uint Magic = 0x4F43504B; // OCPK
+    internal const uint Magic = 0x4F43504B; // OCPK
 
     private const int PrefixBytes = 8;
     private const ushort Version = 1;
 
     /// <summary>The dialling side.</summary>
-    /// <exception cref="PeerRefusedException">The other side has another key.</exception>
-    /// <exception cref="InvalidDataException">The other side is not a member.</exception>
+    /// <returns>The stream for the rest of the connection. It owns <paramref name="inner"/>.</returns>
+    /// <exception cref="InvalidDataException">The other side is not a member, or has another key.</exception>
+    /// <exception cref="IOException">The connection has ended.</exception>
     public static async Task<Stream> DialAsync(Stream inner, EnsembleKey key, CancellationToken cancellationToken)
     {
+        ArgumentNullException.ThrowIfNull(inner);
+        ArgumentNullException.ThrowIfNull(key);
         byte[] opening = new byte[OpeningBytes];
         WritePrefix(opening);
         RandomNumberGenerator.Fill(opening.AsSpan(PrefixBytes));
@@ -48,13 +51,20 @@ internal static class KeyExchange
         byte[] nonces = [.. opening.AsSpan(PrefixBytes), .. answer.AsSpan(PrefixBytes, NonceBytes)];
         return CryptographicOperations.FixedTimeEquals(answer.AsSpan(OpeningBytes), Proof(key, nonces))
             ? new SealedStream(inner, key.Derive(nonces, "to accept"), key.Derive(nonces, "to dial"))
-            : throw new PeerRefusedException("its ensemble key is not the same as this member's");
+            : throw new InvalidDataException("its ensemble key is not the same as this member's");
     }
 
     /// <summary>The accepting side.</summary>
+    /// <returns>
+    /// The stream for the rest of the connection. It owns <paramref name="inner"/>. Its first read throws
+    /// <see cref="InvalidDataException"/> if the other side has another key.
+    /// </returns>
     /// <exception cref="InvalidDataException">The other side is not a member, or has no key.</exception>
+    /// <exception cref="IOException">The connection has ended.</exception>
     public static async Task<Stream> AcceptAsync(Stream inner, EnsembleKey key, CancellationToken cancellationToken)
     {
+        ArgumentNullException.ThrowIfNull(inner);
+        ArgumentNullException.ThrowIfNull(key);
         byte[] opening = new byte[OpeningBytes];
         await ReadAsync(inner, opening, cancellationToken);
         byte[] answer = new byte[AnswerBytes];

@@ -106,6 +106,9 @@ internal sealed class SealedStream(Stream inner, byte[] readKey, byte[] writeKey
     public override void Flush() => inner.Flush();
 
     /// <inheritdoc/>
+    public override Task FlushAsync(CancellationToken cancellationToken) => inner.FlushAsync(cancellationToken);
+
+    /// <inheritdoc/>
     public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
     /// <inheritdoc/>

@@ -1,0 +1,40 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using Orleans.Coord.SiloHost.Clustered;
+using Orleans.Coord.Tcp;
+
+namespace Orleans.Coord.SiloHost.Tests;
+
+/// <summary>The Orleans host opens only ports that are protected, and warns about the others.</summary>
+public sealed class OrleansHostTests
+{
+    private const string Network = "192.0.2.7";
+
+    [Theory]
+    [InlineData("127.0.0.1", false, null, "127.0.0.1")]
+    [InlineData(Network, false, "Only Orleans clients on this machine can connect", "127.0.0.1")]
+    [InlineData(Network, true, "no authentication on the port for Orleans clients", Network)]
+    public async Task A_key_does_not_open_the_port_for_Orleans_clients_to_a_network(
+        string address, bool isTrusted, string? warning, string listening)
+    {
+        string key = EnsembleKey.NewText();
+        await using OrleansHost host =
+            Create(new() { Voters = "1", SiloAddress = address, TrustNetwork = isTrusted, EnsembleKey = key });
+
+        Assert.Equal(listening, host.GrainClientAddress.ToString());
+        Assert.Equal(warning is null, host.Warning is null);
+        Assert.Contains(warning ?? "", host.Warning ?? "", StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Only_a_silo_that_others_may_join_warns_that_it_has_no_key()
+    {
+        await using OrleansHost alone = Create(new());
+        await using OrleansHost grouped = Create(new() { Voters = "1" });
+
+        Assert.Null(alone.Warning);
+        Assert.Contains("./coord key new", grouped.Warning, StringComparison.Ordinal);
+    }
+
+    private static OrleansHost Create(CoordSettings settings) =>
+        new(settings, NullLoggerFactory.Instance, CancellationToken.None);
+}

@@ -98,14 +98,16 @@ public sealed class LogTests : IDisposable
         Assert.StartsWith("70 more lines like this one", _log.Lines[66].Text, StringComparison.Ordinal);
     }
 
-    [Fact]
-    public void Faults_that_a_client_can_repeat_do_not_fill_the_disk()
+    [Theory]
+    [InlineData(100071)]
+    [InlineData(0)]
+    public void Faults_that_a_client_can_repeat_do_not_fill_the_disk(int id)
     {
         ILogger logger = new CalmLoggers(_log, _time).CreateLogger("Orleans.Coord.Tcp");
         for (int i = 0; i < 1000; i++)
         {
             var fault = new TimeoutException($"call {i % 2}");
-            logger.Log(LogLevel.Error, new EventId(100071), $"no answer from {i / 10}", fault, (state, _) => state);
+            logger.Log(LogLevel.Error, new EventId(id), $"no answer from {i / 10}", fault, (state, _) => state);
         }
 
         Assert.Equal(30, _log.Lines.Count);

@@ -110,9 +110,7 @@ internal sealed partial class CalmLoggers(ILoggerFactory inner, TimeProvider tim
                 return;
             }
 
-            bool mayRepeat = logLevel is LogLevel.Information or LogLevel.Warning or LogLevel.Error
-                && eventId.Id != 0;
-            if (!mayRepeat)
+            if (logLevel is not (LogLevel.Information or LogLevel.Warning or LogLevel.Error))
             {
                 inner.Log(logLevel, eventId, state, exception, formatter);
                 return;

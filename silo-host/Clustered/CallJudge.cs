@@ -11,7 +11,7 @@ namespace Orleans.Coord.SiloHost.Clustered;
 /// <summary>
 /// Reads what an Orleans client sends before Orleans does, without recursion. Orleans' decoder trusts its input: nested
 /// objects overflow the stack, references make it decode bytes again, and a few bytes can announce a huge array.
-/// Orleans also believes what a client says about itself, so a client could pose as a silo.
+/// Orleans also believes each header: a client could pose as a silo, and a missing address ends the process.
 /// </summary>
 /// <remarks>The format is that of <c>MessageSerializer</c> and <c>FieldHeaderCodec</c> in Orleans 10.</remarks>
 internal ref struct CallJudge
@@ -29,6 +29,11 @@ internal ref struct CallJudge
     private const uint HasInterfaceType = 1 << 6;
     private const uint HasStaleAddresses = 1 << 7;
     private const uint HasTimeToLive = 1 << 8;
+
+    // The flag for a message that stays in its silo, the direction, the kind of a response, and a count of forwards.
+    private const uint Route = 0xFFFF_0200;
+    private const uint Request = 1 << 16;
+    private const uint OneWay = 3 << 16;
 
     // More than MaxCallContextBytes holds. So a context that is a little too large gets that limit's clearer error.
     private const int MaxContextValues = CoordLimits.MaxCallValues / 20;
@@ -70,29 +75,31 @@ internal ref struct CallJudge
     // How the key of the client inside a silo begins. Only that client may speak for a member.
     private static ReadOnlySpan<byte> HostedClient => "hosted-"u8;
 
-    /// <summary>Says what is wrong with the header of a message; null if Orleans may decode it.</summary>
-    /// <param name="types">The types that it may name.</param>
-    /// <param name="gateways">The silos that it may name.</param>
-    /// <param name="header">The whole header.</param>
-    /// <param name="sender">Who sent the connection's earlier messages, as on the wire. Set by the first one.</param>
-    public static string? FaultOfHeader(
-        CallTypes types, NamedGateways gateways, in ReadOnlySequence<byte> header, ref byte[]? sender)
+    /// <summary>Says what is wrong with a client's greeting; null if Orleans may decode it.</summary>
+    public static string? FaultOfGreeting(CallTypes types, in ReadOnlySequence<byte> greeting)
     {
-        var judge = new CallJudge(types, header, isHeader: true);
-        judge.ReadHeader(gateways, ref sender);
+        var judge = new CallJudge(types, greeting, isHeader: false) { _isGreeting = true };
+        judge.ReadValue();
         return judge.End();
     }
 
-    /// <summary>Says what is wrong with a greeting or the body of a message; null if Orleans may decode it.</summary>
-    public static string? FaultOfBody(CallTypes types, in ReadOnlySequence<byte> body, bool isGreeting)
+    /// <summary>Says what is wrong with the header of a message; null if Orleans may decode it.</summary>
+    public static string? FaultOfHeader(CallTypes types, in ReadOnlySequence<byte> header, ClientClaims claims)
     {
-        var judge = new CallJudge(types, body, isHeader: false) { _isGreeting = isGreeting };
-        if (!body.IsEmpty)
-        {
-            judge.ReadValue();
-        }
-
+        var judge = new CallJudge(types, header, isHeader: true);
+        judge.ReadHeader(claims);
         return judge.End();
+    }
+
+    /// <summary>Says what is wrong with the body that follows a good header; null if Orleans may decode it.</summary>
+    public static string? FaultOfBody(CallTypes types, in ReadOnlySequence<byte> body, ClientClaims claims)
+    {
+        var judge = new CallJudge(types, body, isHeader: false);
+        Type? call = judge.ReadValue();
+
+        // Any other call would create a grain that no limit counts.
+        return judge.End()
+            ?? (types.Fits(call, claims.Target) ? null : "it calls a method that its grain does not have");
     }
 
     // Orleans decodes a skipped field when a reference points to it. With types of their own, such fields can nest.
@@ -101,28 +108,25 @@ internal ref struct CallJudge
 
     private void Require(bool isTrue, string fault) => _fault ??= isTrue ? null : fault;
 
-    private void ReadHeader(NamedGateways gateways, ref byte[]? sender)
+    private void ReadHeader(ClientClaims claims)
     {
         uint flags = (uint)ReadFixed(sizeof(uint));
+        Require((flags & Route) is Request or OneWay, "its message is not a call");
 
         // The message's number, its sender, the type and the key of its target, and the addresses of two silos.
         Skip(sizeof(long));
-        ReadSender(ref sender);
-        bool isForSilo = SkipName("sys.svc."u8);
+        ReadSender(claims);
+        claims.Target = ReadKnownName(_types.Grains, "it calls a kind of grain that is not there");
         SkipName(most: int.MaxValue);
         Require(ReadNumber() == 0, Posing);
-        ReadGateway(isForSilo ? gateways : null);
+        Require(ReadGateway(claims) || claims.Target?.IsAssignableTo(typeof(IGrain)) == true, "its call names no silo");
         Skip((flags & HasTimeToLive) != 0 ? sizeof(int) : 0);
         if ((flags & HasInterfaceType) != 0)
         {
-            SkipName();
+            ReadKnownName(_types.Interfaces, "it names an interface that is not there");
         }
 
-        if ((flags & HasInterfaceVersion) != 0)
-        {
-            ReadNumber();
-        }
-
+        Require((flags & HasInterfaceVersion) == 0, "it names a version of an interface, but none has one");
         Require((flags & HasStaleAddresses) == 0, "its message has a part that only silos send");
         for (long entries = (flags & HasContext) != 0 ? ReadNumber() : 0; entries > 0 && _fault is null; entries--)
         {
@@ -133,30 +137,36 @@ internal ref struct CallJudge
     }
 
     // The silo counts its limits for each sender, so a connection may have only one.
-    private void ReadSender(ref byte[]? sender)
+    private void ReadSender(ClientClaims claims)
     {
-        if (sender is not null)
+        if (claims.Sender is { } known)
         {
-            Require(_reader.IsNext(sender, advancePast: true), "it calls under several names");
+            Require(_reader.IsNext(known, advancePast: true), "it calls under several names");
             return;
         }
 
         SequencePosition start = _reader.Position;
         Require(SkipName("sys.client"u8) && !SkipName(HostedClient), Posing);
-        sender = _reader.Sequence.Slice(start, _reader.Position).ToArray();
+        claims.Sender = _reader.Sequence.Slice(start, _reader.Position).ToArray();
     }
 
-    // Orleans passes a call for a silo on to this address. It ignores the address in a call for a grain.
-    private void ReadGateway(NamedGateways? gateways)
+    // Returns whether the call names a silo.
+    private bool ReadGateway(ClientClaims claims)
     {
-        long end = ReadNumber() is > 0 and long length ? _reader.Consumed + length : 0;
-        if (end == 0)
+        if (claims.Gateway is { } known && _reader.IsNext(known, advancePast: true))
         {
-            return;
+            return true;
         }
 
-        // The address's hash, its IP address, its port and its generation.
-        Skip(sizeof(int));
+        SequencePosition start = _reader.Position;
+        long length = ReadNumber();
+        if (length == 0)
+        {
+            return false;
+        }
+
+        long end = _reader.Consumed + length;
+        int hash = (int)ReadFixed(sizeof(int));
         long bytes = ReadNumber();
         Span<byte> ip = stackalloc byte[bytes == 4 ? 4 : 16];
         Require(bytes == ip.Length && _reader.TryCopyTo(ip), Damaged);
@@ -167,12 +177,24 @@ internal ref struct CallJudge
         Require(ReadFixed(sizeof(int)) == 0, "it names a silo as only silos do");
         Require(port <= IPEndPoint.MaxPort && _reader.Consumed == end, Damaged);
         Require(
-            _fault is not null || gateways is null || gateways.Admit(new IPEndPoint(new IPAddress(ip), (int)port)),
+            _fault is null && claims.Gateways.Admit(new IPEndPoint(new IPAddress(ip), (int)port), hash),
             "clients have named too many other silos (MaxNamedGateways)");
+        claims.Gateway = _fault is null ? _reader.Sequence.Slice(start, _reader.Position).ToArray() : null;
+        return true;
     }
 
-    // Reads one field, with all that it contains.
-    private void ReadValue()
+    // Orleans would keep each new name, and look for a grain of that name in the whole cluster.
+    private Type? ReadKnownName(Dictionary<int, (byte[] Name, Type Interface)> names, string fault)
+    {
+        long length = ReadNumber();
+        bool isKnown = names.TryGetValue((int)ReadFixed(sizeof(int)), out (byte[] Name, Type Interface) known)
+            && length == known.Name.Length && _reader.IsNext(known.Name, advancePast: true);
+        Require(isKnown, fault);
+        return known.Interface;
+    }
+
+    // Reads one field, with all that it contains. Returns the type that it names.
+    private Type? ReadValue()
     {
         Type? outer = null;
         int depth = 0;
@@ -218,6 +240,8 @@ internal ref struct CallJudge
             }
         }
         while (depth > 0 && _fault is null);
+
+        return outer;
     }
 
     private static bool IsTable(Type? type) =>

@@ -4,6 +4,7 @@ using System.Reflection;
 using System.Text;
 using Orleans.Coord.Grains;
 using Orleans.Core.Internal;
+using Orleans.Metadata;
 using Orleans.Serialization.Session;
 using Orleans.Serialization.TypeSystem;
 
@@ -15,11 +16,13 @@ namespace Orleans.Coord.SiloHost.Clustered;
 /// </summary>
 internal sealed class CallTypes
 {
+    private const string Manifest = "IClusterManifestSystemTarget";
+
     // What Orleans' client library calls. Some of these interfaces are internal.
     private static readonly string[] _orleansInterfaces =
     [
         nameof(IManagementGrain), nameof(IGrainManagementExtension), nameof(IAsyncEnumerableGrainExtension),
-        "IClusterManifestSystemTarget", "IGrainCallCancellationExtension", "ICancellationSourcesExtension",
+        Manifest, "IGrainCallCancellationExtension", "ICancellationSourcesExtension",
     ];
 
     private static readonly HashSet<Type> _ofContext =
@@ -33,31 +36,54 @@ internal sealed class CallTypes
     ];
 
     private readonly WellKnownTypeCollection _wellKnown;
-    private readonly HashSet<Type> _batches = [];
+    private readonly Dictionary<Type, Type> _interfaceOfCall = [];
 
     // By the hash that Orleans sends before the name. Orleans would remember a name once for each hash.
     private readonly Dictionary<uint, (byte[] Name, Type Type)> _named = [];
 
     /// <summary>Finds the types, and their names on the wire.</summary>
-    public CallTypes(TypeConverter names, WellKnownTypeCollection wellKnown)
+    public CallTypes(TypeConverter names, WellKnownTypeCollection wellKnown, GrainInterfaceTypeResolver interfaces)
     {
         _wellKnown = wellKnown;
         foreach (Type type in Requests().Concat(_ofContext))
         {
             byte[] name = Encoding.UTF8.GetBytes(names.Format(type));
             _named.Add(BinaryPrimitives.ReadUInt32LittleEndian(XxHash32.Hash(name)), (name, type));
-            if (InterfaceOf(type) == typeof(IZnodeBatchGrain))
+            if (InterfaceOf(type) is { } face)
             {
-                _batches.Add(type);
+                _interfaceOfCall.Add(type, face);
             }
         }
+
+        foreach (Type face in _interfaceOfCall.Values.Distinct())
+        {
+            Add(Interfaces, interfaces.GetGrainInterfaceType(face).Value, face);
+            if (!face.IsAssignableTo(typeof(IGrainExtension)))
+            {
+                Add(Grains, IdSpan.Create(GrainNameOf(face)), face);
+            }
+        }
+
+        static void Add(Dictionary<int, (byte[], Type)> known, IdSpan name, Type face) =>
+            known.Add(name.GetHashCode(), (name.AsSpan().ToArray(), face));
     }
+
+    /// <summary>The names of the grains that a client may call, by their hashes.</summary>
+    public Dictionary<int, (byte[] Name, Type Interface)> Grains { get; } = [];
+
+    /// <summary>The names of the interfaces that a client may call, by their hashes.</summary>
+    public Dictionary<int, (byte[] Name, Type Interface)> Interfaces { get; } = [];
 
     /// <summary>Whether a request context may hold a value of this type. All other allowed types are calls.</summary>
     public static bool IsOfContext(Type type) => _ofContext.Contains(type);
 
     /// <summary>Whether a call takes an array of records, as those of <see cref="IZnodeBatchGrain"/> do.</summary>
-    public bool IsBatch(Type? call) => call is not null && _batches.Contains(call);
+    public bool IsBatch(Type? call) =>
+        call is not null && _interfaceOfCall.GetValueOrDefault(call) == typeof(IZnodeBatchGrain);
+
+    /// <summary>Whether a grain with this interface can serve a call. Each grain serves Orleans' extensions.</summary>
+    public bool Fits(Type? call, Type? grain) => call is not null && _interfaceOfCall.TryGetValue(call, out Type? face)
+        && (face == grain || face.IsAssignableTo(typeof(IGrainExtension)));
 
     /// <summary>Finds an allowed type by its name; null if there is none.</summary>
     public Type? Find(uint hash, ReadOnlySpan<byte> name) =>
@@ -87,6 +113,10 @@ internal sealed class CallTypes
                 : streamed.Select(item => request.MakeGenericType(item)))
             .Concat(ours);
     }
+
+    // Orleans calls the class ZnodeGrain "znode". Each of these grains has the name of its interface.
+    private static string GrainNameOf(Type face) =>
+        face.Name == Manifest ? "sys.svc.manifest" : face.Name[1..^"Grain".Length].ToLowerInvariant();
 
     // A reference to a grain has the name of its interface, which Orleans would parse.
     private static bool TakesGrain(Type request) => request.GetFields().Any(

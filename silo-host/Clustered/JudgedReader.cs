@@ -11,12 +11,12 @@ namespace Orleans.Coord.SiloHost.Clustered;
 internal sealed class JudgedReader(PipeReader inner, CallTypes types, NamedGateways gateways, Action<string> refused)
     : PipeReader
 {
+    private readonly ClientClaims _claims = new(gateways);
     private ReadOnlySequence<byte> _given;
 
     // The bytes at the start of the input that are judged. Orleans decodes a message only when all of it is there.
     private long _judged;
     private bool _hasGreeted;
-    private byte[]? _sender;
 
     public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default) =>
         Judge(await inner.ReadAsync(cancellationToken));
@@ -66,6 +66,7 @@ internal sealed class JudgedReader(PipeReader inner, CallTypes types, NamedGatew
 
     private string? FaultOf(in ReadOnlySequence<byte> message, int header, int body) =>
         header < 0 || body < 0 ? "its message has a negative length"
-        : (_hasGreeted ? CallJudge.FaultOfHeader(types, gateways, message.Slice(0, header), ref _sender) : null)
-            ?? CallJudge.FaultOfBody(types, message.Slice(header, body), isGreeting: !_hasGreeted);
+        : !_hasGreeted ? CallJudge.FaultOfGreeting(types, message.Slice(0, body))
+        : CallJudge.FaultOfHeader(types, message.Slice(0, header), _claims)
+            ?? CallJudge.FaultOfBody(types, message.Slice(header, body), _claims);
 }

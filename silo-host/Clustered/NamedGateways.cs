@@ -3,26 +3,26 @@ using System.Net;
 namespace Orleans.Coord.SiloHost.Clustered;
 
 /// <summary>
-/// The addresses of other silos that clients have asked this silo to pass a call to. A real client does that only if
-/// it has just lost that silo. Orleans keeps some memory for each address, and never frees it.
+/// The addresses of silos that clients' calls have named. A real client names another silo than this one only if it
+/// has just lost that silo. Orleans keeps some memory for each address, and does not free all of it.
 /// </summary>
 /// <param name="own">The address of this silo's port for Orleans clients.</param>
 internal sealed class NamedGateways(IPEndPoint own)
 {
-    private readonly HashSet<IPEndPoint> _named = [];
+    // This silo is there from the start, so that nobody can take its place.
+    private readonly HashSet<(IPEndPoint Address, int Hash)> _named =
+        [WithHash(own), WithHash(new IPEndPoint(IPAddress.Loopback, own.Port))];
 
-    /// <summary>Whether a call may name this address.</summary>
-    public bool Admit(IPEndPoint address)
+    /// <summary>Whether a call may name this address. With another hash, it is another address to Orleans.</summary>
+    public bool Admit(IPEndPoint address, int hash)
     {
-        // Orleans takes any loopback address for its own.
-        if (address.Port == own.Port && (address.Address.Equals(own.Address) || IPAddress.IsLoopback(address.Address)))
-        {
-            return true;
-        }
-
         lock (_named)
         {
-            return _named.Contains(address) || (_named.Count < CoordLimits.MaxNamedGateways && _named.Add(address));
+            return _named.Contains((address, hash))
+                || (_named.Count < CoordLimits.MaxNamedGateways && _named.Add((address, hash)));
         }
     }
+
+    private static (IPEndPoint, int) WithHash(IPEndPoint address) =>
+        (address, SiloAddress.New(address, 0).GetConsistentHashCode());
 }

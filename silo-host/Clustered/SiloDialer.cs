@@ -21,7 +21,8 @@ internal sealed class SiloDialer(IConnectionFactory sockets, IServiceProvider se
             new SiloDialer((IConnectionFactory)own.KeyedImplementationFactory!(provider, key), provider));
     }
 
-    public ValueTask<ConnectionContext> ConnectAsync(EndPoint endpoint, CancellationToken cancellationToken = default) =>
+    public ValueTask<ConnectionContext> ConnectAsync(
+        EndPoint endpoint, CancellationToken cancellationToken = default) =>
         services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot.Members.Values.Any(
             silo => silo.Status != SiloStatus.Dead && silo.SiloAddress.Endpoint.Equals(endpoint))
             ? sockets.ConnectAsync(endpoint, cancellationToken)

@@ -117,9 +117,7 @@ public static partial class CoordLimits
     [Limit(LimitTopic.Clients, "", "The oldest connection of the address with the most connections is closed")]
     public const int MaxOrleansStrangers = 1_000;
 
-    /// <summary>
-    /// Addresses of other silos that Orleans clients have asked a silo to pass a call to, since its start.
-    /// </summary>
+    /// <summary>Addresses of silos that the calls of Orleans clients have named since this silo's start.</summary>
     [Limit(LimitTopic.Clients, "", "A client that names a further one is disconnected")]
     public const int MaxNamedGateways = 1_000;
 

@@ -9,6 +9,8 @@ using Microsoft.Extensions.Hosting;
 using Orleans.Configuration;
 using Orleans.Coord.SiloHost.Clustered;
 using Orleans.Coord.Testing;
+using Orleans.Metadata;
+using Orleans.Serialization.Invocation;
 using Orleans.Serialization.TypeSystem;
 
 namespace Orleans.Coord.Grains.Tests;
@@ -154,13 +156,43 @@ public sealed class CallJudgeTests : IDisposable
     [Fact]
     public void Clients_can_name_only_a_limited_number_of_other_silos()
     {
-        string? FaultAt(int port, string type = "sys.svc.manifest") => FaultOf(CallWith(
-            ("TargetGrain", GrainId.Create(type, "1")), ("TargetSilo", SiloAddress.New(IPAddress.Loopback, port, 0))));
-        Assert.All(Enumerable.Range(2, CoordLimits.MaxNamedGateways), port => Assert.Null(FaultAt(port)));
+        string? FaultAt(int port) => FaultOf(CallWith(("TargetSilo", SiloAddress.New(IPAddress.Loopback, port, 0))));
+        Assert.All(Enumerable.Range(2, CoordLimits.MaxNamedGateways - 1), port => Assert.Null(FaultAt(port)));
         Assert.Contains("MaxNamedGateways", FaultAt(60_000));
 
-        // This silo, one that was named before, and any address in a call for a grain.
-        Assert.All([FaultAt(1), FaultAt(2), FaultAt(60_000, "znode")], Assert.Null);
+        // This silo, and one that was named before.
+        Assert.All([FaultAt(1), FaultAt(2)], Assert.Null);
+    }
+
+    // Orleans would end the process.
+    [Fact]
+    public void A_call_for_a_silo_must_name_that_silo()
+    {
+        object call = Call("IClusterManifestSystemTarget", "GetClusterManifest");
+        (string, object) target = ("TargetGrain", GrainId.Create("sys.svc.manifest", "1"));
+        Assert.Null(FaultOf(EncodeWith(call, [], target)));
+        Assert.Contains("names no silo", FaultOf(EncodeWith(call, [], target, ("TargetSilo", null!))));
+    }
+
+    [Theory]
+    [InlineData("other", "kind of grain")]
+    [InlineData("memorystorage", "kind of grain")]
+    [InlineData("sys.client", "kind of grain")]
+    [InlineData("sys.svc.clustering", "kind of grain")]
+    [InlineData("znode", "does not have")]
+    public void A_call_must_fit_a_grain_that_is_there_for_clients(string grain, string fault) =>
+        Assert.Contains(fault, FaultOf(CallWith(("TargetGrain", GrainId.Create(grain, "1")))));
+
+    [Fact]
+    public void A_header_may_say_only_what_a_real_client_says()
+    {
+        Assert.Null(FaultOf(CallWith(("Direction", Direction("OneWay")))));
+        Assert.Contains("not a call", FaultOf(CallWith(("Direction", Direction("Response")))));
+        Assert.Contains("not a call", FaultOf(CallWith(("ForwardCount", 1))));
+        Assert.Contains("not a call", FaultOf(CallWith(("IsLocalOnly", true))));
+        Assert.Contains("interface", FaultOf(CallWith(("InterfaceType", GrainInterfaceType.Create("other")))));
+        Assert.Contains("version", FaultOf(CallWith(("InterfaceVersion", (ushort)1))));
+        Assert.NotNull(FaultOf(Frame(Header(null), [])));
     }
 
     [Fact]
@@ -252,19 +284,28 @@ public sealed class CallJudgeTests : IDisposable
     private static Type Internal(string name) =>
         typeof(ClusterOptions).Assembly.GetType($"Orleans.Runtime.{name}", throwOnError: true)!;
 
+    private static object Direction(string name) => Enum.Parse(Internal("Message+Directions"), name);
+
     private static byte[] Small(int number) => BitConverter.GetBytes((number << 3) | 4)[..3];
 
     private static byte[] Frame(byte[] header, byte[] body) =>
         [.. BitConverter.GetBytes(header.Length), .. BitConverter.GetBytes(body.Length), .. header, .. body];
 
-    // Only the sender's type has a name. The context has one entry, with an empty key.
-    private static byte[] Header(byte[]? context)
+    private static byte[] Name(string text)
     {
-        byte[] names = [.. Small(10), .. new byte[4], .. "sys.client"u8, 1, 1, 1, 1, 1];
-        return context is null ? [.. new byte[12], .. names] : [0x10, .. new byte[11], .. names, 3, 3, .. context];
+        IdSpan name = IdSpan.Create(text);
+        return [.. Small(text.Length), .. BitConverter.GetBytes(name.GetHashCode()), .. name.AsSpan()];
     }
 
-    private static byte[] WithContext(byte[] value) => Frame(Header(value), []);
+    // A request without keys and silos. The context has one entry, with an empty key.
+    private static byte[] Header(byte[]? context, string grain = "znodebatch")
+    {
+        byte[] rest = [0, 1, 0, .. new byte[8], .. Name("sys.client"), 1, .. Name(grain), 1, 1, 1];
+        return context is null ? [0, .. rest] : [0x10, .. rest, 3, 3, .. context];
+    }
+
+    private static string GrainOf(object call) =>
+        ((IInvokable)call).GetInterfaceType().Name[1..^"Grain".Length].ToLowerInvariant();
 
     private static IEnumerable<object> Calls(Assembly assembly, string face) => assembly.GetTypes()
         .Where(type => type.Name.StartsWith($"Invokable_{face}", StringComparison.Ordinal) && !type.IsGenericType)
@@ -272,7 +313,7 @@ public sealed class CallJudgeTests : IDisposable
 
     private static object Call(string face, string method) => new[] { typeof(IZnodeGrain), typeof(IManagementGrain) }
         .SelectMany(type => Calls(type.Assembly, face))
-        .First(call => ((Serialization.Invocation.IInvokable)call).GetMethodName() == method);
+        .First(call => ((IInvokable)call).GetMethodName() == method);
 
     private static object Batch(ZnodeWrite[] writes)
     {
@@ -281,8 +322,13 @@ public sealed class CallJudgeTests : IDisposable
         return call;
     }
 
-    private byte[] WithCall(byte[] fields, string method = "WriteAsync") =>
-        Frame(Header(null), [.. Start(Call("IZnode", method).GetType()), .. fields, End]);
+    private byte[] WithContext(byte[] value) => Frame(Header(value), [.. Start(Batch([]).GetType()), End]);
+
+    private byte[] WithCall(byte[] fields, string method = "WriteAsync")
+    {
+        object call = Call("IZnode", method);
+        return Frame(Header(null, GrainOf(call)), [.. Start(call.GetType()), .. fields, End]);
+    }
 
     private byte[] Start(Type type)
     {
@@ -311,12 +357,13 @@ public sealed class CallJudgeTests : IDisposable
     {
         object message = Activator.CreateInstance(Internal("Message"))!;
         void Set(string property, object value) => message.GetType().GetProperty(property)!.SetValue(message, value);
+        Set("Direction", Direction("Request"));
         Set("BodyObject", call);
         Set("SendingGrain", GrainId.Create("sys.client", "1"));
-        Set("TargetGrain", GrainId.Create("znode", "/a"));
+        Set("TargetGrain", GrainId.Create(GrainOf(call), "/a"));
         Set("TargetSilo", SiloAddress.New(IPAddress.IPv6Loopback, 65_535, 0));
-        Set("InterfaceType", GrainInterfaceType.Create("face"));
-        Set("InterfaceVersion", (ushort)300);
+        Set("InterfaceType", _client.Services.GetRequiredService<GrainInterfaceTypeResolver>()
+            .GetGrainInterfaceType(((IInvokable)call).GetInterfaceType()));
         Set("TimeToLive", TimeSpan.FromDays(1));
         Set("RequestContextData", context.Index().ToDictionary(static one => $"{one.Index}", static one => one.Item));
         Array.ForEach(changes, change => Set(change.Property, change.Value));

@@ -38,7 +38,7 @@ Func<Task<Tally>>[] all =
 [
     attacks.Arguments, attacks.Batches, attacks.Flood, attacks.LargeWrites, attacks.LargeLists, attacks.Subtrees,
     attacks.LargeReads, attacks.Keys, attacks.Watches, attacks.Sessions, attacks.Replicas, attacks.Credentials,
-    attacks.Management, deaf.NotReading, deaf.NotReadingSmall,
+    attacks.Management, deaf.NotReading, deaf.NotReadingSmall, new Forger(host.Services, time).Forgeries,
 ];
 if (args.Contains(nameof(Neighbour.WellBehaved)))
 {

@@ -920,7 +920,7 @@ def test_nested_arrays():
 
 
 def test_false_silos():
-    """one silo: an Orleans client cannot pose as a silo, or make the silo connect to a false one"""
+    """one silo: an Orleans client cannot pose as a silo, name a false one, or leave out the silo that it calls"""
     port = servers.free_port()
     with servers.Server("coord", [f"Coord:GrainClientPort={port}"]) as server, \
             socket.create_server((zkwire.HOST, 0)) as trap:
@@ -933,8 +933,11 @@ def test_false_silos():
                 more = client.recv(1 << 16)
                 assert more, server.log_tail()
                 answers += more
-        with orleanswire.sent(port, orleanswire.greeting(b"hosted-127.0.0.1:1@2")):
-            suite.eventually(lambda: "it poses as a silo" in server.log_tail(), "the reason in the log")
+        for lie, reason in ((orleanswire.greeting(b"hosted-127.0.0.1:1@2"), "it poses as a silo"),
+                            (orleanswire.greeting() + orleanswire.call_of_silo(None), "its call names no silo")):
+            with orleanswire.sent(port, lie):
+                suite.eventually(lambda: reason in server.log_tail() or not server.running, "the reason in the log")
+            assert server.running, server.log_tail()[-500:]
         zkwire.Client(server.port).close()
 
 
@@ -994,7 +997,7 @@ def call_grains(cluster, *names):
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     assert done.returncode == 0, done.stdout[-3000:]
     count = done.stdout.count(" ms in ")
-    assert count >= (len(names) or 15), done.stdout
+    assert count >= (len(names) or 16), done.stdout
     return f"{count} attacks"
 
 

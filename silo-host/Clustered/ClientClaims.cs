@@ -1,0 +1,17 @@
+namespace Orleans.Coord.SiloHost.Clustered;
+
+/// <summary>What <see cref="CallJudge"/> remembers from the headers of one client's connection.</summary>
+/// <param name="gateways">The silos that all clients together may name.</param>
+internal sealed class ClientClaims(NamedGateways gateways)
+{
+    public NamedGateways Gateways { get; } = gateways;
+
+    /// <summary>The client's own name, as on the wire; null before its first message.</summary>
+    public byte[]? Sender { get; set; }
+
+    /// <summary>The address of a silo that was admitted last, as on the wire.</summary>
+    public byte[]? Gateway { get; set; }
+
+    /// <summary>The interface of the grain that the last header names.</summary>
+    public Type? Target { get; set; }
+}

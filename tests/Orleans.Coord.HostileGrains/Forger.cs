@@ -30,6 +30,13 @@ internal sealed class Forger(IServiceProvider services, TimeSpan time)
         "IClusterManifestSystemTarget", "IGrainCallCancellationExtension", "ICancellationSourcesExtension",
     ];
 
+    // Orleans or our grains read these keys of a request context.
+    private static readonly string[] _contextKeys =
+    [
+        "#CCR", "Ping", "PlacementHintKey", "traceparent", "tracestate", CallerCredentials.ContextKey,
+        CallerCredentials.SecretKey,
+    ];
+
     private readonly Random _random = new(13);
     private readonly object _encoder = services.GetRequiredService(Internal("Messaging.MessageSerializer"));
 
@@ -44,7 +51,7 @@ internal sealed class Forger(IServiceProvider services, TimeSpan time)
                 || _orleansInterfaces.Contains(call.GetInterfaceName().Split('.')[^1])),
     ];
 
-    /// <summary>Calls with odd keys, flags and deadlines. A connection's last call has a wrong part.</summary>
+    /// <summary>Calls with odd keys, flags and contexts. A connection's last call has a wrong part.</summary>
     public async Task<Tally> Forgeries()
     {
         var tally = new Tally();
@@ -129,6 +136,8 @@ internal sealed class Forger(IServiceProvider services, TimeSpan time)
         Set(message, "InterfaceType",
             services.GetRequiredService<GrainInterfaceTypeResolver>().GetGrainInterfaceType(face));
         Set(message, "TimeToLive", Any<TimeSpan?>(null, TimeSpan.FromMilliseconds(_random.Next(-1, 20))));
+        Set(message, "RequestContextData", _contextKeys.Where(_ => _random.Next(8) == 0).ToDictionary(
+            static name => name, _ => Any<object?>(null, true, 1, key, Guid.NewGuid(), silo, new CallerCredential[1])));
         foreach (string flag in (string[])["IsSystemMessage", "IsReadOnly", "IsAlwaysInterleave", "IsKeepAlive"])
         {
             Set(message, flag, _random.Next(2) == 0);

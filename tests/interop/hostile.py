@@ -818,7 +818,8 @@ def run_in_database(report, match, extra):
 
         def forged_messages(group):
             """an Orleans client poses as a member, and sends nonsense to the replicas' grains"""
-            return call_grains(database.setting().partition("=")[2], "Replicas", "Arguments", "Batches", "Keys")
+            return call_grains(database.setting().partition("=")[2], "Replicas", "Arguments", "Batches", "Keys",
+                               "Forgeries")
 
         def late_member(group):
             """a new silo catches up on data that the busy leader must read from the database"""

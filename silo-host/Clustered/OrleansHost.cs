@@ -102,7 +102,7 @@ internal sealed class OrleansHost : ISiloHost
         : _settings.TrustNetwork
             ? "There is no authentication on the port for Orleans clients, because Coord:TrustNetwork is set. The "
                 + "ensemble's key protects only the ports for other silos. Set Coord:PeerTls instead of both."
-            : "Only Orleans clients on this machine can connect, because the ensemble's key does not protect their "
+            : "Orleans clients can connect only at 127.0.0.1, because the ensemble's key does not protect their "
                 + "port. To admit others, set Coord:PeerTls instead of the key. ZooKeeper clients are not affected.";
 
     public IPeerTransport? OpenLinks(ReplicaHost replica, PeerMemory memory, Beginning beginning)

@@ -11,7 +11,7 @@ public sealed class OrleansHostTests
 
     [Theory]
     [InlineData("127.0.0.1", false, null, "127.0.0.1")]
-    [InlineData(Network, false, "Only Orleans clients on this machine can connect", "127.0.0.1")]
+    [InlineData(Network, false, "Orleans clients can connect only at 127.0.0.1", "127.0.0.1")]
     [InlineData(Network, true, "no authentication on the port for Orleans clients", Network)]
     public async Task A_key_does_not_open_the_port_for_Orleans_clients_to_a_network(
         string address, bool isTrusted, string? warning, string listening)

@@ -77,7 +77,9 @@ internal sealed class OrleansHost : ISiloHost
             : "one silo, Orleans host")
         + (_settings.IsInGrainStorage ? ", replicas in grain storage" : "");
 
-    public string? Warning => IsAlone && IsOnLoopback ? null : _security.Warning ?? WarningAboutClients;
+    public string? Warning => IsAlone && IsOnLoopback ? null
+        : WarningAboutClients is { } clients ? $"{clients} {_security.Warning}".TrimEnd()
+        : _security.Warning;
 
     public bool AddsMembers => true;
 
@@ -101,7 +103,8 @@ internal sealed class OrleansHost : ISiloHost
     private string? WarningAboutClients => !HasKeyOnNetwork ? null
         : _settings.TrustNetwork
             ? "There is no authentication on the port for Orleans clients, because Coord:TrustNetwork is set. The "
-                + "ensemble's key protects only the ports for other silos. Set Coord:PeerTls instead of both."
+                + "ensemble's key protects only the ports for other silos. To protect all ports, set Coord:PeerTls, "
+                + "and remove the key."
             : "Orleans clients can connect only at 127.0.0.1, because the ensemble's key does not protect their "
                 + "port. To admit others, set Coord:PeerTls instead of the key. ZooKeeper clients are not affected.";
 

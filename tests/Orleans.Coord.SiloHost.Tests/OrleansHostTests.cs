@@ -26,6 +26,31 @@ public sealed class OrleansHostTests
     }
 
     [Fact]
+    public async Task A_readable_key_file_does_not_hide_the_warning_about_an_open_port()
+    {
+        if (OperatingSystem.IsWindows())
+        {
+            return;
+        }
+
+        string file = Path.GetTempFileName();
+        try
+        {
+            await File.WriteAllTextAsync(file, EnsembleKey.NewText());
+            File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.OtherRead);
+            await using OrleansHost host =
+                Create(new() { Voters = "1", SiloAddress = Network, TrustNetwork = true, EnsembleKeyFile = file });
+
+            Assert.Contains("no authentication", host.Warning, StringComparison.Ordinal);
+            Assert.Contains("chmod 600", host.Warning, StringComparison.Ordinal);
+        }
+        finally
+        {
+            File.Delete(file);
+        }
+    }
+
+    [Fact]
     public async Task Only_a_silo_that_others_may_join_warns_that_it_has_no_key()
     {
         await using OrleansHost alone = Create(new());

@@ -30,7 +30,8 @@ internal ref struct CallJudge
     private const uint HasStaleAddresses = 1 << 7;
     private const uint HasTimeToLive = 1 << 8;
 
-    // The flag for a message that stays in its silo, the direction, the kind of a response, and a count of forwards.
+    // These bits say how a message travels. A client sets only the direction. The others mark a response, a forwarded
+    // message, or one that must stay in its silo.
     private const uint Route = 0xFFFF_0200;
     private const uint Request = 1 << 16;
     private const uint OneWay = 3 << 16;
@@ -72,7 +73,7 @@ internal ref struct CallJudge
         _isHeader = isHeader;
     }
 
-    // How the key of the client inside a silo begins. Only that client may speak for a member.
+    // Each silo has a client inside, whose key begins like this. Only such a client may speak for a member.
     private static ReadOnlySpan<byte> HostedClient => "hosted-"u8;
 
     /// <summary>Says what is wrong with a client's greeting; null if Orleans may decode it.</summary>
@@ -364,7 +365,7 @@ internal ref struct CallJudge
     {
         long length = ReadNumber();
 
-        // The client's key lies deeper in its greeting than the cluster's name. Answers go to whoever shows that key.
+        // A client that greets with a silo's key would get that silo's answers. Depth 1 has the cluster's name.
         Require(!_isGreeting || depth < 2 || !_reader.IsNext(HostedClient), Posing);
         if (length != 2 * sizeof(long))
         {

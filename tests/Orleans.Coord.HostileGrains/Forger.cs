@@ -40,7 +40,7 @@ internal sealed class Forger(IServiceProvider services, TimeSpan time)
     private readonly Random _random = new(13);
     private readonly object _encoder = services.GetRequiredService(Internal("Messaging.MessageSerializer"));
 
-    // Orleans generates a class for each method. These calls have no arguments, but only nulls and zeros.
+    // Orleans generates a class for each method. All arguments of these calls are null or zero.
     private readonly IInvokable[] _calls =
     [
         .. new[] { typeof(IZnodeGrain), typeof(IGrain), typeof(IManagementGrain) }

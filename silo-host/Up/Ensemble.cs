@@ -84,8 +84,7 @@ internal sealed class Ensemble
         string data = Path.GetFullPath(settings.DataDirectory);
         string host = Hosts.Choose(settings);
         Console.WriteLine($"coord: {count} silos of one ensemble, {host} host; data in {data}/1 to {data}/{count}");
-        string[] all = host == Hosts.Standalone ? [.. options, .. KeyOptions(settings, data)] : options;
-        var ensemble = new Ensemble(host, count, settings, data, all, given);
+        var ensemble = new Ensemble(host, count, settings, data, [.. options, .. KeyOptions(settings, data)], given);
         return await ensemble.RunAsync(cancelled);
     }
 

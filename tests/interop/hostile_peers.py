@@ -271,14 +271,14 @@ def test_wrong_key(group):
     group.serve()
 
 
-def test_nodes_make_a_key():
-    """./coord up --nodes 3 with the standalone host creates a key that only its owner can read, and uses it"""
+def test_nodes_make_a_key(host="orleans"):
+    """./coord up --nodes 3 creates a key that only its owner can read, and uses it"""
     with tempfile.TemporaryDirectory(prefix="interop-") as folder:
         data, log = Path(folder) / "data", Path(folder) / "log"
         port = servers.free_port()
         with open(log, "wb") as output:
             process = subprocess.Popen(
-                ["./coord", "up", "--nodes", "3", "--host", "standalone", "--port", str(port), "--data", str(data)],
+                ["./coord", "up", "--nodes", "3", "--host", host, "--port", str(port), "--data", str(data)],
                 cwd=servers.REPOSITORY, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
         try:
             suite.eventually(lambda: "\nready " in log.read_text(), "three silos", servers.START_DEADLINE)
@@ -287,6 +287,12 @@ def test_nodes_make_a_key():
         finally:
             process.terminate()
             process.wait(servers.STOP_DEADLINE)
+
+
+@suite.long_only
+def test_standalone_nodes_make_a_key():
+    """./coord up --nodes 3 creates a key on the standalone host too"""
+    test_nodes_make_a_key("standalone")
 
 
 def test_forged_messages():
@@ -644,7 +650,7 @@ def main():
             report.add("SKIP", test.__doc__, "our own ensemble")
         print(suite.summary(0, 0, len(tests)))
         sys.exit(0)
-    sharing = [test for test in tests if inspect.signature(test).parameters]
+    sharing = [test for test in tests if "group" in inspect.signature(test).parameters]
     suite.run_with(_three_members(), report, options.match, sharing)
     suite.run_tests(report, options.match, [test for test in tests if test not in sharing])
     sys.exit(report.finish())

@@ -9,18 +9,13 @@ namespace Orleans.Coord.SiloHost.Clustered;
 /// and stop the process for garbage collections. Clients may still list the silos and count the grains.
 /// </summary>
 /// <param name="refusals">Counts the refused calls.</param>
-internal sealed class ManagementGuard(GrainRefusals refusals) : IIncomingGrainCallFilter
+internal sealed class ManagementGuard(GrainRefusals refusals) : IIncomingGrainCallFilter, IActivationWorkingSetObserver
 {
     private static readonly IdSpan _usualKey = GrainIdKeyExtensions.CreateIntegerKey(0);
 
     public Task Invoke(IIncomingGrainCallContext context)
     {
-        if (context.TargetContext.GrainInstance is IManagementGrain && context.TargetId.Key != _usualKey)
-        {
-            // Each key is a grain of its own, and no limit counts these.
-            context.TargetContext.Deactivate(new(DeactivationReasonCode.ApplicationRequested, "Its key is not 0."));
-        }
-
+        EndIfUnusual(context.TargetContext);
         if (!IsManagement(context) || context.SourceId is not { } caller || !caller.IsClient())
         {
             return context.Invoke();
@@ -32,6 +27,18 @@ internal sealed class ManagementGuard(GrainRefusals refusals) : IIncomingGrainCa
             $"A silo of Orleans.Coord does not let clients call {context.MethodName}. Use `coord sessions`, or the "
             + "admin port."));
         return Task.CompletedTask;
+    }
+
+    /// <summary>Finds the grains whose calls expired before they reached this filter.</summary>
+    public void OnIdle(IActivationWorkingSetMember member) => EndIfUnusual(member as IGrainContext);
+
+    // Each key is a grain of its own, and no limit counts these.
+    private static void EndIfUnusual(IGrainContext? grain)
+    {
+        if (grain?.GrainInstance is IManagementGrain && grain.GrainId.Key != _usualKey)
+        {
+            grain.Deactivate(new(DeactivationReasonCode.ApplicationRequested, "Its key is not 0."));
+        }
     }
 
     // GetRuntimeStatistics is refused too, because its caller chooses how many silos it calls, and at which addresses.

@@ -275,6 +275,7 @@ internal sealed class OrleansHost : ISiloHost
         ILogger logger = _loggers.CreateLogger("Orleans.Coord.Silo");
         int most = DescriptorLimits.MaxOthers(_settings.UsableConnections);
         var ports = new OrleansPorts(most, _replicas, logger) { IsAlone = IsAlone };
+        var management = new ManagementGuard(_replicas.Refusals);
         builder.UseOrleans(silo => silo
             .Configure<ClusterOptions>(options =>
             {
@@ -302,7 +303,8 @@ internal sealed class OrleansHost : ISiloHost
             .UseCoordMembershipTimings(homes)
             .AddCoordGrains(_replicas, homes)
             // This filter comes after CallGuard, because CallGuard must see refused calls too.
-            .AddIncomingGrainCallFilter(new ManagementGuard(_replicas.Refusals)));
+            .AddIncomingGrainCallFilter(management)
+            .Services.AddSingleton<IActivationWorkingSetObserver>(management));
         builder.UseOrleans(UseClustering);
         builder.UseOrleans(UseTls);
         if (_security.Key is { } key)

@@ -99,7 +99,10 @@ internal sealed class ClientShares(CallMemory calls, GrainRefusals refusals)
     /// Whether a caller is a client in another process. Orleans writes no answers to the others: grains, and the silo's
     /// own client.
     /// </summary>
-    public static bool IsRemote(GrainId caller) => caller.IsClient() && !caller.Key.AsSpan().StartsWith("hosted-"u8);
+    public static bool IsRemote(GrainId caller) => caller.IsClient() && !IsHosted(caller);
+
+    /// <summary>Whether a caller is the client that a silo has inside.</summary>
+    public static bool IsHosted(GrainId caller) => caller.Key.AsSpan().StartsWith("hosted-"u8);
 
     private async Task WriteAsync(IIncomingGrainCallContext call, int bytes, int requestBytes)
     {

@@ -33,6 +33,7 @@ public static class CoordSiloBuilderExtensions
             services.GetRequiredService<IClusterMembershipService>(), homes));
         silo.Services.AddSingleton<CallerSessions>();
         silo.AddIncomingGrainCallFilter<CallGuard>();
+        silo.Services.AddSingleton<IActivationWorkingSetObserver, UncalledGrains>();
         silo.Services.Configure<TypeManifestOptions>(static options => options.FieldCodecs.UnionWith(
             [typeof(AnswerCodec<ZnodeValue>), typeof(AnswerCodec<ZnodeNames>), typeof(AnswerCodec<ZnodeReadings>)]));
         var connections = new SiloConnections();

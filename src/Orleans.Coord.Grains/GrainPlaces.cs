@@ -60,7 +60,8 @@ internal sealed class GrainPlaces(int limit)
 /// <param name="places">The places for its kind; null if it must not stay anyway.</param>
 internal sealed class GrainPlace(GrainPlaces? places) : IDisposable
 {
-    private bool _isDecided;
+    /// <summary>Whether a call has asked for the place, or the grain has ended.</summary>
+    public bool IsDecided { get; private set; }
 
     /// <summary>The client that has it; null if none has.</summary>
     public int? Client { get; private set; }
@@ -68,9 +69,9 @@ internal sealed class GrainPlace(GrainPlaces? places) : IDisposable
     /// <summary>Returns whether the grain may stay. The first call decides.</summary>
     public bool TryTake(int client)
     {
-        if (!_isDecided)
+        if (!IsDecided)
         {
-            _isDecided = true;
+            IsDecided = true;
             Client = places?.TryEnter(client) == true ? client : null;
         }
 
@@ -84,7 +85,7 @@ internal sealed class GrainPlace(GrainPlaces? places) : IDisposable
             places?.Leave(client);
         }
 
-        (_isDecided, Client) = (true, null);
+        (IsDecided, Client) = (true, null);
     }
 }
 

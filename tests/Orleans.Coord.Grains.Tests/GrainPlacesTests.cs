@@ -1,3 +1,4 @@
+using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Orleans.Coord.Grains.Tests;
@@ -62,6 +63,23 @@ public sealed class GrainPlacesTests(TestGrid grid) : IClassFixture<TestGrid>
         }
 
         Assert.InRange(grid.Silo(1).GetRequiredService<LocalReplicas>().Znodes.Taken, 500, int.MaxValue);
+    }
+
+    // Orleans drops a call that has expired, even if it has just activated a grain for it.
+    [Fact]
+    public async Task A_grain_that_no_call_reaches_does_not_stay()
+    {
+        IGrainFactory grains = grid.Silo(1).GetRequiredService<IGrainFactory>();
+        Type catalog = typeof(ISiloBuilder).Assembly.GetType("Orleans.Runtime.Catalog", throwOnError: true)!;
+        MethodInfo activate = catalog.GetMethod("GetOrCreateActivation")!;
+        object?[] arguments = new object?[activate.GetParameters().Length];
+        arguments[0] = grains.GetGrain<ISessionGrain>(Guid.NewGuid()).GetGrainId();
+        var session = (IGrainContext)activate.Invoke(grid.Silo(1).GetRequiredService(catalog), arguments)!;
+        await session.Deactivated.Soon();
+        var reason = (DeactivationReason)session.GetType()
+            .GetProperty(nameof(DeactivationReason), BindingFlags.Instance | BindingFlags.NonPublic)!
+            .GetValue(session)!;
+        Assert.Equal("No call has reached it.", reason.Description);
     }
 
     [Fact]

@@ -55,8 +55,7 @@ internal sealed class Forger(IServiceProvider services, TimeSpan time)
     public async Task<Tally> Forgeries()
     {
         var tally = new Tally();
-        Uri gateway = (await services.GetRequiredService<IGatewayListProvider>().GetGateways())[0];
-        var silo = SiloAddress.New(IPAddress.Parse(gateway.Host), gateway.Port, 0);
+        SiloAddress silo = await FindSiloAsync();
 
         // The silo refuses calls that take a grain, so those come only last.
         IInvokable[] taken = [.. _calls.Where(static call => !Array.Exists(
@@ -74,6 +73,48 @@ internal sealed class Forger(IServiceProvider services, TimeSpan time)
             await tally.CountAsync(() => SendAsync(silo.Endpoint, [.. bytes]));
         }
 
+        return tally;
+    }
+
+    /// <summary>Calls that expire on their way, for grains that must not stay. Needs a silo of its own.</summary>
+    public async Task<Tally> ExpiredCalls()
+    {
+        var tally = new Tally();
+        SiloAddress silo = await FindSiloAsync();
+        IManagementGrain counter = services.GetRequiredService<IGrainFactory>().GetGrain<IManagementGrain>(0);
+        int before = await counter.GetTotalActivationCount();
+        IInvokable[] calls =
+        [
+            .. _calls.Where(static call =>
+                call.GetMethodName() is nameof(IZnodeGrain.ExistsAsync) or nameof(IManagementGrain.GetHosts)),
+        ];
+        for (int connection = 0; connection < 100; connection++)
+        {
+            var client = GrainId.Create("sys.client", $"{_random.NextInt64()}");
+            var bytes = new List<byte>(Greeting(client));
+            for (int count = 0; count < CallsOfConnection; count++)
+            {
+                IInvokable call = Any(calls);
+                object message = NewMessage(call, client, silo);
+                // A znode with such a long path has no place, so its grain ends after each call.
+                string key = call.GetInterfaceType() == typeof(IZnodeGrain)
+                    ? $"/{_random.Next()}".PadRight(1100, 'k')
+                    : $"{_random.Next():X}";
+                Set(message, "TargetGrain", GrainId.Create(GrainOf(call), key));
+                Set(message, "TimeToLive", TimeSpan.FromMilliseconds(_random.Next(1, 20)));
+                bytes.AddRange(Encode(message));
+            }
+
+            await tally.CountAsync(() => SendAsync(silo.Endpoint, [.. bytes]));
+        }
+
+        await tally.CountAsync(async () =>
+        {
+            for (int tries = 0; await counter.GetTotalActivationCount() - before is > 0 and int left; tries++)
+            {
+                await (tries < 90 ? Task.Delay(1000) : throw new InvalidOperationException($"{left} grains stay."));
+            }
+        });
         return tally;
     }
 
@@ -107,6 +148,20 @@ internal sealed class Forger(IServiceProvider services, TimeSpan time)
 
     private T Any<T>(params T[] choices) => choices[_random.Next(choices.Length)];
 
+    private async Task<SiloAddress> FindSiloAsync()
+    {
+        Uri gateway = (await services.GetRequiredService<IGatewayListProvider>().GetGateways())[0];
+        return SiloAddress.New(IPAddress.Parse(gateway.Host), gateway.Port, 0);
+    }
+
+    private string GrainOf(IInvokable call)
+    {
+        Type face = call.GetInterfaceType();
+        return face.IsAssignableTo(typeof(IGrainExtension)) ? Any(_grains)
+            : face.IsAssignableTo(typeof(IGrain)) ? face.Name[1..^"Grain".Length].ToLowerInvariant()
+            : _grains[^1];
+    }
+
     private byte[] Greeting(GrainId client)
     {
         Type type = Internal("Messaging.ConnectionPreamble");
@@ -120,10 +175,6 @@ internal sealed class Forger(IServiceProvider services, TimeSpan time)
 
     private object NewMessage(IInvokable call, GrainId client, SiloAddress silo)
     {
-        Type face = call.GetInterfaceType();
-        string grain = face.IsAssignableTo(typeof(IGrainExtension)) ? Any(_grains)
-            : face.IsAssignableTo(typeof(IGrain)) ? face.Name[1..^"Grain".Length].ToLowerInvariant()
-            : _grains[^1];
         string key =
             Any("", "0", "1", "+", "1+@", "/", $"/{_random.Next()}", $"{_random.Next():X}", $"{Guid.NewGuid():N}");
         object message = Activator.CreateInstance(Internal("Message"))!;
@@ -131,10 +182,10 @@ internal sealed class Forger(IServiceProvider services, TimeSpan time)
         Set(message, "Id", Activator.CreateInstance(Internal("CorrelationId"), Any(1L, _random.NextInt64())));
         Set(message, "Direction", Any("Request", "OneWay"));
         Set(message, "SendingGrain", client);
-        Set(message, "TargetGrain", new GrainId(GrainType.Create(grain), IdSpan.Create(key)));
+        Set(message, "TargetGrain", new GrainId(GrainType.Create(GrainOf(call)), IdSpan.Create(key)));
         Set(message, "TargetSilo", silo);
         Set(message, "InterfaceType",
-            services.GetRequiredService<GrainInterfaceTypeResolver>().GetGrainInterfaceType(face));
+            services.GetRequiredService<GrainInterfaceTypeResolver>().GetGrainInterfaceType(call.GetInterfaceType()));
         Set(message, "TimeToLive", Any<TimeSpan?>(null, TimeSpan.FromMilliseconds(_random.Next(-1, 20))));
         Set(message, "RequestContextData", _contextKeys.Where(_ => _random.Next(8) == 0).ToDictionary(
             static name => name, _ => Any<object?>(null, true, 1, key, Guid.NewGuid(), silo, new CallerCredential[1])));

@@ -44,6 +44,10 @@ if (args.Contains(nameof(Neighbour.WellBehaved)))
 {
     all = [new Neighbour(grains, time).WellBehaved];
 }
+else if (args.Contains(nameof(Forger.ExpiredCalls)))
+{
+    all = [new Forger(host.Services, time).ExpiredCalls];
+}
 else if (args[^1].StartsWith("Leaked", StringComparison.Ordinal))
 {
     // Each of these needs a fresh silo.

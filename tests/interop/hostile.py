@@ -1060,6 +1060,15 @@ def orleans_leaks():
     return "; ".join(notes)
 
 
+def orleans_calls_that_expire():
+    """an Orleans client's calls expire while their grains start: no such grain stays"""
+    group = Group("one silo", servers.silos(1), long=True)
+    with group.running():
+        call_grains(group.members[0].folder / "cluster", "ExpiredCalls")
+        group.check_alive()
+        return group.neighbour.take_worst()
+
+
 def memory_after_a_burst():
     """a silo that is quiet after a burst gives its memory back"""
     group = Group("one silo", servers.silos(1), long=True)
@@ -1273,7 +1282,8 @@ def main():
         suite.run_tests(report, options.match, [through_orleans, orleans_clients_that_do_not_read, orleans_floods,
                                                 large_writes_on_one_silo, large_writes, large_writes_on_silos,
                                                 without_orleans, few_descriptors_in_groups, leaving_with_many_watches,
-                                                removed_directory_in_groups, memory_after_a_burst, orleans_leaks])
+                                                removed_directory_in_groups, memory_after_a_burst, orleans_leaks,
+                                                orleans_calls_that_expire])
     suite.run_tests(report, options.match, suite.tests_of(sys.modules[__name__], options.long))
     sys.exit(report.finish())
 

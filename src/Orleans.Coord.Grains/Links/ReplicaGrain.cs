@@ -25,7 +25,7 @@ internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas
 
     /// <summary>Only silos speak for members. Their calls come from the client that each silo has inside.</summary>
     public Task Invoke(IIncomingGrainCallContext context) =>
-        context.MethodName != nameof(ReceiveAsync) || context.SourceId?.Key.AsSpan().StartsWith("hosted-"u8) == true
+        context.MethodName != nameof(ReceiveAsync) || ClientShares.IsHosted(context.SourceId ?? default)
             ? context.Invoke()
             : throw new ReplicaRefusedException(
                 "Only silos may send messages to a replica. Clients use IZnodeGrain or ISessionGrain.");

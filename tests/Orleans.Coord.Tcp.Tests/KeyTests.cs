@@ -40,6 +40,7 @@ public sealed class KeyTests
             () => impostor.Log.Has(212, "its ensemble key is not the same as this member's"), "the impostor finds out");
         await Eventually.TrueAsync(
             () => honest.Log.Has(212, "its ensemble key is not the same as this member's"), "the honest one too");
+        await Eventually.TrueAsync(() => honest.Log.Has(221, "another ensemble key"), "the accepting side says why");
         await Eventually.TrueAsync(() => honest.Counters.ConnectionsMalformed >= 1, "it is counted");
         Assert.Equal(0, honest.Registry.Calls + impostor.Registry.Calls);
         Assert.False(honest.Transport.IsLinkedTo(new ReplicaId(2)));

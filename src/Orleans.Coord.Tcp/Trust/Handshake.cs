@@ -85,13 +85,28 @@ internal sealed class Handshake(
             stream = await KeyExchange.AcceptAsync(stream, key, cancellationToken);
         }
 
-        Hello hello = await Hello.ReadAsync(stream, cancellationToken);
+        Hello hello = await ReadGreetingAsync(stream, cancellationToken);
         Verdict verdict = JudgeGreeting(hello);
         ushort version = hello.Version == Hello.OlderVersion ? Hello.OlderVersion : Hello.CurrentVersion;
         await stream.WriteAsync(Greeting(version, verdict, hello.From).Encode(), cancellationToken);
         return verdict == Verdict.Welcome
             ? (stream, hello)
             : throw new PeerRefusedException(Describe(verdict, hello));
+    }
+
+    // The dialling side checks this member's proof first. With another key, it hangs up and sends no greeting.
+    private static async Task<Hello> ReadGreetingAsync(Stream stream, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await Hello.ReadAsync(stream, cancellationToken);
+        }
+        catch (IOException e) when (stream is SealedStream)
+        {
+            throw new InvalidDataException(
+                "it hung up after this member had proved its key. It probably has another ensemble key: give all "
+                + "members the same key", e);
+        }
     }
 
     // Checked before TLS or a greeting is read, because neither can tell what else the other side speaks.

@@ -32,6 +32,26 @@ public sealed partial class GrainRefusals
         Log(reason);
     }
 
+    /// <summary>Counts and logs a session that was disconnected for its unread replies.</summary>
+    internal void AddUnread(long limit)
+    {
+        Add();
+        if (IsNews(nameof(Evicted), int.MaxValue))
+        {
+            Evicted(Logger, limit);
+        }
+    }
+
+    /// <summary>Counts and logs a session that was disconnected for its unanswered requests.</summary>
+    internal void AddUnanswered(long limit)
+    {
+        Add();
+        if (IsNews(nameof(TooManyRequests), int.MaxValue))
+        {
+            TooManyRequests(Logger, limit);
+        }
+    }
+
     /// <summary>Logs one that the replica counts itself.</summary>
     internal void Log(string reason)
     {
@@ -64,6 +84,18 @@ public sealed partial class GrainRefusals
             return _logged.Count < mostLines && _logged.Add(reason);
         }
     }
+
+    [LoggerMessage(
+        417, LogLevel.Warning,
+        "Disconnected a session over Orleans. It left replies unread, and all such sessions together left more than "
+        + "{Limit} bytes. Check whether a client hangs, or raise Coord:MaxUnsentBytes")]
+    private static partial void Evicted(ILogger logger, long limit);
+
+    [LoggerMessage(
+        418, LogLevel.Warning,
+        "Disconnected a session over Orleans. The unanswered requests of all such sessions take more than {Limit} "
+        + "bytes. Check whether a client sends without waiting, or raise Coord:MaxUnsentBytes")]
+    private static partial void TooManyRequests(ILogger logger, long limit);
 
     [LoggerMessage(
         421, LogLevel.Warning,

@@ -1,7 +1,7 @@
 using System.Net;
-using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Coord.Replication;
+using Orleans.Coord.Server.Figures;
 using Orleans.Coord.Server.Silo;
 using Orleans.Coord.Server.Standalone;
 using Orleans.Coord.Tree;
@@ -115,7 +115,7 @@ public sealed class CoordServer : IAsyncDisposable
                 "A member of an ensemble uses the system's clock. Do not set TimeProvider, or start a single server.");
         }
 
-        ILoggerFactory loggers = options.LoggerFactory ?? NullLoggerFactory.Instance;
+        var loggers = new CalmLoggers(options.LoggerFactory ?? NullLoggerFactory.Instance, TimeProvider.System);
         return RunningSilo.Open(
             settings, new StandaloneHost(settings, loggers), loggers, StorageOf(options.DataDirectory, disk),
             new SiloEnvironment { IsEmbedded = true, Time = options.TimeProvider });

@@ -26,6 +26,26 @@ public sealed class GrainRefusalsTests : ILogger
         Assert.Equal(422, _lines[^1].Event);
     }
 
+    [Fact]
+    public void Many_disconnected_sessions_take_few_lines_and_refusals_do_not_hide_them()
+    {
+        var refusals = new GrainRefusals { Logger = this };
+        for (int i = 0; i < 1_000; i++)
+        {
+            refusals.Add($"number {i}");
+        }
+
+        for (int i = 0; i < 1_000; i++)
+        {
+            refusals.AddUnread(2);
+            refusals.AddUnanswered(1);
+        }
+
+        Assert.Equal(3_000, refusals.Count);
+        Assert.InRange(_lines.Count(static line => line.Event == 417), 1, 20);
+        Assert.InRange(_lines.Count(static line => line.Event == 418), 1, 20);
+    }
+
     [Theory]
     [InlineData(ClosingKind.Ordinary, 0, 0)]
     [InlineData(ClosingKind.Limit, 421, 1)]

@@ -1,5 +1,7 @@
 using System.Net;
 using System.Net.NetworkInformation;
+using System.Net.Sockets;
+using System.Security.Cryptography;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
@@ -48,6 +50,51 @@ public sealed class OwnSiloTests : IDisposable
         await cluster.KillSiloAsync(cluster.Silos[0]);
         await client.CreateAsync("/a/b");
         Assert.NotNull(await client.ExistsAsync("/a/b", ReadMode.Linearizable));
+    }
+
+    [Fact]
+    public async Task A_silo_with_another_key_stays_outside_of_the_group()
+    {
+        var log = new TestLog();
+        string key = NewKey();
+        await using InProcessTestCluster cluster = await StartAsync(3, options =>
+        {
+            options.Voters.Add(1);
+            options.Voters.Add(2);
+            options.Voters.Add(3);
+            options.Settings["EnsembleKey"] = options.ReplicaId == 3 ? NewKey() : key;
+        }, log);
+        List<Task<IPEndPoint?>> serving =
+            [.. cluster.Silos.Select(static silo => silo.ServiceProvider.GetRequiredService<CoordSilo>().Serving)];
+        IPEndPoint port = (await await Task.WhenAny(serving).WaitAsync(Eventually.Patience))!;
+        await using CoordClient client = await PatientClient.ConnectAsync(port.ToString());
+        await client.CreateAsync("/a");
+        await Eventually.TrueAsync(() => log.Has(221, "another ensemble key"), "a member refuses the other key");
+        Assert.False(log.Has(210, "member 3") || log.Has(213, "Member 3"));
+        Assert.Contains(serving, static silo => !silo.IsCompleted);
+
+        static string NewKey() => Convert.ToBase64String(RandomNumberGenerator.GetBytes(32));
+    }
+
+    [Fact]
+    public async Task A_stranger_cannot_fill_the_log_of_an_application()
+    {
+        TestLog siloLog = new(), serverLog = new();
+        await using InProcessTestCluster cluster = await StartAsync(1, static _ => { }, siloLog);
+        IPEndPoint silo = (await cluster.Silos[0].ServiceProvider.GetRequiredService<CoordSilo>().Serving)!;
+        await using CoordServer server =
+            await CoordServer.StartAsync(new CoordServerOptions { LoggerFactory = serverLog });
+        await Task.WhenAll(PesterAsync(silo, siloLog), PesterAsync(server.EndPoint, serverLog));
+
+        static Task PesterAsync(IPEndPoint port, TestLog log) => Eventually.TrueAsync(
+            async () =>
+            {
+                using var stranger = new TcpClient();
+                await stranger.ConnectAsync(port);
+                await stranger.GetStream().WriteAsync(new byte[] { 0xFF, 0xFF, 0xFF, 0xFF });
+                return log.Has(420, "event 111");
+            },
+            "the log leaves out repeated lines");
     }
 
     [Fact]
@@ -137,7 +184,8 @@ public sealed class OwnSiloTests : IDisposable
             host.Services.GetRequiredKeyedService<IConnectionListenerFactory>(key)));
     }
 
-    private static async Task<InProcessTestCluster> StartAsync(short silos, Action<CoordSiloOptions> configure)
+    private static async Task<InProcessTestCluster> StartAsync(
+        short silos, Action<CoordSiloOptions> configure, TestLog? log = null)
     {
         var builder = new InProcessTestClusterBuilder(silos);
         int next = 0;
@@ -147,6 +195,11 @@ public sealed class OwnSiloTests : IDisposable
             options.ClientPort = 0;
             configure(options);
         }));
+        if (log is not null)
+        {
+            builder.ConfigureSilo((_, silo) => silo.Services.AddSingleton<ILoggerFactory>(log));
+        }
+
         InProcessTestCluster cluster = builder.Build();
         await cluster.DeployAsync();
         return cluster;

@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using Microsoft.Extensions.Logging;
 using Orleans.Concurrency;
 using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Jute;
@@ -16,28 +15,26 @@ namespace Orleans.Coord.Grains.Sessions;
 [PreferLocalPlacement]
 [GrainDirectory(EchoDirectory.Name)]
 [CollectionAgeLimit(Minutes = 2)]
-internal sealed partial class SessionGrain : IGrainBase, ISessionGrain, ICountedGrain, IDisposable
+internal sealed class SessionGrain : IGrainBase, ISessionGrain, ICountedGrain, IDisposable
 {
     // Shows the reader that the stream is alive. Orleans drops a stream that nobody has read for half a minute.
     private static readonly TimeSpan _keepAlive = TimeSpan.FromSeconds(10);
 
     private readonly LocalReplicas _replicas;
-    private readonly ILoggerFactory _loggers;
     private readonly OutputLog _output;
     private readonly ReplicaConnection _connection;
     private Guid? _secret;
     private long _taken;
     private long _streams;
 
-    public SessionGrain(IGrainContext context, LocalReplicas replicas, ILoggerFactory loggers)
+    public SessionGrain(IGrainContext context, LocalReplicas replicas)
     {
         GrainContext = context;
-        (_replicas, _loggers) = (replicas, loggers);
+        _replicas = replicas;
         Place = new GrainPlace(replicas.Sessions);
         _output = new OutputLog(replicas.Unread, () =>
         {
-            replicas.Refusals.Add();
-            Evicted(Logger, replicas.MaxUnreadBytes);
+            replicas.Refusals.AddUnread(replicas.MaxUnreadBytes);
             _connection!.Abort();
         });
         _connection = new ReplicaConnection(replicas.Own, _output, replicas.Refusals, replicas.Unanswered);
@@ -46,8 +43,6 @@ internal sealed partial class SessionGrain : IGrainBase, ISessionGrain, ICounted
     public IGrainContext GrainContext { get; }
 
     public GrainPlace Place { get; }
-
-    private ILogger Logger => _loggers.CreateLogger("Orleans.Coord.Silo");
 
     public Task SendAsync(long number, long received, byte[] frames)
     {
@@ -86,8 +81,7 @@ internal sealed partial class SessionGrain : IGrainBase, ISessionGrain, ICounted
         // A client need not wait for room, and there may be thousands of clients.
         while (_replicas.Unanswered.TryEvict(out ReplicaConnection? hoarder))
         {
-            _replicas.Refusals.Add();
-            TooManyRequests(Logger, _replicas.MaxUnreadBytes / 2);
+            _replicas.Refusals.AddUnanswered(_replicas.MaxUnreadBytes / 2);
             hoarder.Abort();
         }
 
@@ -182,16 +176,4 @@ internal sealed partial class SessionGrain : IGrainBase, ISessionGrain, ICounted
         _connection.Connect(request);
         return frames.AsMemory(FrameDecoder.PrefixBytes + length);
     }
-
-    [LoggerMessage(
-        417, LogLevel.Warning,
-        "Disconnected a session over Orleans. It left replies unread, and all such sessions together left more than "
-        + "{Limit} bytes. Check whether a client hangs, or raise Coord:MaxUnsentBytes")]
-    private static partial void Evicted(ILogger logger, long limit);
-
-    [LoggerMessage(
-        418, LogLevel.Warning,
-        "Disconnected a session over Orleans. The unanswered requests of all such sessions take more than {Limit} "
-        + "bytes. Check whether a client sends without waiting, or raise Coord:MaxUnsentBytes")]
-    private static partial void TooManyRequests(ILogger logger, long limit);
 }

@@ -24,7 +24,7 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
     private readonly CoordSettings _settings;
     private readonly string? _dataDirectory;
     private readonly bool _hasGateway;
-    private readonly ILoggerFactory _loggers;
+    private readonly CalmLoggers _loggers;
     private readonly ILogger _logger;
     private readonly CancellationTokenSource _stop = new();
     private readonly TaskCompletionSource<Exception> _failure =
@@ -42,7 +42,7 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
     public EmbeddedSilo(IServiceProvider services, CoordSettings settings, string? dataDirectory, bool hasGateway)
     {
         (_services, _settings, _dataDirectory, _hasGateway) = (services, settings, dataDirectory, hasGateway);
-        _loggers = services.GetRequiredService<ILoggerFactory>();
+        _loggers = new CalmLoggers(services.GetRequiredService<ILoggerFactory>(), TimeProvider.System);
         _logger = _loggers.CreateLogger("Orleans.Coord.Silo");
         _security = settings.IsGrouped
             ? PeerSecurity.OfSilos(settings, "the port for the other replicas")

@@ -14,7 +14,7 @@ namespace Orleans.Coord.Server.Clustered;
 /// Links this silo's replica to those of the other silos over sockets of their own. Orleans' membership says which
 /// silos exist and where their replicas listen. The log says who is a member of the group. A restarted replica tells
 /// the others its address when it greets them, sooner than the membership does. A replica that neither the membership
-/// nor the log names is a guest.
+/// nor the log names is a guest, unless it is a first voter of a new group.
 /// </summary>
 internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
 {
@@ -27,10 +27,10 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
     private readonly Lock _gate = new();
     private readonly Dictionary<ReplicaId, DnsEndPoint> _addresses = [];
     private readonly Dictionary<ReplicaId, DnsEndPoint> _announced = [];
-    private IEnumerable<ReplicaId> _members = [];
+    private IEnumerable<ReplicaId> _members;
 
     // Never changed, only replaced: the sockets read it while they hold a lock of their own.
-    private volatile HashSet<ReplicaId> _known = [];
+    private volatile HashSet<ReplicaId> _known;
     private IReadOnlySet<ReplicaId> _refused = new HashSet<ReplicaId>();
     private Task _watch = Task.CompletedTask;
 
@@ -40,6 +40,9 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
     {
         _settings = settings;
         _logger = loggers.CreateLogger("Orleans.Coord.Links");
+        // The first voters are the members until the log names some. As guests, they would lose their links, and so
+        // their leader, as soon as the membership names them.
+        _members = _known = [.. beginning.Founders];
         _sockets = new TcpPeerTransport(
             new PeerTransportOptions
             {

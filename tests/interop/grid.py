@@ -51,6 +51,9 @@ def test_voters(cluster):
     cluster.leader()
     cluster.wait(lambda: sorted(cluster.states().values())
                  == ["participant follower", "participant follower", "participant leader"], "three voters in the list")
+    # A guest loses its links when it becomes a member. A follower then has no leader, and turns clients away.
+    guests = [line for silo in cluster.silos.values() for line in silo.log.read_text().splitlines() if "[218]" in line]
+    assert not guests, f"a first voter was taken for a guest: {guests}"
 
 
 def test_join(cluster):

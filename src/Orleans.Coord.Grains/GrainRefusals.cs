@@ -36,6 +36,7 @@ public sealed partial class GrainRefusals
     internal void AddUnread(long limit)
     {
         Add();
+        // A flood of refusals must not hide this line, or the one in AddUnanswered.
         if (IsNews(nameof(Evicted), int.MaxValue))
         {
             Evicted(Logger, limit);

@@ -40,8 +40,8 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
     {
         _settings = settings;
         _logger = loggers.CreateLogger("Orleans.Coord.Links");
-        // The first voters are the members until the log names some. As guests, they would lose their links, and so
-        // their leader, as soon as the membership names them.
+        // The first voters count as members until the log lists the members. They must not be guests, because a guest
+        // loses its links when Orleans' membership names it. A follower would then lose its leader.
         _members = _known = [.. beginning.Founders];
         _sockets = new TcpPeerTransport(
             new PeerTransportOptions

@@ -104,8 +104,8 @@ internal sealed class Handshake(
         catch (IOException e) when (stream is SealedStream)
         {
             throw new InvalidDataException(
-                "it hung up after this member had proved its key. It probably has another ensemble key: give all "
-                + "members the same key", e);
+                "it hung up before its greeting, probably because it has another ensemble key. Give all members the "
+                + "same key", e);
         }
     }
 

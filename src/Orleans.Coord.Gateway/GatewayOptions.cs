@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 
 namespace Orleans.Coord.Gateway;
 
@@ -7,6 +8,12 @@ public sealed record GatewayOptions
 {
     /// <summary>Where clients connect. Port 0 takes a free one; see <see cref="GatewayServer.EndPoint"/>.</summary>
     public IPEndPoint EndPoint { get; init; } = new(IPAddress.Any, 2181);
+
+    /// <summary>
+    /// Makes the stream of an accepted socket. The stream must own the socket. A host that polls sockets itself sets
+    /// this.
+    /// </summary>
+    public Func<Socket, NetworkStream> OpenStream { get; init; } = static socket => new(socket, ownsSocket: true);
 
     /// <summary>Also listens on ::1, with the same port. It is not an error if that address is not available.</summary>
     public bool AlsoOnIPv6Loopback { get; init; }

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 
 namespace Orleans.Coord.Tcp;
 
@@ -34,6 +35,12 @@ public sealed record PeerTransportOptions
 
     /// <summary>Where the other members connect. Port 0 takes a free one.</summary>
     public required IPEndPoint Listen { get; init; }
+
+    /// <summary>
+    /// Makes the stream of an accepted socket. The stream must own the socket. A host that polls sockets itself sets
+    /// this.
+    /// </summary>
+    public Func<Socket, NetworkStream> OpenStream { get; init; } = static socket => new(socket, ownsSocket: true);
 
     /// <summary>
     /// The other members' addresses at the start, until <see cref="TcpPeerTransport.SetPeers"/> gives others. Each

@@ -6,6 +6,10 @@ namespace Orleans.Coord.Wal;
 internal sealed class BackgroundThreads(AppendQueue queue, AutoResetEvent backgroundWork)
 {
     private const int SpaceCheckMs = 1000;
+    private const int BorrowedBatches = 4;
+
+    // Held by the thread that uses the log's writer.
+    private readonly object _writer = new();
     private Thread? _log;
     private Thread? _background;
     private volatile bool _stopping;
@@ -26,6 +30,35 @@ internal sealed class BackgroundThreads(AppendQueue queue, AutoResetEvent backgr
         _background?.Join();
     }
 
+    /// <inheritdoc cref="DataDirectory.TryBorrowWriter"/>
+    internal bool TryBorrowWriter()
+    {
+        if (!Monitor.TryEnter(_writer))
+        {
+            return false;
+        }
+
+        if (queue.TryMute())
+        {
+            return true;
+        }
+
+        Monitor.Exit(_writer);
+        return false;
+    }
+
+    /// <inheritdoc cref="DataDirectory.ReturnWriter"/>
+    internal void ReturnWriter(DataDirectory directory, bool writeFirst)
+    {
+        for (int batches = 0; writeFirst && batches < BorrowedBatches; batches++)
+        {
+            writeFirst = directory.RunWriterOnce() == WriterStep.Wrote;
+        }
+
+        queue.Unmute();
+        Monitor.Exit(_writer);
+    }
+
     private void RunLog(DataDirectory directory)
     {
         long nextCheck = 0;
@@ -37,7 +70,13 @@ internal sealed class BackgroundThreads(AppendQueue queue, AutoResetEvent backgr
                 nextCheck = Environment.TickCount64 + SpaceCheckMs;
             }
 
-            switch (directory.RunWriterOnce())
+            WriterStep step;
+            lock (_writer)
+            {
+                step = directory.RunWriterOnce();
+            }
+
+            switch (step)
             {
                 case WriterStep.Wrote:
                     continue;

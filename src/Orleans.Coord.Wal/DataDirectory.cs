@@ -140,6 +140,19 @@ public sealed class DataDirectory : IDisposable
     }
 
     /// <summary>
+    /// Lets the calling thread write the next appends itself, which saves a switch between threads. If this returns
+    /// true, nothing is written until the same thread calls <see cref="ReturnWriter"/>.
+    /// </summary>
+    /// <returns>False if the log is busy, or another thread has borrowed its writer.</returns>
+    public bool TryBorrowWriter() => _threads is not null && _threads.TryBorrowWriter();
+
+    /// <summary>Ends <see cref="TryBorrowWriter"/>. The log's own thread writes whatever is left.</summary>
+    /// <param name="writeFirst">
+    /// Whether the caller first writes a few batches. It then waits for the disk, and delivers the completions.
+    /// </param>
+    public void ReturnWriter(bool writeFirst) => _threads!.ReturnWriter(this, writeFirst);
+
+    /// <summary>
     /// For a directory without its own threads: does one step of the writer and one of the background work. Returns
     /// false if there was nothing to do. Completions are delivered from here.
     /// </summary>

@@ -25,7 +25,7 @@ public sealed class OutputChannelTests : IDisposable
         _far.Connect(listener.LocalEndPoint!);
         _near = listener.Accept();
         _near.SendBufferSize = 8 * 1024;
-        _channel = new OutputChannel(_owner, new SocketWire(_near), _pools, _gate, _shared, Pause);
+        _channel = new OutputChannel(_owner, new SocketWire(new(_near)), _pools, _gate, _shared, Pause);
     }
 
     public void Dispose()

@@ -59,10 +59,9 @@ public sealed class TlsTests : IDisposable
     public async Task Few_handshakes_compute_at_once_and_a_silent_client_holds_up_nobody()
     {
         using var turns = new SemaphoreSlim(1);
-        using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         Pipe[] pipes = [new(), new()];
         TransportStream[] streams =
-            [.. pipes.Select(pipe => new TransportStream(pipe.Reader.AsStream(), socket, turns))];
+            [.. pipes.Select(pipe => new TransportStream(pipe.Reader.AsStream(), Stream.Null, turns))];
         byte[] buffer = new byte[1];
         foreach (Pipe pipe in pipes)
         {
@@ -83,9 +82,8 @@ public sealed class TlsTests : IDisposable
     [Fact]
     public async Task A_handshake_cannot_go_on_without_end()
     {
-        using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         byte[] buffer = new byte[CoordLimits.MaxTlsHandshakeBytes];
-        await using var transport = new TransportStream(new MemoryStream([.. buffer, 0]), socket, turns: null);
+        await using var transport = new TransportStream(new MemoryStream([.. buffer, 0]), Stream.Null, turns: null);
         await transport.ReadExactlyAsync(buffer);
         await Assert.ThrowsAsync<IOException>(() => transport.ReadAsync(buffer).AsTask());
     }
@@ -95,8 +93,7 @@ public sealed class TlsTests : IDisposable
     [InlineData(false, 2)]
     public void The_thread_that_polls_sockets_neither_shakes_hands_nor_reads_a_flood(bool shakesHands, int mostReads)
     {
-        using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
-        using var transport = new TransportStream(new MemoryStream(new byte[1 << 20]), socket, turns: null);
+        using var transport = new TransportStream(new MemoryStream(new byte[1 << 20]), Stream.Null, turns: null);
         if (!shakesHands)
         {
             transport.EndHandshake();
@@ -113,9 +110,8 @@ public sealed class TlsTests : IDisposable
     [Fact]
     public async Task The_shutdown_of_TLS_waits_until_nothing_is_being_decrypted()
     {
-        using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         var pipe = new Pipe();
-        await using var transport = new TransportStream(pipe.Reader.AsStream(), socket, turns: null);
+        await using var transport = new TransportStream(pipe.Reader.AsStream(), Stream.Null, turns: null);
         transport.EndHandshake();
         await pipe.Writer.WriteAsync(new byte[1]);
         Assert.Equal(1, await transport.ReadAsync(new byte[1]));

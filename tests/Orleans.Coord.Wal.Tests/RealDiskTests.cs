@@ -33,6 +33,28 @@ public sealed class RealDiskTests : IDisposable
         Assert.Empty(again.Notes);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_borrowed_writer_leaves_nothing_unwritten(bool writeFirst)
+    {
+        using (DataDirectory directory = Open())
+        {
+            for (int i = 1; i <= 100; i++)
+            {
+                Assert.True(SpinWait.SpinUntil(directory.TryBorrowWriter, Eventually.Patience));
+                directory.Log.Append([Make.Entry(i)], null, i);
+                long before = _recorder.Token;
+                directory.ReturnWriter(writeFirst);
+                Assert.True(before < i && (!writeFirst || _recorder.Token == i));
+                _recorder.WaitFor(() => _recorder.Token == i);
+            }
+        }
+
+        using DataDirectory again = Open();
+        Make.AssertEqual(Make.Entries(1, 100), Make.ReadAll(again.Log));
+    }
+
     [Fact]
     public void Entries_can_be_read_before_they_are_synced()
     {

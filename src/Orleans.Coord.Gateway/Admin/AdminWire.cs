@@ -94,8 +94,8 @@ internal sealed class AdminWire(
                 }
 
                 wire = _tls is null ? null : await _tls.AcceptAsync(
-                    input.AsStream(leaveOpen: true), connection.Features.Get<IConnectionSocketFeature>()!.Socket,
-                    deadline.Token);
+                    input.AsStream(leaveOpen: true),
+                    new NetworkStream(connection.Features.Get<IConnectionSocketFeature>()!.Socket), deadline.Token);
                 if (_tls is null && first == FirstByte.Hello)
                 {
                     log.AdminWithTls(caller);

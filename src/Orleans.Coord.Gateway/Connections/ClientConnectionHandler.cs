@@ -19,10 +19,12 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway)
             client = new IPEndPoint(client.Address.MapToIPv4(), client.Port);
         }
 
+        // Disposal shuts the socket down first. So a client whose bytes were not all read sees the end, not a reset.
+        await using NetworkStream connection = gateway.Options.OpenStream(socket);
+
         // Counted before the next one is accepted, so that a flood cannot use up the descriptors.
-        if (TryAdmit(socket, client) is not { } admission)
+        if (TryAdmit(connection, client) is not { } admission)
         {
-            Close(socket);
             return;
         }
 
@@ -31,7 +33,7 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway)
             // Frees the accept loop, whatever the client's first bytes are.
             await Task.Yield();
             socket.NoDelay = true;
-            using ClientWire? wire = await OpenWireAsync(socket, client, tls, stopping);
+            using ClientWire? wire = await OpenWireAsync(connection, client, tls, stopping);
             if (wire is not null)
             {
                 var served = new ClientConnection(gateway, wire, client, admission);
@@ -55,29 +57,10 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway)
             }
 
             gateway.Connections.Leave(admission);
-            Close(socket);
         }
     }
 
-    // Without the shutdown, a client whose bytes were not all read would see a reset instead of the end.
-    private static void Close(Socket socket)
-    {
-        try
-        {
-            if (socket.Connected)
-            {
-                socket.Shutdown(SocketShutdown.Both);
-            }
-        }
-        catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
-        {
-            // The connection is over already.
-        }
-
-        socket.Dispose();
-    }
-
-    private Admission? TryAdmit(Socket socket, IPEndPoint client)
+    private Admission? TryAdmit(NetworkStream connection, IPEndPoint client)
     {
         Admission? admission = gateway.Connections.TryAdmit(client.Address, Evict, out string refusal);
         if (admission is null)
@@ -90,7 +73,7 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway)
         void Evict()
         {
             Refused("it has not asked for a session, and others want to connect");
-            socket.Close(timeout: 0);
+            ClientWire.Abort(connection);
         }
 
         void Refused(string reason)
@@ -101,11 +84,11 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway)
     }
 
     private async Task<ClientWire?> OpenWireAsync(
-        Socket socket, IPEndPoint client, bool tls, CancellationToken stopping)
+        NetworkStream connection, IPEndPoint client, bool tls, CancellationToken stopping)
     {
         if (gateway.Tls is not { } acceptor || !(tls || acceptor.OnPlainPort))
         {
-            return WithoutTls(socket, client);
+            return WithoutTls(connection, client);
         }
 
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(stopping);
@@ -113,14 +96,15 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway)
         try
         {
             byte[] first = new byte[1];
-            int count = await socket.ReceiveAsync(first, SocketFlags.Peek, deadline.Token);
+            _ = await connection.ReadAsync(Memory<byte>.Empty, deadline.Token);
+            int count = await connection.Socket.ReceiveAsync(first, SocketFlags.Peek, deadline.Token);
             switch (TlsAcceptor.Classify(first.AsSpan(0, count)))
             {
                 case FirstByte.Hello:
                     gateway.Counters.BeginHandshake();
                     try
                     {
-                        return await acceptor.AcceptAsync(new NetworkStream(socket), socket, deadline.Token);
+                        return await acceptor.AcceptAsync(connection, connection, deadline.Token);
                     }
                     finally
                     {
@@ -135,7 +119,7 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway)
                     gateway.Log.Ended(client, "closed by the client before it sent anything");
                     return null;
                 default:
-                    return WithoutTls(socket, client);
+                    return WithoutTls(connection, client);
             }
         }
         catch (Exception exception) when (exception is AuthenticationException or IOException or SocketException
@@ -147,9 +131,9 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway)
         }
     }
 
-    private SocketWire WithoutTls(Socket socket, IPEndPoint client)
+    private SocketWire WithoutTls(NetworkStream connection, IPEndPoint client)
     {
         gateway.Counters.AddPlain(isLocal: IPAddress.IsLoopback(client.Address));
-        return new SocketWire(socket);
+        return new SocketWire(connection);
     }
 }

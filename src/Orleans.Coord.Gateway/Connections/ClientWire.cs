@@ -3,13 +3,23 @@ using System.Net.Sockets;
 namespace Orleans.Coord.Gateway;
 
 /// <summary>What a connection reads from and writes to: a plain socket, or TLS on one.</summary>
-internal abstract class ClientWire(Socket socket) : IDisposable
+internal abstract class ClientWire(NetworkStream connection) : IDisposable
 {
     /// <summary>What the connection proves about the client.</summary>
     public virtual IReadOnlyList<(string Scheme, string Id)> Identities => [];
 
     /// <summary>The client's connection.</summary>
-    public Socket Socket => socket;
+    public Socket Socket => connection.Socket;
+
+    /// <summary>The same connection, for reads and writes that may wait.</summary>
+    protected NetworkStream Connection => connection;
+
+    /// <summary>Ends a connection at once, with all that waits for it.</summary>
+    public static void Abort(NetworkStream connection)
+    {
+        connection.Socket.Close(timeout: 0);
+        connection.Dispose();
+    }
 
     /// <summary>Waits for bytes from the client. It fails as <see cref="SendAsync"/> does.</summary>
     /// <returns>How many have come; 0 if the client has closed its half.</returns>
@@ -28,7 +38,7 @@ internal abstract class ClientWire(Socket socket) : IDisposable
     public abstract void EndSending();
 
     /// <summary>Ends the connection at once.</summary>
-    public void Abort() => socket.Close(timeout: 0);
+    public void Abort() => Abort(connection);
 
     /// <inheritdoc/>
     public abstract void Dispose();
@@ -40,11 +50,11 @@ internal abstract class ClientWire(Socket socket) : IDisposable
 /// </summary>
 internal sealed class SocketWire : ClientWire
 {
-    public SocketWire(Socket socket)
-        : base(socket) => socket.Blocking = false;
+    public SocketWire(NetworkStream connection)
+        : base(connection) => Socket.Blocking = false;
 
     /// <inheritdoc/>
-    public override ValueTask<int> ReceiveAsync(Memory<byte> room) => Socket.ReceiveAsync(room, SocketFlags.None);
+    public override ValueTask<int> ReceiveAsync(Memory<byte> room) => Connection.ReadAsync(room);
 
     /// <summary>Takes the bytes that have arrived, without waiting. Returns their number, which may be 0.</summary>
     /// <exception cref="SocketException">The connection is broken.</exception>
@@ -55,7 +65,7 @@ internal sealed class SocketWire : ClientWire
     public override ValueTask SendAsync(ReadOnlyMemory<byte> bytes)
     {
         int sent = Checked(Socket.Send(bytes.Span, SocketFlags.None, out SocketError error), error);
-        return sent == bytes.Length ? ValueTask.CompletedTask : SendRestAsync(bytes[sent..]);
+        return sent == bytes.Length ? ValueTask.CompletedTask : Connection.WriteAsync(bytes[sent..]);
     }
 
     /// <inheritdoc/>
@@ -69,8 +79,4 @@ internal sealed class SocketWire : ClientWire
 
     private static int Checked(int count, SocketError error) =>
         error is SocketError.Success or SocketError.WouldBlock ? count : throw new SocketException((int)error);
-
-    // On a stream socket, a send completes with everything or with an error.
-    private async ValueTask SendRestAsync(ReadOnlyMemory<byte> rest) =>
-        Invariant.Check(await Socket.SendAsync(rest, SocketFlags.None) == rest.Length);
 }

@@ -26,11 +26,11 @@ internal sealed class TlsAcceptor(ClientTlsOptions options, Action<string> compl
     /// <exception cref="AuthenticationException">The client is not trusted, or speaks something else.</exception>
     /// <exception cref="IOException">The client hung up.</exception>
     /// <exception cref="OperationCanceledException">The client took too long.</exception>
-    public async Task<TlsWire> AcceptAsync(Stream input, Socket socket, CancellationToken deadline)
+    public async Task<TlsWire> AcceptAsync(Stream input, NetworkStream connection, CancellationToken deadline)
     {
         TlsMaterial.State material = _material.Current;
         // A check for revocation waits for another server, and must not hold up other handshakes.
-        var transport = new TransportStream(input, socket, options.CheckRevocation ? null : _turns);
+        var transport = new TransportStream(input, connection, options.CheckRevocation ? null : _turns);
         var stream = new SslStream(transport, leaveInnerStreamOpen: true);
         string? refusal = null;
         TlsWire? wire = null;
@@ -46,7 +46,7 @@ internal sealed class TlsAcceptor(ClientTlsOptions options, Action<string> compl
                         (refusal = Refuse(shown, chain, errors)) is null,
                 },
                 deadline);
-            return wire = new TlsWire(socket, transport, stream, IdentitiesOf(stream));
+            return wire = new TlsWire(connection, transport, stream, IdentitiesOf(stream));
         }
         catch (AuthenticationException exception) when (refusal is not null)
         {

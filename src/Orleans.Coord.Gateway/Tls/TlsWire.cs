@@ -6,8 +6,9 @@ namespace Orleans.Coord.Gateway;
 
 /// <summary>TLS on a client's socket.</summary>
 internal sealed class TlsWire(
-    Socket socket, TransportStream transport, SslStream stream, IReadOnlyList<(string Scheme, string Id)> identities)
-    : ClientWire(socket)
+    NetworkStream connection, TransportStream transport, SslStream stream,
+    IReadOnlyList<(string Scheme, string Id)> identities)
+    : ClientWire(connection)
 {
     /// <summary>What is spoken over TLS, as a stream.</summary>
     public SslStream Stream => stream;

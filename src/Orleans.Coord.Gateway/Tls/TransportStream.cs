@@ -1,13 +1,12 @@
-using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 
 namespace Orleans.Coord.Gateway;
 
 /// <summary>What TLS runs on.</summary>
 /// <param name="input">What the client sends.</param>
-/// <param name="socket">Takes what is written.</param>
+/// <param name="output">Takes what is written.</param>
 /// <param name="turns">See <see cref="HandshakePace"/>.</param>
-internal sealed class TransportStream(Stream input, Socket socket, SemaphoreSlim? turns) : Stream
+internal sealed class TransportStream(Stream input, Stream output, SemaphoreSlim? turns) : AsyncStream
 {
     // TLS reads key updates in a loop without returning. Other sockets of this thread must not wait for that.
     private const int BytesInARow = 16 * 1024;
@@ -23,74 +22,23 @@ internal sealed class TransportStream(Stream input, Socket socket, SemaphoreSlim
     private Action? _deferred;
 
     /// <inheritdoc/>
-    public override bool CanRead => true;
-
-    /// <inheritdoc/>
-    public override bool CanWrite => true;
-
-    /// <inheritdoc/>
-    public override bool CanSeek => false;
-
-    /// <inheritdoc/>
-    public override long Length => throw new NotSupportedException();
-
-    /// <inheritdoc/>
-    public override long Position
-    {
-        get => throw new NotSupportedException();
-        set => throw new NotSupportedException();
-    }
-
-    /// <inheritdoc/>
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
         _pace is { } pace
             ? ReadInTurnAsync(pace, buffer, cancellationToken)
             : ReadRecordsAsync(buffer, cancellationToken);
 
     /// <inheritdoc/>
-    public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
-        ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
-
-    /// <inheritdoc/>
-    public override async ValueTask WriteAsync(
-        ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
+    public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        while (!buffer.IsEmpty)
+        // TLS checks the client's certificates after its last write. So only a wait ends the turn.
+        ValueTask sent = output.WriteAsync(buffer, cancellationToken);
+        if (!sent.IsCompleted)
         {
-            // TLS checks the client's certificates after its last write. So only a wait ends the turn.
-            ValueTask<int> sent = socket.SendAsync(buffer, SocketFlags.None, cancellationToken);
-            if (!sent.IsCompleted)
-            {
-                _pace?.EndTurn();
-            }
-
-            buffer = buffer[await sent..];
+            _pace?.EndTurn();
         }
+
+        return sent;
     }
-
-    /// <inheritdoc/>
-    public override Task WriteAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
-        WriteAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
-
-    /// <inheritdoc/>
-    public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    /// <inheritdoc/>
-    public override void Flush()
-    {
-    }
-
-    /// <inheritdoc/>
-    public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-
-    /// <inheritdoc/>
-    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-
-    /// <inheritdoc/>
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    /// <inheritdoc/>
-    public override void SetLength(long value) => throw new NotSupportedException();
 
     /// <summary>The handshake is over. From now on there is no limit.</summary>
     public void EndHandshake()

@@ -6,7 +6,6 @@ using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Server.Silo;
 using Orleans.Coord.Tcp;
-using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Server.Clustered;
 
@@ -35,7 +34,7 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
     private Task _watch = Task.CompletedTask;
 
     private SiloLinks(
-        CoordSettings settings, PeerSecurity security, DataDirectory directory, PeerMemory memory, Beginning beginning,
+        CoordSettings settings, PeerSecurity security, ReplicaHost replica, PeerMemory memory, Beginning beginning,
         ILoggerFactory loggers)
     {
         _settings = settings;
@@ -48,14 +47,15 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
             {
                 Self = settings.Replica,
                 Cluster = NameOf(settings.ClusterId),
-                Incarnation = directory.Incarnation,
-                Generation = directory.Generation,
-                LastIndex = () => directory.Log.LastIndex.Value,
+                Incarnation = replica.Directory.Incarnation,
+                Generation = replica.Directory.Generation,
+                LastIndex = () => replica.Directory.Log.LastIndex.Value,
                 Founders = beginning.Founders,
                 IsFirstRun = beginning.IsFirstRun,
                 Tls = security.Tls,
                 Key = security.Key,
                 Listen = new IPEndPoint(IPAddress.Parse(settings.SiloAddress), settings.LinkPort),
+                OpenStream = replica.Sockets.Open,
                 Peers = new Dictionary<ReplicaId, DnsEndPoint>(),
                 Introduced = Introduced,
                 IsKnown = id => _known.Contains(id),
@@ -86,7 +86,7 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
         CoordSettings settings, PeerSecurity security, ReplicaHost replica, PeerMemory memory, Beginning beginning,
         ILoggerFactory loggers)
     {
-        var links = new SiloLinks(settings, security, replica.Directory, memory, beginning, loggers);
+        var links = new SiloLinks(settings, security, replica, memory, beginning, loggers);
         try
         {
             links._sockets.Start(replica.Pump);

@@ -8,6 +8,7 @@ using Orleans.Coord.Replication;
 using Orleans.Coord.Server.Backup;
 using Orleans.Coord.Server.Figures;
 using Orleans.Coord.Server.Requests;
+using Orleans.Coord.Server.Sockets;
 using Orleans.Coord.Tree;
 using Orleans.Coord.Wal;
 
@@ -57,7 +58,8 @@ internal sealed class ReplicaHost : IAsyncDisposable
             audit);
         _notes = new MemberNotes(Elections, _witness);
         Pump = new ReplicaPump(
-            loggers.CreateLogger("Orleans.Coord.Storage"), directory.Path, meters, Watch, Elections, _witness, _notes);
+            loggers.CreateLogger("Orleans.Coord.Storage"), directory, meters, Watch, Elections, _witness, _notes);
+        Sockets = new SocketPoller(Pump);
     }
 
     /// <summary>Its data, which this process owns.</summary>
@@ -83,6 +85,9 @@ internal sealed class ReplicaHost : IAsyncDisposable
 
     /// <summary>Its mailbox.</summary>
     public ReplicaPump Pump { get; }
+
+    /// <summary>Polls the sockets that bring its requests and messages.</summary>
+    public SocketPoller Sockets { get; }
 
     /// <summary>Writes scheduled backups until the replica ends; null for none.</summary>
     public Archiver? Archiver { get; set; }
@@ -188,6 +193,7 @@ internal sealed class ReplicaHost : IAsyncDisposable
     {
         await (Archiver?.DisposeAsync() ?? default);
         Pump.Stop();
+        Sockets.Dispose();
         _clock?.Dispose();
         Directory.Dispose();
         await (Audit?.DisposeAsync() ?? default);

@@ -7,25 +7,27 @@ using Orleans.Coord.Jute;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Server.Figures;
 using Orleans.Coord.Server.Requests;
+using Orleans.Coord.Server.Sockets;
+using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Server.Silo;
 
 /// <summary>
 /// A replica's mailbox, on every host. If no turn is running, the posting thread runs one at once. If one runs, it
 /// takes the new letter too. So a quiet silo answers without a switch between threads, and a busy one shares each turn
-/// between all clients.
+/// between all clients. A thread that polls sockets first posts the letters of its whole round.
 /// </summary>
 /// <param name="logger">Receives warnings about a disk that is nearly full.</param>
-/// <param name="path">Where the replica's data are, for the operator.</param>
+/// <param name="directory">The replica's data.</param>
 /// <param name="meters">Measures how long turns take.</param>
 /// <param name="watch">Looks at the replica after each turn.</param>
 /// <param name="elections">Measures elections, from messages and after each turn.</param>
 /// <param name="witness">Sees every answered request.</param>
 /// <param name="notes">Sends the news of those two to the other members.</param>
 internal sealed partial class ReplicaPump(
-    ILogger logger, string path, SiloMeters meters, GroupWatch watch, ElectionWatch elections, RequestWitness witness,
-    MemberNotes notes)
-    : ICoordFrontend, IPeerObserver, ILogStoreObserver, IThreadPoolWorkItem
+    ILogger logger, DataDirectory directory, SiloMeters meters, GroupWatch watch, ElectionWatch elections,
+    RequestWitness witness, MemberNotes notes)
+    : ICoordFrontend, IPeerObserver, ILogStoreObserver, IRoundObserver, IThreadPoolWorkItem
 {
     // Every client waits while a turn runs, so turns above this are counted.
     private const int LongTurnMs = 50;
@@ -35,8 +37,12 @@ internal sealed partial class ReplicaPump(
     private const int TurnsPerLoan = 16;
     private const int LoanMs = 5;
 
+    // A round with more bytes has a longer turn. The log's own thread can then begin to write during that turn.
+    private const int SmallRoundBytes = 1024;
+
+    // The mailbox for which this thread reads sockets right now, and the bytes that it has posted in this round.
     [ThreadStatic]
-    private static PollingDebt _debt;
+    private static (ReplicaPump? Pump, long Bytes) _round;
 
     private readonly Lock _gate = new();
     private readonly TaskCompletionSource<Exception> _failure = NewSource<Exception>();
@@ -165,7 +171,7 @@ internal sealed partial class ReplicaPump(
         Post(new Letter(LetterKind.Connect, connection, request));
 
     public void Receive(IClientConnection connection, ClientFrames frames) =>
-        Post(new Letter(LetterKind.Receive, connection, frames));
+        Post(new Letter(LetterKind.Receive, connection, frames, Bytes: frames.Bytes));
 
     public void Disconnected(IClientConnection connection) => Post(new Letter(LetterKind.Disconnected, connection));
 
@@ -211,7 +217,7 @@ internal sealed partial class ReplicaPump(
 
     public void SnapshotAborted(SnapshotMetadata metadata)
     {
-        NoRoomForSnapshot(logger, path, metadata.Index.Value);
+        NoRoomForSnapshot(logger, directory.Path, metadata.Index.Value);
         Post(new Letter(LetterKind.SnapshotAborted, metadata));
     }
 
@@ -223,11 +229,11 @@ internal sealed partial class ReplicaPump(
     {
         if (low)
         {
-            DiskIsLow(logger, path);
+            DiskIsLow(logger, directory.Path);
         }
         else
         {
-            DiskHasRoom(logger, path);
+            DiskHasRoom(logger, directory.Path);
         }
 
         Post(new Letter(LetterKind.DiskLow, Number: low ? 1 : 0));
@@ -250,8 +256,50 @@ internal sealed partial class ReplicaPump(
 
     void IThreadPoolWorkItem.Execute() => Run();
 
+    void IRoundObserver.BeginRound() => _round = (this, 0);
+
+    void IRoundObserver.EndRound(bool isFull)
+    {
+        bool isSmall = _round.Bytes <= SmallRoundBytes;
+        _round = default;
+        lock (_gate)
+        {
+            if (_busy || _frozen || _stopped || _inbox.Count == 0)
+            {
+                return;
+            }
+
+            _busy = true;
+        }
+
+        if (isFull)
+        {
+            // Thousands of sockets may wait, unseen by the replica's fair lines. So this thread only reads.
+            _standby.Post(this);
+        }
+        else if (isSmall && directory.TryBorrowWriter())
+        {
+            bool goOn = RunTurn(EndOfLoan());
+            directory.ReturnWriter(writeFirst: !goOn);
+            if (goOn)
+            {
+                Run();
+            }
+        }
+        else
+        {
+            Run();
+        }
+    }
+
     private void Post(in Letter letter, bool hasMore = false)
     {
+        if (_round.Pump == this)
+        {
+            _round.Bytes += letter.Bytes.Length;
+            hasMore = true;
+        }
+
         lock (_gate)
         {
             if (_stopped)
@@ -271,54 +319,38 @@ internal sealed partial class ReplicaPump(
             _busy = true;
         }
 
-        if (letter.Kind == LetterKind.Receive && _replica!.LocalSessionCount >= PollingDebt.ManyConnections)
-        {
-            RunUnlessInDebt();
-        }
-        else
-        {
-            Run();
-        }
-    }
-
-    private void RunUnlessInDebt()
-    {
-        static long NowUs() => Stopwatch.GetTimestamp() / (Stopwatch.Frequency / 1_000_000);
-        long startUs = NowUs();
-        if (_debt.MustOnlyPoll(startUs))
-        {
-            _standby.Post(this);
-            return;
-        }
-
         Run();
-        _debt.Add(startUs, NowUs());
     }
 
-    // Only one thread at a time is here: the one that set _busy.
     private void Run()
     {
-        long end = Stopwatch.GetTimestamp() + (LoanMs * Stopwatch.Frequency / 1000);
-        for (int turns = 1; ; turns++)
+        long end = EndOfLoan();
+        for (int turns = 1; RunTurn(turns < TurnsPerLoan ? end : 0); turns++)
         {
-            if (!TryBeginTurn())
-            {
-                return;
-            }
-
-            if (!TryTurn(out List<ITurnOutput>? outputs))
-            {
-                return;
-            }
-
-            // Sending needs no exclusive access: while this thread sends, another may already run the next turn.
-            bool goOn = turns < TurnsPerLoan && Stopwatch.GetTimestamp() < end ? HasMore() : !Resign();
-            _outputs.Flush(outputs);
-            if (!goOn)
-            {
-                return;
-            }
         }
+    }
+
+    private static long EndOfLoan() => Stopwatch.GetTimestamp() + (LoanMs * Stopwatch.Frequency / 1000);
+
+    // Only the thread that set _busy may call this. Returns whether it must run another turn.
+    private bool RunTurn(long endOfLoan)
+    {
+        if (!TryBeginTurn() || !TryTurn(out List<ITurnOutput>? outputs))
+        {
+            return false;
+        }
+
+        bool goOn = HasMore();
+        if (goOn && Stopwatch.GetTimestamp() >= endOfLoan)
+        {
+            // This thread has helped long enough. The replica's own thread does the rest.
+            _standby.Post(this);
+            goOn = false;
+        }
+
+        // Sending needs no exclusive access: while this thread sends, another may already run the next turn.
+        _outputs.Flush(outputs);
+        return goOn;
     }
 
     private bool TryBeginTurn()
@@ -344,17 +376,6 @@ internal sealed partial class ReplicaPump(
         {
             return _busy = !_stopped && !_frozen && (_inbox.Count > 0 || _replica!.WantsTurn);
         }
-    }
-
-    // This thread has helped long enough. The replica's own thread does the rest.
-    private bool Resign()
-    {
-        if (HasMore())
-        {
-            _standby.Post(this);
-        }
-
-        return true;
     }
 
     // False: the replica failed, and no turn follows.

@@ -31,8 +31,8 @@ internal static class SiloGateway
             IsStorageAnswering = () => host.IsStorageAnswering,
         };
         return new GatewayServer(
-            OptionsOf(settings, ListenAddress.Parse(settings)), replica.Pump, loggers,
-            new ReplicaReport(replica, settings, surroundings), snapshots,
+            OptionsOf(settings, ListenAddress.Parse(settings)) with { OpenStream = replica.Sockets.Open },
+            replica.Pump, loggers, new ReplicaReport(replica, settings, surroundings), snapshots,
             new AdminAuthority(replica.Pump, tokenFile, replica.Audit), new ReplicaTreeReader(replica.Pump));
     }
 

@@ -71,6 +71,7 @@ internal sealed class StandaloneHost : ISiloHost
                 Founders = beginning.Founders,
                 IsFirstRun = beginning.IsFirstRun,
                 Listen = new IPEndPoint(address, own.Port),
+                OpenStream = replica.Sockets.Open,
                 Peers = _members.Others(_settings.Replica),
                 AdmitGuests = true,
                 Tls = _security.Tls,

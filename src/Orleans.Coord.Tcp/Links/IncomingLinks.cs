@@ -14,9 +14,9 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
 {
     private readonly StrangerLog _log = new(context.Logger, context.Options.MaxLogLinesPerSecond);
     private readonly ConcurrentDictionary<ReplicaId, NumberedLink> _links = new();
-    private readonly ConcurrentDictionary<Socket, Task> _serving = new();
+    private readonly ConcurrentDictionary<NetworkStream, Task> _serving = new();
     private readonly Lock _registering = new();
-    private readonly Strangers<Socket> _strangers = new(context.Options.MaxStrangers);
+    private readonly Strangers<NetworkStream> _strangers = new(context.Options.MaxStrangers);
     private readonly Dictionary<ReplicaId, string> _blamed = [];
     private long _accepted;
 
@@ -26,8 +26,8 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
     /// <summary>Takes on a new connection, and returns at once. Only the accepting loop calls this.</summary>
     public void Accept(Socket socket, CancellationToken stopping)
     {
-        var newcomer = new Newcomer(socket, socket.RemoteEndPoint, ++_accepted);
-        if (_strangers.Add(socket, newcomer.Remote) is { } evicted)
+        var newcomer = new Newcomer(context.Options.OpenStream(socket), socket.RemoteEndPoint, ++_accepted);
+        if (_strangers.Add(newcomer.Stream, newcomer.Remote) is { } evicted)
         {
             context.Counters.AddRefused();
             _log.Refused(
@@ -37,7 +37,7 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
         }
 
         var registered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        _serving[socket] = ServeAsync(newcomer, registered.Task, stopping);
+        _serving[newcomer.Stream] = ServeAsync(newcomer, registered.Task, stopping);
         registered.SetResult();
     }
 
@@ -101,9 +101,9 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
             link.Connection.Close("this member is stopping");
         }
 
-        foreach ((Socket socket, _) in _serving)
+        foreach ((NetworkStream stream, _) in _serving)
         {
-            socket.Dispose();
+            await stream.DisposeAsync();
         }
 
         await Task.WhenAll(_serving.Values);
@@ -118,7 +118,7 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
             {
                 ReplicaId peer = hello.From;
                 var connection = new PeerConnection(
-                    newcomer.Socket,
+                    newcomer.Stream,
                     stream,
                     context.Options,
                     context.Counters,
@@ -133,8 +133,8 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
             PeerLog.Fault(context.Logger, exception, $"{newcomer.Remote}");
         }
 
-        newcomer.Socket.Dispose();
-        _serving.TryRemove(newcomer.Socket, out _);
+        await newcomer.Stream.DisposeAsync();
+        _serving.TryRemove(newcomer.Stream, out _);
     }
 
     private async Task<(Stream Stream, Hello Hello)?> GreetAsync(Newcomer newcomer, CancellationToken stopping)
@@ -143,8 +143,8 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
         deadline.CancelAfter(context.Options.HandshakeTimeout);
         try
         {
-            PeerConnection.Prepare(newcomer.Socket);
-            return await context.Handshake.AcceptAsync(newcomer.Socket, deadline.Token);
+            PeerConnection.Prepare(newcomer.Stream.Socket);
+            return await context.Handshake.AcceptAsync(newcomer.Stream, deadline.Token);
         }
         catch (PeerRefusedException exception)
         {
@@ -163,7 +163,7 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
         }
         finally
         {
-            _strangers.Remove(newcomer.Socket);
+            _strangers.Remove(newcomer.Stream);
         }
 
         return null;
@@ -218,7 +218,7 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
         _ => exception.Message,
     };
 
-    private sealed record Newcomer(Socket Socket, EndPoint? Remote, long Number);
+    private sealed record Newcomer(NetworkStream Stream, EndPoint? Remote, long Number);
 
     private sealed record NumberedLink(long Number, PeerConnection Connection);
 }

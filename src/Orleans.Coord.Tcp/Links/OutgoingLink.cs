@@ -208,8 +208,9 @@ internal sealed class OutgoingLink(ReplicaId peer, DnsEndPoint address, PeerCont
         {
             PeerConnection.Prepare(socket);
             await socket.ConnectAsync(address, deadline.Token);
-            Stream stream = await context.Handshake.DialAsync(socket, peer, deadline.Token);
-            return new PeerConnection(socket, stream, context.Options, context.Counters, received: null);
+            var connection = new NetworkStream(socket, ownsSocket: true);
+            Stream stream = await context.Handshake.DialAsync(connection, peer, deadline.Token);
+            return new PeerConnection(connection, stream, context.Options, context.Counters, received: null);
         }
         catch (Exception exception)
         {

@@ -11,20 +11,20 @@ internal sealed class PeerConnection : IFrameSink
     // Longer than the 40 ms by which Linux may delay an acknowledgement.
     private const int ResendAfterUs = 50_000;
 
-    private readonly Socket _socket;
+    private readonly NetworkStream _connection;
     private readonly FrameReader _reader;
     private readonly Action<byte[], bool> _received;
     private readonly int _maxSilentTicks;
     private string? _reason;
     private int _silentTicks;
 
-    /// <param name="socket">The connection. This object closes it.</param>
+    /// <param name="connection">The connection. This object closes it.</param>
     /// <param name="stream">The same connection, perhaps through TLS.</param>
     /// <param name="options">Time-outs.</param>
     /// <param name="counters">The counters to raise.</param>
     /// <param name="received">Takes envelopes; null if none may come.</param>
     public PeerConnection(
-        Socket socket,
+        NetworkStream connection,
         Stream stream,
         PeerTransportOptions options,
         PeerCounters counters,
@@ -32,7 +32,7 @@ internal sealed class PeerConnection : IFrameSink
     {
         const int HeartbeatBufferBytes = 256;
         const int EnvelopeBufferBytes = 64 * 1024;
-        _socket = socket;
+        _connection = connection;
         _maxSilentTicks = options.SilentTicks;
         _received = received ?? ((_, _) => { });
         _reader = received is null
@@ -107,7 +107,9 @@ internal sealed class PeerConnection : IFrameSink
         if (Interlocked.CompareExchange(ref _reason, reason.TrimEnd('.'), null) is null)
         {
             Sender.Kill();
-            _socket.Dispose();
+            // The stream alone would close gracefully, and the kernel would keep sending what is left.
+            _connection.Socket.Dispose();
+            _connection.Dispose();
         }
     }
 
@@ -126,7 +128,7 @@ internal sealed class PeerConnection : IFrameSink
     {
         try
         {
-            _socket.Shutdown(SocketShutdown.Send);
+            _connection.Socket.Shutdown(SocketShutdown.Send);
         }
         catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
         {

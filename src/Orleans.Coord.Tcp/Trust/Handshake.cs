@@ -39,9 +39,8 @@ internal sealed class Handshake(
 
     /// <summary>Greets a member that this one dialled, and checks its answer.</summary>
     /// <returns>The stream for the rest of the link.</returns>
-    public async Task<Stream> DialAsync(Socket socket, ReplicaId peer, CancellationToken cancellationToken)
+    public async Task<Stream> DialAsync(Stream stream, ReplicaId peer, CancellationToken cancellationToken)
     {
-        Stream stream = new NetworkStream(socket, ownsSocket: true);
         stream = _tls is not null ? await _tls.DialAsync(stream, options.Cluster, cancellationToken)
             : options.Key is { } key ? await KeyExchange.DialAsync(stream, key, cancellationToken)
             : stream;
@@ -75,11 +74,11 @@ internal sealed class Handshake(
 
     /// <summary>Reads and answers the greeting of a member that dialled this one.</summary>
     /// <returns>The stream for the rest of the link, and what the other member said about itself.</returns>
-    public async Task<(Stream Stream, Hello Hello)> AcceptAsync(Socket socket, CancellationToken cancellationToken)
+    public async Task<(Stream Stream, Hello Hello)> AcceptAsync(
+        NetworkStream connection, CancellationToken cancellationToken)
     {
-        await RefuseOtherSecurityAsync(socket, cancellationToken);
-        Stream stream = _tls is null ? new NetworkStream(socket, ownsSocket: true)
-            : await _tls.AcceptAsync(socket, cancellationToken);
+        await RefuseOtherSecurityAsync(connection, cancellationToken);
+        Stream stream = _tls is null ? connection : await _tls.AcceptAsync(connection, cancellationToken);
         if (_tls is null && options.Key is { } key)
         {
             stream = await KeyExchange.AcceptAsync(stream, key, cancellationToken);
@@ -110,11 +109,12 @@ internal sealed class Handshake(
     }
 
     // Checked before TLS or a greeting is read, because neither can tell what else the other side speaks.
-    private async Task RefuseOtherSecurityAsync(Socket socket, CancellationToken cancellationToken)
+    private async Task RefuseOtherSecurityAsync(NetworkStream connection, CancellationToken cancellationToken)
     {
         const byte TlsHello = 0x16;
         byte[] first = new byte[1];
-        if (await socket.ReceiveAsync(first, SocketFlags.Peek, cancellationToken) == 0)
+        _ = await connection.ReadAsync(Memory<byte>.Empty, cancellationToken);
+        if (await connection.Socket.ReceiveAsync(first, SocketFlags.Peek, cancellationToken) == 0)
         {
             return;
         }

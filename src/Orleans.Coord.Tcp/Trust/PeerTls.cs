@@ -1,5 +1,4 @@
 using System.Net.Security;
-using System.Net.Sockets;
 using System.Security.Authentication;
 
 namespace Orleans.Coord.Tcp;
@@ -30,10 +29,10 @@ internal sealed class PeerTls(PeerCertificates certificates)
 
     /// <summary>The accepting side.</summary>
     /// <exception cref="AuthenticationException">One side does not trust the other.</exception>
-    public async Task<Stream> AcceptAsync(Socket socket, CancellationToken cancellationToken)
+    public async Task<Stream> AcceptAsync(Stream connection, CancellationToken cancellationToken)
     {
         var pace = new HandshakePace(_turns);
-        var inner = new StrangerStream(socket, pace);
+        var inner = new StrangerStream(connection, pace);
         PeerCertificates.State now = certificates.Current;
         var stream = new SslStream(inner, leaveInnerStreamOpen: false);
         string? refusal = null;
@@ -87,16 +86,16 @@ internal sealed class PeerTls(PeerCertificates certificates)
         }
     }
 
-    private sealed class StrangerStream(Socket socket, HandshakePace pace) : NetworkStream(socket, ownsSocket: true)
+    private sealed class StrangerStream(Stream inner, HandshakePace pace) : AsyncStream
     {
         public bool IsTrusted { get; set; }
 
         public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
-            IsTrusted ? base.ReadAsync(buffer, cancellationToken) : ReadHandshakeAsync(buffer, cancellationToken);
+            IsTrusted ? inner.ReadAsync(buffer, cancellationToken) : ReadHandshakeAsync(buffer, cancellationToken);
 
         public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
         {
-            ValueTask sent = base.WriteAsync(buffer, cancellationToken);
+            ValueTask sent = inner.WriteAsync(buffer, cancellationToken);
             if (!sent.IsCompleted)
             {
                 // A stranger that does not read must not keep its turn.
@@ -109,7 +108,7 @@ internal sealed class PeerTls(PeerCertificates certificates)
         private async ValueTask<int> ReadHandshakeAsync(Memory<byte> buffer, CancellationToken cancellationToken)
         {
             pace.EndTurn();
-            int count = await base.ReadAsync(buffer, cancellationToken);
+            int count = await inner.ReadAsync(buffer, cancellationToken);
             pace.Count(count);
             await pace.BeginTurnAsync(cancellationToken);
             return count;

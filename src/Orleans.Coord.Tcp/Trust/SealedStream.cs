@@ -10,7 +10,7 @@ namespace Orleans.Coord.Tcp;
 /// record's number is its nonce, so nobody can change, repeat, omit or move a record. One reader and one writer at a
 /// time.
 /// </summary>
-internal sealed class SealedStream(Stream inner, byte[] readKey, byte[] writeKey) : Stream
+internal sealed class SealedStream(Stream inner, byte[] readKey, byte[] writeKey) : AsyncStream
 {
     /// <summary>The most text in one record.</summary>
     public const int MaxTextBytes = 64 * 1024;
@@ -35,25 +35,6 @@ internal sealed class SealedStream(Stream inner, byte[] readKey, byte[] writeKey
     private int _start;
     private int _end;
     private Memory<byte> _text;
-
-    /// <inheritdoc/>
-    public override bool CanRead => true;
-
-    /// <inheritdoc/>
-    public override bool CanWrite => true;
-
-    /// <inheritdoc/>
-    public override bool CanSeek => false;
-
-    /// <inheritdoc/>
-    public override long Length => throw new NotSupportedException();
-
-    /// <inheritdoc/>
-    public override long Position
-    {
-        get => throw new NotSupportedException();
-        set => throw new NotSupportedException();
-    }
 
     /// <summary>Reads what the other side wrote.</summary>
     /// <exception cref="InvalidDataException">The other side did not seal these bytes.</exception>
@@ -85,11 +66,6 @@ internal sealed class SealedStream(Stream inner, byte[] readKey, byte[] writeKey
         return taken;
     }
 
-    /// <inheritdoc/>
-    public override Task<int> ReadAsync(
-        byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
-        ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
-
     /// <summary>Seals the bytes and writes them. The caller may change them once the task has completed.</summary>
     public override ValueTask WriteAsync(
         ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
@@ -98,27 +74,10 @@ internal sealed class SealedStream(Stream inner, byte[] readKey, byte[] writeKey
             : WriteLargeAsync(buffer, cancellationToken);
 
     /// <inheritdoc/>
-    public override Task WriteAsync(
-        byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
-        WriteAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
-
-    /// <inheritdoc/>
     public override void Flush() => inner.Flush();
 
     /// <inheritdoc/>
     public override Task FlushAsync(CancellationToken cancellationToken) => inner.FlushAsync(cancellationToken);
-
-    /// <inheritdoc/>
-    public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-
-    /// <inheritdoc/>
-    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-
-    /// <inheritdoc/>
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    /// <inheritdoc/>
-    public override void SetLength(long value) => throw new NotSupportedException();
 
     // The ciphers stay, because another thread may still use them. Their finalizers free them.
     /// <inheritdoc/>

@@ -21,6 +21,7 @@ internal sealed class AppendQueue : IDisposable
     private List<Entry> _inHand = [];
     private (LogIndex Index, Term Term)? _reset;
     private volatile bool _writerSleeps;
+    private volatile bool _isMuted;
     private volatile bool _closed;
 
     private record struct Mark(int EntriesEnd, HardState? HardState, long Token, int Bytes);
@@ -159,6 +160,24 @@ internal sealed class AppendQueue : IDisposable
         _writerSleeps = false;
     }
 
+    /// <summary>Keeps appends from waking the writer. Returns false unless it sleeps for lack of work.</summary>
+    internal bool TryMute() => _isMuted = _writerSleeps;
+
+    /// <summary>Ends <see cref="TryMute"/>, and wakes the writer if work is left.</summary>
+    internal void Unmute()
+    {
+        lock (_gate)
+        {
+            _isMuted = false;
+            if (_marks.Count == 0 && _inHand.Count == 0)
+            {
+                return;
+            }
+        }
+
+        WakeIfAsleep();
+    }
+
     /// <summary>Wakes the writer for the last time.</summary>
     internal void Close()
     {
@@ -237,7 +256,7 @@ internal sealed class AppendQueue : IDisposable
     // The writer sets the flag inside the lock, after it has found no work. So whoever adds work later sees the flag.
     private void WakeIfAsleep()
     {
-        if (_writerSleeps)
+        if (_writerSleeps && !_isMuted)
         {
             _writerSleeps = false;
             _wake.Set();

@@ -12,6 +12,7 @@ public sealed class JuteWriter(int capacity = 256)
 {
     // Buffers of at least this size come from the pool.
     private const int LargeBytes = 64 * 1024;
+    private const int StatBytes = 68;
 
     private byte[] _bytes = new byte[capacity];
     private int _length;
@@ -124,9 +125,18 @@ public sealed class JuteWriter(int capacity = 256)
     }
 
     /// <summary>Writes a stat, 68 bytes.</summary>
-    public void WriteStat(in Stat stat)
+    public void WriteStat(in Stat stat) => Encode(stat, Reserve(StatBytes));
+
+    /// <summary>Overwrites a stat at <paramref name="position"/>, and returns the position after it.</summary>
+    public int PatchStat(int position, in Stat stat)
     {
-        Span<byte> span = Reserve(68);
+        Invariant.Check(position >= 0 && position + StatBytes <= _length);
+        Encode(stat, _bytes.AsSpan(position, StatBytes));
+        return position + StatBytes;
+    }
+
+    private static void Encode(in Stat stat, Span<byte> span)
+    {
         BinaryPrimitives.WriteInt64BigEndian(span, stat.Czxid);
         BinaryPrimitives.WriteInt64BigEndian(span[8..], stat.Mzxid);
         BinaryPrimitives.WriteInt64BigEndian(span[16..], stat.Ctime);

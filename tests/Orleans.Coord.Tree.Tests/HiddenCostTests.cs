@@ -54,6 +54,29 @@ public sealed class HiddenCostTests
     }
 
     [Theory]
+    [InlineData(OpCode.GetEphemerals)]
+    [InlineData(OpCode.FilteredListWithStatsAndData)]
+    public void A_long_list_makes_no_object_for_each_znode(OpCode op)
+    {
+        const int Znodes = 20_000;
+        const int Ephemeral = 1;
+        _grid.Open(1);
+        _grid.Create("/a");
+        for (int number = 0; number < Znodes; number++)
+        {
+            _grid.Create($"/a/{number}", Ephemeral, session: 1);
+        }
+
+        // No watch, all kinds, with stats, with data. The first read makes the reply's buffer grow.
+        byte[] request = op == OpCode.GetEphemerals ? Body.Path("/a") : [.. Body.Path("/a"), 0, 0, 1, 1];
+        _grid.Read(op, request, session: 1);
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        _grid.Read(op, request, session: 1);
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, Znodes * 3 * sizeof(int));
+        Assert.Equal(Znodes, new JuteReader(_grid.Reply.Written).ReadInt());
+    }
+
+    [Theory]
     [InlineData(1, 1, 2)]
     [InlineData(10, 10, 10)]
     [InlineData(-1, 64, 800)]

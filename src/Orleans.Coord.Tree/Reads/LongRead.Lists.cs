@@ -5,8 +5,6 @@ namespace Orleans.Coord.Tree;
 /// <content>Lists and counts of what is below a znode.</content>
 public sealed partial class LongRead
 {
-    private static readonly Comparison<byte[]> _byBytes = static (a, b) => a.AsSpan().SequenceCompareTo(b);
-
     // The list contains the children of this moment. They are read later, because that takes long.
     private void Begin(Znode node) => Spend(ReadWork.Visit * _children.Begin(node));
 
@@ -71,43 +69,46 @@ public sealed partial class LongRead
 
     private IEnumerable<int> StatsAndData(ReadPart part)
     {
-        // A stat and the data that it describes are taken in one step.
-        var data = new PieceList<byte[]?>();
+        // All stats come before all data, but a znode's stat and data must be from one moment. So the reply first gets
+        // blank stats. Each is filled in when its data are added.
         Reply.WriteInt(part.WithStats ? _listed.Count : 0);
-        for (int i = 0; i < _listed.Count && HasRoom(_collected); i++)
+        int statAt = Reply.Length;
+        for (int i = 0; part.WithStats && i < _listed.Count && HasRoom(0); i++)
+        {
+            Reply.WriteStat(default);
+            Spend(ReadWork.Visit);
+            if (IsSpent)
+            {
+                yield return 0;
+            }
+        }
+
+        Reply.WriteInt(part.WithData ? _listed.Count : 0);
+        for (int i = 0; i < _listed.Count; i++)
         {
             ListedChild child = _children[_listed[i]];
+            int dataBytes = part.WithData ? child.Data.Length : 0;
+            if (!HasRoom(dataBytes))
+            {
+                yield break;
+            }
+
             if (part.WithStats)
             {
-                Reply.WriteStat(child.ToStat());
+                statAt = Reply.PatchStat(statAt, child.ToStat());
             }
 
             if (part.WithData)
             {
-                data.Add(child.Data.ToArray());
-                _collected += child.Data.Length;
-                Spend(ReadWork.Bytes(child.Data.Length));
+                Reply.WriteBuffer(child.Data.Bytes);
             }
 
-            Spend(3 * ReadWork.Visit);
+            Spend((3 * ReadWork.Visit) + ReadWork.Bytes(dataBytes));
             if (IsSpent)
             {
                 yield return 0;
             }
         }
-
-        Reply.WriteInt(data.Count);
-        for (int i = 0; i < data.Count && HasRoom(data[i]?.Length ?? 0); i++)
-        {
-            Reply.WriteBuffer(data[i]);
-            Spend(ReadWork.Visit + ReadWork.Bytes(data[i]?.Length ?? 0));
-            if (IsSpent)
-            {
-                yield return 0;
-            }
-        }
-
-        _collected = 0;
     }
 
     /// <summary>The paths below a znode, level by level. Leaves out what the caller may not read.</summary>
@@ -186,7 +187,11 @@ public sealed partial class LongRead
         bool all = IsBlankOrSlash(_body.Bytes.Slice(where.Start, where.Length));
         ZnodeTree tree = _machine.Tree;
         int[] slots = tree.EphemeralsOf(_sessionId)?.Items.ToArray() ?? [];
-        var paths = new List<byte[]>();
+        _slotBytes = slots.Length * sizeof(int);
+        var paths = new PathBuilder();
+        int countAt = Reply.Length;
+        int count = 0;
+        Reply.WriteInt(0);
         foreach (int slot in slots)
         {
             // One that was deleted between two slices is left out.
@@ -195,17 +200,17 @@ public sealed partial class LongRead
                 continue;
             }
 
-            byte[] path = node.FullPath();
+            ReadOnlySpan<byte> path = paths.Of(node);
             Spend(ReadWork.Path + ReadWork.Visit + ReadWork.Bytes(path.Length));
-            if (all || path.AsSpan().StartsWith(_body.Bytes.Slice(where.Start, where.Length)))
+            if (all || path.StartsWith(_body.Bytes.Slice(where.Start, where.Length)))
             {
-                paths.Add(path);
-                _collected += path.Length;
-            }
+                if (!HasRoom(path.Length))
+                {
+                    yield break;
+                }
 
-            if (!HasRoom(_collected))
-            {
-                yield break;
+                Reply.WriteBuffer(path);
+                count++;
             }
 
             if (IsSpent)
@@ -214,25 +219,11 @@ public sealed partial class LongRead
             }
         }
 
-        if (paths.Count <= MostSorted && _collected <= MostSortedBytes)
+        Reply.PatchInt(countAt, count);
+        if (count <= MostSorted && Reply.Length - countAt <= MostSortedBytes)
         {
-            paths.Sort(_byBytes);
-        }
-
-        Reply.WriteInt(paths.Count);
-        foreach (byte[] path in paths)
-        {
-            if (!HasRoom(path.Length))
-            {
-                yield break;
-            }
-
-            Reply.WriteBuffer(path);
-            Spend(ReadWork.Bytes(path.Length));
-            if (IsSpent)
-            {
-                yield return 0;
-            }
+            PathOrder.Sort(Reply, countAt);
+            Spend((ReadWork.Path * count) + ReadWork.Bytes(Reply.Length - countAt));
         }
     }
 

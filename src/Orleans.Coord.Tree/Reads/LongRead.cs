@@ -25,8 +25,8 @@ public sealed partial class LongRead
     private CoordErrorCode _part;
     private long _allowed;
 
-    // Bytes that are collected for the reply, and not in it yet.
-    private int _collected;
+    // Bytes of the slots that a list of ephemerals goes through.
+    private int _slotBytes;
 
     /// <summary>Prepares a read. The first <see cref="Run"/> starts it.</summary>
     /// <param name="op">The operation; see <see cref="IsLong"/>.</param>
@@ -54,11 +54,11 @@ public sealed partial class LongRead
     public JuteWriter Reply { get; }
 
     /// <summary>
-    /// Bytes that the read keeps between two slices: its reply, what it has collected for it, and the children that it
-    /// has not looked at yet. Those count as one reply at most, so that a single list never reaches a limit.
+    /// Bytes that the read keeps between two slices: its reply, and the znodes that it has not looked at yet.
+    /// Children count as one reply at most, so that a single list never reaches a limit.
     /// </summary>
     public int HeldBytes => (int)Math.Min(
-        Math.Min(_children.HeldBytes, _maxReplyBytes) + Math.Max(Reply.Length, Reply.Capacity / 2) + _collected,
+        Math.Min(_children.HeldBytes, _maxReplyBytes) + Math.Max(Reply.Length, Reply.Capacity / 2) + _slotBytes,
         int.MaxValue);
 
     /// <summary>The reply's code, once the read is done.</summary>

@@ -24,6 +24,28 @@ public sealed class OverwritingTests
     }
 
     [Fact]
+    public void Many_small_old_files_do_not_push_out_one_that_can_be_a_segment()
+    {
+        long full = _rig.Options.SegmentBytes;
+        var old = new OldFiles(Rig.Folder, _rig.Options with { LeastReusedBytes = 1 }, _rig.Disk, () => true);
+        foreach (long bytes in Enumerable.Repeat(full / 8, 20).Append(full))
+        {
+            using (IDiskFile file = _rig.Disk.Create($"{Rig.Folder}/trimmed"))
+            {
+                file.Allocate(bytes);
+            }
+
+            old.Add($"{Rig.Folder}/trimmed");
+            while (old.RunOnce())
+            {
+            }
+        }
+
+        using IDiskFile? spare = old.TryTake($"{Rig.Folder}/next", bytes => bytes == full, out _);
+        Assert.NotNull(spare);
+    }
+
+    [Fact]
     public void Zeros_replace_it_while_a_member_may_go_back_to_an_older_version()
     {
         WriteOver(mayOverwrite: false);

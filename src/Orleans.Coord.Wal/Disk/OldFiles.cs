@@ -107,16 +107,17 @@ internal sealed class OldFiles
             return false;
         }
 
-        OldFile last = _kept[^1];
-        OldFile shorter = last with { Bytes = last.Bytes - StepBytes };
-        if (shorter.Bytes > 0 && TryShorten(last.Path, shorter.Bytes))
+        // Small segments that were made in a hurry cannot become spare ones. They must not push out those that can.
+        OldFile smallest = _kept.MinBy(static file => file.Bytes);
+        OldFile shorter = smallest with { Bytes = smallest.Bytes - StepBytes };
+        if (shorter.Bytes > 0 && TryShorten(smallest.Path, shorter.Bytes))
         {
-            _kept[^1] = shorter;
+            _kept[_kept.IndexOf(smallest)] = shorter;
             return true;
         }
 
-        _disk.Delete(last.Path);
-        _kept.RemoveAt(_kept.Count - 1);
+        _disk.Delete(smallest.Path);
+        _kept.Remove(smallest);
         return true;
     }
 

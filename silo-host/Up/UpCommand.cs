@@ -70,8 +70,8 @@ internal static class UpCommand
             : await SiloRunner.RunAsync(settings, configuration, cancelled);
     }
 
-    // A request is served on the thread that polls the sockets, which saves a switch between threads. .NET reads the
-    // variable when the process opens its first socket.
+    // For the sockets that .NET polls, such as those of Orleans. It saves a switch between threads for each read. .NET
+    // reads the variable when the process opens its first socket.
     private static void AnswerOnPollingThread()
     {
         const string Variable = "DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS";

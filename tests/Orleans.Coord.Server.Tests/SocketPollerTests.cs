@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
+using Orleans.Coord.Server.Silo;
 using Orleans.Coord.Server.Sockets;
 
 namespace Orleans.Coord.Server.Tests;
@@ -125,6 +126,25 @@ public sealed class SocketPollerTests : IRoundObserver, IDisposable
         Task<int> read = ReadAsync(late, 8);
         await client.WriteAsync(new byte[3]);
         Assert.Equal(3, await read);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_polling_thread_runs_no_turn_during_a_round_or_after_a_full_one(bool isFull)
+    {
+        await using CoordServer server = await CoordServer.StartAsync();
+        ReplicaPump pump = server.Silo.Replica.Pump;
+        for (int round = 0; round < 20; round++)
+        {
+            Thread? polling = Thread.CurrentThread;
+            ((IRoundObserver)pump).BeginRound();
+            Task<bool> isTooEarly = pump.AskAsync(_ => Thread.CurrentThread == polling);
+            polling = isFull ? polling : null;
+            ((IRoundObserver)pump).EndRound(isFull);
+            polling = null;
+            Assert.False(await isTooEarly.Soon());
+        }
     }
 
     private static Task<int> ReadAsync(Stream stream, int bytes) => stream.ReadAsync(new byte[bytes]).AsTask().Soon();

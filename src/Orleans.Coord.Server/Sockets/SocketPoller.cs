@@ -21,8 +21,11 @@ internal interface IRoundObserver
 /// </summary>
 internal sealed class SocketPoller(IRoundObserver observer) : IDisposable
 {
-    /// <summary>The most sockets in one round.</summary>
-    public const int RoundSockets = 128;
+    // The most sockets in one round.
+    private const int RoundSockets = 128;
+
+    // At least two, because one of them may wait for the disk.
+    private static readonly int _threads = Math.Clamp(Environment.ProcessorCount / 2, 2, 8);
 
     private readonly Lock _gate = new();
 
@@ -69,7 +72,7 @@ internal sealed class SocketPoller(IRoundObserver observer) : IDisposable
     private Epoll? Start()
     {
         Epoll? epoll = Epoll.TryCreate();
-        for (; epoll is not null && _running < Math.Clamp(Environment.ProcessorCount / 2, 2, 8); _running++)
+        for (; epoll is not null && _running < _threads; _running++)
         {
             new Thread(() => Poll(epoll)) { IsBackground = true, Name = "coord sockets" }.UnsafeStart();
         }

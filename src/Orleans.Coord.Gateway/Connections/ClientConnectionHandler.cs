@@ -96,6 +96,7 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway)
         try
         {
             byte[] first = new byte[1];
+            // Waits through the stream. If the peek had to wait, .NET would poll this socket too, until it is closed.
             _ = await connection.ReadAsync(Memory<byte>.Empty, deadline.Token);
             int count = await connection.Socket.ReceiveAsync(first, SocketFlags.Peek, deadline.Token);
             switch (TlsAcceptor.Classify(first.AsSpan(0, count)))

@@ -146,7 +146,7 @@ internal sealed class PolledStream : NetworkStream, IValueTaskSource<int>
             return;
         }
 
-        // Otherwise the socket is empty now, and the next read can wait without a system call.
+        // A short read has emptied an open socket, so the next read waits for an event. In all other cases it tries.
         if (count == _room.Length || count == 0 || _hasEnded || !_wasEmpty)
         {
             Volatile.Write(ref _input, MayHaveBytes);

@@ -113,6 +113,7 @@ internal sealed class Handshake(
     {
         const byte TlsHello = 0x16;
         byte[] first = new byte[1];
+        // Waits through the stream. If the peek had to wait, .NET would poll this socket too, until it is closed.
         _ = await connection.ReadAsync(Memory<byte>.Empty, cancellationToken);
         if (await connection.Socket.ReceiveAsync(first, SocketFlags.Peek, cancellationToken) == 0)
         {

@@ -68,6 +68,76 @@ public sealed class WatchRoomTests
         Assert.True(GC.GetAllocatedBytesForCurrentThread() - before > Many * sizeof(long));
     }
 
+    [Fact]
+    public void Paths_of_all_lengths_keep_their_bytes_while_others_come_and_go()
+    {
+        var random = new Random(2);
+        string[] paths = [.. Enumerable.Range(0, 10_000).Select(static number => $"/{number}".PadRight(number % 1100))];
+        paths[0] = "";
+        var model = new HashSet<string>();
+        for (int round = 0; round < 8; round++)
+        {
+            foreach (string path in random.GetItems(paths, 15_000))
+            {
+                if (random.Next(10) < (round % 2 == 0 ? 9 : 1))
+                {
+                    _table.Add(1, _who, Encoding.UTF8.GetBytes(path), WatchKinds.Data);
+                    model.Add(path);
+                }
+                else
+                {
+                    Assert.Equal(model.Remove(path), _table.Remove(1, Encoding.UTF8.GetBytes(path), WatchKinds.Data));
+                }
+            }
+
+            Assert.Equal(model.Count, _table.PathCount);
+            Assert.True(model.SetEquals(_table.PathsOf(1).Select(Encoding.UTF8.GetString)));
+        }
+    }
+
+    [Fact]
+    public void A_list_of_watches_skips_those_that_go_meanwhile()
+    {
+        _table.Limits = new WatchLimits { MaxOfSession = 3 };
+        Fill(1);
+        var listed = new List<byte[]>();
+        foreach (byte[] path in _table.PathsOf(1))
+        {
+            listed.Add(path);
+            // The other session's path takes the number that has become free.
+            _table.Remove(1, PathOf(1), WatchKinds.Data);
+            _table.Add(2, _who, PathOf(9), WatchKinds.Data);
+        }
+
+        Assert.Equal([PathOf(0), PathOf(2)], listed);
+    }
+
+    [Fact]
+    public void A_watch_of_a_new_path_gives_the_garbage_collector_no_object()
+    {
+        const int Kept = 100;
+        byte[][] paths = [.. Enumerable.Range(100_000, 50_000).Select(PathOf)];
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        for (int i = Kept; i < paths.Length; i++)
+        {
+            _table.Add(1, _who, paths[i], WatchKinds.Data);
+            _table.Remove(1, paths[i - Kept], WatchKinds.Data);
+        }
+
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 2 * paths.Length);
+    }
+
+    [Fact]
+    public void No_watch_makes_the_table_of_all_paths_grow_at_once()
+    {
+        for (int i = 0; i < 200_000; i++)
+        {
+            long before = GC.GetAllocatedBytesForCurrentThread();
+            _table.Add(i / 1000, _who, PathOf(i), WatchKinds.Data);
+            Assert.True(GC.GetAllocatedBytesForCurrentThread() - before < 512 << 10);
+        }
+    }
+
     private static byte[] PathOf(int number) => Encoding.UTF8.GetBytes($"/{number}");
 
     private int Fill(long session)

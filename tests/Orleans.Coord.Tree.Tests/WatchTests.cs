@@ -275,8 +275,7 @@ public sealed class WatchTests
         Assert.Equal((3, 2, 2), (Watches.Count, Watches.SessionCount, Watches.PathCount));
         Assert.Equal((2, 2), (Watches.DataWatchCount, Watches.ChildWatchCount));
         Assert.Equal([1L, 2L], Watches.SessionIds.Order());
-        Assert.Equal(["/", "/a"], Watches.Paths.Select(p => Harness.Text(p)).Order());
-        Assert.Equal(2, Watches.PathsOf(2).Length);
+        Assert.Equal(["/", "/a"], Watches.PathsOf(2).Select(p => Harness.Text(p)).Order());
         Assert.Empty(Watches.PathsOf(9));
         Assert.Equal(
             [new(1, WatchKinds.Data), new(2, WatchKinds.Persistent)], Watches.SessionsOf("/a"u8.ToArray()));

@@ -13,6 +13,7 @@ namespace Orleans.Coord.Server.Admin;
 internal sealed class ReplicaListings(ReplicaPump pump)
 {
     private const int MostInTurn = 2_000;
+    private const int MostBytesInTurn = 256 << 10;
 
     // What a report has for each watch besides its path.
     private const int WatchBytes = 64;
@@ -51,23 +52,17 @@ internal sealed class ReplicaListings(ReplicaPump pump)
     /// <summary>The watches of this member's clients.</summary>
     public async Task<List<WatchReport>> WatchesAsync(CancellationToken patience)
     {
-        long[] ids = await AskAsync(static replica => replica.Machine.Watches.SessionIds.ToArray(), patience);
+        IEnumerator<(long, byte[])> watches = await AskAsync(WatchesOf, patience);
         var reports = new List<WatchReport>();
         long bytes = 0;
-        for (int next = 0; next < ids.Length && bytes < CoordLimits.MaxReportBytes;)
+        while (bytes < CoordLimits.MaxReportBytes && await AskAsync(_ => Next(watches), patience) is [_, ..] some)
         {
-            // Copies only references, so even a session with the most watches takes just a moment.
-            List<byte[][]> some = await AskAsync(replica => Watched(replica, ids.AsSpan(next)), patience);
-            foreach (byte[][] watched in some)
+            foreach ((long id, byte[] path) in some)
             {
-                long id = ids[next++];
-                foreach (byte[] path in watched)
+                bytes += WatchBytes + SizeOf(path);
+                if (bytes < CoordLimits.MaxReportBytes)
                 {
-                    bytes += WatchBytes + SizeOf(path);
-                    if (bytes < CoordLimits.MaxReportBytes)
-                    {
-                        reports.Add(new WatchReport(Encoding.UTF8.GetString(path), id));
-                    }
+                    reports.Add(new WatchReport(Encoding.UTF8.GetString(path), id));
                 }
             }
         }
@@ -83,14 +78,19 @@ internal sealed class ReplicaListings(ReplicaPump pump)
     private static long SizeOf(byte[] path) => path.Length
         + (5L * path.Count(static b => !char.IsAsciiLetterOrDigit((char)b) && !"/-_.:"u8.Contains(b)));
 
-    private static List<byte[][]> Watched(Replica replica, ReadOnlySpan<long> ids)
+    // Each step reads the replica's state, so it must run in a turn.
+    private static IEnumerator<(long, byte[])> WatchesOf(Replica replica) =>
+        replica.Machine.Watches.SessionIds.ToArray()
+            .SelectMany(id => replica.Machine.Watches.PathsOf(id), static (id, path) => (id, path))
+            .GetEnumerator();
+
+    private static List<(long, byte[])> Next(IEnumerator<(long, byte[] Path)> watches)
     {
-        var found = new List<byte[][]>();
-        for (int paths = 0; paths < MostInTurn && found.Count < Math.Min(ids.Length, MostInTurn);)
+        var found = new List<(long, byte[])>();
+        for (int bytes = 0; bytes < MostBytesInTurn && watches.MoveNext();)
         {
-            byte[][] watched = replica.Machine.Watches.PathsOf(ids[found.Count]);
-            paths += watched.Length;
-            found.Add(watched);
+            found.Add(watches.Current);
+            bytes += WatchBytes + watches.Current.Path.Length;
         }
 
         return found;

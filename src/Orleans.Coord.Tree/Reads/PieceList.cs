@@ -11,7 +11,8 @@ internal sealed class PieceList<T>
     /// <summary>How many there are.</summary>
     public int Count { get; private set; }
 
-    public T this[int index] => _pieces[index / PieceLength][index % PieceLength];
+    /// <summary>An item. The reference is valid until the next one is added.</summary>
+    public ref T this[int index] => ref _pieces[index / PieceLength][index % PieceLength];
 
     /// <summary>Empties the list, but keeps the first piece.</summary>
     public void Clear()

@@ -4,13 +4,13 @@ namespace Orleans.Coord.Tree;
 /// The sessions that wait for certain events at a path. One entry may have thousands of events for the same path, and
 /// thousands of sessions may watch it for other events. So the entry looks at those sessions only once.
 /// </summary>
-internal sealed class Audiences
+internal sealed class Audiences(WatchedPaths paths)
 {
     // A cache never pays off for one session. For a few sessions, it pays off only after a few look-ups.
     private const int Few = 16;
 
     private readonly List<Watcher> _few = [];
-    private Dictionary<(WatchedPath All, WatchKinds Kinds), List<Watcher>>? _known;
+    private Dictionary<(WatchedPath Path, WatchKinds Kinds), List<Watcher>>? _known;
     private int _questions;
 
     /// <summary>How often this entry has looked at a session that waits for other events.</summary>
@@ -20,30 +20,35 @@ internal sealed class Audiences
     public void Clear() => (_known, _questions, Passed) = (null, 0, 0);
 
     /// <summary>The sessions that have one of these kinds of watch. The list is valid until the next call.</summary>
-    /// <param name="all">All sessions that watch a path.</param>
-    /// <param name="kinds">The kinds.</param>
-    public List<Watcher> Of(WatchedPath all, WatchKinds kinds)
+    public List<Watcher> Of(WatchedPath path, WatchKinds kinds)
     {
-        if (all.Count <= 1 || (++_questions <= Few && all.Count <= Few))
+        int all = paths.CountAt(path);
+        if (all <= 1 || (++_questions <= Few && all <= Few))
         {
-            _few.Clear();
-            _few.AddRange(all);
-            return Keep(_few, all, kinds);
+            return Fill(_few, path, kinds);
         }
 
         _known ??= [];
-        if (!_known.TryGetValue((all, kinds), out List<Watcher>? audience))
+        if (!_known.TryGetValue((path, kinds), out List<Watcher>? audience))
         {
-            _known.Add((all, kinds), audience = [.. all]);
+            return _known[(path, kinds)] = Fill(new List<Watcher>(all), path, kinds);
         }
-        else if (kinds == WatchKinds.PersistentRecursive)
+
+        if (kinds == WatchKinds.PersistentRecursive)
         {
             // No event spends such a watch.
             audience.RemoveAll(static watcher => watcher.HasLeft);
             return audience;
         }
 
-        return Keep(audience, all, kinds);
+        return Keep(audience, path, kinds);
+    }
+
+    private List<Watcher> Fill(List<Watcher> audience, WatchedPath path, WatchKinds kinds)
+    {
+        paths.List(path, kinds, audience);
+        Passed += paths.CountAt(path) - audience.Count;
+        return audience;
     }
 
     private List<Watcher> Keep(List<Watcher> audience, WatchedPath path, WatchKinds kinds)
@@ -52,8 +57,7 @@ internal sealed class Audiences
         for (int i = 0; i < audience.Count; i++)
         {
             Watcher watcher = audience[i];
-            if (!watcher.HasLeft && watcher.Paths.TryGetValue(path, out (WatchKinds Kinds, int) watch)
-                && (watch.Kinds & kinds) != 0)
+            if (!watcher.HasLeft && (watcher.KindsAt(path) & kinds) != 0)
             {
                 audience[kept++] = watcher;
             }

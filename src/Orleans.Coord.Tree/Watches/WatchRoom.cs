@@ -55,6 +55,6 @@ internal sealed class WatchRoom
         limit - all >= Math.Min(limit / SparePart, SessionPart * ofSession)
         && limit - ofOrigin >= Math.Min(limit / SparePart, (limit / OthersPart) + (SessionPart * ofSession));
 
-    // Two table entries, a list of watchers, and the path, which all its watchers share.
+    // An entry in the session's table with its spare room, and the path with its record, which its watchers share.
     private static long BytesOf(ReadOnlySpan<byte> path) => 250 + path.Length;
 }

@@ -23,7 +23,7 @@ public sealed class WatchTable
     // Thousands of connections may end in one turn. The watches beyond these wait for later turns.
     private const int MostRemovedAtOnce = 10_000;
 
-    private readonly Dictionary<byte[], WatchedPath> _byPath = new(BytesComparer.Instance);
+    private readonly WatchedPaths _paths = new();
     private readonly Dictionary<long, Watcher> _bySession = [];
     private readonly Queue<Watcher> _leaving = [];
 
@@ -31,7 +31,7 @@ public sealed class WatchTable
     // it. Paths may share a hash, so the guess must be checked.
     private readonly Dictionary<ulong, (int Watches, WatchedPath? Guess)> _recursive = new(BytesComparer.Instance);
     private readonly WatchersAbove _above;
-    private readonly Audiences _audiences = new();
+    private readonly Audiences _audiences;
 
     // Whether sessions may read znodes with these lists. Each entry asks only once.
     private readonly Dictionary<(Watcher, AclList), bool> _judged = [];
@@ -43,7 +43,7 @@ public sealed class WatchTable
     private long _visits;
     private int _removedAtOnce;
 
-    internal WatchTable() => _above = new WatchersAbove(FindRecursive);
+    internal WatchTable() => (_above, _audiences) = (new WatchersAbove(FindRecursive), new Audiences(_paths));
 
     /// <summary>
     /// Finds where a session's client comes from, by the session's id. Sessions of one origin cannot take all watches.
@@ -72,7 +72,7 @@ public sealed class WatchTable
     public int ChildWatchCount { get; private set; }
 
     /// <summary>Number of paths watched.</summary>
-    public int PathCount => _byPath.Count;
+    public int PathCount => _paths.Count;
 
     /// <summary>Number of sessions with watches.</summary>
     public int SessionCount => _bySession.Count;
@@ -80,40 +80,32 @@ public sealed class WatchTable
     /// <summary>The sessions with watches. Do not keep the list across a change.</summary>
     public IReadOnlyCollection<long> SessionIds => _bySession.Keys;
 
-    /// <summary>The watched paths. Do not keep the list across a change.</summary>
-    public IReadOnlyCollection<byte[]> Paths => _byPath.Keys;
-
-    /// <summary>A session's paths.</summary>
-    public byte[][] PathsOf(long sessionId) =>
+    /// <summary>
+    /// Copies of a session's paths. The table may change between the steps. The list then has every watch that stayed,
+    /// and may have some that came or went.
+    /// </summary>
+    public IEnumerable<byte[]> PathsOf(long sessionId) =>
         _bySession.TryGetValue(sessionId, out Watcher? watcher)
-            ? [.. watcher.Paths.Keys.Select(static watched => watched.Path)]
+            ? watcher.Paths.Keys.ToArray().Where(watcher.Paths.ContainsKey).Select(path => _paths[path].ToArray())
             : [];
 
     /// <summary>The sessions that watch a path, and with which kinds.</summary>
     public List<KeyValuePair<long, WatchKinds>> SessionsOf(byte[] path)
     {
-        var sessions = new List<KeyValuePair<long, WatchKinds>>();
-        if (_byPath.TryGetValue(path, out WatchedPath? watchers))
+        if (_paths.Find(path) is not { } watched)
         {
-            foreach (Watcher watcher in watchers)
-            {
-                if (watcher.HasLeft)
-                {
-                    continue;
-                }
-
-                sessions.Add(new(watcher.SessionId, watcher.Paths[watchers].Kinds));
-            }
+            return [];
         }
 
-        return sessions;
+        var watchers = new List<Watcher>();
+        _paths.List(watched, DataKinds | ChildKinds, watchers);
+        return watchers.ConvertAll(watcher => KeyValuePair.Create(watcher.SessionId, watcher.KindsAt(watched)));
     }
 
     /// <summary>What a session has set at a path.</summary>
     public WatchKinds KindsOf(long sessionId, ReadOnlySpan<byte> path) =>
-        _bySession.TryGetValue(sessionId, out Watcher? watcher) && Find(path) is { } watched
-        && watcher.Paths.TryGetValue(watched, out (WatchKinds Kinds, int) watch)
-            ? watch.Kinds
+        _bySession.TryGetValue(sessionId, out Watcher? watcher) && _paths.Find(path) is { } watched
+            ? watcher.KindsAt(watched)
             : WatchKinds.None;
 
     /// <summary>
@@ -130,13 +122,13 @@ public sealed class WatchTable
         }
 
         int folder = Math.Max(1, path.LastIndexOf((byte)'/'));
-        int count = CountAt(path) + CountAt(path[..folder]);
+        int count = CountAt(_paths.Find(path)) + CountAt(_paths.Find(path[..folder]));
         ulong hash = ZnodeTree.RootHash;
         int names = _recursive.Count > 0 ? CoordLimits.MaxPathNames : 0;
         for (ReadOnlySpan<byte> rest = path; names > 0 && rest.Length > 1; names--)
         {
             (int watches, WatchedPath? guess) = _recursive.GetValueOrDefault(hash);
-            count += Math.Max(watches, guess?.Count ?? 0);
+            count += Math.Max(watches, CountAt(guess));
             hash = WatchersAbove.HashNext(hash, ref rest);
         }
 
@@ -146,10 +138,7 @@ public sealed class WatchTable
     /// <summary>Setting and removing a watch hashes its path. So the watch of a long path counts as several.</summary>
     internal static int CostOf(ReadOnlySpan<byte> path) => 1 + (path.Length / BytesPerWatch);
 
-    private int CountAt(ReadOnlySpan<byte> path) => Find(path)?.Count ?? 0;
-
-    private WatchedPath? Find(ReadOnlySpan<byte> path) =>
-        _byPath.BySpan().TryGetValue(path, out WatchedPath? watched) ? watched : null;
+    private int CountAt(WatchedPath? path) => path is { } watched ? _paths.CountAt(watched) : 0;
 
     /// <summary>Whether a session may watch a path, which it may already do.</summary>
     public bool HasRoom(long sessionId, ReadOnlySpan<byte> path)
@@ -169,18 +158,10 @@ public sealed class WatchTable
         ref Watcher? watcher = ref CollectionsMarshal.GetValueRefOrAddDefault(_bySession, sessionId, out _);
         watcher ??= new Watcher(sessionId, _room.OriginOf(sessionId)) { Who = who };
         watcher.Who = who;
-        if (Find(path) is not { } watched)
+        WatchedPath watched = _paths.Intern(path);
+        ref Watch watch = ref _paths.Join(watcher, watched);
+        if (watch.Kinds == WatchKinds.None)
         {
-            watched = new WatchedPath(path.ToArray());
-            _byPath.Add(watched.Path, watched);
-        }
-
-        ref (WatchKinds Kinds, int Position) watch =
-            ref CollectionsMarshal.GetValueRefOrAddDefault(watcher.Paths, watched, out bool isKnown);
-        if (!isKnown)
-        {
-            watch.Position = watched.Count;
-            watched.Add(watcher);
             _room.Note(watcher, path, 1);
         }
 
@@ -197,7 +178,7 @@ public sealed class WatchTable
             return false;
         }
 
-        Update(_bySession[sessionId], Find(path)!, before, before & ~kinds);
+        Update(_bySession[sessionId], _paths.Find(path)!.Value, before, before & ~kinds);
         return true;
     }
 
@@ -241,15 +222,15 @@ public sealed class WatchTable
         int removed = 0;
         // A dictionary may lose entries while it is enumerated. Each call starts from the beginning: skipping the
         // removed entries costs next to nothing beside the removals.
-        foreach ((WatchedPath watched, (WatchKinds kinds, _)) in watcher.Paths)
+        foreach ((WatchedPath watched, Watch watch) in watcher.Paths)
         {
             if (removed >= most)
             {
                 break;
             }
 
-            Update(watcher, watched, kinds, WatchKinds.None);
-            removed += CostOf(watched.Path);
+            removed += CostOf(_paths[watched]);
+            Update(watcher, watched, watch.Kinds, WatchKinds.None);
         }
 
         return removed;
@@ -308,12 +289,12 @@ public sealed class WatchTable
 
         _trigger++;
         byte[]? shared = null;
-        WatchedPath? watched = Find(path);
+        WatchedPath? watched = _paths.Find(path);
         if (type != WatchEventType.NodeChildrenChanged)
         {
             if (watched is not null)
             {
-                FireAt(type, watched, DataKinds, WatchKinds.Data, acl, ref shared, result);
+                FireAt(type, path, watched.Value, DataKinds, WatchKinds.Data, acl, ref shared, result);
             }
 
             FireRecursive(type, path, acl, ref shared, result);
@@ -321,7 +302,7 @@ public sealed class WatchTable
 
         if (watched is not null && type is (WatchEventType.NodeChildrenChanged or WatchEventType.NodeDeleted))
         {
-            FireAt(type, watched, ChildKinds, WatchKinds.Child, acl, ref shared, result);
+            FireAt(type, path, watched.Value, ChildKinds, WatchKinds.Child, acl, ref shared, result);
         }
 
         return watched is not null;
@@ -364,13 +345,14 @@ public sealed class WatchTable
         }
 
         _visits += CostOf(folder) - 1;
-        WatchedPath? watched = known.Guess is { } guess && folder.SequenceEqual(guess.Path) ? guess : Find(folder);
+        WatchedPath? watched =
+            known.Guess is { } guess && folder.SequenceEqual(_paths[guess]) ? guess : _paths.Find(folder);
         if (watched is null)
         {
             return;
         }
 
-        List<Watcher> audience = _audiences.Of(watched, WatchKinds.PersistentRecursive);
+        List<Watcher> audience = _audiences.Of(watched.Value, WatchKinds.PersistentRecursive);
         found.AddRange(audience);
         _visits += audience.Count / WatchersPerVisit;
         if (known.Guess is null && audience.Count > 0)
@@ -381,6 +363,7 @@ public sealed class WatchTable
 
     private void FireAt(
         WatchEventType type,
+        ReadOnlySpan<byte> path,
         WatchedPath watched,
         WatchKinds kinds,
         WatchKinds spent,
@@ -393,10 +376,10 @@ public sealed class WatchTable
         for (int i = audience.Count - 1; i >= 0; i--)
         {
             Watcher watcher = audience[i];
-            if (!IsOverrun(watcher, watched.Path, acl, result))
+            if (!IsOverrun(watcher, path, acl, result))
             {
-                Tell(watcher, type, watched.Path, acl, ref shared, result);
-                WatchKinds set = watcher.Paths[watched].Kinds;
+                Tell(watcher, type, path, acl, ref shared, result);
+                WatchKinds set = watcher.At(watched).Kinds;
                 Update(watcher, watched, set, set & ~spent);
             }
         }
@@ -476,12 +459,12 @@ public sealed class WatchTable
         CountChange(watched, before, after);
         if (after != WatchKinds.None)
         {
-            WatchOf(watcher, watched).Kinds = after;
+            watcher.At(watched).Kinds = after;
             return;
         }
 
-        watcher.Paths.Remove(watched, out (WatchKinds, int Position) removed);
-        _room.Note(watcher, watched.Path, -1);
+        _room.Note(watcher, _paths[watched], -1);
+        _paths.Leave(watcher, watched);
         if (watcher.Paths.Count == 0 && !watcher.HasLeft)
         {
             _bySession.Remove(watcher.SessionId);
@@ -490,27 +473,7 @@ public sealed class WatchTable
         {
             watcher.Paths.TrimExcess();
         }
-
-        Invariant.Check(watched[removed.Position] == watcher);
-        if (watched[^1] != watcher)
-        {
-            watched[removed.Position] = watched[^1];
-            WatchOf(watched[^1], watched).Position = removed.Position;
-        }
-
-        watched.RemoveAt(watched.Count - 1);
-        if (watched.Count == 0)
-        {
-            _byPath.Remove(watched.Path);
-        }
-        else if (Sparse.Is(watched.Count, watched.Capacity))
-        {
-            watched.TrimExcess();
-        }
     }
-
-    private static ref (WatchKinds Kinds, int Position) WatchOf(Watcher watcher, WatchedPath watched) =>
-        ref CollectionsMarshal.GetValueRefOrNullRef(watcher.Paths, watched);
 
     private void CountChange(WatchedPath watched, WatchKinds before, WatchKinds after)
     {
@@ -529,7 +492,7 @@ public sealed class WatchTable
 
     private void CountRecursive(WatchedPath watched, int more)
     {
-        ulong hash = HashOf(watched.Path);
+        ulong hash = HashOf(_paths[watched]);
         ref (int Watches, WatchedPath? Guess) known =
             ref CollectionsMarshal.GetValueRefOrAddDefault(_recursive, hash, out _);
         known.Watches += more;

@@ -1,9 +1,10 @@
 namespace Orleans.Coord.Tree;
 
 /// <summary>
-/// The sessions that watch one path. They use this object as their key, so they never hash the path.
+/// A path's number in <see cref="WatchedPaths"/>. Sessions use it as their key, so they never hash the path.
 /// </summary>
-internal sealed class WatchedPath(byte[] path) : List<Watcher>(1)
+internal readonly record struct WatchedPath(int Number)
 {
-    public byte[] Path { get; } = path;
+    /// <summary>Mixes in a secret, because a client can choose its numbers by the order of its watches.</summary>
+    public override int GetHashCode() => BytesComparer.Instance.GetHashCode(Number);
 }

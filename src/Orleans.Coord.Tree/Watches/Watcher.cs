@@ -1,4 +1,16 @@
+using System.Runtime.InteropServices;
+
 namespace Orleans.Coord.Tree;
+
+/// <summary>What one session has set at one path.</summary>
+internal struct Watch
+{
+    public WatchKinds Kinds;
+
+    // The numbers of the sessions that came to this path right before and after it; 0 for none.
+    public int Older;
+    public int Newer;
+}
 
 /// <summary>A session with watches at this replica.</summary>
 internal sealed class Watcher(long sessionId, object origin)
@@ -11,8 +23,11 @@ internal sealed class Watcher(long sessionId, object origin)
     /// <summary>Its connection's identities. It gets no events of znodes that it may not read.</summary>
     public required CallerIdentities Who { get; set; }
 
-    /// <summary>The paths. Each has the kinds set there, and this session's position among its watchers.</summary>
-    public Dictionary<WatchedPath, (WatchKinds Kinds, int Position)> Paths { get; } = [];
+    /// <summary>Its number in <see cref="WatchedPaths"/>, while it has a watch.</summary>
+    public int Number { get; set; }
+
+    /// <summary>Its watches. Only <see cref="WatchedPaths"/> adds and removes them.</summary>
+    public Dictionary<WatchedPath, Watch> Paths { get; } = [];
 
     /// <summary>Bytes that its watches take, estimated.</summary>
     public long Bytes { get; set; }
@@ -31,4 +46,10 @@ internal sealed class Watcher(long sessionId, object origin)
 
     /// <summary>How many events that entry had for it.</summary>
     public int Events { get; set; }
+
+    /// <summary>Its watch at a path that it watches.</summary>
+    public ref Watch At(WatchedPath path) => ref CollectionsMarshal.GetValueRefOrNullRef(Paths, path);
+
+    /// <summary>What it has set at any path.</summary>
+    public WatchKinds KindsAt(WatchedPath path) => Paths.TryGetValue(path, out Watch watch) ? watch.Kinds : default;
 }

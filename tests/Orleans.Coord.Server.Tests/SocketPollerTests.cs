@@ -86,6 +86,21 @@ public sealed class SocketPollerTests : IRoundObserver, IDisposable
     }
 
     [Fact]
+    public async Task Urgent_data_hides_no_bytes_behind_it()
+    {
+        (NetworkStream polled, NetworkStream client) = Connect();
+        Task first = ReadAsync(polled, 0);
+        await client.Socket.SendAsync(new byte[] { 1, 2, 0 }, SocketFlags.OutOfBand);
+        await client.WriteAsync(new byte[] { 3, 4 });
+        await first;
+        // A late event would hide the fault, so the poller gets time to pass them all on.
+        await Task.Delay(100);
+        byte[] all = new byte[8];
+        await polled.ReadAtLeastAsync(all, 4).AsTask().Soon();
+        Assert.Equal([1, 2, 3, 4], all[..4]);
+    }
+
+    [Fact]
     public async Task A_cancelled_read_takes_no_bytes()
     {
         (NetworkStream polled, NetworkStream client) = Connect();

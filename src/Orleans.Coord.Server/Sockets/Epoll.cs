@@ -8,10 +8,14 @@ namespace Orleans.Coord.Server.Sockets;
 internal enum SocketEvents
 {
     Readable = 0x1,
+
+    /// <summary>TCP's urgent data has come. A read stops there, even if more bytes follow.</summary>
+    Urgent = 0x2,
     Writable = 0x4,
 
     /// <summary>The connection is broken, or the other side has closed its half.</summary>
     Ended = 0x8 | 0x10 | 0x2000,
+    All = Readable | Urgent | Writable | Ended,
 }
 
 /// <summary>
@@ -62,8 +66,7 @@ internal sealed class Epoll : IDisposable
         (buffer[((number + 1) * _eventWords) - 2], (SocketEvents)buffer[number * _eventWords]);
 
     /// <summary>Watches a socket until it is closed. Returns false if the kernel refuses.</summary>
-    public bool TryAdd(SafeHandle socket, int key) =>
-        TryAdd(socket, (int)(SocketEvents.Readable | SocketEvents.Writable | SocketEvents.Ended) | EdgeTriggered, key);
+    public bool TryAdd(SafeHandle socket, int key) => TryAdd(socket, (int)SocketEvents.All | EdgeTriggered, key);
 
     /// <summary>Waits for events. Returns their number, which may be 0.</summary>
     public int Wait(int[] buffer)

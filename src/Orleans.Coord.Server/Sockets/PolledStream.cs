@@ -21,7 +21,9 @@ internal sealed class PolledStream : NetworkStream, IValueTaskSource<int>
     private CancellationToken _cancelled;
     private TaskCompletionSource? _writable;
     private int _input = MayHaveBytes;
-    private volatile bool _hasEnded;
+
+    // Whether a short read may leave something behind: the end, or the bytes after urgent data.
+    private volatile bool _mayStopShort;
 
     // The first event may come before the poller knows this stream, and may report the end. So a short read proves
     // nothing until the socket was seen open and empty.
@@ -66,9 +68,9 @@ internal sealed class PolledStream : NetworkStream, IValueTaskSource<int>
     /// <summary>Continues what waits for these events. A needless event does no harm.</summary>
     public void Signal(SocketEvents events)
     {
-        if ((events & SocketEvents.Ended) != 0)
+        if ((events & (SocketEvents.Ended | SocketEvents.Urgent)) != 0)
         {
-            _hasEnded = true;
+            _mayStopShort = true;
         }
 
         if (events != SocketEvents.Readable)
@@ -147,7 +149,7 @@ internal sealed class PolledStream : NetworkStream, IValueTaskSource<int>
         }
 
         // A short read has emptied an open socket, so the next read waits for an event. In all other cases it tries.
-        if (count == _room.Length || count == 0 || _hasEnded || !_wasEmpty)
+        if (count == _room.Length || count == 0 || _mayStopShort || !_wasEmpty)
         {
             Volatile.Write(ref _input, MayHaveBytes);
         }

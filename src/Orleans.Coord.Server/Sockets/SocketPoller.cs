@@ -45,7 +45,7 @@ internal sealed class SocketPoller(IRoundObserver observer) : IDisposable
         {
             // The stream may miss its first event. That is harmless, because it tries the socket before it waits.
             int key = (int)socket.SafeHandle.DangerousGetHandle();
-            return !_isDisposed && (_epoll ??= Start()) is { } epoll && epoll.TryAdd(socket.SafeHandle, key)
+            return !_isDisposed && Start() is { } epoll && epoll.TryAdd(socket.SafeHandle, key)
                 ? _streams[key] = new PolledStream(socket, this, key)
                 : new NetworkStream(socket, ownsSocket: true);
         }
@@ -69,12 +69,21 @@ internal sealed class SocketPoller(IRoundObserver observer) : IDisposable
         }
     }
 
+    // Returns null unless all threads run. The next socket tries again.
     private Epoll? Start()
     {
-        Epoll? epoll = Epoll.TryCreate();
-        for (; epoll is not null && _running < _threads; _running++)
+        Epoll? epoll = _epoll ??= Epoll.TryCreate();
+        try
         {
-            new Thread(() => Poll(epoll)) { IsBackground = true, Name = "coord sockets" }.UnsafeStart();
+            for (; epoll is not null && _running < _threads; _running++)
+            {
+                new Thread(() => Poll(epoll)) { IsBackground = true, Name = "coord sockets" }.UnsafeStart();
+            }
+        }
+        catch (OutOfMemoryException)
+        {
+            // This is how .NET reports that the system allows no more threads.
+            return null;
         }
 
         return epoll;

@@ -269,6 +269,16 @@ public sealed class HandshakeTests
     }
 
     [Fact]
+    public async Task A_greeting_waits_for_the_disk_on_a_thread_of_its_own()
+    {
+        PeerTransportOptions[] options = Member.Configure(2);
+        await using Member first = new Member(options[0]).Start();
+        await using Member second = new Member(options[1]).Start();
+        await second.TalkToAsync(first);
+        Assert.All([first, second], member => Assert.True(member.Registry is { Calls: > 0, HasBlockedOthers: false }));
+    }
+
+    [Fact]
     public async Task A_member_of_the_version_before_is_linked_both_ways()
     {
         PeerTransportOptions[] options = Member.Configure(2);

@@ -11,6 +11,9 @@ internal sealed class MemoryRegistry : IPeerRegistry
     /// <summary>Asked for each time a member says hello.</summary>
     public int Calls { get; private set; }
 
+    /// <summary>Whether a thread has asked that serves other connections too.</summary>
+    public bool HasBlockedOthers { get; private set; }
+
     public Exception? Failure { get; set; }
 
     /// <summary>What the member said last.</summary>
@@ -27,6 +30,7 @@ internal sealed class MemoryRegistry : IPeerRegistry
     public PeerJudgement Judge(ReplicaId member, in PeerIdentity shown)
     {
         Calls++;
+        HasBlockedOthers |= Thread.CurrentThread.IsThreadPoolThread;
         if (Failure is not null)
         {
             throw Failure;

@@ -107,7 +107,8 @@ internal sealed class PeerConnection : IFrameSink
         if (Interlocked.CompareExchange(ref _reason, reason.TrimEnd('.'), null) is null)
         {
             Sender.Kill();
-            // The stream alone would close gracefully, and the kernel would keep sending what is left.
+            // The stream alone would close gracefully, and the kernel would keep sending what is left. A link that this
+            // member has accepted may still do so, but it sends only heartbeats.
             _connection.Socket.Dispose();
             _connection.Dispose();
         }

@@ -56,7 +56,7 @@ internal sealed class Handshake(
             throw new PeerRefusedException(Describe(Verdict.OtherVersion, answer));
         }
 
-        Verdict own = JudgeAnswer(answer, peer);
+        Verdict own = await AsideAsync(() => JudgeAnswer(answer, peer));
         if (own != Verdict.Welcome)
         {
             throw new PeerRefusedException(own == Verdict.OtherMember
@@ -85,12 +85,26 @@ internal sealed class Handshake(
         }
 
         Hello hello = await ReadGreetingAsync(stream, cancellationToken);
-        Verdict verdict = JudgeGreeting(hello);
+        Verdict verdict = await AsideAsync(() => JudgeGreeting(hello));
         ushort version = hello.Version == Hello.OlderVersion ? Hello.OlderVersion : Hello.CurrentVersion;
         await stream.WriteAsync(Greeting(version, verdict, hello.From).Encode(), cancellationToken);
         return verdict == Verdict.Welcome
             ? (stream, hello)
             : throw new PeerRefusedException(Describe(verdict, hello));
+    }
+
+    // The registry waits for the disk. The caller may poll sockets, and the pool has few threads, so neither may wait.
+    private static async Task<Verdict> AsideAsync(Func<Verdict> judge)
+    {
+        try
+        {
+            return await Task.Factory.StartNew(
+                judge, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        }
+        catch (TaskSchedulerException e)
+        {
+            throw new IOException("this member cannot start a thread. Raise its limit on processes", e);
+        }
     }
 
     // The dialling side checks this member's proof first. With another key, it hangs up and sends no greeting.

@@ -27,6 +27,9 @@ internal sealed class FairQueue<T>
     private readonly PriorityQueue<WorkClass, long> _due = new();
     private long _share;
 
+    // The lowest count since the last sweep.
+    private int _shortest;
+
     /// <summary>The number of clients.</summary>
     public int Count { get; private set; }
 
@@ -60,8 +63,35 @@ internal sealed class FairQueue<T>
             _due.Enqueue(next, _share + next.Next.Work);
         }
 
-        Count--;
+        _shortest = Math.Min(_shortest, --Count);
         return client;
+    }
+
+    /// <summary>
+    /// Takes out the clients that are gone, if the line has grown by a quarter. No limit counts them any more, so they
+    /// must not pile up in a slow line. The others keep their order. Returns whether it has looked.
+    /// </summary>
+    public bool Sweep(Predicate<T> isGone)
+    {
+        const int Few = 64;
+        if (Count < _shortest + (_shortest / 4) + Few)
+        {
+            return false;
+        }
+
+        (WorkClass, long)[] classes = [.. _due.UnorderedItems];
+        _due.Clear();
+        foreach ((WorkClass each, long due) in classes)
+        {
+            Count -= each.RemoveAll(isGone);
+            if (!each.IsEmpty)
+            {
+                _due.Enqueue(each, due);
+            }
+        }
+
+        _shortest = Count;
+        return true;
     }
 
     private sealed class WorkClass
@@ -93,6 +123,25 @@ internal sealed class FairQueue<T>
         {
             (object origin, OriginLine<T> waiters) = _turns.Dequeue();
             T client = waiters.Dequeue();
+            PutBack(origin, waiters);
+            return client;
+        }
+
+        public int RemoveAll(Predicate<T> isGone)
+        {
+            int removed = 0;
+            for (int left = _turns.Count; left > 0; left--)
+            {
+                (object origin, OriginLine<T> waiters) = _turns.Dequeue();
+                removed += waiters.RemoveAll(isGone);
+                PutBack(origin, waiters);
+            }
+
+            return removed;
+        }
+
+        private void PutBack(object origin, OriginLine<T> waiters)
+        {
             if (!waiters.IsEmpty)
             {
                 _turns.Enqueue((origin, waiters));
@@ -102,8 +151,6 @@ internal sealed class FairQueue<T>
                 _byOrigin.Remove(origin);
                 _spare = waiters;
             }
-
-            return client;
         }
     }
 }

@@ -40,6 +40,23 @@ internal sealed class OriginLine<T>
         }
     }
 
+    /// <summary>Takes out the clients that are gone. Returns their number.</summary>
+    public int RemoveAll(Predicate<T> isGone)
+    {
+        int before = _inOrder.Count;
+        for (LinkedListNode<Waiter<T>>? node = _inOrder.First, next; node is not null; node = next)
+        {
+            next = node.Next;
+            if (isGone(node.Value.Client))
+            {
+                _inOrder.Remove(node);
+                _maySkip.Remove(node);
+            }
+        }
+
+        return before - _inOrder.Count;
+    }
+
     /// <summary>Takes the next client out. There must be one.</summary>
     public T Dequeue()
     {

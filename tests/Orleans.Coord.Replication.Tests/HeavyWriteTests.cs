@@ -40,6 +40,33 @@ public sealed class HeavyWriteTests
     }
 
     [Fact]
+    public void Connections_that_hang_up_do_not_pile_up_in_the_line()
+    {
+        var silo = new TestSilo();
+        TestClient[] staying = [silo.Join(), silo.Join(), silo.Join()];
+        Fill(staying[0], CoordLimits.HeavyWriteZnodes + 1);
+        TestClient[] leaving = [.. Enumerable.Range(0, 500).Select(_ => silo.Join())];
+        WeakReference[] sessions = [.. leaving.Select(static client => new WeakReference(client.Attachment))];
+        silo.AutoSync = false;
+        foreach (TestClient client in staying.Concat(leaving))
+        {
+            client.Add(OpCode.Multi, RemoveInVain);
+            client.Send();
+            silo.RawTurn(static _ => { });
+            if (!staying.Contains(client))
+            {
+                silo.Turn(replica => replica.Disconnected(client));
+            }
+        }
+
+        GC.Collect();
+        Assert.InRange(sessions.Count(static session => session.IsAlive), 0, 100);
+        silo.Sync();
+        long[] row = [.. staying.Select(static client => client.Next().Zxid)];
+        Assert.Equal(row.Order(), row);
+    }
+
+    [Fact]
     public void Who_hangs_up_gets_no_second_long_write_past_the_others()
     {
         var silo = new TestSilo();

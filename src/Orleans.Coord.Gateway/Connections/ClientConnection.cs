@@ -116,6 +116,9 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
 
         _gate.Stop();
         _output.Kill();
+        // The replica may refer to this connection for a while, but no limit counts it any more.
+        _input.Skip(_input.Length);
+        _input.Shrink();
         KeepPart(0);
         if (connected)
         {

@@ -137,6 +137,9 @@ internal sealed class ClientSession(IClientConnection connection, ConnectRequest
     /// <summary>What was received and is not read yet.</summary>
     public Backlog Backlog { get; } = new();
 
+    /// <summary>Whether a session's connection is closed or closing.</summary>
+    public static bool IsDead(ClientSession session) => session.State == SessionState.Dead;
+
     /// <summary>Drops everything that waits, because the connection is gone.</summary>
     public void Abandon()
     {

@@ -28,6 +28,9 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
     /// <summary>Lets as many sessions go on as this turn allows.</summary>
     public void Serve(Action<ClientSession> serve)
     {
+        _ready.Sweep(ClientSession.IsDead);
+        _modest.Sweep(ClientSession.IsDead);
+
         // A short turn follows a long one. So no client waits for two long turns in a row.
         int others = _wasLong ? 0 : _ready.Count;
         budget.ServesModest = true;

@@ -12,6 +12,11 @@ internal sealed class WriteLine
     /// <summary>Finds the first session; null if none waits. One that is paused or dead loses its place.</summary>
     public ClientSession? FindNext()
     {
+        if (_line.Sweep(ClientSession.IsDead))
+        {
+            _inLine.RemoveWhere(ClientSession.IsDead);
+        }
+
         while (_line.Next is { State: SessionState.Dead } or { IsPaused: true })
         {
             _inLine.Remove(_line.Dequeue());

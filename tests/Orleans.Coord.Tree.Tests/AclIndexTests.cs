@@ -29,11 +29,11 @@ public sealed class AclIndexTests
             {
                 // One entry alone is too short for an index.
                 var one = new AclList(3, Body.Of(w => Body.WriteAcl(w, entry)));
-                Assert.Null(one.Index);
+                Assert.False(one.Index.IsLong);
                 sum |= AclRules.RightsOf(one, caller) & Permissions.All;
             }
 
-            Assert.NotNull(list.Index);
+            Assert.True(list.Index.IsLong);
             Assert.Equal(sum, AclRules.RightsOf(list, caller) & Permissions.All);
             for (int bit = 0; bit < 5; bit++)
             {

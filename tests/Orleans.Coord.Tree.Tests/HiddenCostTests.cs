@@ -185,6 +185,27 @@ public sealed class HiddenCostTests
     }
 
     [Fact]
+    public void One_write_judges_only_so_many_short_lists_for_its_watchers()
+    {
+        _grid.Create("/f");
+        for (int i = 0; i < 200; i++)
+        {
+            Acl[] own = [new(Permissions.All, "ip", "127.0.0.1"), new(Permissions.All, "ip", $"::{i}")];
+            _grid.Create($"/f/{i}", acl: own);
+        }
+
+        for (int session = 1; session <= 8; session++)
+        {
+            _grid.AddWatch("/f", Recursive, session);
+        }
+
+        // The events alone would fit.
+        _grid.Machine.Watches.MaxEvents = 2_000;
+        Assert.Equal(Ok, _grid.Write(OpCode.RemoveRecursive, Body.PathInt("/f", -1)));
+        Assert.InRange(_grid.Result.Events.Count, 400, 600);
+    }
+
+    [Fact]
     public void One_change_judges_only_so_many_watchers_with_many_identities()
     {
         _grid.Create("/x", acl: WriteOnly());

@@ -23,7 +23,10 @@ public sealed class PartsTests
     [InlineData("10.0.0.0/8", "nonsense", false)]
     [InlineData("nonsense", "10.0.0.1", false)]
     public void Addresses_match_by_prefix(string pattern, string address, bool expected) =>
-        Assert.Equal(expected, IpPattern.Matches(Encoding.ASCII.GetBytes(pattern), Encoding.ASCII.GetBytes(address)));
+        Assert.Equal(
+            expected ? Permissions.Read : default,
+            new AclIndex([new(Permissions.Read, [.. "ip"u8], Encoding.ASCII.GetBytes(pattern))])
+                .RightsOf(new CallerIdentities(address).Encoded));
 
     [Theory]
     [InlineData("1.2.3.4", true)]

@@ -4,25 +4,27 @@ using Orleans.Coord.Jute;
 namespace Orleans.Coord.Tree;
 
 /// <summary>
-/// An index for a long access control list. Judging a caller costs one look-up for each of its identities, instead of a
-/// pass over the whole list. The result is the same, because the order of the entries does not matter.
+/// An access control list, prepared for judging. Its addresses are parsed. In a long list, each other identity of a
+/// caller costs one look-up instead of a pass over all entries. The order of the entries does not matter.
 /// </summary>
-internal sealed class AclIndex
+internal readonly struct AclIndex
 {
     /// <summary>If a list has fewer entries, a pass over it is faster.</summary>
     public const int From = 8;
 
-    private readonly Dictionary<byte[], Dictionary<byte[], Permissions>> _byScheme = new(BytesComparer.Instance);
+    private readonly AclEntry[] _entries;
+    private readonly Dictionary<byte[], Dictionary<byte[], Permissions>>? _byScheme;
     private readonly Addresses[] _addresses;
-    private readonly Permissions _anyone;
     private readonly Permissions _anySasl;
 
     public AclIndex(AclEntry[] entries)
     {
+        _entries = entries;
+        _byScheme = entries.Length < From ? null : new(BytesComparer.Instance);
         var addresses = new List<Addresses>();
         foreach (AclEntry entry in entries)
         {
-            _anyone |= AclRules.IsAnyone(entry) ? entry.Permissions : default;
+            Anyone |= AclRules.IsAnyone(entry) ? entry.Permissions : default;
             _anySasl |= entry.Scheme.AsSpan().SequenceEqual("sasl"u8) ? entry.Permissions : default;
             if (!entry.Scheme.AsSpan().SequenceEqual("ip"u8))
             {
@@ -37,13 +39,19 @@ internal sealed class AclIndex
         _addresses = [.. addresses];
     }
 
+    /// <summary>Whether the list has at least <see cref="From"/> entries.</summary>
+    public bool IsLong => _byScheme is not null;
+
+    /// <summary>The rights of every caller.</summary>
+    public Permissions Anyone { get; }
+
     /// <summary>Comparisons that one address of a caller costs.</summary>
     public int AddressCount => _addresses.Length;
 
     /// <summary>The rights that the list gives a caller, without the super user's.</summary>
     public Permissions RightsOf(ReadOnlySpan<byte> identities)
     {
-        Permissions rights = _anyone;
+        Permissions rights = Anyone;
         var reader = new JuteReader(identities);
         for (int left = reader.ReadCount(8); left > 0; left--)
         {
@@ -62,11 +70,21 @@ internal sealed class AclIndex
 
     private Permissions RightsOfName(ReadOnlySpan<byte> scheme, ReadOnlySpan<byte> id)
     {
-        bool isSaslSuper = scheme.SequenceEqual("sasl"u8) && id.SequenceEqual("super"u8);
-        return _byScheme.BySpan().TryGetValue(scheme, out var byId)
-            && byId.BySpan().TryGetValue(id, out Permissions rights)
-            ? isSaslSuper ? rights | _anySasl : rights
-            : isSaslSuper ? _anySasl : default;
+        Permissions rights = scheme.SequenceEqual("sasl"u8) && id.SequenceEqual("super"u8) ? _anySasl : default;
+        if (_byScheme is null)
+        {
+            foreach (AclEntry entry in _entries)
+            {
+                rights |= id.SequenceEqual(entry.Id) && scheme.SequenceEqual(entry.Scheme) ? entry.Permissions : 0;
+            }
+        }
+        else if (_byScheme.BySpan().TryGetValue(scheme, out var byId)
+            && byId.BySpan().TryGetValue(id, out Permissions own))
+        {
+            rights |= own;
+        }
+
+        return rights;
     }
 
     private Permissions RightsOfAddress(ReadOnlySpan<byte> text)
@@ -85,6 +103,11 @@ internal sealed class AclIndex
 
     private void Add(AclEntry entry)
     {
+        if (_byScheme is null)
+        {
+            return;
+        }
+
         if (!_byScheme.TryGetValue(entry.Scheme, out Dictionary<byte[], Permissions>? byId))
         {
             _byScheme.Add(entry.Scheme, byId = new Dictionary<byte[], Permissions>(BytesComparer.Instance));

@@ -20,7 +20,7 @@ internal sealed class AclList
         Entries = Parse(encoded);
         Hash = TreeHash.Bytes(encoded, HashSeed);
         ContentHash = BytesComparer.Instance.GetHashCode(encoded);
-        Index = Entries.Length < AclIndex.From ? null : new AclIndex(Entries);
+        Index = new AclIndex(Entries);
         IsOpen = Entries.Length == 1 && Entries[0].Permissions == Permissions.All && AclRules.IsAnyone(Entries[0]);
     }
 
@@ -64,11 +64,8 @@ internal sealed class AclList
     /// <summary>The rights that the list gives to that log entry's caller.</summary>
     public Permissions Judged { get; set; }
 
-    /// <summary>
-    /// Only for lists of at least <see cref="AclIndex.From"/> entries. It is made with the list, because one write may
-    /// judge far more lists than it may create.
-    /// </summary>
-    public AclIndex? Index { get; }
+    /// <summary>It is made with the list, because one write may judge far more lists than it may create.</summary>
+    public AclIndex Index { get; }
 
     /// <summary>The bytes that a list takes in memory, roughly.</summary>
     /// <param name="encoded">The list as a jute vector.</param>

@@ -21,28 +21,8 @@ internal static class AclRules
         entry.Scheme.AsSpan().SequenceEqual("world"u8) && entry.Id.AsSpan().SequenceEqual("anyone"u8);
 
     /// <summary>Whether the caller has one of the permissions.</summary>
-    public static bool Allows(AclList acl, Permissions wanted, ReadOnlySpan<byte> identities)
-    {
-        if (acl.IsOpen || acl.Entries.Length == 0)
-        {
-            return true;
-        }
-
-        if (acl.Index is { } index)
-        {
-            return (index.RightsOf(identities) & wanted) != 0 || IsSuper(identities);
-        }
-
-        foreach (AclEntry entry in acl.Entries)
-        {
-            if ((entry.Permissions & wanted) != 0 && (IsAnyone(entry) || Matches(entry, identities)))
-            {
-                return true;
-            }
-        }
-
-        return IsSuper(identities);
-    }
+    public static bool Allows(AclList acl, Permissions wanted, ReadOnlySpan<byte> identities) =>
+        acl.IsOpen || (acl.Index.Anyone & wanted) != 0 || (RightsOf(acl, identities) & wanted) != 0;
 
     /// <summary>All rights that a list gives to a caller.</summary>
     public static Permissions RightsOf(AclList acl, ReadOnlySpan<byte> identities)
@@ -53,19 +33,7 @@ internal static class AclRules
             return Everything;
         }
 
-        Permissions rights = default;
-        if (acl.Index is { } index)
-        {
-            rights = index.RightsOf(identities);
-        }
-        else
-        {
-            foreach (AclEntry entry in acl.Entries)
-            {
-                rights |= IsAnyone(entry) || Matches(entry, identities) ? entry.Permissions : default;
-            }
-        }
-
+        Permissions rights = acl.Index.RightsOf(identities);
         return (rights & Permissions.All) != Permissions.All && IsSuper(identities) ? Everything : rights;
     }
 
@@ -74,7 +42,7 @@ internal static class AclRules
     {
         const int BytesPerComparison = 32;
         long caller = 1 + (identities.Length / BytesPerComparison);
-        return acl.Index is { } index ? (2 * caller) + index.AddressCount : (1 + acl.Entries.Length) * caller;
+        return acl.Index.IsLong ? (2 * caller) + acl.Index.AddressCount : (1 + acl.Entries.Length) * caller;
     }
 
     /// <summary>
@@ -210,27 +178,6 @@ internal static class AclRules
 
         return false;
     }
-
-    private static bool Matches(AclEntry entry, ReadOnlySpan<byte> identities)
-    {
-        var reader = new JuteReader(identities);
-        for (int left = reader.ReadCount(8); left > 0; left--)
-        {
-            ReadOnlySpan<byte> scheme = reader.ReadString();
-            ReadOnlySpan<byte> id = reader.ReadString();
-            if (!reader.Failed && scheme.SequenceEqual(entry.Scheme) && Matches(scheme, id, entry.Id))
-            {
-                return true;
-            }
-        }
-
-        return false;
-    }
-
-    private static bool Matches(ReadOnlySpan<byte> scheme, ReadOnlySpan<byte> id, ReadOnlySpan<byte> pattern) =>
-        scheme.SequenceEqual("ip"u8)
-            ? IpPattern.Matches(pattern, id)
-            : id.SequenceEqual(pattern) || (scheme.SequenceEqual("sasl"u8) && id.SequenceEqual("super"u8));
 
     /// <summary>Whether the super user is among the identities.</summary>
     public static bool IsSuper(ReadOnlySpan<byte> identities)

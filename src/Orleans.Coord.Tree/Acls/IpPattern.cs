@@ -13,12 +13,6 @@ internal static class IpPattern
         return TryParse(pattern, address, out _, out _);
     }
 
-    /// <summary>Whether the caller's address matches the pattern.</summary>
-    public static bool Matches(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> callerAddress) =>
-        IpRange.TryParse(pattern, out IpRange range)
-        && IpRange.TryParseAddress(callerAddress, out IpRange address)
-        && range.Contains(address);
-
     /// <summary>Reads an address, or address/prefix.</summary>
     public static bool TryParse(ReadOnlySpan<byte> pattern, Span<byte> address, out int length, out int bits)
     {

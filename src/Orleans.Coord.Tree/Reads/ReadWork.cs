@@ -34,7 +34,7 @@ internal static class ReadWork
 
     /// <summary>Judging an access control list. A look-up in a long one costs more than a comparison.</summary>
     public static long Judgement(AclList list, ReadOnlySpan<byte> identities) =>
-        20 + ((list.Index is null ? 10 : IndexStep) * AclRules.CostOf(list, identities));
+        20 + ((list.Index.IsLong ? IndexStep : 10) * AclRules.CostOf(list, identities));
 
     /// <summary>The cost of an entry that used part of its budget, with its watch events.</summary>
     /// <remarks>Replacing large data costs nothing: the entry neither copies nor hashes the old data.</remarks>

@@ -18,6 +18,9 @@ public sealed class WatchTable
     // Judging a long list for many identities takes as long as hundreds of events, and ten times as long if the code
     // has hardly run before.
     private const int CostOfJudging = 4;
+
+    // Even the shortest list must be fetched from memory, and its verdict must be kept.
+    private const int EventsOfVerdict = 3;
     private const int ManyJudged = 1024;
 
     // Thousands of connections may end in one turn. The watches beyond these wait for later turns.
@@ -407,6 +410,7 @@ public sealed class WatchTable
 
         ref bool may = ref CollectionsMarshal.GetValueRefOrAddDefault(_judged, (watcher, acl), out bool isKnown);
         may = isKnown ? may : AclRules.Allows(acl, Permissions.Read, watcher.Who.Encoded);
+        _visits += isKnown ? 0 : EventsOfVerdict;
         int unseen = (isKnown ? 0 : EventsOfJudging(watcher, acl)) + (may ? 0 : 1);
         if (unseen > 0)
         {
@@ -421,7 +425,7 @@ public sealed class WatchTable
     private static int EventsOfJudging(Watcher watcher, AclList acl)
     {
         const int AddressesPerEvent = 200;
-        int addresses = acl.Index?.AddressCount ?? 0;
+        int addresses = acl.Index.IsLong ? acl.Index.AddressCount : 0;
         long identities = ReadWork.Judgement(acl, watcher.Who.Encoded) - (ReadWork.IndexStep * addresses);
         return (CostOfJudging * (int)(identities / ReadWork.Event)) + (addresses / AddressesPerEvent);
     }
@@ -436,7 +440,9 @@ public sealed class WatchTable
         }
 
         bool isJudged = acl.IsOpen || _judged.ContainsKey((watcher, acl));
-        int events = 1 + (path.Length / BytesPerEvent) + (isJudged ? 0 : EventsOfJudging(watcher, acl));
+        // The first verdict is free, so that one change can reach all sessions.
+        int judging = isJudged ? 0 : (watcher.Events == 0 ? 0 : EventsOfVerdict) + EventsOfJudging(watcher, acl);
+        int events = 1 + (path.Length / BytesPerEvent) + judging;
         watcher.Events += events;
         _events += events;
         if (_events <= MaxEvents || watcher.Events <= _share)

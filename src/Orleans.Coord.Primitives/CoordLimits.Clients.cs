@@ -41,6 +41,13 @@ public static partial class CoordLimits
     [Limit(LimitTopic.Clients, "", "The connection with the largest one is closed")]
     public const int MaxUnfinishedReplies = 8;
 
+    /// <summary>
+    /// An unfinished list keeps the children that are deleted meanwhile. All of them may take <c>MaxTreeBytes</c>,
+    /// divided by this number.
+    /// </summary>
+    [Limit(LimitTopic.Clients, "", "The connection whose list keeps the most is closed")]
+    public const int DepartedPart = 8;
+
     /// <summary>Connections to the admin port.</summary>
     [Limit(LimitTopic.Clients, "", "The oldest one is closed")]
     public const int MaxAdminConnections = 100;

@@ -100,9 +100,14 @@ public sealed partial class CoordStateMachine
 
     /// <summary>
     /// Memory that the znodes take, roughly: their paths, data and access control lists, and 200 bytes for each.
-    /// Deleted znodes count while an unfinished list of children contains them.
     /// </summary>
     public long MemoryBytes => Tree.MemoryBytes;
+
+    /// <summary>
+    /// Unfinished lists keep the children that are deleted meanwhile. If those take more than so many bytes, this frees
+    /// some, or returns the session whose list keeps the most. The caller must then abandon that list.
+    /// </summary>
+    public long? ShedDeparted(long mostBytes) => Tree.Departures.Shed(mostBytes);
 
     /// <summary>Number of different access control lists.</summary>
     public int AclCount => Tree.Acls.Count;

@@ -32,7 +32,8 @@ public sealed partial class LimitsPageTests
         Whatever other clients and members do, a silo with default settings needs at most this much memory besides its
         tree. It needs all of it only if all limits are reached at the same time. If a machine has less memory, lower
         the settings. With TLS for clients, add 200 KiB for each of `MaxConnections`. While a snapshot is written, the
-        silo also keeps the old data of the znodes that change meanwhile.
+        silo also keeps the old data of the znodes that change meanwhile. Unfinished lists may keep an eighth of
+        `MaxTreeBytes` (`DepartedPart`).
 
         The kernel's buffers come on top, and count towards a container's limit. Linux keeps up to 512 KiB of a
         session's requests. For later connections the silo allows less, down to 128 KiB from the 1,024th on. The first

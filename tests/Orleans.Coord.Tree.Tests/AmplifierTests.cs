@@ -262,7 +262,7 @@ public sealed class AmplifierTests
     }
 
     [Fact]
-    public void Deleted_children_count_as_memory_while_an_unfinished_list_contains_them()
+    public void Deleted_children_count_for_the_unfinished_list_that_contains_them_and_not_for_the_tree()
     {
         var grid = new Harness();
         grid.Create("/p");
@@ -273,9 +273,10 @@ public sealed class AmplifierTests
         Assert.False(read.Run(grid.Machine, allowance: 1));
         Assert.InRange(AllocatedBy(() => grid.Delete("/p/a")), 0, LongName / 2);
         grid.Delete("/p/b");
-        Assert.Equal(2, (grid.Machine.MemoryBytes - empty) / LongName);
-        read.Abandon();
         Assert.Equal(empty, grid.Machine.MemoryBytes);
+        Assert.Equal((0, null), (grid.Machine.ShedDeparted(2 * LongName), grid.Machine.ShedDeparted(3 * LongName)));
+        read.Abandon();
+        Assert.Null(grid.Machine.ShedDeparted(0));
     }
 
     [Fact]

@@ -365,11 +365,15 @@ public sealed class ChildTableTests
         tree.EndEntry();
         second.Begin(parent);
         second.Keep();
-        long kept = parent.Store.DepartedBytes;
+        long kept = parent.Store.Departures.Bytes;
         first.End();
-        Assert.InRange(parent.Store.DepartedBytes, kept / 2, kept * 2 / 3);
+        Assert.InRange(parent.Store.Departures.Bytes, kept / 2, kept * 2 / 3);
+
+        // The newer list is not to blame for the rest.
+        Assert.Null(parent.Store.Departures.Shed(mostBytes: 0));
+        Assert.InRange(parent.Store.Departures.Bytes, 1, kept / 3);
         second.End();
-        Assert.Equal(0, parent.Store.DepartedBytes);
+        Assert.Equal(0, parent.Store.Departures.Bytes);
     }
 
     private static Znode Folder(ZnodeTree tree, int children)

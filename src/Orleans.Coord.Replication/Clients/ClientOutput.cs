@@ -14,6 +14,11 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
     private const string LateReason =
         "its watches had too many events while this member was behind the group; it can set them again";
 
+    private const string DepartedReason =
+        "it did not finish reading a list of children, and too many of them were deleted meanwhile; it can list again";
+
+    private const int MostListsEnded = 64;
+
     private readonly LateEvents _late = new(core.Options.MaxLateEvents);
     private long _turnBytes;
     private bool _hasAskedForPause;
@@ -26,6 +31,7 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
     {
         _turnBytes = 0;
         _hasAskedForPause = false;
+        LimitDeparted();
         if (core.Raft.Log.Commit.Value <= core.Machine.LastApplied)
         {
             _late.Restart(table.Count, core.Machine.LastApplied);
@@ -132,6 +138,18 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
             + $"{largest.UnfinishedBytes}",
             ClosingKind.Limit);
         return session.State != SessionState.Dead;
+    }
+
+    // A list whose client does not read gets no further slice, so this cannot wait for one.
+    private void LimitDeparted()
+    {
+        long most = core.Options.MaxTreeBytes / CoordLimits.DepartedPart;
+        for (int left = MostListsEnded;
+            left > 0 && core.Machine.ShedDeparted(most) is { } id && table.TryGet(id, out ClientSession? session);
+            left--)
+        {
+            table.Close(session, DepartedReason, ClosingKind.Limit);
+        }
     }
 
     /// <summary>Something was appended to a client's output. Too much ends its connection.</summary>

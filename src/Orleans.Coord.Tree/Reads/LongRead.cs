@@ -17,7 +17,7 @@ public sealed partial class LongRead
     private readonly CallerIdentities _who;
     private readonly int _start;
     private readonly int _maxReplyBytes;
-    private readonly ListedChildren _children = new();
+    private readonly ListedChildren _children;
     private readonly PieceList<int> _listed = new();
     private readonly IEnumerator<int> _steps;
     private CoordStateMachine _machine;
@@ -42,6 +42,7 @@ public sealed partial class LongRead
         _op = op;
         _body = new ReadRecords(body);
         _sessionId = sessionId;
+        _children = new ListedChildren { SessionId = sessionId };
         _who = who;
         Reply = reply;
         _start = reply.Length;
@@ -109,7 +110,6 @@ public sealed partial class LongRead
         }
 
         _children.End();
-
         if (IsTooLong)
         {
             Code = CoordErrorCode.BadArguments;

@@ -6,7 +6,7 @@ namespace Orleans.Coord.Tree;
 /// The deleted children of a znode that lists still contain. All lists share one copy of a child, so a deletion costs
 /// the same however many lists are being read.
 /// </summary>
-internal sealed class DepartedChildren(ZnodeStore store)
+internal sealed class DepartedChildren(Departures all)
 {
     // Millions of children may wait for release. Later deletions and the ends of other lists release the rest.
     private const int MostReleased = 4_096;
@@ -18,7 +18,9 @@ internal sealed class DepartedChildren(ZnodeStore store)
     // The newest one for each slot. It knows the one before it.
     private Dictionary<int, DepartedZnode> _newest = new(BytesComparer.Instance);
     private long _count;
-    private long _bytes;
+
+    /// <summary>The memory that it keeps, roughly.</summary>
+    public long Bytes { get; private set; }
 
     /// <summary>The total capacity of its two collections.</summary>
     public int Capacity => _departed.EnsureCapacity(0) + _newest.EnsureCapacity(0);
@@ -36,8 +38,8 @@ internal sealed class DepartedChildren(ZnodeStore store)
         _lists.Remove(list);
         if (_lists.Count == 0)
         {
-            store.DepartedBytes -= _bytes;
-            (_departed, _newest, _bytes) = ([], new(BytesComparer.Instance), 0);
+            Count(-Bytes);
+            (_departed, _newest) = ([], new(BytesComparer.Instance));
         }
 
         Release(MostReleased);
@@ -77,8 +79,7 @@ internal sealed class DepartedChildren(ZnodeStore store)
 
         newest = departed;
         _departed.Enqueue(departed);
-        _bytes += departed.Bytes;
-        store.DepartedBytes += departed.Bytes;
+        Count(departed.Bytes);
     }
 
     /// <summary>
@@ -95,14 +96,27 @@ internal sealed class DepartedChildren(ZnodeStore store)
         return found;
     }
 
+    /// <summary>Forgets some children. If the oldest list needs them all, returns that list instead.</summary>
+    public ListedChildren? Shed()
+    {
+        long before = Bytes;
+        Release(MostReleased);
+        return Bytes < before ? null : _lists[0];
+    }
+
+    private void Count(long more)
+    {
+        Bytes += more;
+        all.Note(this, more);
+    }
+
     // Forgets children that no list contains any more.
     private void Release(int most)
     {
         for (; most > 0 && _departed.TryPeek(out DepartedZnode? oldest) && oldest.Number < _lists[0].Since; most--)
         {
             _departed.Dequeue();
-            _bytes -= oldest.Bytes;
-            store.DepartedBytes -= oldest.Bytes;
+            Count(-oldest.Bytes);
             if (oldest.Next is { } next)
             {
                 next.Before = null;

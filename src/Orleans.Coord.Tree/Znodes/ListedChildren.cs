@@ -18,6 +18,9 @@ internal sealed class ListedChildren
     private int _bucket;
     private int _place;
 
+    /// <summary>The session that reads it.</summary>
+    public long SessionId { get; init; }
+
     /// <summary>How many children had departed when the list began.</summary>
     public long Since { get; set; }
 
@@ -87,7 +90,7 @@ internal sealed class ListedChildren
                 _table[place].Hold();
             }
 
-            _departed = _table.Departed ??= new DepartedChildren(_store!);
+            _departed = _table.Departed ??= new DepartedChildren(_store!.Departures);
             _departed.Begin(this);
         }
     }

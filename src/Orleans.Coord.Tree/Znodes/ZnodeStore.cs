@@ -36,8 +36,8 @@ internal sealed class ZnodeStore(AclTable acls)
     /// <summary>Whether the name and data of any znode do not fit into its cell.</summary>
     public bool HasLargeBodies => _bodies.Count > 0;
 
-    /// <summary>Bytes of the deleted znodes that unfinished lists still contain.</summary>
-    public long DepartedBytes { get; set; }
+    /// <summary>The deleted znodes that unfinished lists keep.</summary>
+    public Departures Departures { get; } = new();
 
     /// <summary>Bytes of tables that this entry has copied for unfinished lists.</summary>
     public long CopiedBytes { get; set; }

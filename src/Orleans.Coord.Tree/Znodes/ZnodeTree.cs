@@ -60,7 +60,10 @@ internal sealed partial class ZnodeTree
     public long RecordBytes => _store.Bytes;
 
     /// <summary>See <see cref="CoordStateMachine.MemoryBytes"/>.</summary>
-    public long MemoryBytes => DataSize + Acls.Bytes + _store.DepartedBytes + ((long)BytesPerZnode * Count);
+    public long MemoryBytes => DataSize + Acls.Bytes + ((long)BytesPerZnode * Count);
+
+    /// <inheritdoc cref="ZnodeStore.Departures"/>
+    public Departures Departures => _store.Departures;
 
     /// <inheritdoc cref="ZnodeStore.CopiedBytes"/>
     public long CopiedBytes => _store.CopiedBytes;

@@ -276,6 +276,7 @@ public sealed class GatewayServer : IAsyncDisposable
                 {
                     connection.EnforceDeadline(now);
                     connection.ReportReading();
+                    connection.ParkRequests();
                 }
 
                 _context.Log.NextSecond();

@@ -16,7 +16,7 @@ public sealed class LoadLimitTests
         }
 
         // Large requests count for little.
-        shared.Enter(30 << 20, frames: 1);
+        shared.Enter(shared.ShareOf(30 << 20, frames: 1));
         Assert.True(Gate(Batch).WaitAsync().AsTask().IsCompleted);
 
         IntakeGate[] flood = [.. Enumerable.Range(0, CoordLimits.MaxReadAheadBytes / Batch).Select(_ => Gate(Batch))];
@@ -140,6 +140,54 @@ public sealed class LoadLimitTests
     }
 
     [Fact]
+    public void Parked_requests_keep_nobody_waiting_and_are_counted_once()
+    {
+        var shared = new SharedIntake(maxRequests: 100, largeRequestBytes: 100_000, maxLargeBytes: 400_000);
+        IntakeGate slow = new(1 << 20, 1000, shared), other = new(1 << 20, 1000, shared);
+        other.NoteReplies(bytes: 1, frames: 1);
+        Assert.True(shared.TryEnterLarge(300_000, connections: 9));
+        slow.Enter(sizeof(int) + 300_000, 1);
+        slow.Enter(1000, 100);
+        other.Enter(20_000, 1);
+        ValueTask waiting = other.WaitAsync();
+        Assert.False(waiting.IsCompleted);
+
+        slow.Park();
+        Assert.True(waiting.IsCompleted && shared.TryEnterLarge(300_000, connections: 9));
+        Assert.Equal((102, true), (shared.Outstanding, slow.ParkedBytes > 301_000));
+
+        slow.Enter(5000, 7);
+        slow.Leave(5000, 7);
+        slow.Leave(sizeof(int) + 300_000, 1);
+        slow.Leave(1000, 100);
+        Assert.Equal((1, 0), (shared.Outstanding, slow.ParkedBytes));
+        Assert.False(shared.TryEnterLarge(300_000, connections: 9));
+    }
+
+    [Fact]
+    public async Task A_client_that_does_not_read_loses_the_room_of_its_large_request_to_others()
+    {
+        await using GatewayFixture gateway = await GatewayFixture.StartAsync(new GatewayOptions
+        {
+            LargeRequestBytes = 64 * 1024, MaxLargeRequestsBytes = 250_000,
+        });
+        using TestClient slow = await gateway.ConnectAsync();
+        gateway.Frontend.Hold = true;
+        await slow.SendAsync(Wire.Request(1, bodyBytes: 200_000));
+        await Eventually.TrueAsync(() => gateway.Frontend.Requests == 1, "the request is under way");
+        gateway.Frontend.Turn(() => gateway.Frontend.Reply(gateway.Frontend.Connections.First(), new byte[16 << 20]));
+        await Eventually.TrueAsync(
+            async () =>
+            {
+                using TestClient other = await gateway.ConnectAsync();
+                await other.TrySendAsync(Wire.Request(2, bodyBytes: 140_000));
+                return gateway.Frontend.Requests > 1
+                    && gateway.Frontend.Gone.Contains(gateway.Frontend.Connections.First());
+            },
+            "room for another client");
+    }
+
+    [Fact]
     public async Task Who_never_finishes_a_request_is_closed_if_all_have_sent_too_much()
     {
         await using GatewayFixture gateway = await GatewayFixture.StartAsync(new GatewayOptions
@@ -173,7 +221,7 @@ public sealed class LoadLimitTests
     {
         var shared = new SharedIntake(maxRequests: 0, largeRequestBytes: 100_000, maxLargeBytes: 400_000);
         Assert.False(shared.IsLarge(100_000));
-        shared.Enter(sizeof(int) + 100_000, frames: 1);
+        shared.Enter(shared.ShareOf(sizeof(int) + 100_000, frames: 1));
         Assert.True(shared.IsFull);
     }
 
@@ -184,7 +232,7 @@ public sealed class LoadLimitTests
         int allowed = 0;
         for (; allowed < 100 && shared.AllowsSmall(100_000, connections: 10); allowed++)
         {
-            shared.Enter(100_000, frames: 1);
+            shared.Enter(shared.ShareOf(100_000, frames: 1));
         }
 
         Assert.Equal((8, 1), (allowed, shared.RejectedLarge));

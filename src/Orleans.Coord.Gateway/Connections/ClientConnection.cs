@@ -43,6 +43,9 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
     // The memory that a request takes while it arrives.
     private int _part;
 
+    // That, and the parked requests, as last counted.
+    private long _unfinished;
+
     // When the sweep must end the connection, by Environment.TickCount64. Never, once the client has sent its connect
     // request.
     private long _deadline;
@@ -134,11 +137,22 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
         _gateway.Counters.Latency.Add(now - receivedAt, scan.Frames);
         Statistics.NoteExecuted(now, now - receivedAt, scan.Frames);
         _gate.Leave(scan.Bytes, scan.Frames);
-        int length = scan.Bytes - FrameDecoder.PrefixBytes;
-        if (scan.Frames == 1 && _gateway.Intake.IsLarge(length))
+    }
+
+    /// <summary>If the client does not read, counts its waiting requests as unfinished. Called by the sweep.</summary>
+    public void ParkRequests()
+    {
+        if (_output.IsStalled)
         {
-            _gateway.Intake.LeaveLarge(length);
+            _gate.Park();
         }
+        else if (Volatile.Read(ref _unfinished) == 0)
+        {
+            return;
+        }
+
+        KeepPart(null);
+        EvictUnfinished();
     }
 
     /// <summary>Ends the connection if its time is up. Called by the sweep.</summary>
@@ -344,12 +358,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
             // The buffer doubles as the request arrives.
             _input.Shrink();
             KeepPart(Math.Min(needed, 2 * _input.Length));
-            while (_gateway.Unfinished.TryEvict(out ClientConnection? other))
-            {
-                other.KeepPart(0);
-                other.Abort("it left a request unfinished, and others need the memory (Coord:MaxLargeRequestsBytes)");
-            }
-
+            EvictUnfinished();
             return 0;
         }
 
@@ -381,12 +390,27 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
         return scan.BadLength is { } bad ? BadLength(bad) : scan.Bytes;
     }
 
-    private void KeepPart(int bytes)
+    // Null means that the part has not changed.
+    private void KeepPart(int? bytes)
     {
         lock (_input)
         {
-            _gateway.Unfinished.Change(this, _part, bytes);
-            _part = bytes;
+            _part = bytes ?? _part;
+            long unfinished = _part + _gate.ParkedBytes;
+            _gateway.Unfinished.Change(this, _unfinished, unfinished);
+            _unfinished = unfinished;
+        }
+    }
+
+    private void EvictUnfinished()
+    {
+        while (_gateway.Unfinished.TryEvict(out ClientConnection? other))
+        {
+            string fault = other._gate.ParkedBytes > 0 ? "its requests wait until it reads its replies"
+                : "it left a request unfinished";
+            other._gate.Stop();
+            other.KeepPart(0);
+            other.Abort($"{fault}, and others need the memory (Coord:MaxLargeRequestsBytes)");
         }
     }
 

@@ -19,6 +19,9 @@ internal sealed class IntakeGate(int maxBytes, int maxFrames, SharedIntake share
     private const int FewFrames = 16;
     internal const int FewBytes = 16 * 1024;
 
+    // What a request takes besides its bytes, if it is a batch of its own.
+    private const int BytesPerRequest = 128;
+
     private readonly Lock _lock = new();
 
     // The loop's continuation parses and posts, so it must not run inside the turn that released the frames.
@@ -26,6 +29,10 @@ internal sealed class IntakeGate(int maxBytes, int maxFrames, SharedIntake share
 
     private long _bytes;
     private int _frames;
+
+    // The requests that the shared intake counts, and the others.
+    private IntakeShare _counted;
+    private IntakeShare _parked;
     private long _replyBytes = FirstReplyBytes;
     private int _frameLimit = Math.Min(maxFrames, ExpectedReplyBytes / FirstReplyBytes);
     private bool _outputFull;
@@ -46,6 +53,19 @@ internal sealed class IntakeGate(int maxBytes, int maxFrames, SharedIntake share
     /// </summary>
     public int Room => Math.Max(1, Volatile.Read(ref _frameLimit) - Volatile.Read(ref _frames));
 
+    /// <summary>The memory of the requests that <see cref="Park"/> has taken; 0 once the connection closes.</summary>
+    public long ParkedBytes
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _stopped ? 0
+                    : ((long)_parked.Requests * BytesPerRequest) + _parked.SmallBytes + _parked.LargeBytes;
+            }
+        }
+    }
+
     private bool IsModest => _frames < FewFrames && _bytes < FewBytes;
 
     private bool WaitsForOthers => _sharedFull && (_sharedHasTooMany ? !IsModest : _bytes >= FewBytes);
@@ -65,30 +85,59 @@ internal sealed class IntakeGate(int maxBytes, int maxFrames, SharedIntake share
     /// <summary>Notes requests that were posted.</summary>
     public void Enter(int bytes, int frames)
     {
-        shared.Enter(bytes, frames);
+        IntakeShare share = shared.ShareOf(bytes, frames);
+        shared.Enter(share);
         lock (_lock)
         {
             _bytes += bytes;
             _frames += frames;
+            _counted += share;
         }
     }
 
     /// <summary>Notes requests that were executed.</summary>
     public void Leave(int bytes, int frames)
     {
-        shared.Leave(bytes, frames);
+        IntakeShare share = shared.ShareOf(bytes, frames);
+        bool resumes;
         lock (_lock)
         {
             _bytes -= bytes;
             _frames -= frames;
             Invariant.Check(_bytes >= 0 && _frames >= 0);
-            if (!MayResume())
+            if (_parked != default)
             {
-                return;
+                var parked = IntakeShare.Min(share, _parked);
+                (share, _parked) = (share - parked, _parked - parked);
+                shared.NoteParked(-parked.Requests);
             }
+
+            _counted -= share;
+            resumes = MayResume();
         }
 
-        _source.SetResult(true);
+        shared.Leave(share);
+        if (resumes)
+        {
+            _source.SetResult(true);
+        }
+    }
+
+    /// <summary>
+    /// Takes the posted requests out of the limits that all connections share. They wait until their own client reads,
+    /// so others must not wait for them. The caller must limit <see cref="ParkedBytes"/>.
+    /// </summary>
+    public void Park()
+    {
+        IntakeShare share;
+        lock (_lock)
+        {
+            (share, _counted) = (_counted, default);
+            _parked += share;
+            shared.NoteParked(share.Requests);
+        }
+
+        shared.Leave(share);
     }
 
     /// <summary>Sets whether too many replies are unsent.</summary>

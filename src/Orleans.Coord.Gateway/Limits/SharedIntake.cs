@@ -14,6 +14,7 @@ internal sealed class SharedIntake(int maxRequests, int largeRequestBytes, long 
     private readonly Lock _lock = new();
     private readonly HashSet<IntakeGate> _waiting = [];
     private int _requests;
+    private int _parked;
     private int _waiters;
     private long _smallBytes;
     private long _aheadBytes;
@@ -25,7 +26,7 @@ internal sealed class SharedIntake(int maxRequests, int largeRequestBytes, long 
     public ReadLine Line { get; } = new();
 
     /// <summary>Requests of all connections that are not executed yet.</summary>
-    public int Outstanding => Volatile.Read(ref _requests);
+    public int Outstanding => Volatile.Read(ref _requests) + Volatile.Read(ref _parked);
 
     /// <summary>How often a connection had to wait because all connections together had too many requests.</summary>
     public long Waits => Volatile.Read(ref _waits);
@@ -41,20 +42,39 @@ internal sealed class SharedIntake(int maxRequests, int largeRequestBytes, long 
         (maxRequests > 0 && Volatile.Read(ref _requests) >= maxRequests)
         || (_maxSmallBytes > 0 && Volatile.Read(ref _smallBytes) >= _maxSmallBytes);
 
-    /// <summary>Notes requests that were posted.</summary>
-    public void Enter(int bytes, int frames)
+    /// <summary>
+    /// What a batch counts for. A large request is a batch of its own. It counts as one read ahead, so a few of them do
+    /// not slow other connections down.
+    /// </summary>
+    public IntakeShare ShareOf(int bytes, int frames)
     {
-        Interlocked.Add(ref _requests, frames);
-        Interlocked.Add(ref _smallBytes, SmallOf(bytes, frames));
-        Interlocked.Add(ref _aheadBytes, AheadOf(bytes));
+        int length = bytes - FrameDecoder.PrefixBytes;
+        bool isLarge = frames == 1 && IsLarge(length);
+        return new(frames, isLarge ? 0 : bytes, Math.Min(bytes, InputBuffer.MaxReadBytes), isLarge ? length : 0);
     }
 
-    /// <summary>Notes requests that were executed. At half of the limit, the waiting connections continue.</summary>
-    public void Leave(int bytes, int frames)
+    /// <summary>Notes requests that were posted. A large one has passed <see cref="TryEnterLarge"/> before.</summary>
+    public void Enter(IntakeShare share)
     {
-        int requests = Interlocked.Add(ref _requests, -frames);
-        long left = Interlocked.Add(ref _smallBytes, -SmallOf(bytes, frames));
-        long ahead = Interlocked.Add(ref _aheadBytes, -AheadOf(bytes));
+        Interlocked.Add(ref _requests, share.Requests);
+        Interlocked.Add(ref _smallBytes, share.SmallBytes);
+        Interlocked.Add(ref _aheadBytes, share.AheadBytes);
+    }
+
+    /// <summary>Counts requests that a gate has parked, or that were executed after that.</summary>
+    public void NoteParked(int more) => Interlocked.Add(ref _parked, more);
+
+    /// <summary>Notes requests that count no longer. At half of the limit, the waiting connections continue.</summary>
+    public void Leave(IntakeShare share)
+    {
+        if (share.LargeBytes > 0)
+        {
+            LeaveLarge(share.LargeBytes);
+        }
+
+        int requests = Interlocked.Add(ref _requests, -share.Requests);
+        long left = Interlocked.Add(ref _smallBytes, -share.SmallBytes);
+        long ahead = Interlocked.Add(ref _aheadBytes, -share.AheadBytes);
         Invariant.Check(requests >= 0 && left >= 0 && ahead >= 0);
         bool hasRoom = (maxRequests <= 0 || requests <= maxRequests / 2)
             && (_maxSmallBytes <= 0 || left <= _maxSmallBytes / 2) && ahead <= CoordLimits.MaxReadAheadBytes / 2;
@@ -150,13 +170,5 @@ internal sealed class SharedIntake(int maxRequests, int largeRequestBytes, long 
         return false;
     }
 
-    /// <summary>Gives the room back.</summary>
-    public void LeaveLarge(int length) => Invariant.Check(Interlocked.Add(ref _largeBytes, -length) >= 0);
-
-    // A large request counts for one read only, so a few of them do not slow other connections down.
-    private static int AheadOf(int bytes) => Math.Min(bytes, InputBuffer.MaxReadBytes);
-
-    // A large request is a batch of its own.
-    private int SmallOf(int bytes, int frames) =>
-        frames == 1 && IsLarge(bytes - FrameDecoder.PrefixBytes) ? 0 : bytes;
+    private void LeaveLarge(int length) => Invariant.Check(Interlocked.Add(ref _largeBytes, -length) >= 0);
 }

@@ -100,6 +100,7 @@ public sealed partial class CoordStateMachine
 
     /// <summary>
     /// Memory that the znodes take, roughly: their paths, data and access control lists, and 200 bytes for each.
+    /// A znode with children takes 200 more.
     /// </summary>
     public long MemoryBytes => Tree.MemoryBytes;
 

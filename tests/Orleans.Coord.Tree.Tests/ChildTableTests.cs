@@ -349,6 +349,24 @@ public sealed class ChildTableTests
     }
 
     [Fact]
+    public void A_small_folder_counts_for_its_table_and_keeps_no_room_for_children_that_are_gone()
+    {
+        var tree = new ZnodeTree();
+        Znode parent = Folder(tree, 25);
+        for (int i = 1; i < 25; i++)
+        {
+            tree.Delete(parent.FindChild(Name(i))!.Value, new Change(2, 0));
+        }
+
+        tree.EndEntry();
+        Assert.InRange(parent.ChildTable!.Filled.Length, 1, 8);
+        long before = tree.MemoryBytes;
+        tree.Delete(parent.FindChild(Name(0))!.Value, new Change(3, 0));
+        tree.EndEntry();
+        Assert.Equal(2, (before - tree.MemoryBytes) / ZnodeTree.BytesPerZnode);
+    }
+
+    [Fact]
     public void The_end_of_a_list_releases_only_so_many_deleted_children_and_that_of_the_last_list_all()
     {
         const int Children = 10_000;

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text;
 
 namespace Orleans.Coord.Tree.Tests;
@@ -135,6 +136,23 @@ public sealed class WatchRoomTests
             long before = GC.GetAllocatedBytesForCurrentThread();
             _table.Add(i / 1000, _who, PathOf(i), WatchKinds.Data);
             Assert.True(GC.GetAllocatedBytesForCurrentThread() - before < 512 << 10);
+        }
+    }
+
+    [Fact]
+    public void Watches_that_wait_for_their_removal_keep_no_identities()
+    {
+        WeakReference identities = WatchAndLeave();
+        GC.Collect();
+        Assert.True(_table.IsRemoving && !identities.IsAlive);
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        WeakReference WatchAndLeave()
+        {
+            var who = new CallerIdentities("127.0.0.1");
+            _table.Add(1, who, new byte[100_000], WatchKinds.Data);
+            _table.Forget(1);
+            return new WeakReference(who);
         }
     }
 

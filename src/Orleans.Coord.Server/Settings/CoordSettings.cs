@@ -315,9 +315,9 @@ internal sealed class CoordSettings
     public int LargeRequestBytes { get; set; } = 256 << 10;
 
     [Setting(
-        "The total size of all large requests in progress. Requests that have not arrived as a whole may take as much "
-        + "again. Small requests that wait may take twice as much. Above a quarter or MaxReadAheadBytes, they are "
-        + "read more slowly",
+        "The total size of all large requests in progress. Requests that have not arrived as a whole, or whose client "
+        + "does not read, may take as much again. Small requests that wait may take twice as much. Above a quarter or "
+        + "MaxReadAheadBytes, they are read more slowly",
         Min = 1, Unit = "bytes", ZooKeeper = "largeRequestMaxBytes")]
     [Limit(
         LimitTopic.Requests, "bytes",
@@ -354,9 +354,10 @@ internal sealed class CoordSettings
     public long DiskReserveBytes { get; set; } = 64L << 20;
 
     [Setting(
-        "Memory for the tree: all paths, data and access control lists, and 200 bytes for each znode. Above it, the "
-        + "silo refuses writes, except deletes (`mntr`: `zk_coord_tree_full`). 0 means two fifths of the memory that "
-        + "the process may use, because a member that is far behind needs twice the tree to catch up",
+        "Memory for the tree: all paths, data and access control lists, and 200 bytes for each znode, or 400 if it "
+        + "has children. Above it, the silo refuses writes, except deletes (`mntr`: `zk_coord_tree_full`). 0 means "
+        + "two fifths of the memory that the process may use, because a member that is far behind needs twice the "
+        + "tree to catch up",
         Min = 0, Max = 1L << 40, Unit = "bytes")]
     [Limit(LimitTopic.Disk, "bytes", "`SYSTEMERROR` for writes, except deletes, until there is room")]
     public long MaxTreeBytes { get; set; }

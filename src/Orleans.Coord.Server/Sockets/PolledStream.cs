@@ -144,6 +144,7 @@ internal sealed class PolledStream : NetworkStream, IValueTaskSource<int>
         catch (Exception e) when (e is IOException or ObjectDisposedException or OperationCanceledException)
         {
             Volatile.Write(ref _input, MayHaveBytes);
+            _room = default;
             _read.SetException(e);
             return;
         }

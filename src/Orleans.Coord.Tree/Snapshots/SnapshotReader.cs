@@ -42,7 +42,8 @@ internal sealed class SnapshotReader
     public byte FeatureLevel { get; private set; } = FeatureLevels.Extensions;
 
     /// <inheritdoc cref="SnapshotIntake.MemoryBytes"/>
-    public long MemoryBytes => _dataBytes + _tree.Acls.Bytes + ((long)ZnodeTree.BytesPerZnode * _count);
+    public long MemoryBytes =>
+        _dataBytes + _tree.Acls.Bytes + (ZnodeTree.BytesPerZnode * ((long)_count + _tree.FolderCount));
 
     public SnapshotHeader Header => _header ?? throw Bad("it has no header");
 

@@ -194,7 +194,7 @@ public sealed class WatchTable
         const int Few = 64;
         if (_bySession.Remove(sessionId, out Watcher? watcher))
         {
-            watcher.HasLeft = true;
+            watcher.Leave();
             if (watcher.Bytes <= Few * BytesPerWatch && _removedAtOnce < MostRemovedAtOnce)
             {
                 _removedAtOnce += RemoveOf(watcher, int.MaxValue);

@@ -15,6 +15,8 @@ internal struct Watch
 /// <summary>A session with watches at this replica.</summary>
 internal sealed class Watcher(long sessionId, object origin)
 {
+    private static readonly CallerIdentities _nobody = new("");
+
     public long SessionId { get; } = sessionId;
 
     /// <summary>See <see cref="WatchRoom.OriginOf"/>.</summary>
@@ -33,7 +35,7 @@ internal sealed class Watcher(long sessionId, object origin)
     public long Bytes { get; set; }
 
     /// <summary>Whether its connection is gone, so that none of its watches fires any more.</summary>
-    public bool HasLeft { get; set; }
+    public bool HasLeft { get; private set; }
 
     /// <summary>Whether <see cref="WatchersAbove"/> contains it.</summary>
     public bool IsAbove { get; set; }
@@ -46,6 +48,9 @@ internal sealed class Watcher(long sessionId, object origin)
 
     /// <summary>How many events that entry had for it.</summary>
     public int Events { get; set; }
+
+    /// <summary>Its connection is gone. It drops the identities, because no limit counts them any more.</summary>
+    public void Leave() => (HasLeft, Who) = (true, _nobody);
 
     /// <summary>Its watch at a path that it watches.</summary>
     public ref Watch At(WatchedPath path) => ref CollectionsMarshal.GetValueRefOrNullRef(Paths, path);

@@ -22,8 +22,8 @@ internal class ChildBucket
     // Only a client that chooses its names by their hashes gets so many with the same mark.
     private const int MaxAlike = 6;
 
-    // A bucket that has become this empty shrinks, so that listing a few children never costs a pass over many places.
-    private const int ShrinkBelow = 16;
+    // A bucket that has become this empty shrinks, so that a few children neither keep nor scan many places.
+    private const int ShrinkBelow = 8;
 
     // An empty bucket has one place that is never filled, so that a look-up need not ask whether there are any places.
     private static readonly int[] _none = new int[1];
@@ -166,8 +166,7 @@ internal class ChildBucket
         Held = 0;
     }
 
-    private static bool IsSparse(int count, int places) =>
-        places > MinCapacity * ShrinkBelow && count < places / ShrinkBelow;
+    private static bool IsSparse(int count, int places) => places > ShrinkBelow && count < places / ShrinkBelow;
 
     private void LeaveToList()
     {

@@ -60,7 +60,10 @@ internal sealed partial class ZnodeTree
     public long RecordBytes => _store.Bytes;
 
     /// <summary>See <see cref="CoordStateMachine.MemoryBytes"/>.</summary>
-    public long MemoryBytes => DataSize + Acls.Bytes + ((long)BytesPerZnode * Count);
+    public long MemoryBytes => DataSize + Acls.Bytes + (BytesPerZnode * ((long)Count + FolderCount));
+
+    /// <summary>Number of znodes with children. Each has a table, which takes as much as another znode.</summary>
+    public int FolderCount => _store.Tables.Count;
 
     /// <inheritdoc cref="ZnodeStore.Departures"/>
     public Departures Departures => _store.Departures;

@@ -156,6 +156,27 @@ public sealed class WatchRoomTests
         }
     }
 
+    [Theory]
+    [InlineData(2)]
+    [InlineData(1000)]
+    [InlineData(5000)]
+    public void Paths_keep_their_watchers_and_kinds_while_hundreds_come_and_go(int length)
+    {
+        var random = new Random(3);
+        byte[][] paths = [.. "abc".Select(letter => Encoding.UTF8.GetBytes(new string(letter, length)))];
+        (int Session, byte[] Path, WatchKinds Kinds)[] watches =
+            [.. Enumerable.Range(0, 2000).Select(i => (i / 3, paths[i % 3], (WatchKinds)random.Next(1, 16)))];
+        Array.ForEach(watches, watch => _table.Add(watch.Session, _who, watch.Path, watch.Kinds));
+        random.Shuffle(watches);
+        foreach ((int session, byte[] path, WatchKinds kinds) in watches)
+        {
+            Assert.Contains(new(session, kinds), _table.SessionsOf(path));
+            Assert.True(_table.Remove(session, path, kinds));
+        }
+
+        Assert.Equal((0, 0, 0), (_table.PathCount, _table.SessionCount, _table.Bytes));
+    }
+
     private static byte[] PathOf(int number) => Encoding.UTF8.GetBytes($"/{number}");
 
     private int Fill(long session)

@@ -31,7 +31,7 @@ internal sealed class Audiences(WatchedPaths paths)
         _known ??= [];
         if (!_known.TryGetValue((path, kinds), out List<Watcher>? audience))
         {
-            return _known[(path, kinds)] = Fill(new List<Watcher>(all), path, kinds);
+            return _known[(path, kinds)] = Fill([], path, kinds);
         }
 
         if (kinds == WatchKinds.PersistentRecursive)
@@ -57,7 +57,7 @@ internal sealed class Audiences(WatchedPaths paths)
         for (int i = 0; i < audience.Count; i++)
         {
             Watcher watcher = audience[i];
-            if (!watcher.HasLeft && (watcher.KindsAt(path) & kinds) != 0)
+            if (!watcher.HasLeft && (paths.KindsOf(watcher, path) & kinds) != 0)
             {
                 audience[kept++] = watcher;
             }

@@ -102,13 +102,13 @@ public sealed class WatchTable
 
         var watchers = new List<Watcher>();
         _paths.List(watched, DataKinds | ChildKinds, watchers);
-        return watchers.ConvertAll(watcher => KeyValuePair.Create(watcher.SessionId, watcher.KindsAt(watched)));
+        return watchers.ConvertAll(one => KeyValuePair.Create(one.SessionId, _paths.KindsOf(one, watched)));
     }
 
     /// <summary>What a session has set at a path.</summary>
     public WatchKinds KindsOf(long sessionId, ReadOnlySpan<byte> path) =>
         _bySession.TryGetValue(sessionId, out Watcher? watcher) && _paths.Find(path) is { } watched
-            ? watcher.KindsAt(watched)
+            ? _paths.KindsOf(watcher, watched)
             : WatchKinds.None;
 
     /// <summary>
@@ -162,14 +162,13 @@ public sealed class WatchTable
         watcher ??= new Watcher(sessionId, _room.OriginOf(sessionId)) { Who = who };
         watcher.Who = who;
         WatchedPath watched = _paths.Intern(path);
-        ref Watch watch = ref _paths.Join(watcher, watched);
-        if (watch.Kinds == WatchKinds.None)
+        WatchKinds before = _paths.KindsOf(watcher, watched);
+        if (before == WatchKinds.None)
         {
             _room.Note(watcher, path, 1);
         }
 
-        CountChange(watched, watch.Kinds, watch.Kinds | kinds);
-        watch.Kinds |= kinds;
+        Update(watcher, watched, before, before | kinds);
     }
 
     /// <summary>Removes kinds. Returns false if none of them was set.</summary>
@@ -225,7 +224,7 @@ public sealed class WatchTable
         int removed = 0;
         // A dictionary may lose entries while it is enumerated. Each call starts from the beginning: skipping the
         // removed entries costs next to nothing beside the removals.
-        foreach ((WatchedPath watched, Watch watch) in watcher.Paths)
+        foreach ((WatchedPath watched, _) in watcher.Paths)
         {
             if (removed >= most)
             {
@@ -233,7 +232,7 @@ public sealed class WatchTable
             }
 
             removed += CostOf(_paths[watched]);
-            Update(watcher, watched, watch.Kinds, WatchKinds.None);
+            Update(watcher, watched, _paths.KindsOf(watcher, watched), WatchKinds.None);
         }
 
         return removed;
@@ -382,7 +381,7 @@ public sealed class WatchTable
             if (!IsOverrun(watcher, path, acl, result))
             {
                 Tell(watcher, type, path, acl, ref shared, result);
-                WatchKinds set = watcher.At(watched).Kinds;
+                WatchKinds set = _paths.KindsOf(watcher, watched);
                 Update(watcher, watched, set, set & ~spent);
             }
         }
@@ -465,12 +464,12 @@ public sealed class WatchTable
         CountChange(watched, before, after);
         if (after != WatchKinds.None)
         {
-            watcher.At(watched).Kinds = after;
+            _paths.Set(watcher, watched, after);
             return;
         }
 
         _room.Note(watcher, _paths[watched], -1);
-        _paths.Leave(watcher, watched);
+        _paths.Remove(watcher, watched);
         if (watcher.Paths.Count == 0 && !watcher.HasLeft)
         {
             _bySession.Remove(watcher.SessionId);

@@ -6,15 +6,19 @@ namespace Orleans.Coord.Tree;
 /// <summary>
 /// The watched paths, and who watches each. A million watches must not pause the silo. So there is no object for a
 /// watch or for a path of normal length, and the hash table grows by one bucket at a time (Litwin, "Linear Hashing",
-/// 1980). The watchers of a path form a list, whose links are in <see cref="Watcher.Paths"/>.
+/// 1980). Each path has a block: its number, a word for each watcher, and its bytes. One write may pass a million
+/// watchers that wait for other events, so the word has their kinds too.
 /// </summary>
 internal sealed class WatchedPaths
 {
-    // A longer path gets an array, because its cell could waste more than the limit on bytes counts.
-    private const int MaxBytesInCell = 1024 - sizeof(int);
+    // A longer block gets an array, because its cell could waste more than the limit on bytes counts.
+    private const int MaxBytesInCell = 1024;
+
+    // A watcher's word has its number above these bits.
+    private const int KindBits = 4;
 
     private readonly CellArena _cells = new();
-    private readonly Numbered<byte[]> _longPaths = new();
+    private readonly Numbered<byte[]> _longBlocks = new();
     private readonly Numbered<Watcher> _watchers = new();
 
     // There are as many buckets as records. Record 0 stands for none.
@@ -47,60 +51,71 @@ internal sealed class WatchedPaths
     /// <summary>The number of a path's watchers. A removed path has none, until the next path is added.</summary>
     public int CountAt(WatchedPath path) => _records[path.Number].Watchers;
 
-    /// <summary>Fills a list with the connected watchers that have one of the kinds at a path, oldest first.</summary>
+    /// <summary>Fills a list with the connected watchers that have one of the kinds at a path.</summary>
     public void List(WatchedPath path, WatchKinds kinds, List<Watcher> found)
     {
         found.Clear();
-        for (Watcher? watcher = _watchers[_records[path.Number].Newest]; watcher is not null;)
+        foreach (int word in WordsOf(_records[path.Number]))
         {
-            Watch watch = watcher.At(path);
-            if (!watcher.HasLeft && (watch.Kinds & kinds) != 0)
+            if ((word & (int)kinds) != 0 && _watchers[word >> KindBits] is { HasLeft: false } watcher)
             {
                 found.Add(watcher);
             }
-
-            watcher = _watchers[watch.Older];
         }
-
-        found.Reverse();
     }
 
-    /// <summary>Finds or adds a session's watch at a path. A new one has no kinds yet.</summary>
-    public ref Watch Join(Watcher watcher, WatchedPath path)
+    /// <summary>What a session has set at a path.</summary>
+    public WatchKinds KindsOf(Watcher watcher, WatchedPath path) => watcher.Paths.TryGetValue(path, out int position)
+        ? (WatchKinds)(WordsOf(_records[path.Number])[position] & ((1 << KindBits) - 1))
+        : WatchKinds.None;
+
+    /// <summary>Adds a session's watch at a path, or replaces its kinds.</summary>
+    public void Set(Watcher watcher, WatchedPath path, WatchKinds kinds)
     {
         if (watcher.Paths.Count == 0)
         {
             watcher.Number = _watchers.Add(watcher);
         }
 
-        ref Watch watch = ref CollectionsMarshal.GetValueRefOrAddDefault(watcher.Paths, path, out bool isKnown);
+        ref Record record = ref _records[path.Number];
+        ref int position = ref CollectionsMarshal.GetValueRefOrAddDefault(watcher.Paths, path, out bool isKnown);
         if (!isKnown)
         {
-            ref Record record = ref _records[path.Number];
-            _watchers[record.Newest]?.At(path).Newer = watcher.Number;
-            (watch.Older, record.Newest) = (record.Newest, watcher.Number);
-            record.Watchers++;
+            if (record.Watchers == record.Capacity)
+            {
+                Resize(path.Number, 2 * record.Capacity);
+            }
+
+            position = record.Watchers++;
         }
 
-        return ref watch;
+        WordsOf(record)[position] = (watcher.Number << KindBits) | (int)kinds;
     }
 
     /// <summary>Removes a watch. The path goes with its last one.</summary>
-    public void Leave(Watcher watcher, WatchedPath path)
+    public void Remove(Watcher watcher, WatchedPath path)
     {
-        Invariant.Check(watcher.Paths.Remove(path, out Watch watch));
+        Invariant.Check(watcher.Paths.Remove(path, out int position));
         ref Record record = ref _records[path.Number];
-        ref int link = ref _watchers[watch.Newer] is { } newer ? ref newer.At(path).Older : ref record.Newest;
-        link = watch.Older;
-        _watchers[watch.Older]?.At(path).Newer = watch.Newer;
+        Span<int> words = WordsOf(record);
+        if (position < --record.Watchers)
+        {
+            words[position] = words[^1];
+            _watchers[words[^1] >> KindBits]!.Paths[path] = position;
+        }
+
         if (watcher.Paths.Count == 0)
         {
             _watchers.Remove(watcher.Number);
         }
 
-        if (--record.Watchers == 0)
+        if (record.Watchers == 0)
         {
             Remove(path.Number);
+        }
+        else if (Sparse.Is(record.Watchers, record.Capacity))
+        {
+            Resize(path.Number, record.Capacity / 2);
         }
     }
 
@@ -125,18 +140,9 @@ internal sealed class WatchedPaths
         int number = _firstFree != 0 ? _firstFree : Grow();
         ref Record record = ref _records[number];
         _firstFree = record.Next;
-        record = new Record { Hash = hash, Length = path.Length };
-        if (path.Length > MaxBytesInCell)
-        {
-            record.Address = _longPaths.Add(path.ToArray());
-        }
-        else
-        {
-            record.Address = _cells.Take(sizeof(int) + path.Length);
-            MemoryMarshal.Write(_cells[record.Address], number);
-            path.CopyTo(_cells[record.Address][sizeof(int)..]);
-        }
-
+        record = new Record { Hash = hash, Length = path.Length, Capacity = 1 };
+        TakeBlock(number);
+        path.CopyTo(BytesOf(record));
         PutIntoBucket(number);
         Count++;
         return new WatchedPath(number);
@@ -152,18 +158,40 @@ internal sealed class WatchedPaths
         }
 
         link = record.Next;
-        if (record.Length > MaxBytesInCell)
-        {
-            _longPaths.Remove((int)record.Address);
-        }
-        else if (_cells.Return(record.Address, sizeof(int) + record.Length))
-        {
-            _records[MemoryMarshal.Read<int>(_cells[record.Address])].Address = record.Address;
-        }
-
+        ReturnBlock(record);
         record = new Record { Next = _firstFree };
         _firstFree = number;
         Count--;
+    }
+
+    private void Resize(int number, int capacity)
+    {
+        ref Record record = ref _records[number];
+        Record old = record;
+        record.Capacity = capacity;
+        TakeBlock(number);
+        WordsOf(old).CopyTo(WordsOf(record));
+        BytesOf(old).CopyTo(BytesOf(record));
+        ReturnBlock(old);
+    }
+
+    private void TakeBlock(int number)
+    {
+        ref Record record = ref _records[number];
+        record.Address = record.IsLong ? _longBlocks.Add(new byte[record.BlockBytes]) : _cells.Take(record.BlockBytes);
+        MemoryMarshal.Write(BlockOf(record), number);
+    }
+
+    private void ReturnBlock(in Record record)
+    {
+        if (record.IsLong)
+        {
+            _longBlocks.Remove((int)record.Address);
+        }
+        else if (_cells.Return(record.Address, record.BlockBytes))
+        {
+            _records[MemoryMarshal.Read<int>(_cells[record.Address])].Address = record.Address;
+        }
     }
 
     // Adds a record and a bucket, and returns their number. The bucket takes its paths from one older bucket.
@@ -199,13 +227,17 @@ internal sealed class WatchedPaths
 
     private static int WithoutTopBit(int bucket) => bucket - (1 << BitOperations.Log2((uint)bucket));
 
-    private ReadOnlySpan<byte> BytesOf(in Record record) => record.Length > MaxBytesInCell
-        ? _longPaths[(int)record.Address]
-        : _cells[record.Address].Slice(sizeof(int), record.Length);
+    private Span<byte> BlockOf(in Record record) =>
+        record.IsLong ? _longBlocks[(int)record.Address] : _cells[record.Address];
+
+    private Span<byte> BytesOf(in Record record) => BlockOf(record).Slice(record.PathStart, record.Length);
+
+    private Span<int> WordsOf(in Record record) =>
+        record.Watchers == 0 ? [] : MemoryMarshal.Cast<byte, int>(BlockOf(record)).Slice(1, record.Watchers);
 
     private struct Record
     {
-        // The path's cell, or the number of its array.
+        // The block's cell, or the number of its array.
         public long Address;
         public int Length;
         public int Hash;
@@ -213,8 +245,14 @@ internal sealed class WatchedPaths
         // The next record of the bucket, or the next free one.
         public int Next;
 
-        // The number of the watcher that came last.
-        public int Newest;
+        // The words in use, and all of them.
         public int Watchers;
+        public int Capacity;
+
+        public readonly int PathStart => sizeof(int) * (1 + Capacity);
+
+        public readonly int BlockBytes => PathStart + Length;
+
+        public readonly bool IsLong => BlockBytes > MaxBytesInCell;
     }
 }

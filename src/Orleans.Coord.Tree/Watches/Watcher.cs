@@ -1,16 +1,4 @@
-using System.Runtime.InteropServices;
-
 namespace Orleans.Coord.Tree;
-
-/// <summary>What one session has set at one path.</summary>
-internal struct Watch
-{
-    public WatchKinds Kinds;
-
-    // The numbers of the sessions that came to this path right before and after it; 0 for none.
-    public int Older;
-    public int Newer;
-}
 
 /// <summary>A session with watches at this replica.</summary>
 internal sealed class Watcher(long sessionId, object origin)
@@ -28,8 +16,8 @@ internal sealed class Watcher(long sessionId, object origin)
     /// <summary>Its number in <see cref="WatchedPaths"/>, while it has a watch.</summary>
     public int Number { get; set; }
 
-    /// <summary>Its watches. Only <see cref="WatchedPaths"/> adds and removes them.</summary>
-    public Dictionary<WatchedPath, Watch> Paths { get; } = [];
+    /// <summary>Its position among the watchers of each path. Only <see cref="WatchedPaths"/> changes it.</summary>
+    public Dictionary<WatchedPath, int> Paths { get; } = [];
 
     /// <summary>Bytes that its watches take, estimated.</summary>
     public long Bytes { get; set; }
@@ -51,10 +39,4 @@ internal sealed class Watcher(long sessionId, object origin)
 
     /// <summary>Its connection is gone. It drops the identities, because no limit counts them any more.</summary>
     public void Leave() => (HasLeft, Who) = (true, _nobody);
-
-    /// <summary>Its watch at a path that it watches.</summary>
-    public ref Watch At(WatchedPath path) => ref CollectionsMarshal.GetValueRefOrNullRef(Paths, path);
-
-    /// <summary>What it has set at any path.</summary>
-    public WatchKinds KindsAt(WatchedPath path) => Paths.TryGetValue(path, out Watch watch) ? watch.Kinds : default;
 }

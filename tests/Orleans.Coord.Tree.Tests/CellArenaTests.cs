@@ -14,7 +14,7 @@ public sealed class CellArenaTests
         var random = new SplitMix64(seed);
         var arena = new CellArena();
         var owners = new List<(long Cell, byte[] Content)?>();
-        var living = new IndexedSet<int>();
+        var living = new IndexedSet();
         for (int step = 0; step < most * 8; step++)
         {
             // It fills, empties, and fills again.

@@ -89,6 +89,21 @@ public sealed class ChildTableTests
     }
 
     [Fact]
+    public void Children_that_come_and_go_do_not_copy_a_large_overflow()
+    {
+        ChildNames names = NewTable().Names;
+        var bucket = new ChildBucket();
+        int[] slots = [.. Enumerable.Range(0, 20_000).Select(Name).Select(NewChild)];
+        Array.ForEach(slots, slot => bucket.Put(slot, (ulong)slot, names));
+        int[] hashed = slots[..ChildBucket.MaxCount];
+
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        Array.ForEach(hashed, slot => bucket.Take(slot, (ulong)slot));
+        Array.ForEach(hashed, slot => bucket.Put(slot, (ulong)slot, names));
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, slots.Length);
+    }
+
+    [Fact]
     public void However_many_children_there_are_no_step_moves_more_than_a_bucket()
     {
         const int Many = 1_000_000;
@@ -352,7 +367,12 @@ public sealed class ChildTableTests
     public void A_small_folder_counts_for_its_table_and_keeps_no_room_for_children_that_are_gone()
     {
         var tree = new ZnodeTree();
-        Znode parent = Folder(tree, 25);
+        Znode parent = Folder(tree, 1).FindChild(Name(0))!.Value;
+        for (int i = 0; i < 25; i++)
+        {
+            tree.Create(parent, Name(i), null, tree.Acls.Open, ZnodeKind.Persistent, 0, new Change(1, 0));
+        }
+
         for (int i = 1; i < 25; i++)
         {
             tree.Delete(parent.FindChild(Name(i))!.Value, new Change(2, 0));

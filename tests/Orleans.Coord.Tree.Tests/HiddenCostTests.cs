@@ -206,6 +206,48 @@ public sealed class HiddenCostTests
     }
 
     [Fact]
+    public void An_old_list_pays_for_each_child_that_has_left_a_slot_since()
+    {
+        const int Rounds = 500;
+        _grid.Create("/f");
+        _grid.Create("/f/a");
+        _grid.Create("/f/b");
+        _grid.Create("/f/stays");
+        LongRead old = Pause();
+        for (int round = 0; round < Rounds; round++)
+        {
+            LongRead newer = Pause();
+            Assert.Equal((Ok, Ok), (_grid.Delete("/f/a"), _grid.Delete("/f/b")));
+            _grid.Create("/f/a");
+            _grid.Create("/f/b");
+            newer.Abandon();
+        }
+
+        Assert.True(old.Run(_grid.Machine, long.MaxValue));
+        Assert.InRange(old.Work, Rounds * ReadWork.Visit, int.MaxValue);
+
+        LongRead Pause()
+        {
+            var read = new LongRead(OpCode.GetChildren, Body.PathWatch("/f", false), 0, _grid.Who, new(), 1000);
+            Assert.False(read.Run(_grid.Machine, allowance: 1));
+            return read;
+        }
+    }
+
+    [Fact]
+    public void The_index_of_a_million_containers_never_grows_at_once()
+    {
+        IndexedSet slots = new ZnodeTree().Reapable;
+        for (int slot = 0; slot < 1_000_000; slot++)
+        {
+            long before = GC.GetAllocatedBytesForCurrentThread();
+            Assert.True(slots.Add(slot) && GC.GetAllocatedBytesForCurrentThread() - before < 8 << 20);
+        }
+
+        Assert.True(slots.Remove(7) && slots.Remove(999_999) && !slots.Contains(7) && slots[7] == 999_998);
+    }
+
+    [Fact]
     public void One_change_judges_only_so_many_watchers_with_many_identities()
     {
         _grid.Create("/x", acl: WriteOnly());

@@ -117,7 +117,7 @@ public sealed class PartsTests
     public void An_indexed_set_is_a_set(ulong seed)
     {
         var random = new SplitMix64(seed);
-        var set = new IndexedSet<int>();
+        var set = new IndexedSet();
         var model = new HashSet<int>();
         for (int i = 0; i < 3_000; i++)
         {

@@ -24,6 +24,7 @@ public sealed partial class LongRead
     private Dictionary<AclList, bool>? _judged;
     private CoordErrorCode _part;
     private long _allowed;
+    private long _spent;
 
     // Bytes of the slots that a list of ephemerals goes through.
     private int _slotBytes;
@@ -66,7 +67,7 @@ public sealed partial class LongRead
     public CoordErrorCode Code { get; private set; }
 
     /// <summary>What the read has cost so far, in units of about a nanosecond.</summary>
-    public long Work { get; private set; }
+    public long Work => _spent + _children.Work;
 
     /// <summary>
     /// What the client missed. After each <see cref="Run"/> the caller sends these events before the reply, and clears
@@ -126,7 +127,7 @@ public sealed partial class LongRead
     /// <summary>Ends the read early. Nobody needs the reply any more.</summary>
     public void Abandon() => _children.End();
 
-    private void Spend(long work) => Work += work;
+    private void Spend(long work) => _spent += work;
 
     // Checked before each piece is written, so that a reply that is too long is never built.
     private bool HasRoom(int bytes)

@@ -23,7 +23,8 @@ internal sealed class KeptResults
     private const int BytesPerResult = 64;
     private const int FewResults = 16;
 
-    private readonly Queue<KeptResult> _results;
+    // Each keeps its hash, because one tiny write can drop megabytes of them.
+    private readonly Queue<(KeptResult Result, ulong Hash)> _results;
     private ulong _sum;
     private int _bytes;
 
@@ -36,7 +37,7 @@ internal sealed class KeptResults
     {
         Lowest = state.Lowest;
         Last = state.Last;
-        _results = new Queue<KeptResult>(state.Results.Length);
+        _results = new(state.Results.Length);
         foreach (KeptResult result in state.Results)
         {
             Keep(result);
@@ -61,11 +62,11 @@ internal sealed class KeptResults
     public void Forget(long lowest)
     {
         Lowest = Math.Max(Lowest, lowest);
-        while (_results.TryPeek(out KeptResult oldest) && oldest.Number < Lowest)
+        while (_results.TryPeek(out (KeptResult Result, ulong Hash) oldest) && oldest.Result.Number < Lowest)
         {
             _results.Dequeue();
-            _sum -= HashOf(oldest);
-            _bytes -= oldest.Body.Length;
+            _sum -= oldest.Hash;
+            _bytes -= oldest.Result.Body.Length;
         }
 
         // Clients with a few writes under way empty it all the time.
@@ -77,15 +78,16 @@ internal sealed class KeptResults
 
     public void Keep(in KeptResult result)
     {
-        _results.Enqueue(result);
+        ulong hash = HashOf(result);
+        _results.Enqueue((result, hash));
         Last = Math.Max(Last, result.Number);
-        _sum += HashOf(result);
+        _sum += hash;
         _bytes += result.Body.Length;
     }
 
     public bool TryFind(long number, [MaybeNullWhen(false)] out KeptResult found)
     {
-        foreach (KeptResult result in _results)
+        foreach ((KeptResult result, _) in _results)
         {
             if (result.Number == number)
             {
@@ -98,7 +100,7 @@ internal sealed class KeptResults
         return false;
     }
 
-    public KeptState Save() => new(Lowest, Last, [.. _results]);
+    public KeptState Save() => new(Lowest, Last, [.. _results.Select(static kept => kept.Result)]);
 
     private static ulong HashOf(in KeptResult result) => TreeHash.Step(
         TreeHash.Bytes(result.Body, (ulong)result.Number), (ulong)result.Zxid, (ulong)(long)result.Code);

@@ -150,7 +150,8 @@ internal class ChildBucket
         }
 
         Held--;
-        if (IsSparse(Held - Overflowed, _marks.Length))
+        // A resize copies the overflow too. So beside a large one, the hash table keeps its full size.
+        if (Overflowed < MaxCount && IsSparse(Held - Overflowed, _marks.Length))
         {
             Resize(_marks.Length / 4);
         }
@@ -243,6 +244,10 @@ internal class ChildBucket
 
         // A list does not look at the places after its last one.
         _places[_marks.Length + place] = slot + 1;
+        if (Overflowed == MaxCount)
+        {
+            MakeRoom(MaxCount);
+        }
     }
 
     private void TakeOverflowed(int slot, ulong pathHash)

@@ -83,14 +83,16 @@ internal sealed class DepartedChildren(Departures all)
     }
 
     /// <summary>
-    /// The child that had a slot when a list began, if it is deleted. That is the first one since then.
+    /// The child that had a slot when a list began, if it is deleted. That is the first one since then. Adds
+    /// a step for each child that has left the slot since.
     /// </summary>
-    public DepartedZnode? Find(int slot, long since)
+    public DepartedZnode? Find(int slot, long since, ref long steps)
     {
         DepartedZnode? found = null;
         for (var next = _newest.GetValueOrDefault(slot); next?.Number >= since; next = next.Before)
         {
             found = next;
+            steps++;
         }
 
         return found;

@@ -1,27 +1,30 @@
 namespace Orleans.Coord.Tree;
 
 /// <summary>
-/// A set in an array. Its order depends only on its history. Small sets cost little more than their items; large ones
-/// get an index, so that removal stays fast. Removing moves the last item into the gap.
+/// A set of slots in an array. Its order depends only on its history. Small sets cost little more than their items;
+/// large ones get an index, so that removal stays fast. Removing moves the last item into the gap.
 /// </summary>
-internal sealed class IndexedSet<T>
-    where T : notnull
+/// <param name="isHuge">Whether it may hold millions of slots.</param>
+internal sealed class IndexedSet(bool isHuge = false)
 {
     private const int IndexFrom = 16;
 
-    private T[] _items = new T[1];
-    private Dictionary<T, int>? _positions;
+    // A dictionary grows all at once. So in a huge set, each range of slots has its own.
+    private const int RangeBits = 18;
+
+    private int[] _items = new int[1];
+    private Dictionary<int, int>?[]? _positions;
 
     public int Count { get; private set; }
 
-    public T this[int position] => Items[position];
+    public int this[int position] => Items[position];
 
     /// <summary>The items; valid until the next change.</summary>
-    public ReadOnlySpan<T> Items => _items.AsSpan(0, Count);
+    public ReadOnlySpan<int> Items => _items.AsSpan(0, Count);
 
-    public bool Contains(T item) => PositionOf(item) >= 0;
+    public bool Contains(int item) => PositionOf(item) >= 0;
 
-    public bool Add(T item)
+    public bool Add(int item)
     {
         if (Contains(item))
         {
@@ -34,7 +37,7 @@ internal sealed class IndexedSet<T>
         }
 
         _items[Count] = item;
-        _positions?.Add(item, Count);
+        RangeOf(item)?.Add(item, Count);
         Count++;
         if (_positions is null && Count > IndexFrom)
         {
@@ -44,7 +47,7 @@ internal sealed class IndexedSet<T>
         return true;
     }
 
-    public bool Remove(T item)
+    public bool Remove(int item)
     {
         int position = PositionOf(item);
         if (position < 0)
@@ -53,36 +56,47 @@ internal sealed class IndexedSet<T>
         }
 
         Count--;
-        _positions?.Remove(item);
-        if (position < Count)
+        _items[position] = _items[Count];
+        RangeOf(_items[position])?[_items[position]] = position;
+        if (RangeOf(item) is { } range && range.Remove(item) && Sparse.Is(range.Count, range.EnsureCapacity(0)))
         {
-            _items[position] = _items[Count];
-            if (_positions is not null)
-            {
-                _positions[_items[position]] = position;
-            }
+            range.TrimExcess(2 * range.Count);
         }
 
-        _items[Count] = default!;
         if (Sparse.Is(Count, _items.Length))
         {
             Array.Resize(ref _items, _items.Length / 2);
-            _positions?.TrimExcess(_items.Length);
         }
 
         return true;
     }
 
-    private int PositionOf(T item) => _positions is null ? Array.IndexOf(_items, item, 0, Count)
-        : _positions.TryGetValue(item, out int position) ? position : -1;
+    private int PositionOf(int item) => RangeOf(item)?.GetValueOrDefault(item, -1) ?? Items.IndexOf(item);
+
+    // Returns null if there is no index.
+    private Dictionary<int, int>? RangeOf(int item)
+    {
+        if (_positions is null)
+        {
+            return null;
+        }
+
+        int range = isHuge ? item >> RangeBits : 0;
+        if (range >= _positions.Length)
+        {
+            Array.Resize(ref _positions, range + 1);
+        }
+
+        // A client can choose the slots of its znodes, and so make them collide.
+        return _positions[range] ??= new Dictionary<int, int>(BytesComparer.Instance);
+    }
 
     private void BuildIndex()
     {
-        // A client can choose the slots of its znodes, and so make them collide.
-        _positions = new Dictionary<T, int>(Count, BytesComparer.Instance as IEqualityComparer<T>);
+        _positions = [];
         for (int i = 0; i < Count; i++)
         {
-            _positions.Add(_items[i], i);
+            RangeOf(_items[i])!.Add(_items[i], i);
         }
     }
 }

@@ -11,6 +11,7 @@ internal sealed class ListedChildren
 
     private ReadOnlyMemory<int>[] _buckets = [];
     private long _placesLeft;
+    private long _steps;
     private ZnodeStore? _store;
     private ChildTable? _table;
     private DepartedChildren? _departed;
@@ -27,8 +28,11 @@ internal sealed class ListedChildren
     /// <summary>The most memory that this list can keep alive.</summary>
     public long HeldBytes => (_placesLeft * sizeof(int)) + ((long)_buckets.Length * BytesPerBucket);
 
+    /// <summary>What all searches for deleted children have cost, in the units of <see cref="ReadWork"/>.</summary>
+    public long Work => 2 * ReadWork.Visit * _steps;
+
     /// <summary>A child that <see cref="Next"/> has returned.</summary>
-    public ListedChild this[int slot] => new(new Znode(_store!, slot), _departed?.Find(slot, Since));
+    public ListedChild this[int slot] => new(new Znode(_store!, slot), _departed?.Find(slot, Since, ref _steps));
 
     /// <summary>Begins with a znode's children.</summary>
     /// <returns>The work, in looks at a bucket.</returns>

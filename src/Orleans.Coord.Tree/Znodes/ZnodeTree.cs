@@ -15,7 +15,7 @@ internal sealed partial class ZnodeTree
     /// <summary>The root's path hash. All others derive from it.</summary>
     public const ulong RootHash = 0x5EED_0000_0000_0004;
 
-    private readonly Dictionary<long, IndexedSet<int>> _ephemerals = [];
+    private readonly Dictionary<long, IndexedSet> _ephemerals = [];
     private readonly ZnodeStore _store;
     private readonly FolderFinder _folders;
 
@@ -81,7 +81,7 @@ internal sealed partial class ZnodeTree
     public Znode? this[int slot] => _store.Has(slot) ? new Znode(_store, slot) : null;
 
     /// <summary>Slots of containers and TTL znodes. The leader searches them for znodes to delete.</summary>
-    public IndexedSet<int> Reapable { get; } = new();
+    public IndexedSet Reapable { get; } = new(isHuge: true);
 
     public int EphemeralCount { get; private set; }
 
@@ -321,7 +321,7 @@ internal sealed partial class ZnodeTree
     public IReadOnlyCollection<long> Owners => _ephemerals.Keys;
 
     /// <summary>Slots of the znodes that a session owns; null if it owns none.</summary>
-    public IndexedSet<int>? EphemeralsOf(long sessionId) => _ephemerals.GetValueOrDefault(sessionId);
+    public IndexedSet? EphemeralsOf(long sessionId) => _ephemerals.GetValueOrDefault(sessionId);
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private ulong PathHashOf(in ZnodeFields fields, ReadOnlySpan<byte> name) =>
@@ -454,9 +454,9 @@ internal sealed partial class ZnodeTree
         Digest += StatHash(fields, path) + DataHashOf(slot, data, path);
         if (fields.Kind == ZnodeKind.Ephemeral)
         {
-            if (!_ephemerals.TryGetValue(fields.OwnerOrTtl, out IndexedSet<int>? owned))
+            if (!_ephemerals.TryGetValue(fields.OwnerOrTtl, out IndexedSet? owned))
             {
-                _ephemerals.Add(fields.OwnerOrTtl, owned = new IndexedSet<int>());
+                _ephemerals.Add(fields.OwnerOrTtl, owned = new IndexedSet());
             }
 
             owned.Add(slot);
@@ -476,7 +476,7 @@ internal sealed partial class ZnodeTree
         _store.Read(node.Slot, out ZnodeFields fields, out ReadOnlySpan<byte> name, out ZnodeData data);
         if (fields.Kind == ZnodeKind.Ephemeral)
         {
-            IndexedSet<int> owned = _ephemerals[fields.OwnerOrTtl];
+            IndexedSet owned = _ephemerals[fields.OwnerOrTtl];
             owned.Remove(node.Slot);
             EphemeralCount--;
             if (owned.Count == 0)

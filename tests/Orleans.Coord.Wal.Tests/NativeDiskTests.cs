@@ -88,6 +88,21 @@ public sealed class NativeDiskTests : IDisposable
             "was moved or replaced", Assert.Throws<DiskException>(use).Message, StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData("mkdir other; mv data/* other", true)]
+    [InlineData("cp -al data other; rm data/*", true)]
+    [InlineData("cp -al data other; mv data old; mv other data", true)]
+    [InlineData("cp -al data other; touch data/*; chmod -R o= data", false)]
+    public void A_sync_fails_once_the_files_have_left_their_directory(string mistake, bool fails)
+    {
+        Directory.CreateDirectory(_folder["data"]);
+        using IDisposable? owned = _disk.TryLock(_folder["data/LOCK"], out _);
+        using IDiskFile file = _disk.Create(_folder["data/a"]);
+        using var shell = Process.Start("/bin/sh", ["-ec", "cd \"$0\"; " + mistake, _folder["."]]);
+        shell.WaitForExit();
+        Assert.Equal((0, fails), (shell.ExitCode, Record.Exception(file.Sync) is DiskException));
+    }
+
     [Fact]
     public void A_directory_that_was_deleted_is_named_by_whoever_asks_for_its_space()
     {

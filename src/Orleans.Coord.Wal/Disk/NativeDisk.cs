@@ -122,7 +122,7 @@ public sealed class NativeDisk : IDisk
         file.Truncate(0);
         file.Write(0, Encoding.ASCII.GetBytes(owner + "\n"));
         string directory = Path.GetDirectoryName(path) ?? "";
-        return _locked[directory] = new LockedDirectory(directory, file);
+        return _locked[directory] = new LockedDirectory(directory, path, file);
     }
 
     internal static DiskException Failure(string operation, string path)

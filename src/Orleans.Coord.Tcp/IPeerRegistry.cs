@@ -8,6 +8,15 @@ namespace Orleans.Coord.Tcp;
 /// </summary>
 public interface IPeerRegistry
 {
+    /// <summary>The members that take this one for an old copy. Any thread may ask. It never waits.</summary>
+    IReadOnlyList<ReplicaId> RefusedBy { get; }
+
+    /// <summary>
+    /// Remembers durably that a member has refused this one as an old copy, or has welcomed it. The transport calls it
+    /// in the same way as <see cref="Judge"/>.
+    /// </summary>
+    void NoteAnswer(ReplicaId member, bool isRefused);
+
     /// <summary>
     /// Judges a member that connects, and remembers its data durably if it is welcome. The transport's threads call
     /// this, one call at a time; it may wait for the disk. An exception closes the connection, and the member tries

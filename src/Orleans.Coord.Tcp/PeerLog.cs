@@ -115,4 +115,10 @@ internal static partial class PeerLog
         "{Count} members that are not in the configuration are connected already, so member {Peer} has to wait. Add "
         + "those that belong to the ensemble, and stop the others")]
     public static partial void TooManyGuests(ILogger logger, int count, ReplicaId peer);
+
+    [LoggerMessage(
+        229, LogLevel.Error,
+        "This member takes no part in the group, because member {Peer} has found its data directory to be an old copy. "
+        + "Stop it and put the newest directory back. If there is none, give it an empty directory and a new id")]
+    public static partial void StaysOut(ILogger logger, ReplicaId peer);
 }

@@ -216,6 +216,7 @@ public sealed partial class TcpPeerTransport : IPeerTransport, IAsyncDisposable
     {
         using var timer = new PeriodicTimer(_context.Options.HeartbeatInterval);
         long second = Environment.TickCount64;
+        ReplicaId accuser = ReplicaId.None;
         try
         {
             while (await timer.WaitForNextTickAsync(_stopping.Token))
@@ -232,6 +233,11 @@ public sealed partial class TcpPeerTransport : IPeerTransport, IAsyncDisposable
                     incoming.NextSecond();
                     _context.Options.Tls?.Look();
                     DropGuests();
+                    (ReplicaId before, accuser) = (accuser, _context.Handshake.Accuser);
+                    if (accuser != before && accuser != ReplicaId.None)
+                    {
+                        PeerLog.StaysOut(_context.Logger, accuser);
+                    }
                 }
             }
         }

@@ -10,6 +10,7 @@ internal static class FileNames
     internal const string Manifest = "MANIFEST";
     internal const string Peers = "PEERS";
     internal const string Shown = "SHOWN";
+    internal const string Refused = "REFUSED";
     internal const string Voters = "VOTERS";
     internal const string Member = "MEMBER";
     internal const string Temporary = ".tmp";

@@ -8,7 +8,7 @@ namespace Orleans.Coord.Wal;
 /// each member when it first connected. File <c>SHOWN</c> contains how often its directory had been opened when it last
 /// connected, the run, and its newest committed entry. A wiped disk has another incarnation, and an old copy has less.
 /// Both are refused, so neither can vote without what its member has acknowledged. Any thread may call this. Only
-/// <see cref="Judge"/> and <see cref="Save"/> wait for the disk.
+/// <see cref="Judge"/>, <see cref="NoteAnswer"/> and <see cref="Save"/> wait for the disk.
 /// </summary>
 public sealed class PeerRegistry
 {
@@ -19,6 +19,8 @@ public sealed class PeerRegistry
     private readonly Lock _writing = new();
     private readonly Lock _gate = new();
     private readonly SortedDictionary<ReplicaId, PeerIdentity> _known = [];
+    private volatile ReplicaId[] _refusedBy;
+    private ReplicaId[] _savedRefusals;
     private bool _changed;
 
     /// <summary>Reads what an owned data directory remembers.</summary>
@@ -35,7 +37,13 @@ public sealed class PeerRegistry
             && TryNumber(generation, out long opened) && TryHex(run, out ulong drawn) && TryNumber(index, out long last)
             && (!_known.TryGetValue(IdOf(words), out PeerIdentity known)
                 || Set(IdOf(words), new PeerIdentity(known.Incarnation, opened, drawn, last))));
+        var refusedBy = new SortedSet<ReplicaId>();
+        ReadLines(FileNames.Refused, words => words is [_] && refusedBy.Add(IdOf(words)));
+        _refusedBy = _savedRefusals = [.. refusedBy];
     }
+
+    /// <summary>The members that take this directory for an old copy. File <c>REFUSED</c> lists them.</summary>
+    public IReadOnlyList<ReplicaId> RefusedBy => _refusedBy;
 
     /// <summary>Bugs to plant; for tests only.</summary>
     internal WalFaults Faults { get; init; }
@@ -97,6 +105,21 @@ public sealed class PeerRegistry
             if (_known.TryGetValue(member, out PeerIdentity known) && index > known.LastIndex)
             {
                 Volatile.Write(ref _changed, Set(member, known with { LastIndex = index }));
+            }
+        }
+    }
+
+    /// <summary>Remembers durably that another member has refused this one as an old copy, or welcomed it.</summary>
+    /// <exception cref="StorageException">It cannot be written. <see cref="RefusedBy"/> has changed anyway.</exception>
+    public void NoteAnswer(ReplicaId member, bool isRefused)
+    {
+        lock (_writing)
+        {
+            ReplicaId[] all = _refusedBy = [.. isRefused ? _refusedBy.Union([member]) : _refusedBy.Except([member])];
+            if (!all.SequenceEqual(_savedRefusals))
+            {
+                TextFile.Write(_disk, _directory, FileNames.Refused, string.Concat(all.Select(id => $"{id.Value}\n")));
+                _savedRefusals = all;
             }
         }
     }

@@ -50,6 +50,36 @@ public sealed class HandshakeTests
     }
 
     [Fact]
+    public async Task A_member_that_one_peer_calls_an_old_copy_talks_to_nobody_until_that_peer_welcomes_it()
+    {
+        PeerTransportOptions[] options = Member.Configure(3);
+        await using Member witness = new Member(options[1], new MemoryRegistry { Needed = 100 }).Start();
+        await using Member copy = new Member(options[0]).Start();
+        await Eventually.TrueAsync(() => copy.Log.Has(229, "member 2 has found"), "it is told");
+        await using Member away = new Member(options[2] with { LastIndex = static () => 100 }).Start();
+        await copy.LinkedToAsync(3);
+        copy.Send(3, "vote for me");
+        Assert.Equal(1, copy.Counters.EnvelopesDropped);
+
+        witness.Registry.Needed = 0;
+        await copy.TalkToAsync(away);
+        await away.TalkToAsync(copy);
+    }
+
+    [Fact]
+    public async Task A_refusal_counts_neither_after_a_welcome_nor_from_a_former_member()
+    {
+        PeerTransportOptions[] options = Member.Configure(3);
+        Member[] members = await Member.StartAllAsync(options);
+        await using Member first = members[0], third = members[2];
+        first.Registry.NoteAnswer(new ReplicaId(9), isRefused: true);
+        await members[1].DisposeAsync();
+        await using Member misled = new Member(options[1], new MemoryRegistry { Needed = 100 }).Start();
+        await Eventually.TrueAsync(() => first.Log.Has(212, "is an old copy"), "it is told");
+        await first.TalkToAsync(third);
+    }
+
+    [Fact]
     public async Task A_registry_that_fails_lets_nobody_in_and_harms_nobody()
     {
         PeerTransportOptions[] options = Member.Configure(2);

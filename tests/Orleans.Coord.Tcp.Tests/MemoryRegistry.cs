@@ -22,6 +22,11 @@ internal sealed class MemoryRegistry : IPeerRegistry
     /// <summary>A log that ends before this is an old copy's.</summary>
     public long Needed { get; set; }
 
+    public IReadOnlyList<ReplicaId> RefusedBy { get; private set; } = [];
+
+    public void NoteAnswer(ReplicaId member, bool isRefused) =>
+        RefusedBy = [.. isRefused ? RefusedBy.Union([member]) : RefusedBy.Except([member])];
+
     public ulong? Find(byte member) =>
         _known.TryGetValue(new ReplicaId(member), out ulong incarnation) ? incarnation : null;
 

@@ -56,6 +56,7 @@ public sealed class CorpusTests
 
     [Theory]
     [InlineData(FileNames.Peers, "2 00000000000000a2\n3 ffffffffffffffff\n")]
+    [InlineData(FileNames.Refused, "2\n3\n")]
     [InlineData(FileNames.Shown, "2 7 00000000000000b2 900\n3 1 0000000000000000 0\n")]
     [InlineData(FileNames.Member, "member 1\nensemble coord\n")]
     [InlineData(FileNames.Voters, "voters 1 2 255\n")]

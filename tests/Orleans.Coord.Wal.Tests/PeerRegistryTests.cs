@@ -9,6 +9,18 @@ public sealed class PeerRegistryTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
+    public void A_refusal_stays_over_restarts_until_the_same_member_welcomes_this_one()
+    {
+        PeerRegistry Open() => new(_folder, new NativeDisk());
+        Open().NoteAnswer(new ReplicaId(2), isRefused: true);
+        Open().NoteAnswer(new ReplicaId(2), isRefused: true);
+        Open().NoteAnswer(new ReplicaId(3), isRefused: false);
+        Assert.Equal([new ReplicaId(2)], Open().RefusedBy);
+        Open().NoteAnswer(new ReplicaId(2), isRefused: false);
+        Assert.Empty(Open().RefusedBy);
+    }
+
+    [Fact]
     public void A_member_keeps_its_first_incarnation_over_restarts()
     {
         var first = new PeerRegistry(_folder, new NativeDisk());

@@ -430,6 +430,35 @@ def _roll_back(group, openings=(1, 5)):
     assert read(silo, "/acknowledged-19") == b"x"
 
 
+@suite.long_only
+def test_refused_copy():
+    """an old copy that was refused once forms no majority with a member that was away, even after a restart"""
+    with Keyed().begin() as group:
+        copy, witness, away = group.silos.values()
+        away.stop()
+        copy.stop()
+        shutil.copytree(copy.data, group.folder / "old")
+        copy.start()
+        group.wait(lambda: {copy.mode(), witness.mode()} == {"leader", "follower"}, "two members")
+        write(witness, "/acknowledged")
+        copy.stop()
+        shutil.rmtree(copy.data)
+        (group.folder / "old").rename(copy.data)
+        copy.start()
+        group.wait(lambda: copy.says("takes no part in the group"), "it to be told")
+        witness.stop()
+        copy.kill()
+        copy.start()
+        away.start()
+        # Long enough for an election. A shorter time would only make this test miss a fault.
+        time.sleep(5)
+        assert "leader" not in (copy.mode(), away.mode())
+        copy.kill()
+        witness.start()
+        group.wait(lambda: away.mode() == "follower", "the members with real data")
+        assert read(away, "/acknowledged") == b"x"
+
+
 def _shown(silo, other):
     """Up to where a member has noted on its disk that another one has committed entries."""
     lines = [line.split() for line in (silo.data / "SHOWN").read_text().splitlines()]

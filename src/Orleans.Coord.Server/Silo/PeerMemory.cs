@@ -29,6 +29,10 @@ internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IDisposable
             _ => SaveReports(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
+    public IReadOnlyList<ReplicaId> RefusedBy => _registry.RefusedBy;
+
+    public void NoteAnswer(ReplicaId member, bool isRefused) => _registry.NoteAnswer(member, isRefused);
+
     public void Committed(ReplicaId member, long index)
     {
         _registry.Committed(member, index);

@@ -122,7 +122,13 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
                     stream,
                     context.Options,
                     context.Counters,
-                    (envelope, hasMore) => observer.Received(peer, envelope, hasMore));
+                    (envelope, hasMore) =>
+                    {
+                        if (context.Handshake.Accuser == ReplicaId.None)
+                        {
+                            observer.Received(peer, envelope, hasMore);
+                        }
+                    });
                 await ReadAsync(new NumberedLink(newcomer.Number, connection), hello, newcomer.Remote);
             }
         }

@@ -30,12 +30,21 @@ internal sealed class Handshake(
     private readonly Founders _founders = Founders.Of(options.Founders);
     private readonly ulong _run = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))) | 1;
     private readonly bool[] _speaksOlder = new bool[byte.MaxValue + 1];
+    private readonly bool[] _hasWelcomed = new bool[byte.MaxValue + 1];
 
     // Not a Lock, because .NET 8 has none that can wait with a time-out.
     private readonly object _registryLock = new();
 
     /// <summary>The address where this member listens, once it does.</summary>
     public ushort Port { get; set; }
+
+    /// <summary>
+    /// A peer that takes this member for an old copy; <see cref="ReplicaId.None"/> if there is none. This member then
+    /// exchanges no envelopes. Otherwise it could form a majority with members that were away, and lose writes.
+    /// </summary>
+    public ReplicaId Accuser => registry.RefusedBy is { Count: > 0 } all
+        ? all.FirstOrDefault(member => admissionOf(member) == Admission.Peer)
+        : ReplicaId.None;
 
     /// <summary>Greets a member that this one dialled, and checks its answer.</summary>
     /// <returns>The stream for the rest of the link.</returns>
@@ -169,9 +178,19 @@ internal sealed class Handshake(
     private Verdict JudgeAnswer(Hello answer, ReplicaId expected)
     {
         Verdict verdict = JudgeEnsemble(answer);
-        return verdict != Verdict.Welcome ? verdict
-            : answer.From != expected || answer.To != options.Self ? Verdict.OtherMember
-            : answer.Verdict != Verdict.Welcome ? Verdict.Welcome
+        if (verdict != Verdict.Welcome || answer.From != expected || answer.To != options.Self)
+        {
+            return verdict != Verdict.Welcome ? verdict : Verdict.OtherMember;
+        }
+
+        // Data cannot become an old copy while this process has them open. So a refusal after a welcome is a mistake.
+        if (answer.Verdict is Verdict.Welcome or Verdict.OldCopy && !_hasWelcomed[expected.Value])
+        {
+            WithRegistry(() => registry.NoteAnswer(expected, isRefused: answer.Verdict == Verdict.OldCopy));
+            _hasWelcomed[expected.Value] = answer.Verdict == Verdict.Welcome;
+        }
+
+        return answer.Verdict != Verdict.Welcome ? Verdict.Welcome
             : admissionOf(expected) != Admission.Peer ? JudgeGuest(answer)
             : JudgeData(answer);
     }
@@ -202,6 +221,17 @@ internal sealed class Handshake(
             return verdict;
         }
 
+        WithRegistry(() => verdict = registry.Judge(hello.From, hello.Data) switch
+        {
+            PeerJudgement.Welcome => Verdict.Welcome,
+            PeerJudgement.OldCopy when hello.Version != Hello.OlderVersion => Verdict.OldCopy,
+            _ => Verdict.OtherIncarnation,
+        });
+        return verdict;
+    }
+
+    private void WithRegistry(Action use)
+    {
         // If the disk hangs, each new attempt of a member would block another thread.
         if (!Monitor.TryEnter(_registryLock, TimeSpan.FromSeconds(2)))
         {
@@ -210,12 +240,7 @@ internal sealed class Handshake(
 
         try
         {
-            return registry.Judge(hello.From, hello.Data) switch
-            {
-                PeerJudgement.Welcome => Verdict.Welcome,
-                PeerJudgement.OldCopy when hello.Version != Hello.OlderVersion => Verdict.OldCopy,
-                _ => Verdict.OtherIncarnation,
-            };
+            use();
         }
         finally
         {

@@ -44,6 +44,33 @@ public sealed partial class SettingsTests
     }
 
     [Theory]
+    [InlineData("Coord:RequireAuth:0", "hunter2", "Coord:RequireAuth takes one value")]
+    [InlineData("Coord:PeerTls:CaFile:Path", "hunter2", "Coord:PeerTls:CaFile takes one value")]
+    [InlineData("Coord:Sasl:Users:admin:Password", "hunter2", "Coord:Sasl:Users:admin takes one value")]
+    [InlineData("Coord:ClientTls", "true", "Coord:ClientTls is a group")]
+    [InlineData("Coord:Sasl:Users", "admin:hunter2", "Coord:Sasl:Users is a group")]
+    [InlineData("Coord:Sasl:Users:admin", "", "a password that is not empty")]
+    [InlineData("requireauth", "sasl", "Write Coord:requireauth")]
+    [InlineData("ClientTls:Only", "true", "Write Coord:ClientTls")]
+    public void A_setting_that_would_protect_nothing_stops_the_start(string name, string value, string reason)
+    {
+        string file = Path.GetTempFileName();
+        File.WriteAllText(file, $$"""{ "{{name}}": "{{value}}" }""");
+        Exception?[] refusals =
+        [
+            Record.Exception(() => SettingsLoader.Bind(SettingsLoader.Load(null, [new(name, value)]))),
+            Record.Exception(() => SettingsLoader.Bind(SettingsLoader.Load(file, []))),
+        ];
+        File.Delete(file);
+
+        Assert.All(refusals, refusal =>
+        {
+            Assert.Contains(reason, Assert.IsType<StartupException>(refusal).Message, StringComparison.Ordinal);
+            Assert.DoesNotContain("hunter2", refusal.Message, StringComparison.Ordinal);
+        });
+    }
+
+    [Theory]
     [MemberData(nameof(SettingsOfOneHost))]
     public void A_setting_that_the_chosen_host_does_not_use_stops_the_start(string name, string value)
     {

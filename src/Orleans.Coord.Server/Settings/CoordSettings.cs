@@ -427,6 +427,11 @@ internal sealed class CoordSettings
         Require(
             string.IsNullOrEmpty(Sasl.SuperUser) || Sasl.Users.ContainsKey(Sasl.SuperUser),
             "Sasl:SuperUser", Sasl.SuperUser, "the name of a user in Sasl:Users");
+        foreach ((string user, string password) in Sasl.Users)
+        {
+            Require(password.Length > 0, $"Sasl:Users:{user}", "", "a password that is not empty");
+        }
+
         Require(
             !Join || !string.IsNullOrWhiteSpace(Members), nameof(Join), "true",
             "false unless Members names this silo and the members of the ensemble that it is to join");

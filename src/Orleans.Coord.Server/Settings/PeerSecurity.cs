@@ -24,7 +24,7 @@ internal sealed record PeerSecurity(PeerCertificates? Tls, EnsembleKey? Key, str
     /// <exception cref="StartupException">A key or certificate cannot be used, or the port would be open to
     /// all.</exception>
     public static PeerSecurity OfMembers(CoordSettings settings, DnsEndPoint own) =>
-        Of(settings, $"the port {own.Port} for the other members", own.Host);
+        Of(settings, $"the port {own.Port} for the other members", own.Host, "any address of this machine");
 
     /// <summary>The settings for a silo of an Orleans cluster.</summary>
     /// <param name="settings">Checked settings.</param>
@@ -32,7 +32,7 @@ internal sealed record PeerSecurity(PeerCertificates? Tls, EnsembleKey? Key, str
     /// <exception cref="StartupException">A key or certificate cannot be used, or the ports would be open to
     /// all.</exception>
     public static PeerSecurity OfSilos(CoordSettings settings, string ports) =>
-        Of(settings, ports, settings.SiloAddress);
+        Of(settings, ports, settings.SiloAddress, settings.SiloAddress);
 
     /// <summary>Whether the settings have a key or a certificate.</summary>
     public static bool IsChosen(CoordSettings settings) =>
@@ -42,7 +42,7 @@ internal sealed record PeerSecurity(PeerCertificates? Tls, EnsembleKey? Key, str
     public static bool IsLoopback(string host) =>
         host == "localhost" || (IPAddress.TryParse(host, out IPAddress? address) && IPAddress.IsLoopback(address));
 
-    private static PeerSecurity Of(CoordSettings settings, string ports, string address)
+    private static PeerSecurity Of(CoordSettings settings, string ports, string address, string listening)
     {
         PeerCertificates? tls = PeerTlsFiles.Open(settings.PeerTls);
         EnsembleKey? key = LoadKey(settings);
@@ -52,11 +52,11 @@ internal sealed record PeerSecurity(PeerCertificates? Tls, EnsembleKey? Key, str
                 "Coord:PeerTls and an ensemble key are both set, but only one is allowed. To use TLS, remove the key.");
         }
 
-        return new PeerSecurity(
-            tls, key, tls is null && key is null ? WarnOrRefuse(settings, ports, address) : LooseFile(settings));
+        bool isOpen = tls is null && key is null;
+        return new(tls, key, isOpen ? WarnOrRefuse(settings, ports, address, listening) : LooseFile(settings));
     }
 
-    private static string WarnOrRefuse(CoordSettings settings, string what, string address)
+    private static string WarnOrRefuse(CoordSettings settings, string what, string address, string listening)
     {
         const string Remedy = "Create a key with ./coord key new FILE, copy it to all members and set "
             + "Coord:EnsembleKeyFile; or set Coord:PeerTls.";
@@ -65,7 +65,7 @@ internal sealed record PeerSecurity(PeerCertificates? Tls, EnsembleKey? Key, str
         {
             throw new StartupException(
                 $"Without a key or TLS, anybody who can reach {address} can pose as a member, and read and change all "
-                + $"data. So {what} must not be open there. {Remedy} If nobody else can reach this network, you can "
+                + $"data. So {what} must not be open there. {Remedy} If nobody else can reach {listening}, you can "
                 + "set Coord:TrustNetwork=true instead.");
         }
 
@@ -74,7 +74,7 @@ internal sealed record PeerSecurity(PeerCertificates? Tls, EnsembleKey? Key, str
             ? $"There is no authentication on {what}. Any program on this machine {Harm}. Other machines cannot "
                 + $"connect. {Remedy}"
             : $"There is no authentication on {what}, because Coord:TrustNetwork is set. Anybody who can reach "
-                + $"{address} {Harm}. {Remedy}";
+                + $"{listening} {Harm}. {Remedy}";
     }
 
     private static EnsembleKey? LoadKey(CoordSettings settings)

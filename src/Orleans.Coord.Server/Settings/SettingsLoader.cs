@@ -10,7 +10,7 @@ internal static class SettingsLoader
     /// <param name="configFile">The file given by --config, or null for appsettings.json here or by the
     /// program.</param>
     /// <param name="overrides">Pairs <c>Section:Key</c> and value from the command line.</param>
-    /// <exception cref="StartupException">The file is missing or is not JSON.</exception>
+    /// <exception cref="StartupException">The file is missing or not JSON, or a setting lacks its section.</exception>
     public static IConfigurationRoot Load(string? configFile, IEnumerable<KeyValuePair<string, string?>> overrides)
     {
         string? file = configFile is null ? DefaultFile() : Path.GetFullPath(configFile);
@@ -23,8 +23,17 @@ internal static class SettingsLoader
             }
 
             // If a setting is given twice, the last one counts.
-            return builder.AddEnvironmentVariables().AddInMemoryCollection(
+            IConfigurationRoot all = builder.AddEnvironmentVariables().AddInMemoryCollection(
                 overrides.Reverse().DistinctBy(pair => pair.Key, StringComparer.OrdinalIgnoreCase)).Build();
+
+            // The environment, and a file that was only found, may have other programs' settings with the same names.
+            RefuseOutsideSection(all.Providers.Last());
+            if (configFile is not null)
+            {
+                RefuseOutsideSection(all.Providers.First());
+            }
+
+            return all;
         }
         catch (FileNotFoundException)
         {
@@ -61,10 +70,12 @@ internal static class SettingsLoader
         foreach (PropertyInfo property in properties)
         {
             IConfigurationSection own = section.GetSection(property.Name);
+            RequireShape(own, hasParts: property.PropertyType.IsClass && property.PropertyType != typeof(string));
             if (property.GetValue(settings) is Dictionary<string, string> pairs)
             {
                 foreach (IConfigurationSection pair in own.GetChildren())
                 {
+                    RequireShape(pair, hasParts: false);
                     pairs[pair.Key] = pair.Value ?? "";
                 }
             }
@@ -75,6 +86,33 @@ internal static class SettingsLoader
             else if (own.Value is { } text)
             {
                 property.SetValue(settings, Parse(property, own.Path, text));
+            }
+        }
+    }
+
+    // A value of the wrong shape would be ignored. The messages do not show it, because it may be a secret.
+    private static void RequireShape(IConfigurationSection setting, bool hasParts)
+    {
+        if (hasParts ? !string.IsNullOrEmpty(setting.Value) : setting.GetChildren().Any())
+        {
+            throw new StartupException(hasParts
+                ? $"Setting {setting.Path} is a group, and takes no value. Set its parts, as {setting.Path}:NAME. "
+                    + "`coord settings` lists them."
+                : $"Setting {setting.Path} takes one value, not an array or an object. Write a list as one text with "
+                    + "commas, such as \"a,b\".");
+        }
+    }
+
+    private static void RefuseOutsideSection(IConfigurationProvider source)
+    {
+        const BindingFlags AnyCase = BindingFlags.Public | BindingFlags.Instance | BindingFlags.IgnoreCase;
+        foreach (string name in source.GetChildKeys([], parentPath: null))
+        {
+            if (typeof(CoordSettings).GetProperty(name, AnyCase) is not null)
+            {
+                throw new StartupException(
+                    $"Setting {name} is outside the section Coord, so it would be ignored. Write Coord:{name}, or in a "
+                    + "file, move it into \"Coord\": { … }.");
             }
         }
     }

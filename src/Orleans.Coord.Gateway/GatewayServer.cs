@@ -77,8 +77,9 @@ public sealed class GatewayServer : IAsyncDisposable
             var wire = new AdminWire(options, _context.Log, counters, why => GatewayLog.OldCertificates(_logger, why));
             AdminSnapshots? files = snapshots is null ? null : new(
                 snapshots, access, options.AdminSnapshotInterval, counters.Snapshots);
+            var writer = new TreeWriter(frontend, options.MaxFrameBytes);
             Dashboard? dashboard = options.Dashboard && tree is not null
-                ? new Dashboard(access, report, tree, new TreeWriter(frontend), counters, connections, intake)
+                ? new Dashboard(access, report, tree, writer, counters, connections, intake)
                 : null;
             _admin = new AdminServer(admin, wire, commands, files, dashboard, access, loggers);
         }

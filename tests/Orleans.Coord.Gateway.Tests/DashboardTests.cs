@@ -254,6 +254,15 @@ public sealed class DashboardTests
         Assert.Empty(gateway.Frontend.Connects);
     }
 
+    [Fact]
+    public async Task A_change_that_no_client_could_send_does_not_reach_the_replica()
+    {
+        await using GatewayFixture gateway = await StartAsync();
+        string data = Convert.ToBase64String(new byte[CoordLimits.DefaultMaxFrameBytes]);
+        Assert.Equal(HttpStatusCode.OK, await PostAsync(gateway, $$"""{"action":"create","data":"{{data}}"}"""));
+        Assert.Empty(gateway.Frontend.Connects);
+    }
+
     // What the replica is asked.
     private static async Task<(OpCode Op, byte[] Body)> ChangeAsync(string wish)
     {

@@ -9,7 +9,7 @@ namespace Orleans.Coord.Gateway;
 /// Changes one znode as a client would, in a session that ends right after the change. So access control lists, quotas
 /// and read-only mode apply to the dashboard too.
 /// </summary>
-internal sealed class TreeWriter(ICoordFrontend frontend)
+internal sealed class TreeWriter(ICoordFrontend frontend, int maxFrameBytes)
 {
     private const int SessionMs = 4000;
     private const int AuthXid = -4;
@@ -21,14 +21,21 @@ internal sealed class TreeWriter(ICoordFrontend frontend)
     /// <summary>Makes the change.</summary>
     /// <returns>
     /// The code, and a new znode's path. <see cref="CoordErrorCode.NotReadOnly"/> if the silo serves no clients now;
-    /// <see cref="CoordErrorCode.ConnectionLoss"/> if the change may have happened.
+    /// <see cref="CoordErrorCode.ConnectionLoss"/> if the change may have happened;
+    /// <see cref="CoordErrorCode.BadArguments"/> if no client could send so much.
     /// </returns>
     public async Task<(CoordErrorCode Code, string Path)> ApplyAsync(TreeCaller caller, ZnodeChange change)
     {
+        byte[] frames = Encode(caller, change);
+        if (FrameDecoder.Scan(frames, FrameDecoder.MinRequestBytes, maxFrameBytes, int.MaxValue).BadLength is not null)
+        {
+            return (CoordErrorCode.BadArguments, change.Path);
+        }
+
         var connection = new Connection(frontend, new IPEndPoint(IPAddress.Parse(caller.Address), 0));
         frontend.Connect(connection, new ConnectRequest(
             0, 0, SessionMs, 0, new byte[CoordLimits.PasswordBytes], CanBeReadOnly: false, HasReadOnlyByte: false));
-        frontend.Receive(connection, new Frames(Encode(caller, change)));
+        frontend.Receive(connection, new Frames(frames));
         try
         {
             return Read(await connection.Ended.WaitAsync(_patience), change);

@@ -9,6 +9,7 @@ To add an attack: write a function `attack_…(group)` whose docstring is its ti
 to. Whatever it returns is printed. Attacks that need a server of their own are functions `test_…` further below.
 """
 
+import collections
 import contextlib
 import http.client
 import itertools
@@ -968,6 +969,30 @@ def test_few_descriptors_of_orleans():
             connection.close()
         client.close()
         assert server.running, server.log_tail()
+
+
+def _connect_without_waiting(port):
+    silent = collections.deque(maxlen=5_000)
+    for _ in range(15_000):
+        silent.append(socket.socket())
+        silent[-1].setblocking(False)
+        silent[-1].connect_ex((zkwire.HOST, port))
+
+
+@suite.long_only
+def test_floods_of_connections():
+    """one silo accepts connections at the admin port and at Orleans' ports no faster than its limits count them"""
+    ports = {name: servers.free_port() for name in ("AdminPort", "SiloPort", "GrainClientPort")}
+    with servers.Server("coord", [f"Coord:{name}={port}" for name, port in ports.items()], descriptors=1024) as server:
+        for name, port in ports.items():
+            with multiprocessing.Pool(2) as pool:
+                flood = pool.map_async(_connect_without_waiting, [port] * 2)
+                while not flood.ready():
+                    descriptors = len(os.listdir(f"/proc/{server.pid}/fd"))
+                    assert descriptors < 700, f"{descriptors} descriptors during a flood at {name}"
+                    flood.wait(0.02)
+                flood.get()
+        zkwire.Client(server.port).close()
 
 
 @suite.long_only

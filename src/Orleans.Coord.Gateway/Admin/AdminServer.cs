@@ -50,7 +50,7 @@ internal sealed class AdminServer : IHttpApplication<HttpContext>, IAsyncDisposa
             listen.Use(next => connection => wire.ServeAsync(connection, next));
         });
         var transport = new SocketTransportFactory(Options.Create(new SocketTransportOptions()), loggers);
-        _server = new KestrelServer(Options.Create(options), transport, loggers);
+        _server = new KestrelServer(Options.Create(options), new PacedListeners(transport), loggers);
     }
 
     /// <summary>Where it listens. It has the real port once started.</summary>
@@ -93,6 +93,14 @@ internal sealed class AdminServer : IHttpApplication<HttpContext>, IAsyncDisposa
     /// <inheritdoc/>
     public async Task ProcessRequestAsync(HttpContext context)
     {
+        // A pipeline of requests must not keep a thread of the pool. New clients need those threads too.
+        await Task.Yield();
+        if (context.RequestAborted.IsCancellationRequested)
+        {
+            context.Abort();
+            return;
+        }
+
         string path = context.Request.Path.Value?.TrimEnd('/') ?? "";
         string? command = path.StartsWith(CommandsPath + "/", StringComparison.Ordinal)
             ? path[(CommandsPath.Length + 1)..]

@@ -28,9 +28,10 @@ internal static class OrleansSockets
         foreach (ServiceDescriptor service in replaced)
         {
             services.Remove(service);
-            services.AddKeyedSingleton<IConnectionListenerFactory>(service.ServiceKey, static (provider, _) => Create(
-                provider.GetRequiredService<IOptions<SocketConnectionOptions>>().Value,
-                provider.GetRequiredService<ILoggerFactory>()));
+            services.AddKeyedSingleton<IConnectionListenerFactory>(service.ServiceKey, static (provider, _) =>
+                new PacedListeners(Create(
+                    provider.GetRequiredService<IOptions<SocketConnectionOptions>>().Value,
+                    provider.GetRequiredService<ILoggerFactory>())));
         }
     }
 

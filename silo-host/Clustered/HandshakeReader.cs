@@ -5,12 +5,12 @@ namespace Orleans.Coord.SiloHost.Clustered;
 
 /// <summary>What TLS reads at one of Orleans' ports. Limits its handshake, and then only passes the bytes on.</summary>
 /// <param name="inner">What the other side sends.</param>
-/// <param name="turns">See <see cref="HandshakePace"/>.</param>
+/// <param name="limits">The limits of its handshake.</param>
 /// <param name="closed">Cancelled when the connection ends, so that it leaves the line for a turn.</param>
-internal sealed class HandshakeReader(PipeReader inner, SemaphoreSlim turns, CancellationToken closed) : PipeReader
+internal sealed class HandshakeReader(PipeReader inner, HandshakePace limits, CancellationToken closed) : PipeReader
 {
     // Null after the handshake.
-    private HandshakePace? _pace = new(turns);
+    private HandshakePace? _pace = limits;
     private ReadOnlySequence<byte> _given;
     private long _taken;
 
@@ -49,7 +49,7 @@ internal sealed class HandshakeReader(PipeReader inner, SemaphoreSlim turns, Can
         pace.Count(_taken);
         ReadResult read = await inner.ReadAsync(cancellationToken);
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, closed);
-        await pace.BeginTurnAsync(patience.Token);
+        await pace.BeginTurnAsync(read.Buffer.Length, patience.Token);
         _given = read.Buffer;
         return read;
     }

@@ -54,8 +54,8 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
     public static void PaceHandshakes(SiloConnectionOptions options)
     {
         // Each port has turns of its own, so that strangers at the port for clients do not delay silos.
-        options.ConfigureSiloInboundConnection(builder => Pace(builder, HandshakePace.NewTurns()));
-        options.ConfigureGatewayInboundConnection(builder => Pace(builder, HandshakePace.NewTurns()));
+        options.ConfigureSiloInboundConnection(builder => Pace(builder, new HandshakeTurns()));
+        options.ConfigureGatewayInboundConnection(builder => Pace(builder, new HandshakeTurns()));
     }
 
     /// <summary>Notes which connections belong to silos and clients. Must come after TLS and the key.</summary>
@@ -73,9 +73,10 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
         });
     }
 
-    private static void Pace(IConnectionBuilder builder, SemaphoreSlim turns) => builder.Use(next => async connection =>
+    private static void Pace(IConnectionBuilder port, HandshakeTurns turns) => port.Use(next => async connection =>
     {
-        var input = new HandshakeReader(connection.Transport.Input, turns, connection.ConnectionClosed);
+        var pace = new HandshakePace(turns, connection.RemoteEndPoint);
+        var input = new HandshakeReader(connection.Transport.Input, pace, connection.ConnectionClosed);
         connection.Transport = new DuplexPipe(input, connection.Transport.Output);
         connection.Features.Set(input);
         try

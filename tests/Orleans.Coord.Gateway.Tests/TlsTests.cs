@@ -58,7 +58,7 @@ public sealed class TlsTests : IDisposable
     [Fact]
     public async Task Few_handshakes_compute_at_once_and_a_silent_client_holds_up_nobody()
     {
-        using var turns = new SemaphoreSlim(1);
+        var turns = new HandshakeTurns(1);
         Pipe[] pipes = [new(), new()];
         TransportStream[] streams =
             [.. pipes.Select(pipe => new TransportStream(pipe.Reader.AsStream(), Stream.Null, turns))];
@@ -76,7 +76,42 @@ public sealed class TlsTests : IDisposable
         Assert.Equal(1, await second);
         Assert.False(silent.IsCompleted);
         streams[1].EndHandshake();
-        Assert.Equal(1, turns.CurrentCount);
+        Assert.Equal(1, turns.All.CurrentCount);
+    }
+
+    [Theory]
+    [InlineData(6_000)]
+    [InlineData(30_000)]
+    public async Task A_short_handshake_passes_a_flood_of_longer_ones(int bytes)
+    {
+        const int Flood = 50;
+        var turns = new HandshakeTurns(1);
+        var first = new HandshakePace(turns, null);
+        await first.BeginTurnAsync(bytes, default);
+        int served = 0;
+        Task[] flood = [.. Enumerable.Repeat(bytes, Flood).Select(ShakeAsync)];
+        Task<int> usual = ShakeAsync(2_000);
+        await Eventually.TrueAsync(() => turns.LaneOf(null, 2_000).CurrentCount == 0, "its place in its lane");
+        first.EndTurn();
+        Assert.InRange(await usual, 1, Flood - 1);
+        await Task.WhenAll(flood);
+
+        async Task<int> ShakeAsync(int length)
+        {
+            var pace = new HandshakePace(turns, null);
+            await pace.BeginTurnAsync(length, default);
+            int place = ++served;
+            await Task.Delay(10);
+            pace.EndTurn();
+            return place;
+        }
+    }
+
+    [Fact]
+    public void The_name_of_a_stranger_cannot_forge_a_line_of_the_log()
+    {
+        using X509Certificate2 shown = Certificates.MakeAuthority("CN=a\u001b[2Kb");
+        Assert.Contains("CN=a?[2Kb", TlsFailure.NotTrusted(shown, chain: null), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -201,6 +201,24 @@ def test_no_download(tls):
             assert not select.select([bait], [], [], 0)[0], f"port {port} has fetched {url}"
 
 
+def test_intermediate(tls):
+    """a client of an intermediate authority is served again when it offers to resume its TLS session"""
+    folder = tls.folder
+    folder.issue("team", "/CN=team", "ours", "basicConstraints=critical,CA:true")
+    folder.issue("ann", "/CN=ann", "team")
+    (folder.path / "chain.pem").write_text("".join((folder.path / f"{who}.pem").read_text() for who in ("ann", "team")))
+    context = ssl.create_default_context()
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    context.load_cert_chain(folder.file("chain.pem"), folder.file("ann.key"))
+    session = None
+    for attempt in range(3):
+        plain = socket.create_connection((servers.HOST, tls.port), zkwire.DEADLINE)
+        with context.wrap_socket(plain, session=session) as client:
+            client.sendall(zkwire.connect_request())
+            assert client.recv(100), f"connection {attempt} was closed"
+            session = client.session
+
+
 def test_long_handshake(tls):
     """the ports for clients, silos and Orleans clients end a handshake that is too long"""
     # Four records of 16 KiB. The first one announces a hello of 128 KiB, so OpenSSL would wait for more.

@@ -11,7 +11,7 @@ internal sealed class TlsAcceptor(ClientTlsOptions options, Action<string> compl
     // The first byte of TLS's hello. As the first byte of a frame's length it would mean hundreds of megabytes.
     private const byte HelloByte = 0x16;
 
-    private static readonly SemaphoreSlim _turns = HandshakePace.NewTurns();
+    private static readonly HandshakeTurns _turns = new();
 
     private readonly TlsMaterial _material = new(options, complain);
 
@@ -30,7 +30,8 @@ internal sealed class TlsAcceptor(ClientTlsOptions options, Action<string> compl
     {
         TlsMaterial.State material = _material.Current;
         // A check for revocation waits for another server, and must not hold up other handshakes.
-        var transport = new TransportStream(input, connection, options.CheckRevocation ? null : _turns);
+        var transport = new TransportStream(
+            input, connection, options.CheckRevocation ? null : _turns, connection.Socket.RemoteEndPoint);
         var stream = new SslStream(transport, leaveInnerStreamOpen: true);
         string? refusal = null;
         TlsWire? wire = null;
@@ -41,6 +42,8 @@ internal sealed class TlsAcceptor(ClientTlsOptions options, Action<string> compl
                 {
                     ServerCertificateContext = material.Certificate,
                     ClientCertificateRequired = options.ClientCertificates != ClientCertificates.None,
+                    // A resumed session lacks the client's intermediate authorities, so its check would fail.
+                    AllowTlsResume = options.ClientCertificates == ClientCertificates.None,
                     CertificateChainPolicy = material.Policy,
                     RemoteCertificateValidationCallback = (_, shown, chain, errors) =>
                         (refusal = Refuse(shown, chain, errors)) is null,

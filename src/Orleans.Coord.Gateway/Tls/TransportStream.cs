@@ -1,3 +1,4 @@
+using System.Net;
 using System.Runtime.CompilerServices;
 
 namespace Orleans.Coord.Gateway;
@@ -6,7 +7,9 @@ namespace Orleans.Coord.Gateway;
 /// <param name="input">What the client sends.</param>
 /// <param name="output">Takes what is written.</param>
 /// <param name="turns">See <see cref="HandshakePace"/>.</param>
-internal sealed class TransportStream(Stream input, Stream output, SemaphoreSlim? turns) : AsyncStream
+/// <param name="client">The client's address.</param>
+internal sealed class TransportStream(Stream input, Stream output, HandshakeTurns? turns, EndPoint? client = null)
+    : AsyncStream
 {
     // TLS reads key updates in a loop without returning. Other sockets of this thread must not wait for that.
     private const int BytesInARow = 16 * 1024;
@@ -14,7 +17,7 @@ internal sealed class TransportStream(Stream input, Stream output, SemaphoreSlim
     private readonly Lock _lock = new();
 
     // Null after the handshake.
-    private HandshakePace? _pace = new(turns);
+    private HandshakePace? _pace = new(turns, client);
 
     // The bytes that were read since the last wait.
     private int _bytes;
@@ -85,7 +88,7 @@ internal sealed class TransportStream(Stream input, Stream output, SemaphoreSlim
         pace.EndTurn();
         int count = await input.ReadAsync(buffer, cancellationToken);
         pace.Count(count);
-        await pace.BeginTurnAsync(cancellationToken);
+        await pace.BeginTurnAsync(offered: 0, cancellationToken);
         return count;
     }
 

@@ -1,4 +1,5 @@
 using System.Net.Security;
+using System.Net.Sockets;
 using System.Security.Authentication;
 
 namespace Orleans.Coord.Tcp;
@@ -6,7 +7,7 @@ namespace Orleans.Coord.Tcp;
 /// <summary>Mutual TLS on a connection between members.</summary>
 internal sealed class PeerTls(PeerCertificates certificates)
 {
-    private static readonly SemaphoreSlim _turns = HandshakePace.NewTurns();
+    private static readonly HandshakeTurns _turns = new();
 
     /// <summary>The dialling side.</summary>
     /// <exception cref="AuthenticationException">One side does not trust the other.</exception>
@@ -29,9 +30,9 @@ internal sealed class PeerTls(PeerCertificates certificates)
 
     /// <summary>The accepting side.</summary>
     /// <exception cref="AuthenticationException">One side does not trust the other.</exception>
-    public async Task<Stream> AcceptAsync(Stream connection, CancellationToken cancellationToken)
+    public async Task<Stream> AcceptAsync(NetworkStream connection, CancellationToken cancellationToken)
     {
-        var pace = new HandshakePace(_turns);
+        var pace = new HandshakePace(_turns, connection.Socket.RemoteEndPoint);
         var inner = new StrangerStream(connection, pace);
         PeerCertificates.State now = certificates.Current;
         var stream = new SslStream(inner, leaveInnerStreamOpen: false);
@@ -110,7 +111,7 @@ internal sealed class PeerTls(PeerCertificates certificates)
             pace.EndTurn();
             int count = await inner.ReadAsync(buffer, cancellationToken);
             pace.Count(count);
-            await pace.BeginTurnAsync(cancellationToken);
+            await pace.BeginTurnAsync(offered: 0, cancellationToken);
             return count;
         }
     }

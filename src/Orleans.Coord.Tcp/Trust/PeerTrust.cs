@@ -69,7 +69,8 @@ public sealed class PeerTrust
         }
 
         string why = string.Join(", ", chain.ChainStatus.Select(static status => status.Status).Distinct());
-        return $"its certificate '{shown.Subject}', issued by '{shown.Issuer}', is not trusted ({why}). Use a "
+        (string subject, string issuer) = (HandshakePace.ForLog(shown.Subject), HandshakePace.ForLog(shown.Issuer));
+        return $"its certificate '{subject}', issued by '{issuer}', is not trusted ({why}). Use a "
             + "certificate of an authority in this member's Coord:PeerTls:CaFile, or add its authority to that file";
     }
 }

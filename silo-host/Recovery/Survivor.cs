@@ -21,6 +21,9 @@ internal sealed class Survivor
         Path = path;
         Id = id;
         _ensemble = ensemble;
+        RefusedBy = File.Exists(System.IO.Path.Combine(path, "REFUSED"))
+            ? new PeerRegistry(path, new NativeDisk()).RefusedBy
+            : [];
         LastZxid = saved.Machine.LastApplied;
         Undecided = Math.Max(0, saved.Last.Value - saved.Committed.Value);
         EphemeralCount = saved.Machine.EphemeralCount;
@@ -38,6 +41,9 @@ internal sealed class Survivor
 
     /// <summary>The other members of its group, which are removed.</summary>
     public IReadOnlyList<long> Others { get; }
+
+    /// <inheritdoc cref="PeerRegistry.RefusedBy"/>
+    public IReadOnlyList<ReplicaId> RefusedBy { get; }
 
     /// <summary>The zxid of its last entry.</summary>
     public long LastZxid { get; }

@@ -77,7 +77,7 @@ public sealed class PeerRegistry
                 bool trusts = Plants.Built && (Faults & WalFaults.TrustOldCopy) != 0;
                 if (isMet && !trusts && IsOlder(shown, known))
                 {
-                    return PeerJudgement.OldCopy;
+                    return LacksEntries(shown, known) ? PeerJudgement.LostEntries : PeerJudgement.OldCopy;
                 }
 
                 // A leader may truncate the end of the member's log, so only committed entries count.
@@ -137,13 +137,16 @@ public sealed class PeerRegistry
         }
     }
 
-    // A directory that was opened again has a higher number. The same number means the same run. A member that does not
-    // name its run says nothing about its log either.
+    // A directory that was opened again has a higher number. The same number means the same run.
     private static bool IsOlder(in PeerIdentity shown, in PeerIdentity known) =>
         shown.Generation != 0
         && (shown.Generation < known.Generation
             || (shown.Run != 0 && known.Run != 0 && shown.Run != known.Run && shown.Generation == known.Generation)
-            || (shown.Run != 0 && shown.LastIndex < known.LastIndex));
+            || LacksEntries(shown, known));
+
+    // A member that does not name its run says nothing about its log either.
+    private static bool LacksEntries(in PeerIdentity shown, in PeerIdentity known) =>
+        shown.Run != 0 && shown.LastIndex < known.LastIndex;
 
     private static bool TryHex(string word, out ulong value) =>
         ulong.TryParse(word, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out value);

@@ -44,7 +44,7 @@ internal sealed class MemoryRegistry : IPeerRegistry
         Last = shown;
         _known.TryAdd(member, shown.Incarnation);
         return _known[member] != shown.Incarnation ? PeerJudgement.OtherData
-            : shown.LastIndex < Needed ? PeerJudgement.OldCopy
+            : shown.LastIndex < Needed ? PeerJudgement.LostEntries
             : PeerJudgement.Welcome;
     }
 }

@@ -119,7 +119,8 @@ public sealed class PeerRegistryTests : IDisposable
         var registry = new PeerRegistry(_folder, new NativeDisk());
         Judge(registry, generation: 4, run: 77, last: 0);
         registry.Committed(new ReplicaId(2), 900);
-        Assert.Equal(PeerJudgement.OldCopy, Judge(registry, generation, run, last));
+        Assert.Equal(
+            last < 900 ? PeerJudgement.LostEntries : PeerJudgement.OldCopy, Judge(registry, generation, run, last));
         Assert.Equal(PeerJudgement.Welcome, Judge(registry, generation: 4, run: 77, last: 900));
     }
 

@@ -441,6 +441,8 @@ def test_refused_copy():
         copy.start()
         group.wait(lambda: {copy.mode(), witness.mode()} == {"leader", "follower"}, "two members")
         write(witness, "/acknowledged")
+        last = _ask(copy, lambda client: client.call(zkwire.sync("/")).zxid)
+        group.wait(lambda: _shown(witness, copy) >= last, "the other member to remember its data")
         copy.stop()
         shutil.rmtree(copy.data)
         (group.folder / "old").rename(copy.data)

@@ -20,4 +20,7 @@ public enum PeerJudgement : byte
 
     /// <summary>It has less than it has shown before: an old copy has replaced its data.</summary>
     OldCopy = 2,
+
+    /// <summary>It is an old copy that even lacks entries which it had committed.</summary>
+    LostEntries = 3,
 }

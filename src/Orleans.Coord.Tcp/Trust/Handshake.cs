@@ -183,10 +183,11 @@ internal sealed class Handshake(
             return verdict != Verdict.Welcome ? verdict : Verdict.OtherMember;
         }
 
+        // A low generation alone proves too little: the newest directory has one after a copy has run in its place.
         // Data cannot become an old copy while this process has them open. So a refusal after a welcome is a mistake.
-        if (answer.Verdict is Verdict.Welcome or Verdict.OldCopy && !_hasWelcomed[expected.Value])
+        if (answer.Verdict is Verdict.Welcome or Verdict.LostEntries && !_hasWelcomed[expected.Value])
         {
-            WithRegistry(() => registry.NoteAnswer(expected, isRefused: answer.Verdict == Verdict.OldCopy));
+            WithRegistry(() => registry.NoteAnswer(expected, isRefused: answer.Verdict == Verdict.LostEntries));
             _hasWelcomed[expected.Value] = answer.Verdict == Verdict.Welcome;
         }
 
@@ -225,6 +226,7 @@ internal sealed class Handshake(
         {
             PeerJudgement.Welcome => Verdict.Welcome,
             PeerJudgement.OldCopy when hello.Version != Hello.OlderVersion => Verdict.OldCopy,
+            PeerJudgement.LostEntries when hello.Version != Hello.OlderVersion => Verdict.LostEntries,
             _ => Verdict.OtherIncarnation,
         });
         return verdict;
@@ -254,7 +256,7 @@ internal sealed class Handshake(
         Verdict.OtherIncarnation =>
             "it knows this member with another data directory. If this member was given the wrong directory, start "
             + "it with its own, and nothing is lost. It needs a new id only if its data are lost for good",
-        Verdict.OldCopy =>
+        Verdict.OldCopy or Verdict.LostEntries =>
             "it has seen newer data of this member, so this data directory is an old copy. Stop this member, put "
             + "the newest directory back and start it again. If there is none, give it an empty directory and a "
             + "new id",
@@ -273,7 +275,7 @@ internal sealed class Handshake(
         Verdict.OtherMember =>
             $"an address is wrong: member {hello.From} looks for member {hello.To}, but this is member {options.Self}",
         Verdict.UnknownMember => $"member {hello.From} is not in this member's configuration",
-        Verdict.OldCopy =>
+        Verdict.OldCopy or Verdict.LostEntries =>
             $"member {hello.From} has less data than before, so its data directory is an old copy. Stop it, put its "
             + "newest directory back and start it again. If there is none, remove it and add it under a new id "
             + "with an empty directory",

@@ -30,6 +30,12 @@ internal enum Verdict : byte
 
     /// <summary>The sender's ensemble began with other members. From version 3 on.</summary>
     OtherFounders,
+
+    /// <summary>
+    /// Like <see cref="OldCopy"/>, and it lacks entries that it had committed. To older releases, this answer is
+    /// malformed, which ends the link too.
+    /// </summary>
+    LostEntries,
 }
 
 /// <summary>

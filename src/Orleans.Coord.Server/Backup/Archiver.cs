@@ -152,7 +152,8 @@ internal sealed class Archiver : IAsyncDisposable
         }
 
         // Until the leader has begun a line, this member has nothing to continue.
-        await KeepLogFromAsync(own is null ? null : archived - Kept);
+        // A store that can be listed may still refuse uploads. So a log that was let go is kept again only after one.
+        await KeepLogFromAsync(own is null || (_isLogLetGo && duty == Duty.Continue) ? null : archived - Kept);
         if (own is not null)
         {
             _progress.Reached(archived);
@@ -338,12 +339,18 @@ internal sealed class Archiver : IAsyncDisposable
 
     private async Task ReleaseLogIfLargeAsync()
     {
-        if (_host.Directory.LogBytes > _settings.MaxLogBytes && !_isLogLetGo)
+        if (_host.Directory.LogBytes <= _settings.MaxLogBytes)
+        {
+            return;
+        }
+
+        if (!_isLogLetGo)
         {
             _isLogLetGo = true;
             BackupLog.LogLetGo(_logger, _host.Directory.LogBytes, _settings.To);
-            await KeepLogFromAsync(null);
         }
+
+        await KeepLogFromAsync(null);
     }
 
     private async Task KeepLogFromAsync(long? index) => await AskAsync(replica =>

@@ -13,7 +13,9 @@ internal sealed class FolderStore(string folder) : IBackupStore
         CheckThere();
         IReadOnlyList<string> names =
         [
-            .. Directory.EnumerateFiles(folder, "*", SearchOption.AllDirectories)
+            // A mounted disk has a folder that only root may read.
+            .. Directory.EnumerateDirectories(folder).Where(static line => Path.GetFileName(line) != "lost+found")
+                .SelectMany(Directory.EnumerateFiles).Concat(Directory.EnumerateFiles(folder))
                 .Where(static file => !file.EndsWith(Unfinished, StringComparison.Ordinal))
                 .Select(file => Path.GetRelativePath(folder, file).Replace(Path.DirectorySeparatorChar, '/')),
         ];

@@ -159,6 +159,50 @@ public sealed class BackupTests : IDisposable
     }
 
     [Fact]
+    public async Task A_store_that_lists_but_refuses_uploads_does_not_keep_the_log_for_ever()
+    {
+        using var full = new SlowStore(_folder.FullName);
+        full.GoOn();
+        RunningSilo? running = null;
+        await using var silo = new TestEnsemble(1, Settings(("MaxLogBytes", "67108864")))
+        {
+            Environment = new SiloEnvironment { OpenBackups = _ => full },
+            WhileStarting = started => Task.FromResult(running = started),
+        };
+        await silo.StartAndServeAsync();
+        using var client = Writer.Connect(silo, 1);
+        await BackedUpAsync(silo, 1, client.Create("/first"));
+        full.DuringUpload = static () => throw new IOException("No space left on device");
+        for (int i = 0; i < 70; i++)
+        {
+            client.Create($"/n{i}", 1_000_000);
+        }
+
+        await Eventually.TrueAsync(() => silo.Told(1, 454).Any(), "the log to be let go");
+        int looks = full.Looks;
+        await Eventually.TrueAsync(() => full.Looks > looks + 1, "another attempt");
+        await Eventually.TrueAsync(
+            () =>
+            {
+                client.Create($"/later{++looks}", 1);
+                return running!.Replica.AskAsync(static replica =>
+                {
+                    replica.SnapshotSoon();
+                    return replica.FirstReadable.Value > 10;
+                });
+            },
+            "the old log to go");
+    }
+
+    [Fact]
+    public async Task The_folder_that_only_root_may_read_is_not_listed()
+    {
+        await File.WriteAllTextAsync(Path.Combine(_folder.CreateSubdirectory("lost+found").FullName, "#12"), "");
+        using var store = new FolderStore(_folder.FullName);
+        Assert.Empty(await store.ListAsync(CancellationToken.None));
+    }
+
+    [Fact]
     public async Task Members_share_one_line_and_another_one_goes_on_when_a_member_stops()
     {
         await using var ensemble = new TestEnsemble(3, Settings());

@@ -10,6 +10,24 @@ public sealed class KeeperTests
     private readonly Harness _grid = new();
 
     [Fact]
+    public void A_list_with_data_shows_nothing_that_was_written_after_its_reader_lost_access()
+    {
+        for (int slices = 1; slices < 10; slices++)
+        {
+            var grid = new Harness();
+            grid.Create("/p");
+            grid.Create("/p/a");
+            byte[] body = [.. Body.PathWatch("/p", watch: false), 0, 1, 1];
+            var read = new LongRead(OpCode.FilteredListWithStatsAndData, body, 0, grid.Who, new(), 1000);
+            bool isDone = Enumerable.Range(0, slices).Any(_ => read.Run(grid.Machine, allowance: 1));
+            grid.Write(OpCode.SetAcl, Body.SetAcl("/p/a", [new(Permissions.Write, "world", "anyone")], -1));
+            Assert.Equal(CoordErrorCode.Ok, grid.SetData("/p/a", "secret"));
+            Assert.True(isDone || read.Run(grid.Machine, long.MaxValue));
+            Assert.Equal(-1, read.Reply.Written.IndexOf("secret"u8));
+        }
+    }
+
+    [Fact]
     public void What_the_server_can_do_is_told_in_znodes_that_no_listing_shows()
     {
         _grid.Open(1);

@@ -88,7 +88,9 @@ public sealed partial class LongRead
         {
             ListedChild child = _children[_listed[i]];
             int dataBytes = part.WithData ? child.Data.Length : 0;
-            if (!HasRoom(dataBytes))
+            // Its list may have changed since its name was written.
+            _part = MayRead(child.Acl) ? _part : CoordErrorCode.NoAuth;
+            if (_part == CoordErrorCode.NoAuth || !HasRoom(dataBytes))
             {
                 yield break;
             }
@@ -103,7 +105,7 @@ public sealed partial class LongRead
                 Reply.WriteBuffer(child.Data.Bytes);
             }
 
-            Spend((3 * ReadWork.Visit) + ReadWork.Bytes(dataBytes));
+            Spend((2 * ReadWork.Visit) + ReadWork.Bytes(dataBytes));
             if (IsSpent)
             {
                 yield return 0;

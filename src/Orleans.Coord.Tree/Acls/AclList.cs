@@ -49,6 +49,9 @@ internal sealed class AclList
     /// <summary>Whether everybody may do everything. If so, checks do not look at the caller.</summary>
     public bool IsOpen { get; }
 
+    /// <summary>Whether everybody may read.</summary>
+    public bool IsPublic => (Index.Anyone & Permissions.Read) != 0;
+
     /// <summary>Number of znodes that have it.</summary>
     public int Users { get; set; }
 

@@ -4,7 +4,7 @@ namespace Orleans.Coord.Tree;
 /// The sessions that wait for certain events at a path. One entry may have thousands of events for the same path, and
 /// thousands of sessions may watch it for other events. So the entry looks at those sessions only once.
 /// </summary>
-internal sealed class Audiences(WatchedPaths paths)
+internal sealed class Audiences(WatchIndex paths)
 {
     // A cache never pays off for one session. For a few sessions, it pays off only after a few look-ups.
     private const int Few = 16;

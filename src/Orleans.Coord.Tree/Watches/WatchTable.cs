@@ -26,7 +26,7 @@ public sealed class WatchTable
     // Thousands of connections may end in one turn. The watches beyond these wait for later turns.
     private const int MostRemovedAtOnce = 10_000;
 
-    private readonly WatchedPaths _paths = new();
+    private readonly WatchIndex _paths = new();
     private readonly Dictionary<long, Watcher> _bySession = [];
     private readonly Queue<Watcher> _leaving = [];
 
@@ -402,7 +402,7 @@ public sealed class WatchTable
 
     private bool MayRead(Watcher watcher, AclList acl, ApplyResult result)
     {
-        if (acl.IsOpen)
+        if (acl.IsPublic)
         {
             return true;
         }
@@ -438,7 +438,7 @@ public sealed class WatchTable
             watcher.Events = 0;
         }
 
-        bool isJudged = acl.IsOpen || _judged.ContainsKey((watcher, acl));
+        bool isJudged = acl.IsPublic || _judged.ContainsKey((watcher, acl));
         // The first verdict is free, so that one change can reach all sessions.
         int judging = isJudged ? 0 : (watcher.Events == 0 ? 0 : EventsOfVerdict) + EventsOfJudging(watcher, acl);
         int events = 1 + (path.Length / BytesPerEvent) + judging;

@@ -1,7 +1,7 @@
 namespace Orleans.Coord.Tree;
 
 /// <summary>
-/// A path's number in <see cref="WatchedPaths"/>. Sessions use it as their key, so they never hash the path.
+/// A path's number in <see cref="WatchIndex"/>. Sessions use it as their key, so they never hash the path.
 /// </summary>
 internal readonly record struct WatchedPath(int Number)
 {

@@ -13,10 +13,10 @@ internal sealed class Watcher(long sessionId, object origin)
     /// <summary>Its connection's identities. It gets no events of znodes that it may not read.</summary>
     public required CallerIdentities Who { get; set; }
 
-    /// <summary>Its number in <see cref="WatchedPaths"/>, while it has a watch.</summary>
+    /// <summary>Its number in <see cref="WatchIndex"/>, while it has a watch.</summary>
     public int Number { get; set; }
 
-    /// <summary>Its position among the watchers of each path. Only <see cref="WatchedPaths"/> changes it.</summary>
+    /// <summary>Its position among the watchers of each path. Only <see cref="WatchIndex"/> changes it.</summary>
     public Dictionary<WatchedPath, int> Paths { get; } = [];
 
     /// <summary>Bytes that its watches take, estimated.</summary>

@@ -9,7 +9,7 @@ namespace Orleans.Coord.Tree;
 /// 1980). Each path has a block: its number, a word for each watcher, and its bytes. One write may pass a million
 /// watchers that wait for other events, so the word has their kinds too.
 /// </summary>
-internal sealed class WatchedPaths
+internal sealed class WatchIndex
 {
     // A longer block gets an array, because its cell could waste more than the limit on bytes counts.
     private const int MaxBytesInCell = 1024;
@@ -26,7 +26,7 @@ internal sealed class WatchedPaths
     private readonly PieceList<int> _buckets = new();
     private int _firstFree;
 
-    public WatchedPaths()
+    public WatchIndex()
     {
         _records.Add(default);
         _buckets.Add(0);

@@ -14,5 +14,5 @@ internal sealed record GatewayContext(
     TlsAcceptor? Tls,
     SharedIntake Intake,
     SharedMemory<IOutputOwner> Output,
-    SharedMemory<ClientConnection> Unfinished,
+    SharedMemory<UnfinishedRequests> Unfinished,
     TokenBucket NewSessions);

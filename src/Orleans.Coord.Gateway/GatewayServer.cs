@@ -68,7 +68,7 @@ public sealed class GatewayServer : IAsyncDisposable
             options.Tls is null ? null : new TlsAcceptor(options.Tls, why => GatewayLog.OldCertificates(_logger, why)),
             intake,
             new SharedMemory<IOutputOwner>(options.UnsentBytesOfAll),
-            new SharedMemory<ClientConnection>(options.MaxLargeRequestsBytes),
+            new SharedMemory<UnfinishedRequests>(options.MaxLargeRequestsBytes),
             new TokenBucket(options.MaxConnectsPerSecond, static () => Environment.TickCount64));
         if (options.AdminEndPoint is { } admin)
         {

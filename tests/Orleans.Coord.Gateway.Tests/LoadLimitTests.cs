@@ -144,7 +144,11 @@ public sealed class LoadLimitTests
     {
         var shared = new SharedIntake(maxRequests: 100, largeRequestBytes: 100_000, maxLargeBytes: 400_000);
         IntakeGate slow = new(1 << 20, 1000, shared), other = new(1 << 20, 1000, shared);
-        other.NoteReplies(bytes: 1, frames: 1);
+        for (int replies = 0; replies < 50; replies++)
+        {
+            slow.NoteReplies(bytes: 1, frames: 1);
+        }
+
         Assert.True(shared.TryEnterLarge(300_000, connections: 9));
         slow.Enter(sizeof(int) + 300_000, 1);
         slow.Enter(1000, 100);
@@ -153,6 +157,7 @@ public sealed class LoadLimitTests
         Assert.False(waiting.IsCompleted);
 
         slow.Park();
+        Assert.False(slow.WaitAsync().AsTask().IsCompleted);
         Assert.True(waiting.IsCompleted && shared.TryEnterLarge(300_000, connections: 9));
         Assert.Equal((102, true), (shared.Outstanding, slow.ParkedBytes > 301_000));
 

@@ -37,14 +37,9 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
     private readonly IntakeGate _gate;
     private readonly InputBuffer _input;
     private readonly OutputChannel _output;
+    private readonly UnfinishedRequests _unfinished;
 
     private readonly TaskCompletionSource _lastByteSent = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-    // The memory that a request takes while it arrives.
-    private int _part;
-
-    // That, and the parked requests, as last counted.
-    private long _unfinished;
 
     // When the sweep must end the connection, by Environment.TickCount64. Never, once the client has sent its connect
     // request.
@@ -59,6 +54,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
         RemoteEndPoint = client;
         _gate = new IntakeGate(
             gateway.Options.MaxOutstandingBytes, gateway.Options.MaxOutstandingRequestsOfConnection, gateway.Intake);
+        _unfinished = new UnfinishedRequests(this, _gate, gateway.Unfinished);
         _output = new OutputChannel(
             this, wire, gateway.Pools, _gate, gateway.Output, gateway.Options.UnsentBytesToPause);
         _deadline = Environment.TickCount64 + (long)gateway.Options.HandshakeTimeout.TotalMilliseconds;
@@ -122,7 +118,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
         // The replica may refer to this connection for a while, but no limit counts it any more.
         _input.Skip(_input.Length);
         _input.Shrink();
-        KeepPart(0);
+        _unfinished.KeepPart(0);
         if (connected)
         {
             _gateway.Frontend.Disconnected(this);
@@ -140,20 +136,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
     }
 
     /// <summary>If the client does not read, counts its waiting requests as unfinished. Called by the sweep.</summary>
-    public void ParkRequests()
-    {
-        if (_output.IsStalled)
-        {
-            _gate.Park();
-        }
-        else if (Volatile.Read(ref _unfinished) == 0)
-        {
-            return;
-        }
-
-        KeepPart(null);
-        EvictUnfinished();
-    }
+    public void ParkRequests() => _unfinished.Sweep(_output.IsStalled);
 
     /// <summary>Ends the connection if its time is up. Called by the sweep.</summary>
     public void EnforceDeadline(long now)
@@ -357,14 +340,13 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
         {
             // The buffer doubles as the request arrives.
             _input.Shrink();
-            KeepPart(Math.Min(needed, 2 * _input.Length));
-            EvictUnfinished();
+            _unfinished.KeepPart(Math.Min(needed, 2 * _input.Length));
             return 0;
         }
 
-        if (_part > 0)
+        if (_unfinished.Part > 0)
         {
-            KeepPart(0);
+            _unfinished.KeepPart(0);
         }
 
         SharedIntake intake = _gateway.Intake;
@@ -388,30 +370,6 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
         batch.Post(this);
         _gateway.Frontend.Receive(this, batch);
         return scan.BadLength is { } bad ? BadLength(bad) : scan.Bytes;
-    }
-
-    // Null means that the part has not changed.
-    private void KeepPart(int? bytes)
-    {
-        lock (_input)
-        {
-            _part = bytes ?? _part;
-            long unfinished = _part + _gate.ParkedBytes;
-            _gateway.Unfinished.Change(this, _unfinished, unfinished);
-            _unfinished = unfinished;
-        }
-    }
-
-    private void EvictUnfinished()
-    {
-        while (_gateway.Unfinished.TryEvict(out ClientConnection? other))
-        {
-            string fault = other._gate.ParkedBytes > 0 ? "its requests wait until it reads its replies"
-                : "it left a request unfinished";
-            other._gate.Stop();
-            other.KeepPart(0);
-            other.Abort($"{fault}, and others need the memory (Coord:MaxLargeRequestsBytes)");
-        }
     }
 
     private int BadLength(int length)

@@ -70,6 +70,9 @@ internal sealed class IntakeGate(int maxBytes, int maxFrames, SharedIntake share
 
     private bool WaitsForOthers => _sharedFull && (_sharedHasTooMany ? !IsModest : _bytes >= FewBytes);
 
+    // The room that parking has made is for others. If this connection took it, it would soon be closed.
+    private bool WaitsForClient => _outputFull || (_parked.Requests > 0 && !IsModest);
+
     /// <summary>
     /// Learns the size of replies. A thousand requests of fifty bytes can produce a gigabyte of replies, so the size
     /// decides how many requests to accept. One turn at a time calls this.
@@ -197,7 +200,7 @@ internal sealed class IntakeGate(int maxBytes, int maxFrames, SharedIntake share
         {
             _sharedFull = _sharedFull || (!_stopped && !IsModest && shared.MustWait(this, _bytes >= FewBytes));
             _sharedHasTooMany |= _sharedFull && shared.HasTooMany;
-            if (_stopped || (!_outputFull && !WaitsForOthers && _bytes < maxBytes && _frames < _frameLimit))
+            if (_stopped || (!WaitsForClient && !WaitsForOthers && _bytes < maxBytes && _frames < _frameLimit))
             {
                 return ValueTask.CompletedTask;
             }
@@ -218,7 +221,7 @@ internal sealed class IntakeGate(int maxBytes, int maxFrames, SharedIntake share
 
     private bool MayResume()
     {
-        bool roomy = !_outputFull && !WaitsForOthers && _bytes <= maxBytes / 2 && _frames <= _frameLimit / 2;
+        bool roomy = !WaitsForClient && !WaitsForOthers && _bytes <= maxBytes / 2 && _frames <= _frameLimit / 2;
         if (!_waiting || !(_stopped || roomy))
         {
             return false;

@@ -5,6 +5,9 @@ namespace Orleans.Coord.Gateway;
 /// <summary>Answers four-letter words exactly in ZooKeeper's format, because people's monitoring parses it.</summary>
 internal sealed class FourLetterAnswers(ReportSource source)
 {
+    // An answer to mntr takes a millisecond or more. Thousands at once would fill the pool, which new clients need.
+    private static readonly SemaphoreSlim _figures = new(8);
+
     private readonly HashSet<string> _allowed = FourLetterWord.Parse(source.Options.FourLetterWords);
 
     /// <summary>The answer to a word. Never fails: a server that cannot tell says that it is not serving.</summary>
@@ -18,6 +21,19 @@ internal sealed class FourLetterAnswers(ReportSource source)
         }
 
         Report report = AllReports.ByWord[word];
+        if (word == "mntr")
+        {
+            await _figures.WaitAsync();
+            try
+            {
+                return await ComposeAsync(report, argument);
+            }
+            finally
+            {
+                _figures.Release();
+            }
+        }
+
         if (!report.IsLong)
         {
             return await ComposeAsync(report, argument);

@@ -30,6 +30,12 @@ internal static class SiloRunner
             SiloLog.OpenPort(log, warning);
         }
 
+        if (settings.RequireAuth.Split(',').Any(static scheme => scheme.Trim() is "digest" or "ip"))
+        {
+            SiloLog.OpenPort(
+                log, "Coord:RequireAuth keeps nobody out, because any client passes digest and ip. Use sasl or x509.");
+        }
+
         ReplicaStorage? storage;
         try
         {

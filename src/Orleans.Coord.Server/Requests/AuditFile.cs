@@ -38,7 +38,14 @@ internal sealed class AuditFile : IDisposable
             options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead;
         }
 
-        return new AuditFile(new FileStream(path, options));
+        var file = new FileStream(path, options);
+        if (!file.CanSeek)
+        {
+            file.Dispose();
+            throw new IOException("it is a pipe or a terminal, but must be a regular file");
+        }
+
+        return new AuditFile(file);
     }
 
     /// <summary>Writes lines at the end. Other processes can read them at once.</summary>

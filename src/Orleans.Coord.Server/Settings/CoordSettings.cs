@@ -218,7 +218,8 @@ internal sealed class CoordSettings
     public SaslSettings Sasl { get; set; } = new();
 
     [Setting(
-        "Clients must authenticate with one of these schemes before they are served, `sasl,digest`",
+        "Clients must authenticate with one of these schemes before they are served, `sasl,x509`. With `digest`, any "
+        + "password passes",
         ZooKeeper = "enforce.auth.schemes")]
     public string RequireAuth { get; set; } = "";
 

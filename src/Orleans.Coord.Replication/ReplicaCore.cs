@@ -100,6 +100,9 @@ internal sealed class ReplicaCore
     /// <summary>Bytes of the entries since the disk became low, or since the last attempt at a snapshot.</summary>
     public long LowDiskBytes { get; set; }
 
+    /// <summary>How full the disks of all members are.</summary>
+    public PeerDisks Disks => field ??= new PeerDisks(this);
+
     /// <summary>Whether the tree is so large that only writes that free space are accepted.</summary>
     public bool IsTreeFull => Machine.MemoryBytes > Options.MaxTreeBytes;
 

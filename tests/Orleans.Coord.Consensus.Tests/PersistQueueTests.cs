@@ -26,6 +26,19 @@ public sealed class PersistQueueTests
     }
 
     [Fact]
+    public void Equal_acknowledgements_do_not_pile_up_while_the_disk_hangs()
+    {
+        _queue.Issue(new LogIndex(1));
+        for (int turn = 0; turn < 100; turn++)
+        {
+            _queue.Hold(new AppendResponse(Group.Id(2), Group.Id(1), new Term(1), true, new(1), default, default));
+            _queue.Seal(_released);
+        }
+
+        Assert.Equal((1, 0), (_queue.Held, _released.Count));
+    }
+
+    [Fact]
     public void APromiseWaitsForTheWriteOfItsTurn()
     {
         Message promise = Vote(1);

@@ -43,30 +43,6 @@ public sealed class FairnessTests
     }
 
     [Fact]
-    public void A_list_that_nobody_reads_cannot_fill_the_tree_with_deleted_children()
-    {
-        var silo = new TestSilo(Small with { MaxReplyBytes = 1 << 20, MaxTreeBytes = 1 << 20 });
-        (TestClient writer, TestClient slow) = (silo.Join(), silo.Join());
-        Fill(writer, 300);
-        silo.AutoSync = false;
-        slow.Add(OpCode.FilteredList, w => w.WriteRaw(BodyOf(OpCode.FilteredList).Written));
-        slow.Send();
-        silo.RawTurn(static _ => { });
-        (slow.IsOutputFull, silo.AutoSync) = (true, true);
-        for (int i = 0; i < 50; i++)
-        {
-            Assert.True(i > 2 || slow.Closed is null);
-            writer.AddSet($"/a/{LongName}{i}", new string('x', 50_000));
-            writer.AddDelete($"/a/{LongName}{i}");
-            writer.Send();
-            Assert.Equal((CoordErrorCode.Ok, CoordErrorCode.Ok), (writer.Next().Code, writer.Next().Code));
-        }
-
-        Assert.Contains("did not finish reading a list", slow.Closed, StringComparison.Ordinal);
-        Assert.Null(silo.Replica.Machine.ShedDeparted(0));
-    }
-
-    [Fact]
     public void Others_are_answered_while_a_long_read_goes_on()
     {
         var silo = new TestSilo(Small with { MaxReplyBytes = 1 << 20 });

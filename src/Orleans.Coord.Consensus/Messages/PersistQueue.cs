@@ -9,6 +9,7 @@ internal sealed class PersistQueue
     private readonly List<(long Token, LogIndex LastIndex)> _writes = [];
     private readonly Queue<(long Token, Message Message)> _held = new();
     private readonly List<Message> _unsealed = [];
+    private (long Token, Message? Message) _newest;
     private long _issued;
     private long _persisted;
 
@@ -43,13 +44,15 @@ internal sealed class PersistQueue
         Invariant.Check(_issued >= _persisted);
         foreach (Message message in _unsealed)
         {
-            if (_issued > _persisted)
-            {
-                _held.Enqueue((_issued, message));
-            }
-            else
+            if (_issued == _persisted)
             {
                 free.Add(message);
+            }
+            else if (_newest.Token != _issued || !Covers(_newest.Message!, message))
+            {
+                // While a disk hangs, each heartbeat leads to the same acknowledgement again. One of them is enough.
+                _held.Enqueue((_issued, message));
+                _newest = (_issued, message);
             }
         }
 

@@ -13,6 +13,9 @@ internal sealed class Heartbeats
     // A group elects another leader within this many election time-outs, even if the first try fails.
     private const int ElectionsToWait = 3;
 
+    // A member that is behind and applies nothing for so long has a disk that is full or hangs.
+    private const int FrozenMs = 5000;
+
     private readonly ReplicaCore _core;
     private readonly PeerLinks _links;
     private readonly ClientTable _table;
@@ -32,6 +35,9 @@ internal sealed class Heartbeats
     // had counted all touches, or there were none and the leader was heard.
     private long _vouchedAtRanMs;
     private bool _touchNow;
+
+    // When this member last applied an entry or had none to apply, and its newest entry then.
+    private (long RanMs, long Applied) _progress;
 
     /// <param name="core">What the parts share.</param>
     /// <param name="links">The ways to the other members.</param>
@@ -58,9 +64,13 @@ internal sealed class Heartbeats
     /// <summary>Whether this member has touches that the leader has not acknowledged.</summary>
     public bool HasUnacknowledged => _touchesSent.Count > 0 || _touched.Count > 0;
 
+    /// <summary>What the leader last reported as committed. Raft tells a member only of entries that it has.</summary>
+    public long LeaderCommit { get; set; }
+
     /// <summary>Starts to measure the leader's silence from now.</summary>
     public void BeginVouching()
     {
+        (LeaderCommit, _progress) = (0, default);
         _touchesSent.Clear();
         _vouchedAtRanMs = _core.RanMs;
     }
@@ -181,12 +191,44 @@ internal sealed class Heartbeats
             _leases.Touch(BinaryPrimitives.ReadInt64BigEndian(body[at..]), _core.Now.MonotonicMs);
         }
 
+        TellEnded(from, body[sizeof(long)..]);
         ulong round = _core.NextTicket();
         if (_core.Raft.ConfirmLeadership(round))
         {
             _touchRounds.Add(round, (from, BinaryPrimitives.ReadInt64BigEndian(body)));
             _core.RaftHasWork = true;
         }
+    }
+
+    /// <summary>The leader names sessions whose ends this member may not have applied yet.</summary>
+    public void TakeEnded(ReadOnlySpan<byte> body)
+    {
+        // A leader that has applied less may not know of a session's start.
+        if (!BinaryPrimitives.TryReadInt64BigEndian(body, out long applied) || applied <= _core.Machine.LastApplied)
+        {
+            return;
+        }
+
+        for (int at = sizeof(long); BinaryPrimitives.TryReadInt64BigEndian(body[at..], out long id); at += sizeof(long))
+        {
+            // A client that has ended its session itself still gets its answers.
+            if (_table.TryGet(id, out ClientSession? session) && !session.IsUnlogged && !session.HasSentLast)
+            {
+                _table.Close(session, "the session has expired");
+            }
+        }
+    }
+
+    /// <summary>Time has passed. Returns whether this member's tree has stood still while the group went on.</summary>
+    public bool IsFrozen()
+    {
+        long applied = _core.Machine.LastApplied;
+        if (applied >= LeaderCommit || applied != _progress.Applied)
+        {
+            _progress = (_core.RanMs, applied);
+        }
+
+        return _core.RanMs - _progress.RanMs > FrozenMs + RoundTripMs;
     }
 
     /// <summary>The leader has counted touches.</summary>
@@ -256,6 +298,25 @@ internal sealed class Heartbeats
     /// <summary>The leader has answered what was sent to it at that time.</summary>
     public void NoteRoundTrip(long sentMs) =>
         RoundTripMs = Math.Min(_core.Now.MonotonicMs - sentMs, _core.Options.MinSessionTimeoutMs);
+
+    // This leaves before the acknowledgement, so the member answers no ping of such a session.
+    private void TellEnded(ReplicaId member, ReadOnlySpan<byte> touched)
+    {
+        Envelope? ended = null;
+        for (; BinaryPrimitives.TryReadInt64BigEndian(touched, out long id); touched = touched[sizeof(long)..])
+        {
+            if (!_core.Machine.Sessions.TryGet(id, out _))
+            {
+                ended ??= _links.Begin(EnvelopeKind.Ended).WriteLong(_core.Machine.LastApplied);
+                ended.WriteLong(id);
+            }
+        }
+
+        if (ended is not null)
+        {
+            _links.Send(member);
+        }
+    }
 
     private int ShortestTimeoutMs() => _table.Live.Where(static session => !session.IsUnlogged)
         .Select(session => _core.TimeoutOf(session.Request)).DefaultIfEmpty().Min();

@@ -26,7 +26,7 @@ internal sealed class ServiceGate(
         core.IsReadOnly |= isDue;
     }
 
-    /// <summary>Time has passed. A member that was removed, or that no leader confirms, stops serving.</summary>
+    /// <summary>Time has passed. A member that was removed, is cut off or cannot follow stops serving.</summary>
     public void CloseIfDue()
     {
         if (!core.Leads && (core.CanServe || core.IsReadOnly) && membership.IsRemoved)
@@ -37,6 +37,11 @@ internal sealed class ServiceGate(
         if (!core.Leads && core.CanServe && heartbeats.IsCutOff())
         {
             Close("no leader has acknowledged this member's sessions for too long");
+        }
+
+        if (!core.Leads && core.CanServe && heartbeats.IsFrozen())
+        {
+            Close("this member cannot follow the group, so its tree is out of date; check its disk");
         }
     }
 

@@ -90,7 +90,8 @@ internal sealed class SessionWrites(
 
         // A repeat must not be refused, but it takes room in the log like a new write. It waits for the next snapshot
         // outside the lines, so that it holds up nobody.
-        return mustWait || (IsReserveSpent && op == OpCode.Numbered && core.Machine.HasRun(session.Id, body, out _));
+        return mustWait || (op == OpCode.Numbered && core.Disks.Reach(DiskState.Spent)
+            && core.Machine.HasRun(session.Id, body, out _));
     }
 
     private bool IsHeavy(int znodes) => znodes > core.Options.HeavyWriteZnodes;
@@ -258,10 +259,15 @@ internal sealed class SessionWrites(
     /// </summary>
     public bool TryRefuse(ClientSession session, ref PendingRequest request, ReadOnlySpan<byte> body)
     {
-        bool isFull = core.IsDiskLow || core.IsTreeFull;
+        bool isFull = core.Disks.Reach(DiskState.Low) || core.IsTreeFull;
         if (divergence.WritesStopped is not null || (isFull && !MayPassFull(session, request.Op, body)))
         {
             request.Code = CoordErrorCode.SystemError;
+            if (isFull && !core.IsDiskLow && !core.IsTreeFull)
+            {
+                core.Counters.RefusedWrites++;
+                session.Connection.Refused("the disks of other members are nearly full (DiskReserveBytes)");
+            }
         }
         else if (request.Op == OpCode.Numbered && HasNoRoomForResult(session, body))
         {
@@ -284,11 +290,8 @@ internal sealed class SessionWrites(
         && WriteShape.Measure(OpCode.Numbered, body).AnswerBytes > SmallResultBytes
         && !core.Machine.HasRun(session.Id, body, out _);
 
-    // Deletes take room in the log too, even if they fail. They must leave room for the snapshot that frees it.
-    private bool IsReserveSpent => core.IsDiskLow && core.LowDiskBytes > core.Options.LowDiskLogBytes;
-
     // Deletes and the ends of sessions free space. And a write that has already run must not be reported as refused.
     private bool MayPassFull(ClientSession session, OpCode op, ReadOnlySpan<byte> body) =>
-        (WriteShape.FreesRoom(op, body) && (op == OpCode.CloseSession || !IsReserveSpent))
+        (WriteShape.FreesRoom(op, body) && (op == OpCode.CloseSession || !core.Disks.Reach(DiskState.Spent)))
         || (op == OpCode.Numbered && core.Machine.HasRun(session.Id, body, out _));
 }

@@ -39,6 +39,12 @@ internal enum EnvelopeKind : byte
 
     /// <summary>The sender cannot follow. The other members' clients should write less for a moment.</summary>
     Pause = 10,
+
+    /// <summary>The leader's last applied entry, and the touched sessions that had ended by then.</summary>
+    Ended = 11,
+
+    /// <summary>The sender's <see cref="DiskState"/>.</summary>
+    Disk = 12,
 }
 
 /// <summary>

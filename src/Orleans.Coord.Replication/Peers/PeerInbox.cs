@@ -78,6 +78,12 @@ internal sealed class PeerInbox(
             case EnvelopeKind.TouchAck when from == core.Leader:
                 heartbeats.TakeTouchAck(body.Span);
                 break;
+            case EnvelopeKind.Ended when from == core.Leader:
+                heartbeats.TakeEnded(body.Span);
+                break;
+            case EnvelopeKind.Disk when isMember:
+                core.Disks.Take(from, body.Span);
+                break;
             case EnvelopeKind.Digest when isMember:
                 divergence.Take(from, body.Span);
                 break;
@@ -241,6 +247,10 @@ internal sealed class PeerInbox(
         if (reports!.Take(from, body) is { } wallMs)
         {
             core.HeardClock(from, wallMs);
+            if (from == core.Leader)
+            {
+                heartbeats.LeaderCommit = BinaryPrimitives.ReadInt64BigEndian(body);
+            }
         }
         else
         {

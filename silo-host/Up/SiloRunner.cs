@@ -33,7 +33,9 @@ internal static class SiloRunner
         if (settings.RequireAuth.Split(',').Any(static scheme => scheme.Trim() is "digest" or "ip"))
         {
             SiloLog.OpenPort(
-                log, "Coord:RequireAuth keeps nobody out, because any client passes digest and ip. Use sasl or x509.");
+                log,
+                "Coord:RequireAuth keeps nobody out, because any client passes digest and ip. Require SASL or "
+                + "certificates instead.");
         }
 
         ReplicaStorage? storage;

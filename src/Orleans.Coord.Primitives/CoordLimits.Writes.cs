@@ -116,7 +116,7 @@ public static partial class CoordLimits
     /// <summary>
     /// Watch events that one entry fires for the sessions of one member. An event with a long path counts once for
     /// every 64 bytes. Judging an access control list for a watcher counts too: as hundreds of events, if the watcher
-    /// has kilobytes of identities.
+    /// has kilobytes of identities. Each list after its first adds three. One that lets everybody read is free.
     /// </summary>
     [Limit(
         LimitTopic.Clients, "",

@@ -226,6 +226,15 @@ public sealed class RequestNewsTests : IDisposable
     }
 
     [Fact]
+    public void An_audit_log_on_a_pipe_stops_the_start()
+    {
+        using var pipe = new System.IO.Pipes.AnonymousPipeServerStream();
+        string path = $"/proc/self/fd/{pipe.SafePipeHandle.DangerousGetHandle()}";
+        StartupException refusal = Assert.Throws<StartupException>(() => AuditLog.Open(path, NullLogger.Instance));
+        Assert.Contains("must be a regular file", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task The_lines_that_turns_have_collected_are_written_at_the_end()
     {
         AuditLog log = AuditLog.Open(Audit, NullLogger.Instance);

@@ -20,7 +20,7 @@ public sealed class KeeperTests
             byte[] body = [.. Body.PathWatch("/p", watch: false), 0, 1, 1];
             var read = new LongRead(OpCode.FilteredListWithStatsAndData, body, 0, grid.Who, new(), 1000);
             bool isDone = Enumerable.Range(0, slices).Any(_ => read.Run(grid.Machine, allowance: 1));
-            grid.Write(OpCode.SetAcl, Body.SetAcl("/p/a", [new(Permissions.Write, "world", "anyone")], -1));
+            grid.Write(OpCode.SetAcl, Body.SetAcl("/p/a", -1, new Acl(Permissions.Write, "world", "anyone")));
             Assert.Equal(CoordErrorCode.Ok, grid.SetData("/p/a", "secret"));
             Assert.True(isDone || read.Run(grid.Machine, long.MaxValue));
             Assert.Equal(-1, read.Reply.Written.IndexOf("secret"u8));

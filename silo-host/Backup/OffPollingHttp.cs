@@ -27,7 +27,11 @@ internal sealed class OffPollingHttp : HttpClientFactory
                 throw;
             }
         },
-    });
+    })
+    {
+        // The default, 100 s, is too short for a part of a snapshot on a slow link.
+        Timeout = TimeSpan.FromMinutes(10),
+    };
 
     // Each operation ends on a thread of the pool.
     private sealed class Hopping(Socket socket) : NetworkStream(socket, ownsSocket: true)

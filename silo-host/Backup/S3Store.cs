@@ -161,7 +161,7 @@ internal sealed class S3Store : IBackupStore
             return await work();
         }
         catch (Exception e) when (e is AmazonClientException or AmazonServiceException or HttpRequestException
-            or IOException)
+            or IOException or TimeoutException)
         {
             string advice = e is AmazonS3Exception { StatusCode: System.Net.HttpStatusCode.NotFound }
                 ? "Create the bucket."

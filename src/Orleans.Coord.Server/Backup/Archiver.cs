@@ -118,8 +118,9 @@ internal sealed class Archiver : IAsyncDisposable
                 BackupLog.GoesOn(_logger, _settings.To);
             }
         }
-        catch (Exception e) when (e is BackupException or IOException)
+        catch (Exception e) when (e is not OperationCanceledException)
         {
+            // A store's library may throw anything. That must not end the backups unseen.
             _progress.Failed();
             long now = Environment.TickCount64;
             if (!_isFailing || now >= _nextLineMs)

@@ -172,7 +172,7 @@ public sealed class BackupTests : IDisposable
         await silo.StartAndServeAsync();
         using var client = Writer.Connect(silo, 1);
         await BackedUpAsync(silo, 1, client.Create("/first"));
-        full.DuringUpload = static () => throw new IOException("No space left on device");
+        full.DuringUpload = static () => throw new TimeoutException("A library's own exception");
         for (int i = 0; i < 70; i++)
         {
             client.Create($"/n{i}", 1_000_000);

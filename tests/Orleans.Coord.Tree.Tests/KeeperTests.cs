@@ -9,18 +9,25 @@ public sealed class KeeperTests
 
     private readonly Harness _grid = new();
 
-    [Fact]
-    public void A_list_with_data_shows_nothing_that_was_written_after_its_reader_lost_access()
+    [Theory]
+    [InlineData(OpCode.FilteredListWithStatsAndData)]
+    [InlineData(OpCode.ListRecursive)]
+    public void A_list_shows_nothing_that_was_written_after_its_reader_lost_access(OpCode op)
     {
         for (int slices = 1; slices < 10; slices++)
         {
             var grid = new Harness();
             grid.Create("/p");
             grid.Create("/p/a");
-            byte[] body = [.. Body.PathWatch("/p", watch: false), 0, 1, 1];
-            var read = new LongRead(OpCode.FilteredListWithStatsAndData, body, 0, grid.Who, new(), 1000);
+            grid.Create("/p/a/b");
+            byte[] body = op == OpCode.ListRecursive
+                ? Body.PathInt("/p", 100)
+                : [.. Body.PathWatch("/p", watch: false), 0, 1, 1];
+            var read = new LongRead(op, body, 0, grid.Who, new(), 1000);
             bool isDone = Enumerable.Range(0, slices).Any(_ => read.Run(grid.Machine, allowance: 1));
-            grid.Write(OpCode.SetAcl, Body.SetAcl("/p/a", -1, new Acl(Permissions.Write, "world", "anyone")));
+            var blind = new Acl(Permissions.Write | Permissions.Create, "world", "anyone");
+            grid.Write(OpCode.SetAcl, Body.SetAcl("/p/a", -1, blind));
+            grid.Create("/p/a/secret");
             Assert.Equal(CoordErrorCode.Ok, grid.SetData("/p/a", "secret"));
             Assert.True(isDone || read.Run(grid.Machine, long.MaxValue));
             Assert.Equal(-1, read.Reply.Written.IndexOf("secret"u8));

@@ -124,10 +124,15 @@ public sealed partial class LongRead
         parents.Add((root.Slot, root.Czxid));
         for (int turn = 0; turn < parents.Count && count < part.Limit; turn++)
         {
-            // By now, the znode may be gone, and another one may have its slot.
+            if (turn > 0 && IsSpent)
+            {
+                yield return 0;
+            }
+
+            // By now, the znode may have another list. Or it may be gone, and another one may have its slot.
             (int place, long czxid) = parents[turn];
             var parent = new Znode(root.Store, place);
-            if (!root.Store.Has(place) || parent.Czxid != czxid)
+            if (!root.Store.Has(place) || parent.Czxid != czxid || !MayRead(parent.Acl))
             {
                 continue;
             }

@@ -12,6 +12,7 @@ internal sealed class SiloConnection : IOutputSink
 
     private readonly ConcurrentDictionary<int, Question> _asked = [];
     private readonly TaskCompletionSource<int> _welcomed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly WatchSignals _signals = new();
     private readonly Lock _watching = new();
     private readonly ReplicaConnection _connection;
@@ -25,13 +26,20 @@ internal sealed class SiloConnection : IOutputSink
     {
         _connection = new ReplicaConnection(replicas.Own, this, replicas.Refusals);
         (_calls, _unsent, _refusals) = (replicas.Calls, replicas.Unsent, replicas.Refusals);
+        Welcomed = WelcomeAsync();
+
+        async Task<int> WelcomeAsync()
+        {
+            await _started.Task.ConfigureAwait(false);
+            return await _welcomed.Task.ConfigureAwait(false);
+        }
     }
 
     /// <summary>
     /// The time-out of the session that the replica gave, in milliseconds; 0 for none. Completes once the replica has
-    /// answered.
+    /// answered and the credentials are posted, so that no call passes them.
     /// </summary>
-    public Task<int> Welcomed => _welcomed.Task;
+    public Task<int> Welcomed { get; }
 
     /// <summary>Whether the connection is over, so that nothing can be asked.</summary>
     public bool IsOver => _connection.IsClosed;
@@ -60,6 +68,8 @@ internal sealed class SiloConnection : IOutputSink
 
             _ = _connection.PostAsync(frames.WrittenMemory);
         }
+
+        _started.SetResult();
     }
 
     /// <summary>

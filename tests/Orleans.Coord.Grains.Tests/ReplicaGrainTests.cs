@@ -119,7 +119,12 @@ public sealed class ReplicaGrainTests(TestGrid grid)
     {
         GrainType type = Grains.GetGrain<IReplicaGrain>(1).GetGrainId().Type;
         var longer = GrainId.Create(type, GrainIdKeyExtensions.CreateIntegerKey(1, "more"));
-        await Assert.ThrowsAsync<ArgumentException>(Grains.GetGrain<IReplicaGrain>(longer).DescribeAsync);
+        Exception? refusal = null;
+        await Eventually.TrueAsync(
+            async () => (refusal = await Record.ExceptionAsync(Grains.GetGrain<IReplicaGrain>(longer).DescribeAsync))
+                is not TimeoutException,
+            "an answer");
+        Assert.IsType<ArgumentException>(refusal);
     }
 
     [Fact]

@@ -3,7 +3,6 @@ using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using Microsoft.AspNetCore.Connections;
-using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -180,7 +179,7 @@ public sealed class OwnSiloTests : IDisposable
         Assert.False(host.Services.GetRequiredService<CoordSilo>().Serving.IsCompleted);
         // Orleans' own sockets would keep all answers to a client that does not read.
         Assert.Equal(2, listeners.Length);
-        Assert.All(listeners, key => Assert.IsType<SocketTransportFactory>(
+        Assert.All(listeners, key => Assert.IsType<PacedListeners>(
             host.Services.GetRequiredKeyedService<IConnectionListenerFactory>(key)));
     }
 

@@ -178,7 +178,7 @@ public sealed class AmplifierTests
         grid.Machine.Watches.MaxEvents = 1_000;
         for (int i = 0; i < lists; i++)
         {
-            grid.Create($"/{i}", acl: [.. Digests(500, $"u{i}."), new Acl(Permissions.All, "world", "anyone")]);
+            grid.Create($"/{i}", acl: [.. Digests(500, $"u{i}."), new Acl(Permissions.All, "ip", "127.0.0.1")]);
         }
 
         for (int i = 1; i < 40; i++)

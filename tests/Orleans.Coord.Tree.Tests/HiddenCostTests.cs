@@ -184,13 +184,15 @@ public sealed class HiddenCostTests
         Assert.InRange(_grid.Result.Work, 1_000_000, 2_000_000);
     }
 
-    [Fact]
-    public void One_write_judges_only_so_many_short_lists_for_its_watchers()
+    [Theory]
+    [InlineData("ip", "127.0.0.1", 400)]
+    [InlineData("world", "anyone", 1600)]
+    public void One_write_judges_only_so_many_short_lists_for_its_watchers(string scheme, string id, int events)
     {
         _grid.Create("/f");
         for (int i = 0; i < 200; i++)
         {
-            Acl[] own = [new(Permissions.All, "ip", "127.0.0.1"), new(Permissions.All, "ip", $"::{i}")];
+            Acl[] own = [new(Permissions.All, scheme, id), new(Permissions.All, "ip", $"::{i}")];
             _grid.Create($"/f/{i}", acl: own);
         }
 
@@ -202,7 +204,7 @@ public sealed class HiddenCostTests
         // The events alone would fit.
         _grid.Machine.Watches.MaxEvents = 2_000;
         Assert.Equal(Ok, _grid.Write(OpCode.RemoveRecursive, Body.PathInt("/f", -1)));
-        Assert.InRange(_grid.Result.Events.Count, 400, 600);
+        Assert.InRange(_grid.Result.Events.Count, events, events + 200);
     }
 
     [Fact]

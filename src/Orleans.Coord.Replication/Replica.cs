@@ -267,7 +267,7 @@ public sealed class Replica
         _forwarding.EndTurn();
         _heartbeats.SendTouches();
         _divergence.Send();
-        _core.Disks.TellIfDue(_links);
+        _core.Disks.EndTurn(_links);
         _core.Peers?.Flush();
         _snapshots.StartIfDue();
         _snapshots.Continue();

@@ -5,7 +5,7 @@ namespace Orleans.Coord.Replication.Tests;
 /// <summary>Groups in which the disks of some members are full, or hang.</summary>
 public sealed class FullDiskTests : IPeerMemory
 {
-    private readonly TestGroup _group = new(3);
+    private readonly TestGroup _group = new(3, options: TestSilo.DefaultOptions with { ReadOnlyMode = true });
     private readonly TestMember _leader;
     private readonly TestMember _follower;
     private readonly TestClient _writer;
@@ -61,12 +61,54 @@ public sealed class FullDiskTests : IPeerMemory
         others[1].Turn(static replica => replica.DiskLow(true));
         _group.Run(10_000);
         Assert.Equal(CoordErrorCode.SystemError, Answer(() => _writer.AddCreate("/b")));
-        Assert.Contains("disks of other members", Assert.Single(_writer.Refusals), StringComparison.Ordinal);
         Assert.Equal(CoordErrorCode.Ok, Answer(() => _writer.AddDelete("/a")));
 
         others[1].Turn(static replica => replica.DiskLow(false));
         _group.Run(100);
         Assert.Equal(CoordErrorCode.Ok, Answer(() => _writer.AddCreate("/b")));
+    }
+
+    [Fact]
+    public void A_voter_that_is_away_has_no_room_to_offer_but_can_be_replaced()
+    {
+        TestMember away = _group.Members.Single(member => member != _leader && member != _follower);
+        away.Crash();
+        _group.Run(100);
+        _leader.Turn(replica => replica.PeerUnreachable(away.Id));
+        Assert.Equal(CoordErrorCode.Ok, Answer(() => _writer.AddCreate("/a")));
+        _follower.Turn(static replica => replica.DiskLow(true));
+        _group.Run(100);
+        Assert.Equal(CoordErrorCode.SystemError, Answer(() => _writer.AddCreate("/b")));
+        Assert.NotEqual(CoordErrorCode.SystemError, Answer(() => _writer.AddReconfig(leaving: $"{away.Id}")));
+    }
+
+    [Fact]
+    public void No_ping_is_answered_once_the_expiry_waits_for_the_disks()
+    {
+        TestClient[] holders = [_group.Join(_leader, timeoutMs: 4_000), _group.Join(_follower, timeoutMs: 4_000)];
+        Array.ForEach(_group.Members, static member => member.IsDiskStuck = true);
+        _group.Run(6_000);
+        foreach (TestClient holder in holders)
+        {
+            Assert.True(_leader.Replica.Machine.Sessions.TryGet(holder.SessionId, out _));
+            holder.Add(OpCode.Ping, xid: -2);
+            holder.Send();
+            _group.Run(100);
+            Assert.Equal((false, "the session has expired"), (holder.HasFrame, holder.Closed));
+        }
+    }
+
+    [Fact]
+    public void A_member_that_cannot_follow_leaves_read_only_mode_when_it_has_a_leader_again()
+    {
+        Freeze();
+        _group.Isolate(_follower);
+        _group.RunUntil(() => _follower.Replica.IsReadOnly, "read-only mode");
+        _group.Run(10_000);
+        Assert.True(_follower.Replica.IsReadOnly);
+        _group.Heal();
+        _group.Run(10_000);
+        Assert.False(_follower.Replica.IsReadOnly || _follower.Replica.CanServe);
     }
 
     // The leader sends only so much that is not acknowledged.

@@ -16,7 +16,7 @@ public sealed class PlantedBugTests
         { PlantedBug.CountLearners, 2088 },
         { PlantedBug.SkipJoint, 62 },
         { PlantedBug.ReadEarly, 1 },
-        { PlantedBug.SyncAtOnce, 11 },
+        { PlantedBug.SyncAtOnce, 17 },
         { PlantedBug.GrantNothing, 14 },
         { PlantedBug.GrantLittle, 1 },
         { PlantedBug.EventsLate, 1 },

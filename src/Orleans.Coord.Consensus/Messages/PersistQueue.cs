@@ -48,7 +48,7 @@ internal sealed class PersistQueue
             {
                 free.Add(message);
             }
-            else if (_newest.Token != _issued || !Covers(_newest.Message!, message))
+            else if (_newest != (_issued, message) || message is not AppendResponse { Success: true })
             {
                 // While a disk hangs, each heartbeat leads to the same acknowledgement again. One of them is enough.
                 _held.Enqueue((_issued, message));

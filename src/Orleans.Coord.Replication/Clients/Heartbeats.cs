@@ -13,8 +13,8 @@ internal sealed class Heartbeats
     // A group elects another leader within this many election time-outs, even if the first try fails.
     private const int ElectionsToWait = 3;
 
-    // A member that is behind and applies nothing for so long has a disk that is full or hangs.
-    private const int FrozenMs = 5000;
+    /// <summary>A member that is behind and applies nothing for so long has a disk that is full or hangs.</summary>
+    public const int FrozenMs = 5000;
 
     private readonly ReplicaCore _core;
     private readonly PeerLinks _links;
@@ -191,7 +191,8 @@ internal sealed class Heartbeats
             _leases.Touch(BinaryPrimitives.ReadInt64BigEndian(body[at..]), _core.Now.MonotonicMs);
         }
 
-        TellEnded(from, body[sizeof(long)..]);
+        TellEnded(from, body[sizeof(long)..], isApplied: true);
+        TellEnded(from, body[sizeof(long)..], isApplied: false);
         ulong round = _core.NextTicket();
         if (_core.Raft.ConfirmLeadership(round))
         {
@@ -203,8 +204,8 @@ internal sealed class Heartbeats
     /// <summary>The leader names sessions whose ends this member may not have applied yet.</summary>
     public void TakeEnded(ReadOnlySpan<byte> body)
     {
-        // A leader that has applied less may not know of a session's start.
-        if (!BinaryPrimitives.TryReadInt64BigEndian(body, out long applied) || applied <= _core.Machine.LastApplied)
+        // A member that has applied as much knows better. The leader may not even have seen a session's start.
+        if (!BinaryPrimitives.TryReadInt64BigEndian(body, out long index) || index <= _core.Machine.LastApplied)
         {
             return;
         }
@@ -300,14 +301,15 @@ internal sealed class Heartbeats
         RoundTripMs = Math.Min(_core.Now.MonotonicMs - sentMs, _core.Options.MinSessionTimeoutMs);
 
     // This leaves before the acknowledgement, so the member answers no ping of such a session.
-    private void TellEnded(ReplicaId member, ReadOnlySpan<byte> touched)
+    private void TellEnded(ReplicaId member, ReadOnlySpan<byte> touched, bool isApplied)
     {
         Envelope? ended = null;
         for (; BinaryPrimitives.TryReadInt64BigEndian(touched, out long id); touched = touched[sizeof(long)..])
         {
-            if (!_core.Machine.Sessions.TryGet(id, out _))
+            if (isApplied ? !_core.Machine.Sessions.TryGet(id, out _) : _leases.IsRevoked(id))
             {
-                ended ??= _links.Begin(EnvelopeKind.Ended).WriteLong(_core.Machine.LastApplied);
+                long index = isApplied ? _core.Machine.LastApplied : _core.Raft.Log.LastIndex.Value;
+                ended ??= _links.Begin(EnvelopeKind.Ended).WriteLong(index);
                 ended.WriteLong(id);
             }
         }

@@ -7,6 +7,9 @@ internal sealed class ServiceGate(
 {
     private long _leaderlessSinceMs = core.Now.MonotonicMs;
 
+    // Since when it has served only reads although it has a leader, in the time that this process ran.
+    private long? _laggingSinceRanMs;
+
     /// <summary>This member no longer knows a leader.</summary>
     public void LostLeader() => _leaderlessSinceMs = core.Now.MonotonicMs;
 
@@ -39,7 +42,10 @@ internal sealed class ServiceGate(
             Close("no leader has acknowledged this member's sessions for too long");
         }
 
-        if (!core.Leads && core.CanServe && heartbeats.IsFrozen())
+        bool lags = core.IsReadOnly && !core.Leads && core.Leader != ReplicaId.None;
+        _laggingSinceRanMs = lags ? _laggingSinceRanMs ?? core.RanMs : null;
+        if ((!core.Leads && core.CanServe && heartbeats.IsFrozen())
+            || core.RanMs - _laggingSinceRanMs > Heartbeats.FrozenMs)
         {
             Close("this member cannot follow the group, so its tree is out of date; check its disk");
         }

@@ -113,8 +113,27 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
     }
 
     // Returns false if there is no room in the log.
-    private bool TryExpire(long sessionId) =>
-        !Leases.IsStillExpired(sessionId, core.Now.MonotonicMs, out int generation) || TryEnd(sessionId, generation);
+    private bool TryExpire(long sessionId)
+    {
+        if (!Leases.IsStillExpired(sessionId, core.Now.MonotonicMs, out int generation))
+        {
+            return true;
+        }
+
+        if (!TryEnd(sessionId, generation))
+        {
+            return false;
+        }
+
+        // The entry may wait long for the disks. Meanwhile, no answer to a ping may say that the session lives.
+        Leases.Revoke(sessionId);
+        if (table.TryGet(sessionId, out ClientSession? session))
+        {
+            table.Close(session, "the session has expired");
+        }
+
+        return true;
+    }
 
     private bool TryEnd(long sessionId, int generation)
     {

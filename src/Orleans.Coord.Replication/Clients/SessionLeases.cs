@@ -31,6 +31,7 @@ public sealed class SessionLeases
         Invariant.Check(timeoutMs > 0);
         ref Lease lease = ref CollectionsMarshal.GetValueRefOrAddDefault(_leases, sessionId, out bool exists);
         lease.Generation = generation;
+        lease.IsRevoked = false;
         lease.TimeoutMs = timeoutMs;
         lease.DeadlineMs = nowMs + timeoutMs;
         // A client may come back with a shorter time-out.
@@ -122,6 +123,12 @@ public sealed class SessionLeases
         return isExpiring;
     }
 
+    /// <summary>The session's expiry is in the log, so no touch can save it any more.</summary>
+    internal void Revoke(long sessionId) => _leases[sessionId] = _leases[sessionId] with { IsRevoked = true };
+
+    /// <summary>See <see cref="Revoke"/>.</summary>
+    internal bool IsRevoked(long sessionId) => _leases.GetValueOrDefault(sessionId).IsRevoked;
+
     private bool EmptyBucket(List<long> bucket, long nowMs, int max, List<(long SessionId, int Generation)> expired)
     {
         while (bucket.Count > 0)
@@ -179,5 +186,6 @@ public sealed class SessionLeases
         // Its current bucket. Entries in other buckets are ignored.
         public long Bucket;
         public bool Expiring;
+        public bool IsRevoked;
     }
 }

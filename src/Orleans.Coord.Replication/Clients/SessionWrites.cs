@@ -263,11 +263,6 @@ internal sealed class SessionWrites(
         if (divergence.WritesStopped is not null || (isFull && !MayPassFull(session, request.Op, body)))
         {
             request.Code = CoordErrorCode.SystemError;
-            if (isFull && !core.IsDiskLow && !core.IsTreeFull)
-            {
-                core.Counters.RefusedWrites++;
-                session.Connection.Refused("the disks of other members are nearly full (DiskReserveBytes)");
-            }
         }
         else if (request.Op == OpCode.Numbered && HasNoRoomForResult(session, body))
         {
@@ -290,8 +285,10 @@ internal sealed class SessionWrites(
         && WriteShape.Measure(OpCode.Numbered, body).AnswerBytes > SmallResultBytes
         && !core.Machine.HasRun(session.Id, body, out _);
 
-    // Deletes and the ends of sessions free space. And a write that has already run must not be reported as refused.
+    // Deletes and the ends of sessions free space, and a reconfig can replace a full member. A write that has already
+    // run must not be reported as refused.
     private bool MayPassFull(ClientSession session, OpCode op, ReadOnlySpan<byte> body) =>
-        (WriteShape.FreesRoom(op, body) && (op == OpCode.CloseSession || !core.Disks.Reach(DiskState.Spent)))
+        ((WriteShape.FreesRoom(op, body) || op == OpCode.Reconfig)
+            && (op == OpCode.CloseSession || !core.Disks.Reach(DiskState.Spent)))
         || (op == OpCode.Numbered && core.Machine.HasRun(session.Id, body, out _));
 }

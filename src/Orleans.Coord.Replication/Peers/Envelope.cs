@@ -40,7 +40,7 @@ internal enum EnvelopeKind : byte
     /// <summary>The sender cannot follow. The other members' clients should write less for a moment.</summary>
     Pause = 10,
 
-    /// <summary>The leader's last applied entry, and the touched sessions that had ended by then.</summary>
+    /// <summary>An entry's index, and the touched sessions that end with it or before it.</summary>
     Ended = 11,
 
     /// <summary>The sender's <see cref="DiskState"/>.</summary>

@@ -24,6 +24,8 @@ internal sealed class PeerDisks(ReplicaCore core)
 
     private readonly Dictionary<ReplicaId, (DiskState State, long UntilMs)> _heard = [];
     private (DiskState State, long AtMs) _told;
+    private long _lowUntilMs = long.MinValue;
+    private DiskState _group;
 
     /// <summary>This member's disk.</summary>
     /// <remarks>Deletes take room in the log too. They must leave room for the snapshot that frees it.</remarks>
@@ -31,35 +33,21 @@ internal sealed class PeerDisks(ReplicaCore core)
         : core.LowDiskBytes > core.Options.LowDiskLogBytes ? DiskState.Spent : DiskState.Low;
 
     /// <summary>Whether this member's disk is at least so full, or every majority has a disk that is.</summary>
-    public bool Reach(DiskState state)
+    public bool Reach(DiskState state) => Own >= state || _group >= state;
+
+    /// <summary>Judges the group, and reports a change. While any disk is low, all members keep reporting.</summary>
+    public void EndTurn(PeerLinks links)
     {
-        if (Own >= state || _heard.Count == 0)
+        bool isAnyLow = Own != DiskState.Roomy || core.Now.MonotonicMs < _lowUntilMs;
+        _group = !isAnyLow || !Blocks(DiskState.Low, links) ? DiskState.Roomy
+            : Blocks(DiskState.Spent, links) ? DiskState.Spent : DiskState.Low;
+        if (!core.IsAlone && (Own != _told.State || (isAnyLow && core.Now.MonotonicMs - _told.AtMs >= EveryMs)))
         {
-            return Own >= state;
+            _told = (Own, core.Now.MonotonicMs);
+            links.Begin(EnvelopeKind.Disk).Write([(byte)Own]);
+            links.SendToOthers(core.Raft.Configuration.Voters);
+            links.SendToOthers(core.Raft.Configuration.Learners);
         }
-
-        ReadOnlySpan<ReplicaId> voters = core.Raft.Configuration.Voters;
-        int full = 0;
-        foreach (ReplicaId voter in voters)
-        {
-            (DiskState heard, long untilMs) = _heard.GetValueOrDefault(voter);
-            full += heard >= state && core.Now.MonotonicMs < untilMs ? 1 : 0;
-        }
-
-        return 2 * full >= voters.Length;
-    }
-
-    /// <summary>The turn ends. Tells the others of a change, and repeats that the disk is low.</summary>
-    public void TellIfDue(PeerLinks links)
-    {
-        if (Own == _told.State && (Own == DiskState.Roomy || core.Now.MonotonicMs - _told.AtMs < EveryMs))
-        {
-            return;
-        }
-
-        _told = (Own, core.Now.MonotonicMs);
-        links.Begin(EnvelopeKind.Disk).Write([(byte)Own]);
-        links.SendToAll();
     }
 
     /// <summary>Another member reports.</summary>
@@ -67,11 +55,30 @@ internal sealed class PeerDisks(ReplicaCore core)
     {
         if (body is [(byte)DiskState.Low or (byte)DiskState.Spent])
         {
-            _heard[from] = ((DiskState)body[0], core.Now.MonotonicMs + ValidMs);
+            _lowUntilMs = core.Now.MonotonicMs + ValidMs;
+            _heard[from] = ((DiskState)body[0], _lowUntilMs);
         }
         else
         {
             _heard.Remove(from);
         }
+    }
+
+    private bool Blocks(DiskState state, PeerLinks links) =>
+        Blocks(core.Raft.Configuration.Voters, state, links) || Blocks(core.Raft.Configuration.Outgoing, state, links);
+
+    // A voter that is away has no room to offer. But absence alone is not a full disk.
+    private bool Blocks(ReadOnlySpan<ReplicaId> voters, DiskState state, PeerLinks links)
+    {
+        (int full, int away) = (0, 0);
+        foreach (ReplicaId voter in voters)
+        {
+            (DiskState heard, long untilMs) = _heard.GetValueOrDefault(voter);
+            bool isFull = heard >= state && core.Now.MonotonicMs < untilMs;
+            full += isFull ? 1 : 0;
+            away += !isFull && voter != core.Options.Id && links.FeatureLevelOf(voter) == 0 ? 1 : 0;
+        }
+
+        return full > 0 && 2 * (full + away) >= voters.Length;
     }
 }

@@ -96,16 +96,22 @@ internal sealed class PeerLinks
     /// <summary>Asks all linked members for a pause, see <see cref="ReplicaCore.IsPaused"/>.</summary>
     public void AskForPause()
     {
-        Begin(EnvelopeKind.Pause);
-        SendToAll();
-    }
-
-    /// <summary>Sends the envelope that was begun last to all linked members.</summary>
-    public void SendToAll()
-    {
         foreach (ReplicaId member in _levels.Keys)
         {
+            Begin(EnvelopeKind.Pause);
             Send(member);
+        }
+    }
+
+    /// <summary>Sends the envelope that was begun last to these members, except this one.</summary>
+    public void SendToOthers(ReadOnlySpan<ReplicaId> members)
+    {
+        foreach (ReplicaId member in members)
+        {
+            if (member != _core.Options.Id)
+            {
+                Send(member);
+            }
         }
     }
 

@@ -50,7 +50,8 @@ internal sealed class RestoreDuty(
 
         core.Command.Clear();
         CommandCodec.WriteRestorePart(core.Command, core.StampMs, id, part, parts, bytes);
-        return !core.IsDiskLow && proposals.TrySubmit(core.Command.Written) ? PartVerdict.Taken : PartVerdict.NoRoom;
+        bool hasRoom = !core.Disks.Reach(DiskState.Low);
+        return hasRoom && proposals.TrySubmit(core.Command.Written) ? PartVerdict.Taken : PartVerdict.NoRoom;
     }
 
     /// <summary>This member leads from now on.</summary>

@@ -519,8 +519,9 @@ internal sealed partial class ReplicaPump(
 
     [LoggerMessage(
         370, LogLevel.Warning,
-        "The disk of {Path} is nearly full: this silo refuses its clients' writes, except deletes. It needs space for "
-        + "Coord:DiskReserveBytes and one more snapshot. Free some space, or enlarge the disk")]
+        "The disk of {Path} is nearly full: this silo refuses its clients' writes, except deletes. Without a "
+        + "majority that has room, all members do. It needs space for Coord:DiskReserveBytes and one more snapshot. "
+        + "Free some space, or enlarge the disk")]
     private static partial void DiskIsLow(ILogger logger, string path);
 
     [LoggerMessage(

@@ -70,7 +70,9 @@ public sealed class ClientPartsTests
         heartbeats.TakeTouches(PartsOfOne.Other, (byte[])[.. Number(3), .. Number(5), .. Number(6)]);
         Assert.Equal(1_000, leases.Remaining(5, parts.Core.Now.MonotonicMs));
         Assert.Null(leases.Remaining(6, parts.Core.Now.MonotonicMs));
-        Assert.Empty(parts.Sent);
+        // Its tree has neither session. It says so at once, but the acknowledgement waits for the quorum.
+        Assert.Equal((byte)EnvelopeKind.Ended, Assert.Single(parts.Sent).Bytes[0]);
+        parts.Sent.Clear();
         ulong ticket = Assert.Single(parts.RunRaft()).Context;
         Assert.True(heartbeats.TryConfirmTouches(ticket));
         Assert.False(heartbeats.TryConfirmTouches(ticket));

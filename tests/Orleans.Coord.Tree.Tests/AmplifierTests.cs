@@ -178,7 +178,8 @@ public sealed class AmplifierTests
         grid.Machine.Watches.MaxEvents = 1_000;
         for (int i = 0; i < lists; i++)
         {
-            grid.Create($"/{i}", acl: [.. Digests(500, $"u{i}."), new Acl(Permissions.All, "ip", "127.0.0.1")]);
+            // Without the entry for everybody, which would make judging needless.
+            grid.Create($"/{i}", acl: [.. Digests(500, $"u{i}.")[..^1], new Acl(Permissions.All, "ip", "127.0.0.1")]);
         }
 
         for (int i = 1; i < 40; i++)

@@ -41,9 +41,9 @@ internal sealed class HandshakeTurns(int count)
 /// Limits what one TLS handshake may cost. The other side is still a stranger, and chooses how long its certificates
 /// take to check. TLS computes between two reads, so each read ends one turn and begins the next.
 /// </summary>
-/// <param name="turns">Limits how many handshakes compute at the same time; null for no limit.</param>
+/// <param name="turns">Limits how many handshakes compute at the same time.</param>
 /// <param name="remote">The other side.</param>
-internal sealed class HandshakePace(HandshakeTurns? turns, EndPoint? remote)
+internal sealed class HandshakePace(HandshakeTurns turns, EndPoint? remote)
 {
     private long _bytes;
 
@@ -73,11 +73,6 @@ internal sealed class HandshakePace(HandshakeTurns? turns, EndPoint? remote)
     public async ValueTask BeginTurnAsync(long offered, CancellationToken cancellationToken)
     {
         await Task.Yield();
-        if (turns is null)
-        {
-            return;
-        }
-
         SemaphoreSlim lane = turns.LaneOf(remote, _bytes + offered);
         await lane.WaitAsync(cancellationToken);
         try
@@ -98,7 +93,7 @@ internal sealed class HandshakePace(HandshakeTurns? turns, EndPoint? remote)
     {
         if (Interlocked.Exchange(ref _lane, null) is { } lane)
         {
-            turns!.All.Release();
+            turns.All.Release();
             // Long handshakes pause as long as they took. Others can then have all their turns in between.
             _ = ReleaseAsync(lane, lane == turns.LongLane ? Stopwatch.GetElapsedTime(_began) : TimeSpan.Zero);
         }

@@ -20,10 +20,18 @@ internal static class Certificates
     /// <param name="authority">Who issues it.</param>
     /// <param name="name">Its subject.</param>
     /// <param name="revocations">Where the authority's list of revoked certificates is; null for nowhere.</param>
-    public static X509Certificate2 Issue(X509Certificate2 authority, string name, Uri? revocations = null)
+    /// <param name="isAuthority">Whether it may issue certificates itself.</param>
+    public static X509Certificate2 Issue(
+        X509Certificate2 authority, string name, Uri? revocations = null, bool isAuthority = false)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest(NameOf(name), key, HashAlgorithmName.SHA256);
+        if (isAuthority)
+        {
+            request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
+            request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, false));
+        }
+
         if (revocations is not null)
         {
             request.CertificateExtensions.Add(CertificateRevocationListBuilder.BuildCrlDistributionPointExtension(

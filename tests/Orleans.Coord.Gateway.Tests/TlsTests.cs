@@ -118,7 +118,7 @@ public sealed class TlsTests : IDisposable
     public async Task A_handshake_cannot_go_on_without_end()
     {
         byte[] buffer = new byte[CoordLimits.MaxTlsHandshakeBytes];
-        await using var transport = new TransportStream(new MemoryStream([.. buffer, 0]), Stream.Null, turns: null);
+        await using var transport = new TransportStream(new MemoryStream([.. buffer, 0]), Stream.Null, new());
         await transport.ReadExactlyAsync(buffer);
         await Assert.ThrowsAsync<IOException>(() => transport.ReadAsync(buffer).AsTask());
     }
@@ -128,7 +128,7 @@ public sealed class TlsTests : IDisposable
     [InlineData(false, 2)]
     public void The_thread_that_polls_sockets_neither_shakes_hands_nor_reads_a_flood(bool shakesHands, int mostReads)
     {
-        using var transport = new TransportStream(new MemoryStream(new byte[1 << 20]), Stream.Null, turns: null);
+        using var transport = new TransportStream(new MemoryStream(new byte[1 << 20]), Stream.Null, new());
         if (!shakesHands)
         {
             transport.EndHandshake();
@@ -146,7 +146,7 @@ public sealed class TlsTests : IDisposable
     public async Task The_shutdown_of_TLS_waits_until_nothing_is_being_decrypted()
     {
         var pipe = new Pipe();
-        await using var transport = new TransportStream(pipe.Reader.AsStream(), Stream.Null, turns: null);
+        await using var transport = new TransportStream(pipe.Reader.AsStream(), Stream.Null, new());
         transport.EndHandshake();
         await pipe.Writer.WriteAsync(new byte[1]);
         Assert.Equal(1, await transport.ReadAsync(new byte[1]));
@@ -326,7 +326,8 @@ public sealed class TlsTests : IDisposable
     private static Task<GatewayFixture> StartAsync(ClientTlsOptions tls) =>
         GatewayFixture.StartAsync(new GatewayOptions { Tls = tls });
 
-    private static async Task<SslStream> DialAsync(IPEndPoint server, X509Certificate2? certificate)
+    internal static async Task<SslStream> DialAsync(
+        IPEndPoint server, X509Certificate2? certificate, X509Certificate2Collection? chain = null)
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         await socket.ConnectAsync(server);
@@ -338,7 +339,7 @@ public sealed class TlsTests : IDisposable
         };
         if (certificate is not null)
         {
-            options.ClientCertificateContext = SslStreamCertificateContext.Create(certificate, null, offline: true);
+            options.ClientCertificateContext = SslStreamCertificateContext.Create(certificate, chain, offline: true);
         }
 
         try
@@ -353,7 +354,7 @@ public sealed class TlsTests : IDisposable
         }
     }
 
-    private static async Task ShakeHandsAsync(SslStream client)
+    internal static async Task ShakeHandsAsync(SslStream client)
     {
         await client.WriteAsync(Wire.ConnectFrame());
         Assert.NotEmpty(await ReadFrameAsync(client));

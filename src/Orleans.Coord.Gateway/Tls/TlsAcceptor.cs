@@ -29,11 +29,10 @@ internal sealed class TlsAcceptor(ClientTlsOptions options, Action<string> compl
     public async Task<TlsWire> AcceptAsync(Stream input, NetworkStream connection, CancellationToken deadline)
     {
         TlsMaterial.State material = _material.Current;
-        // A check for revocation waits for another server, and must not hold up other handshakes.
-        var transport = new TransportStream(
-            input, connection, options.CheckRevocation ? null : _turns, connection.Socket.RemoteEndPoint);
+        var transport = new TransportStream(input, connection, _turns, connection.Socket.RemoteEndPoint);
         var stream = new SslStream(transport, leaveInnerStreamOpen: true);
         string? refusal = null;
+        X509ChainPolicy? revocation = options.CheckRevocation ? material.Policy : null;
         TlsWire? wire = null;
         try
         {
@@ -46,9 +45,18 @@ internal sealed class TlsAcceptor(ClientTlsOptions options, Action<string> compl
                     AllowTlsResume = options.ClientCertificates == ClientCertificates.None,
                     CertificateChainPolicy = material.Policy,
                     RemoteCertificateValidationCallback = (_, shown, chain, errors) =>
-                        (refusal = Refuse(shown, chain, errors)) is null,
+                    {
+                        refusal = Refuse(shown, chain, errors);
+                        revocation?.ExtraStore.AddRange(refusal is null ? CopyIssuers(chain) : []);
+                        return refusal is null;
+                    },
                 },
                 deadline);
+            if (revocation is not null && stream.RemoteCertificate is X509Certificate2 certificate)
+            {
+                await Revocation.CheckAsync(certificate, revocation, transport.EndHandshake, deadline);
+            }
+
             return wire = new TlsWire(connection, transport, stream, IdentitiesOf(stream));
         }
         catch (AuthenticationException exception) when (refusal is not null)
@@ -65,6 +73,10 @@ internal sealed class TlsAcceptor(ClientTlsOptions options, Action<string> compl
             }
         }
     }
+
+    // TLS disposes the chain when the handshake ends.
+    private static X509Certificate2[] CopyIssuers(X509Chain? chain) =>
+        [.. chain?.ChainElements.Skip(1).Select(static issuer => new X509Certificate2(issuer.Certificate)) ?? []];
 
     // Why a client is not trusted; null if it is.
     private string? Refuse(X509Certificate? shown, X509Chain? chain, SslPolicyErrors errors)

@@ -86,9 +86,7 @@ internal sealed class TlsMaterial
                 + "name its file in ClientTls:Key.");
         }
 
-        return new State(
-            print, SslStreamCertificateContext.Create(certificate, chain, offline: true), authorities,
-            _options.CheckRevocation);
+        return new State(print, SslStreamCertificateContext.Create(certificate, chain, offline: true), authorities);
     }
 
     private static T Read<T>(string setting, string file, Func<string, T> read)
@@ -150,12 +148,11 @@ internal sealed class TlsMaterial
 
     /// <summary>Files as they were read at one moment.</summary>
     public sealed record State(
-        string Print, SslStreamCertificateContext Certificate, X509Certificate2Collection Authorities,
-        bool CheckRevocation)
+        string Print, SslStreamCertificateContext Certificate, X509Certificate2Collection Authorities)
     {
         /// <summary>
-        /// How clients' certificates are checked: only these authorities are trusted, and nothing is downloaded unless
-        /// revocation is checked.
+        /// How clients' certificates are checked: only these authorities are trusted, and nothing is downloaded. See
+        /// also <see cref="Revocation"/>.
         /// </summary>
         public X509ChainPolicy Policy
         {
@@ -164,7 +161,7 @@ internal sealed class TlsMaterial
                 var policy = new X509ChainPolicy
                 {
                     TrustMode = X509ChainTrustMode.CustomRootTrust,
-                    RevocationMode = CheckRevocation ? X509RevocationMode.Online : X509RevocationMode.NoCheck,
+                    RevocationMode = X509RevocationMode.NoCheck,
                     RevocationFlag = X509RevocationFlag.ExcludeRoot,
                     UrlRetrievalTimeout = _retrievalTimeout,
                     DisableCertificateDownloads = true,

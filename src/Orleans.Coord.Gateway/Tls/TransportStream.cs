@@ -8,7 +8,7 @@ namespace Orleans.Coord.Gateway;
 /// <param name="output">Takes what is written.</param>
 /// <param name="turns">See <see cref="HandshakePace"/>.</param>
 /// <param name="client">The client's address.</param>
-internal sealed class TransportStream(Stream input, Stream output, HandshakeTurns? turns, EndPoint? client = null)
+internal sealed class TransportStream(Stream input, Stream output, HandshakeTurns turns, EndPoint? client = null)
     : AsyncStream
 {
     // TLS reads key updates in a loop without returning. Other sockets of this thread must not wait for that.

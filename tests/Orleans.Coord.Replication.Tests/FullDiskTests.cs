@@ -1,3 +1,4 @@
+using Orleans.Coord.Consensus;
 using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Replication.Tests;
@@ -95,6 +96,29 @@ public sealed class FullDiskTests : IPeerMemory
             holder.Send();
             _group.Run(100);
             Assert.Equal((false, "the session has expired"), (holder.HasFrame, holder.Closed));
+        }
+    }
+
+    [Fact]
+    public void A_new_leader_answers_no_ping_of_a_session_that_its_predecessor_has_expired()
+    {
+        TestMember[] others = [.. _group.Members.Where(member => member != _leader)];
+        TestClient[] holders = [.. others.Select(member => _group.Join(member, timeoutMs: 4_000))];
+        TestClient alive = _group.Join(_follower, timeoutMs: 40_000);
+        Array.ForEach(_group.Members, static member => member.IsDiskStuck = true);
+        _group.Run(6_000);
+        _leader.Crash();
+        Array.ForEach(others, static member => member.IsDiskStuck = false);
+        _group.RunUntil(() => others.Any(member => member.Replica.Raft.Role == RaftRole.Leader), "an election");
+        Array.ForEach(others, static member => member.IsDiskStuck = true);
+        foreach (TestClient client in holders.Append(alive))
+        {
+            Assert.True(_follower.Replica.Machine.Sessions.TryGet(client.SessionId, out _));
+            client.Add(OpCode.Ping, xid: -2);
+            client.Send();
+            _group.Run(100);
+            Assert.Equal(
+                client == alive ? (true, null) : (false, "the session has expired"), (client.HasFrame, client.Closed));
         }
     }
 

@@ -1,3 +1,4 @@
+using Orleans.Coord.Consensus;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Tree;
 
@@ -12,6 +13,7 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
     /// <summary>The most sessions that one tick ends, so that a mass expiry is spread over time.</summary>
     public const int ExpiriesPerTick = 256;
 
+    private const int ReadBytes = 1 << 20;
     private const int FewEphemerals = CoordLimits.HeavyWriteZnodes / ExpiriesPerTick;
 
     private readonly List<(long SessionId, int Generation)> _expired = [];
@@ -35,6 +37,31 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
 
     /// <summary>Whether the next tick has more sessions to end.</summary>
     public bool IsBehind => core.Leads && (_overdue.Count > 0 || _expired.Count == ExpiriesPerTick);
+
+    /// <summary>
+    /// This member was just elected. It answers pings at once, but its log may hold expiries of earlier leaders. Those
+    /// will be applied, and may have been applied elsewhere.
+    /// </summary>
+    public void TakeOverExpiries()
+    {
+        // After a restart, the committed part may be too long to read in one turn. Pings wait for that part anyway.
+        RaftLog log = core.Raft.Log;
+        LogIndex next = LogIndex.Max(log.Applied.Next, LogIndex.Min(log.Commit.Next, log.WindowFirst));
+        while (next <= log.LastIndex)
+        {
+            foreach (ref readonly Entry entry in log.Read(next, log.LastIndex, ReadBytes))
+            {
+                next = entry.Index.Next;
+                if (entry.Kind == EntryKind.Command && Command.TryRead(entry.Payload.Span, out Command command)
+                    && command.Kind == CommandKind.ExpireSession
+                    && core.Machine.Sessions.TryGet(command.SessionId, out Session? session)
+                    && command.Generation >= session.Generation)
+                {
+                    Revoke(session.Id);
+                }
+            }
+        }
+    }
 
     /// <summary>This member now leads. It could not hear the sessions before, so each gets a full time-out.</summary>
     public void BeginLeading()
@@ -125,14 +152,18 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
             return false;
         }
 
-        // The entry may wait long for the disks. Meanwhile, no answer to a ping may say that the session lives.
+        Revoke(sessionId);
+        return true;
+    }
+
+    // The entry may wait long for the disks. Meanwhile, no answer to a ping may say that the session lives.
+    private void Revoke(long sessionId)
+    {
         Leases.Revoke(sessionId);
         if (table.TryGet(sessionId, out ClientSession? session))
         {
             table.Close(session, "the session has expired");
         }
-
-        return true;
     }
 
     private bool TryEnd(long sessionId, int generation)

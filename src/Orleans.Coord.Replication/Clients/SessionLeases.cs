@@ -12,6 +12,7 @@ public sealed class SessionLeases
     private readonly int _bucketMs;
     private readonly Dictionary<long, Lease> _leases = [];
     private readonly Dictionary<long, List<long>> _buckets = [];
+    private readonly HashSet<long> _revoked = [];
     private long _nextBucket = long.MinValue;
 
     /// <summary>Creates an empty table.</summary>
@@ -31,7 +32,7 @@ public sealed class SessionLeases
         Invariant.Check(timeoutMs > 0);
         ref Lease lease = ref CollectionsMarshal.GetValueRefOrAddDefault(_leases, sessionId, out bool exists);
         lease.Generation = generation;
-        lease.IsRevoked = false;
+        _revoked.Remove(sessionId);
         lease.TimeoutMs = timeoutMs;
         lease.DeadlineMs = nowMs + timeoutMs;
         // A client may come back with a shorter time-out.
@@ -53,13 +54,18 @@ public sealed class SessionLeases
     }
 
     /// <summary>The session has ended.</summary>
-    public void Remove(long sessionId) => _leases.Remove(sessionId);
+    public void Remove(long sessionId)
+    {
+        _leases.Remove(sessionId);
+        _revoked.Remove(sessionId);
+    }
 
     /// <summary>This member no longer leads, so another member keeps the deadlines.</summary>
     public void Clear()
     {
         _leases.Clear();
         _buckets.Clear();
+        _revoked.Clear();
         _nextBucket = long.MinValue;
     }
 
@@ -124,10 +130,10 @@ public sealed class SessionLeases
     }
 
     /// <summary>The session's expiry is in the log, so no touch can save it any more.</summary>
-    internal void Revoke(long sessionId) => _leases[sessionId] = _leases[sessionId] with { IsRevoked = true };
+    internal void Revoke(long sessionId) => _revoked.Add(sessionId);
 
     /// <summary>See <see cref="Revoke"/>.</summary>
-    internal bool IsRevoked(long sessionId) => _leases.GetValueOrDefault(sessionId).IsRevoked;
+    internal bool IsRevoked(long sessionId) => _revoked.Contains(sessionId);
 
     private bool EmptyBucket(List<long> bucket, long nowMs, int max, List<(long SessionId, int Generation)> expired)
     {
@@ -186,6 +192,5 @@ public sealed class SessionLeases
         // Its current bucket. Entries in other buckets are ignored.
         public long Bucket;
         public bool Expiring;
-        public bool IsRevoked;
     }
 }

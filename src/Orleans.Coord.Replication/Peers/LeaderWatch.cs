@@ -6,7 +6,7 @@ namespace Orleans.Coord.Replication;
 /// Reacts when there is a new leader, or when the link to the leader breaks. What was sent to it may then be lost.
 /// </summary>
 internal sealed class LeaderWatch(
-    ReplicaCore core, PeerLinks links, SessionLeases leases, Heartbeats heartbeats, Attaching attaching,
+    ReplicaCore core, PeerLinks links, SessionExpiry expiry, Heartbeats heartbeats, Attaching attaching,
     Forwarding forwarding, Resending resending, ServiceGate gate)
 {
     private Term _term;
@@ -21,7 +21,7 @@ internal sealed class LeaderWatch(
 
         if (core.Leader == core.Options.Id)
         {
-            leases.Clear();
+            expiry.Leases.Clear();
             heartbeats.BeginVouching();
         }
 
@@ -36,6 +36,11 @@ internal sealed class LeaderWatch(
         heartbeats.LeaderChanged();
         resending.Lost();
         forwarding.Clear();
+        if (core.Leads && !core.IsAlone)
+        {
+            expiry.TakeOverExpiries();
+        }
+
         if (core.Leader != ReplicaId.None && !core.IsAlone)
         {
             // Does not wait for the next tick, so that a change of leader costs the clients only one round trip.

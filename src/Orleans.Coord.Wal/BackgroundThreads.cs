@@ -6,6 +6,7 @@ namespace Orleans.Coord.Wal;
 internal sealed class BackgroundThreads(AppendQueue queue, AutoResetEvent backgroundWork)
 {
     private const int SpaceCheckMs = 1000;
+    private const int FileCheckMs = 1000;
     private const int BorrowedBatches = 4;
 
     // Held by the thread that uses the log's writer.
@@ -94,8 +95,15 @@ internal sealed class BackgroundThreads(AppendQueue queue, AutoResetEvent backgr
 
     private void RunBackground(DataDirectory directory)
     {
+        long nextCheck = Environment.TickCount64 + FileCheckMs;
         while (!_stopping)
         {
+            if (Environment.TickCount64 >= nextCheck)
+            {
+                nextCheck = Environment.TickCount64 + FileCheckMs;
+                directory.CheckFiles();
+            }
+
             if (!directory.RunBackgroundOnce() && !backgroundWork.WaitOne(SpaceCheckMs))
             {
                 directory.PassSecond();

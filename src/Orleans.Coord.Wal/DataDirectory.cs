@@ -17,6 +17,9 @@ public sealed class DataDirectory : IDisposable
     private readonly SnapshotStore _snapshots;
     private readonly SpaceMonitor _space;
     private readonly OldFiles _old;
+
+    // Null if the files are in memory or in a database, where no cleaning job finds them.
+    private readonly FileWatch? _watch;
     private readonly BackgroundThreads? _threads;
     private readonly AutoResetEvent _backgroundWork = new(false);
     private ILogStoreObserver? _observer;
@@ -44,6 +47,7 @@ public sealed class DataDirectory : IDisposable
             recovery.Unusable.ForEach(disk.Delete);
             LogFiles files = new(path, manifest, disk, _factory, WakeBackground, recovery.NewestNumber);
             LogPosition position = recovery.StartAt(files);
+            _watch = disk is NativeDisk ? new FileWatch(path, disk, files, recovery.Map, _factory, _snapshots) : null;
             _writer = new LogWriter(files, _queue, recovery.Map, _space, options.MaxBatchBytes, position)
             {
                 Faults = options.Faults,
@@ -204,6 +208,22 @@ public sealed class DataDirectory : IDisposable
 
     /// <summary>The background had nothing to do for a second. The log may have grown meanwhile.</summary>
     internal void PassSecond() => _old.PassSecond(_writer.WrittenBytes);
+
+    /// <summary>Looks for lost files, which the background does once a second.</summary>
+    internal void CheckFiles()
+    {
+        try
+        {
+            if (!_writer.HasFailed)
+            {
+                _watch?.Check(Observer);
+            }
+        }
+        catch (DiskException e)
+        {
+            _writer.Fail(e, Observer);
+        }
+    }
 
     internal bool RunBackgroundOnce()
     {

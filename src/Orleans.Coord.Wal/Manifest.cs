@@ -29,20 +29,27 @@ internal sealed record Manifest(
     internal static Manifest? Read(IDisk disk, string directory)
     {
         string path = Path.Combine(directory, FileNames.Manifest);
-        byte[] bytes = new byte[1024];
-        int length;
         try
         {
             using IDiskFile file = disk.Open(path);
-            length = file.Read(0, bytes);
+            return Read(file, path);
         }
         catch (DiskException e) when (e.Error == DiskError.NotFound)
         {
             return null;
         }
-
-        return Parse(path, Encoding.ASCII.GetString(bytes.AsSpan(0, length)));
     }
+
+    /// <summary>Reads an open manifest.</summary>
+    internal static Manifest Read(IDiskFile file, string path)
+    {
+        Span<byte> bytes = stackalloc byte[1024];
+        return Parse(path, Encoding.ASCII.GetString(bytes[..file.Read(0, bytes)]));
+    }
+
+    /// <summary>Whether this is the other manifest, or a later one of the same run.</summary>
+    internal bool IsAsNewAs(Manifest other) => (Incarnation, Generation) == (other.Incarnation, other.Generation)
+        && NewestSegment >= other.NewestSegment && Format >= other.Format;
 
     /// <summary>Makes this the directory's manifest, durably.</summary>
     internal void Write(IDisk disk, string directory)

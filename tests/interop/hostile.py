@@ -1157,6 +1157,23 @@ def test_replaced_directory():
     _lose_directory("standalone", replace, "was moved or replaced while this process wrote to it")
 
 
+def test_cleaned_directory():
+    """a silo whose log and snapshots are deleted writes them again, and a restart finds all znodes"""
+    with servers.Server("coord", ["Coord:Host=standalone"]) as server:
+        client = zkwire.Client(server.port)
+        client.must(zkwire.create("/kept"))
+        client.close()
+        for files in ("*.wal", "*.snap"):
+            for file in list(server.data.glob(files)):
+                file.unlink()
+            suite.eventually(lambda: any(server.data.glob("*.wal")) and any(server.data.glob("*.snap")), "new files")
+        assert "was deleted, moved or overwritten" in server.log_tail(), server.log_tail()
+        assert not any(file.stat().st_mode & 0o007 for file in server.data.glob("*.snap"))
+        server.kill()
+        server.start()
+        zkwire.Client(server.port).must(zkwire.put("/kept", b"still"))
+
+
 def _lose_directory(host, lose, sentence):
     with servers.Server("coord", [f"Coord:Host={host}"]) as server:
         client = zkwire.Client(server.port)

@@ -83,6 +83,16 @@ public interface ILogStoreObserver
     {
     }
 
+    /// <summary>Somebody has deleted, moved or overwritten a file that the next start needs.</summary>
+    void FileLost(string path)
+    {
+    }
+
+    /// <summary>Only a new snapshot can replace lost files. This is repeated each second until one does.</summary>
+    void SnapshotNeeded()
+    {
+    }
+
     /// <summary>
     /// A write or sync failed. This is final: no completion follows, and the replica must stop. Retrying a failed sync
     /// could report success for lost data.

@@ -29,7 +29,13 @@ internal sealed class FolderStore(string folder) : IBackupStore
         string path = Path.Combine(folder, name);
         string partial = path + Unfinished;
         Directory.CreateDirectory(Path.GetDirectoryName(path)!);
-        await using (FileStream file = File.Create(partial))
+        var options = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write };
+        if (!OperatingSystem.IsWindows())
+        {
+            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead;
+        }
+
+        await using (var file = new FileStream(partial, options))
         {
             await content.CopyToAsync(file, cancellationToken);
             file.Flush(flushToDisk: true);

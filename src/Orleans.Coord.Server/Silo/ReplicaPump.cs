@@ -223,6 +223,10 @@ internal sealed partial class ReplicaPump(
 
     public void SnapshotDamaged(string finding) => SnapshotIsDamaged(logger, finding);
 
+    public void FileLost(string path) => FileIsLost(logger, path);
+
+    public void SnapshotNeeded() => Inspect(static replica => replica.SnapshotSoon());
+
     public void Failed(StorageException error) => Fail(error);
 
     public void DiskLow(bool low)
@@ -539,4 +543,11 @@ internal sealed partial class ReplicaPump(
         LogLevel.Warning,
         "{Finding} Nothing is lost: this silo keeps the older snapshot, and writes a new one. Check the disk")]
     private static partial void SnapshotIsDamaged(ILogger logger, string finding);
+
+    [LoggerMessage(
+        375,
+        LogLevel.Error,
+        "{Path} was deleted, moved or overwritten, but the next start needs it. This silo now writes its data again "
+        + "from memory, so keep it running. Stop the job that changed the file. The silo removes old files itself")]
+    private static partial void FileIsLost(ILogger logger, string path);
 }

@@ -8,7 +8,8 @@ namespace Orleans.Coord.Wal;
 /// <summary>The machine's own file system, through system calls (Linux).</summary>
 public sealed class NativeDisk : IDisk
 {
-    private const int FileMode = 0x1A4; // rw-r--r--
+    // rw-r-----, because the files hold all znodes and the sessions' passwords.
+    private const int FileMode = 0x1A0;
 
     private readonly ConcurrentDictionary<string, LockedDirectory> _locked = [];
 

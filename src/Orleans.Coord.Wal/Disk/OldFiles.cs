@@ -90,6 +90,15 @@ internal sealed class OldFiles
         }
     }
 
+    /// <summary>No segment may rely on what the kept files contain.</summary>
+    internal void ForgetContents()
+    {
+        for (int i = 0; i < _kept.Count; i++)
+        {
+            _kept[i] = _kept[i] with { Content = null };
+        }
+    }
+
     /// <summary>The background had nothing to do for a second. The log may have grown meanwhile.</summary>
     internal void PassSecond(long logBytes)
     {

@@ -10,7 +10,13 @@ internal sealed class LogFiles(
     string directory, Manifest manifest, IDisk disk, SegmentFactory factory, Action wakeBackground, long lastNumber)
 {
     private long _number = lastNumber;
-    private Manifest _manifest = manifest;
+    private volatile Manifest _manifest = manifest;
+
+    /// <summary>The newest manifest that was written.</summary>
+    internal Manifest Manifest => _manifest;
+
+    /// <summary>Whether the manifest's file is gone or old. The start of a segment writes it again.</summary>
+    internal bool IsManifestLost { get; set; }
 
     /// <summary>
     /// Starts the next segment. Its header is durable before its name, and its name before any batch in it. So a named
@@ -44,6 +50,12 @@ internal sealed class LogFiles(
             Write(_manifest with { NewestSegment = _number });
             return new Segment(path, file, header);
         }
+        catch (DiskException e) when (e.Error == DiskError.NotFound && factory.IsSpare(e.Path))
+        {
+            // An operator has deleted the spare file, which was empty.
+            file.Dispose();
+            return Start(batchBytes, firstSequence, previousIndex, hardState);
+        }
         catch (DiskException)
         {
             file.Dispose();
@@ -76,6 +88,7 @@ internal sealed class LogFiles(
     {
         changed.Write(disk, directory);
         _manifest = changed;
+        IsManifestLost = false;
     }
 
     // Opened again under its final name, so that errors show it.

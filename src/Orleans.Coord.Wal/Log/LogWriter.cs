@@ -80,6 +80,11 @@ internal sealed class LogWriter(
 
         try
         {
+            if ((_segment.IsLost || files.IsManifestLost) && !TryStartSegment(0, observer))
+            {
+                return WriterStep.OutOfSpace;
+            }
+
             return TakeWork() ? Write(observer) : WriterStep.Idle;
         }
         catch (DiskException e)
@@ -128,20 +133,27 @@ internal sealed class LogWriter(
         }
     }
 
-    private WriterStep Write(ILogStoreObserver observer)
+    private bool TryStartSegment(int batchBytes, ILogStoreObserver observer)
     {
         try
         {
-            if (_segment.End + _encoder.FramedBytes > _segment.Header.Capacity)
-            {
-                space.Check(observer);
-                _segment = files.Start(_encoder.FramedBytes, _sequence, map.LastIndex, _hardState);
-                map.Add(_segment);
-            }
+            space.Check(observer);
+            _segment = files.Start(batchBytes, _sequence, map.LastIndex, _hardState);
+            map.Add(_segment);
+            return true;
         }
         catch (DiskException e) when (e.IsShortage)
         {
             space.MarkFull(observer);
+            return false;
+        }
+    }
+
+    private WriterStep Write(ILogStoreObserver observer)
+    {
+        if (_segment.End + _encoder.FramedBytes > _segment.Header.Capacity
+            && !TryStartSegment(_encoder.FramedBytes, observer))
+        {
             return WriterStep.OutOfSpace;
         }
 

@@ -18,6 +18,12 @@ internal sealed class Segment(string path, IDiskFile file, SegmentHeader header)
     /// <summary>Where the next batch goes.</summary>
     internal long End { get; set; } = Sector.Bytes;
 
+    /// <summary>Where the batches ended when <see cref="FileWatch"/> last found them.</summary>
+    internal long CheckedEnd { get; set; } = Sector.Bytes;
+
+    /// <summary>Whether its name no longer leads to its batches. The log then goes on in a new segment.</summary>
+    internal bool IsLost { get; set; }
+
     /// <summary>Whether the next segment has been asked for.</summary>
     internal bool SpareWanted { get; set; }
 }

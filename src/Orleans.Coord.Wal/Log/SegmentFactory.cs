@@ -36,7 +36,7 @@ internal sealed class SegmentFactory(string directory, WalOptions options, IDisk
         {
             foreach (Segment segment in segments)
             {
-                _retired.Enqueue((segment, mayOverwrite));
+                _retired.Enqueue((segment, mayOverwrite && !segment.IsLost));
             }
         }
     }
@@ -106,6 +106,21 @@ internal sealed class SegmentFactory(string directory, WalOptions options, IDisk
         return wanted && BeginSpare();
     }
 
+    /// <summary>Somebody may have written into the spare files, so they must be filled with zeros again.</summary>
+    internal void DistrustSpares()
+    {
+        old.ForgetContents();
+        lock (_gate)
+        {
+            _ready?.Dispose();
+            _preparing?.Dispose();
+            (_ready, _preparing) = (null, null);
+        }
+    }
+
+    /// <summary>Whether a path from <see cref="Take"/> is that of the prepared segment.</summary>
+    internal bool IsSpare(string path) => path == PathOf(SpareName);
+
     internal void Close()
     {
         _ready?.Dispose();
@@ -171,7 +186,7 @@ internal sealed class SegmentFactory(string directory, WalOptions options, IDisk
             file.Sync();
             _preparedBytes = end;
         }
-        catch (DiskException e) when (e.IsShortage)
+        catch (DiskException e) when (e.IsShortage || e.Error == DiskError.NotFound)
         {
             GiveUp(file);
             return false;

@@ -53,10 +53,22 @@ internal sealed class SnapshotStore(
     /// <summary>Whether the background is reading the newest snapshot back.</summary>
     internal bool IsChecking => _checking is not null;
 
+    /// <summary>Whether a snapshot is under way.</summary>
+    internal bool IsBusy
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return IsChecking || _writers.Count > 0;
+            }
+        }
+    }
+
     /// <summary>Bugs to plant; for tests only.</summary>
     internal WalFaults Faults => options.Faults;
 
-    /// <summary>Why snapshots newer than <see cref="Latest"/> were ignored when the directory was opened.</summary>
+    /// <summary>The snapshots that cannot be used, and why. They are deleted when there is a new one.</summary>
     internal List<(LogIndex Index, string Path, StorageException Why)> Damaged { get; } = [];
 
     /// <inheritdoc/>
@@ -155,6 +167,31 @@ internal sealed class SnapshotStore(
         }
     }
 
+    /// <summary>Forgets the snapshots whose files are gone or cut short, and returns them.</summary>
+    /// <param name="hasSize">Tells whether a path leads to a file with at least so many bytes.</param>
+    internal List<(LogIndex Index, string Path)> DropLost(Func<string, long, bool> hasSize)
+    {
+        // Only this thread changes the list, so it needs no lock to read it. The replica must not wait for the disk.
+        List<SnapshotMetadata> lost = _whole.FindAll(one => !hasSize(PathOf(one), _bytes.GetValueOrDefault(one.Index)));
+        lock (_gate)
+        {
+            if (IsChecking)
+            {
+                // That check counts on the list as it was.
+                return [];
+            }
+
+            foreach (SnapshotMetadata one in lost)
+            {
+                _whole.Remove(one);
+                _bytes.Remove(one.Index);
+                Damaged.Add((one.Index, PathOf(one), Refusal.Missing(PathOf(one), "it was removed or cut short")));
+            }
+        }
+
+        return lost.ConvertAll(one => (one.Index, PathOf(one)));
+    }
+
     /// <summary>Does one step of writing. Returns false if there is nothing to do.</summary>
     internal bool RunOnce(ILogStoreObserver observer, SpaceMonitor space)
     {
@@ -245,7 +282,7 @@ internal sealed class SnapshotStore(
             old.Add(PathOf(snapshot));
         }
 
-        // A damaged snapshot has been useless since start-up, unless the new one has just taken its name.
+        // A damaged snapshot is useless, unless the new one has just taken its name.
         foreach ((_, string path, _) in Damaged.Where(damaged => damaged.Path != PathOf(metadata)))
         {
             disk.Delete(path);

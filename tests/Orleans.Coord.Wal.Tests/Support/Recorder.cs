@@ -18,6 +18,10 @@ internal sealed class Recorder : ILogStoreObserver
 
     internal List<string> Damaged { get; } = [];
 
+    internal List<string> Lost { get; } = [];
+
+    internal int SnapshotsNeeded { get; private set; }
+
     internal List<bool> Low { get; } = [];
 
     public void Persisted(long token) => Record(() =>
@@ -31,6 +35,10 @@ internal sealed class Recorder : ILogStoreObserver
     public void SnapshotAborted(SnapshotMetadata metadata) => Record(() => Aborted.Add(metadata));
 
     public void SnapshotDamaged(string finding) => Record(() => Damaged.Add(finding));
+
+    public void FileLost(string path) => Record(() => Lost.Add(path));
+
+    public void SnapshotNeeded() => Record(() => SnapshotsNeeded++);
 
     public void Failed(StorageException error) => Record(() =>
     {

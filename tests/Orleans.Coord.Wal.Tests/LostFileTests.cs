@@ -1,0 +1,146 @@
+using System.Diagnostics;
+using Orleans.Coord.Replication;
+
+namespace Orleans.Coord.Wal.Tests;
+
+/// <summary>Somebody deletes, moves or overwrites single files while the directory is in use.</summary>
+public sealed class LostFileTests : IDisposable
+{
+    private readonly TempFolder _folder = new();
+    private readonly Recorder _recorder = new();
+    private DataDirectory _directory;
+    private long _last;
+
+    public LostFileTests()
+    {
+        Open().Dispose();
+        Shell("cp -r data first");
+        _directory = Open();
+        _directory.Start(_recorder);
+        for (int snapshots = 0; snapshots < 3; snapshots++)
+        {
+            Append(80);
+            TakeSnapshot();
+        }
+
+        Shell("cp -r data older");
+        Append(80);
+        while (!File.Exists(_folder["data/spare.tmp"]))
+        {
+            Append(1);
+        }
+
+        Shell("cp -r data newer");
+        _directory.CheckFiles();
+        Append(1);
+    }
+
+    public void Dispose()
+    {
+        _directory.Dispose();
+        _folder.Dispose();
+    }
+
+    [Theory]
+    [InlineData("rm data/*.snap", true)]
+    [InlineData("truncate -s 0 data/*.snap", true)]
+    [InlineData("rm $(ls data/*.wal | head -n -1)", true)]
+    [InlineData("mv data/*.wal .", true)]
+    [InlineData("truncate -s 0 data/*.wal", true)]
+    [InlineData("rm data/MANIFEST", true)]
+    [InlineData("echo >data/MANIFEST", true)]
+    [InlineData("cp first/* data", true)]
+    [InlineData("cp older/* data", true)]
+    [InlineData("cp newer/* data", true)]
+    [InlineData("rm data/*.wal data/*.snap data/MANIFEST", false)]
+    [InlineData("rm -f data/*.tmp data/*.wal", false)]
+    public void New_files_replace_the_lost_ones(string mistake, bool writesMeanwhile)
+    {
+        Shell(mistake);
+        Append(writesMeanwhile ? 1 : 0);
+        _directory.CheckFiles();
+        Assert.NotEmpty(_recorder.Lost);
+        Run();
+        if (_recorder.SnapshotsNeeded > 0)
+        {
+            TakeSnapshot();
+        }
+
+        (int, int) reported = (_recorder.Lost.Count, _recorder.SnapshotsNeeded);
+        _directory.CheckFiles();
+        Assert.Equal(reported, (_recorder.Lost.Count, _recorder.SnapshotsNeeded));
+        Append(1);
+        AssertRestartFindsAll();
+    }
+
+    [Theory]
+    [InlineData("touch data/*; cp -al data linked")]
+    [InlineData("rm $(ls data/*.snap | head -n 1) $(ls data/*.wal | head -n 1)")]
+    [InlineData("rm data/*.tmp")]
+    public void Changes_that_lose_nothing_raise_no_alarm(string change)
+    {
+        Shell(change);
+        _directory.CheckFiles();
+        Append(80);
+        _directory.CheckFiles();
+        Assert.Equal((0, 0), (_recorder.Lost.Count, _recorder.SnapshotsNeeded));
+        AssertRestartFindsAll();
+    }
+
+    [Fact]
+    public void It_asks_for_snapshots_until_one_covers_the_lost_entries()
+    {
+        Shell("mv data/*.wal .");
+        _directory.CheckFiles();
+        TakeSnapshot(behind: 1);
+        _directory.CheckFiles();
+        Assert.Equal(2, _recorder.SnapshotsNeeded);
+    }
+
+    private DataDirectory Open() => DataDirectory.Open(_folder["data"], Make.SmallOptions, new NativeDisk());
+
+    private void AssertRestartFindsAll()
+    {
+        _directory.Dispose();
+        _directory = Open();
+        Assert.Equal((3, Make.HardState(1)), (_directory.Generation, _directory.Log.HardState));
+        ILogStore log = _directory.Log;
+        Make.AssertEqual(Make.Entries(log.FirstIndex.Value, _last, bytes: 900), Make.ReadAll(log));
+    }
+
+    private void Append(int entries)
+    {
+        for (int i = 0; i < entries; i++)
+        {
+            _last++;
+            _directory.Log.Append([Make.Entry(_last, bytes: 900)], _last == 1 ? Make.HardState(1) : null, _last);
+            Run();
+        }
+    }
+
+    private void TakeSnapshot(int behind = 0)
+    {
+        ISnapshotWriter writer = _directory.Snapshots.Create(Make.Metadata(_last - behind));
+        writer.Write([1]);
+        writer.Commit();
+        Run();
+        _directory.Log.TrimTo(new LogIndex(_last), mayOverwrite: true);
+        Run();
+    }
+
+    private void Run()
+    {
+        while (_directory.RunOnce())
+        {
+        }
+
+        Assert.Null(_recorder.Error);
+    }
+
+    private void Shell(string command)
+    {
+        using var shell = Process.Start("/bin/sh", ["-ec", "cd \"$0\"; " + command, _folder.Path]);
+        shell.WaitForExit();
+        Assert.Equal(0, shell.ExitCode);
+    }
+}

@@ -64,6 +64,7 @@ def test_join(cluster):
         assert cluster.states()[4] == "observer observer"
 
 
+@suite.long_only
 def test_leave(cluster):
     """it leaves in order and by kill -9, and comes back with its data each time, under load"""
     with membership.Load(cluster):

@@ -1114,6 +1114,7 @@ def test_words_for_strangers():
             assert "not in the whitelist" in servers.four_letter_word(server.port, word), word
 
 
+@suite.long_only
 def test_secrets():
     """secrets given to ./coord up --nodes are on no member's command line"""
     with tempfile.TemporaryDirectory(prefix="interop-") as folder:

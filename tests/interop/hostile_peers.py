@@ -356,6 +356,7 @@ def test_swapped_directories(group):
     assert all(read(silo, "/kept") == b"x" for silo in group.silos.values())
 
 
+@suite.long_only
 def test_data_of_a_group_alone(group):
     """a group's data started without the group's settings are refused in a sentence, on both hosts"""
     # A silo alone is member 1: the first directory has its id, the second has another one.
@@ -630,6 +631,7 @@ def test_orleans_key():
         assert read(late, "/kept") == b"x"
 
 
+@suite.long_only
 def test_orleans_tls():
     """silos of an Orleans cluster link by TLS; one without a certificate stays outside"""
     with tempfile.TemporaryDirectory(prefix="interop-") as folder:

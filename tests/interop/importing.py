@@ -533,17 +533,18 @@ def large_snapshot(folder, count=1_000_000):
 
 # Those of the source, which the first of them fills and the last one damages; then those with servers of their own.
 TESTS = [test_live, test_refused, test_files, test_ensemble, test_not_twice, test_way_back, test_damaged, test_fixtures,
-         test_crash_plain, test_switch_over, test_subtree]
+         test_crash_plain]
 
 # In its default run snapshots in snappy come from the source, in gz from a fixture.
-LONG = [test_follow, test_crash_gz, test_crash_snappy, test_observer, test_large, test_large_live]
+LONG = [test_switch_over, test_subtree, test_follow, test_crash_gz, test_crash_snappy, test_observer, test_large,
+        test_large_live]
 
 
 def main():
     logging.getLogger("kazoo").addHandler(logging.NullHandler())
     parser = suite.arguments(__doc__)
     parser.add_argument("--long", action="store_true",
-                        help="also a mirror, each compression, an observer's files, 1,000,000 znodes")
+                        help="also a move, a mirror, each compression, an observer's files, 1,000,000 znodes")
     options = parser.parse_args()
     report = suite.Report("import")
     with servers.Server("zookeeper", super_digest=SUPER, extended_types=True, snapshot_compression="snappy") as server:

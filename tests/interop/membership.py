@@ -206,6 +206,7 @@ def test_life_of_an_ensemble():
         return listed.splitlines()[-1]
 
 
+@suite.long_only
 def test_wiped_disk():
     """a member whose disk was wiped is refused under its old id and waits; its data come back under a new one"""
     with Group() as group:

@@ -24,6 +24,9 @@ public sealed record PeerTransportOptions
     /// <summary>Returns the newest entry that this member has on disk. The transport's threads call it.</summary>
     public Func<long> LastIndex { get; init; } = () => 0;
 
+    /// <summary>Whether this member's log names no other voter. Any thread may call it.</summary>
+    public Func<bool> IsOnlyVoter { get; init; } = static () => false;
+
     /// <summary>
     /// The voters that this member's ensemble began with. Empty for a member that joined later. If either side runs for
     /// the first time, a member that began with other voters is refused.

@@ -31,6 +31,9 @@ public sealed partial class TcpPeerTransport
         }
     }
 
+    private static string HostOf(IPAddress address) =>
+        (address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address).ToString();
+
     private Admission AdmissionOf(ReplicaId peer)
     {
         if (Volatile.Read(ref _linkOf[peer.Value]) is { IsGuest: false })
@@ -50,7 +53,7 @@ public sealed partial class TcpPeerTransport
         int value = hello.From.Value;
         if (_context.Options.Introduced is { } introduced && remote is IPEndPoint { Address: var from })
         {
-            introduced(hello.From, new DnsEndPoint(from.ToString(), hello.Port));
+            introduced(hello.From, new DnsEndPoint(HostOf(from), hello.Port));
         }
 
         if (Volatile.Read(ref _linkOf[value]) is { IsGuest: false } link)
@@ -67,7 +70,7 @@ public sealed partial class TcpPeerTransport
                 return;
             }
 
-            var address = new DnsEndPoint(((IPEndPoint)remote!).Address.ToString(), hello.Port);
+            var address = new DnsEndPoint(HostOf(((IPEndPoint)remote!).Address), hello.Port);
             if (_linkOf[value] is { } known && known.Address.Equals(address))
             {
                 known.HeardAt = Environment.TickCount64;

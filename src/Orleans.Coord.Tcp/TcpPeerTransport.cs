@@ -211,12 +211,24 @@ public sealed partial class TcpPeerTransport : IPeerTransport, IAsyncDisposable
         }
     }
 
+    private ReplicaId ReportAccuser(ReplicaId before)
+    {
+        ReplicaId accuser = _context.Handshake.Accuser;
+        if (accuser != before && accuser != ReplicaId.None)
+        {
+            PeerLog.StaysOut(_context.Logger, accuser);
+            _observer!.TakenForOldCopy(accuser);
+        }
+
+        return accuser;
+    }
+
     // One timer serves all links. A tick that comes late, because this process was paused, counts once.
     private async Task TickAsync(IncomingLinks incoming)
     {
         using var timer = new PeriodicTimer(_context.Options.HeartbeatInterval);
         long second = Environment.TickCount64;
-        ReplicaId accuser = ReplicaId.None;
+        ReplicaId accuser = ReportAccuser(before: ReplicaId.None);
         try
         {
             while (await timer.WaitForNextTickAsync(_stopping.Token))
@@ -227,17 +239,13 @@ public sealed partial class TcpPeerTransport : IPeerTransport, IAsyncDisposable
                 }
 
                 incoming.Tick();
+                accuser = ReportAccuser(accuser);
                 if (Environment.TickCount64 - second >= 1000)
                 {
                     second = Environment.TickCount64;
                     incoming.NextSecond();
                     _context.Options.Tls?.Look();
                     DropGuests();
-                    (ReplicaId before, accuser) = (accuser, _context.Handshake.Accuser);
-                    if (accuser != before && accuser != ReplicaId.None)
-                    {
-                        PeerLog.StaysOut(_context.Logger, accuser);
-                    }
                 }
             }
         }

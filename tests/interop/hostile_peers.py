@@ -462,6 +462,51 @@ def test_refused_copy():
         assert read(away, "/acknowledged") == b"x"
 
 
+@suite.long_only
+def test_copy_of_only_voter():
+    """an old copy from before the group grew stops when it meets the others, however much it has written alone"""
+    with Keyed(["Coord:ReconfigEnabled=true", f"Coord:SuperDigest={membership.SUPER_DIGEST}"]) as group:
+        first = group.add(1)
+        alone = f"Coord:Members={first.member}"
+        write(first, "/early")
+        first.stop()
+        shutil.copytree(first.data, group.folder / "old")
+        first.start()
+        group.serve()
+        others = [group.join(2), group.join(3)]
+        write(first, "/acknowledged")
+        group.wait(lambda: all(_shown(silo, first) for silo in others), "the others to remember its data")
+        for silo in group.silos.values():
+            silo.stop()
+        shutil.rmtree(first.data)
+        (group.folder / "old").rename(first.data)
+        first.start(alone)
+        for number in range(50):
+            write(first, f"/forked-{number}")
+        first.stop()
+        for silo in others:
+            silo.start("Coord:Join=true")
+        assert "is an old copy. Put the newest directory back" in refused(first, alone)
+        assert read(others[0], "/acknowledged") == b"x"
+
+
+@suite.long_only
+def test_other_loopbacks():
+    """members link at other addresses of the loopback, with certificates of an intermediate authority"""
+    with Keyed(key=False) as group:
+        for name, issuer in (("root", None), ("issuer", "root"), ("member", "issuer")):
+            signed = ["-CA", f"{issuer}.pem", "-CAkey", f"{issuer}.key"] if issuer else []
+            subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", f"/CN={name}",
+                            "-keyout", f"{name}.key", "-out", f"{name}.pem", *signed],
+                           cwd=group.folder, check=True, capture_output=True)
+        chain = group.folder / "chain.pem"
+        chain.write_text("".join(
+            (group.folder / name).read_text() for name in ("member.pem", "issuer.pem", "member.key")))
+        members = ",".join(f"{number}=127.0.0.{number + 1}:{servers.free_port()}" for number in (1, 2, 3))
+        group.begin(f"Coord:Members={members}", f"Coord:PeerTls:CertificateFile={chain}",
+                    f"Coord:PeerTls:CaFile={group.folder / 'root.pem'}")
+
+
 def _shown(silo, other):
     """Up to where a member has noted on its disk that another one has committed entries."""
     lines = [line.split() for line in (silo.data / "SHOWN").read_text().splitlines()]
@@ -542,6 +587,18 @@ def test_rolled_back_silo():
     """on silos of an Orleans cluster, too, an old copy of a directory is refused, and the newest one serves again"""
     with Silos().begin() as group:
         _roll_back(group, openings=(5,))
+
+
+@suite.long_only
+def test_silo_with_a_taken_id():
+    """a new silo with the id of a running member is refused, and that member goes on"""
+    with Silos().begin() as group:
+        member = group.follower()
+        twin = group.add(9, f"Coord:ReplicaId={member.number}")
+        group.wait(lambda: twin.says("another data directory"), "the new silo to be refused")
+        # Long enough for the others to read the list of silos. A shorter time would only make this test miss a fault.
+        time.sleep(10)
+        write(member, "/kept")
 
 
 @suite.long_only

@@ -49,4 +49,9 @@ public interface IPeerObserver
 
     /// <summary>The link to a member broke, or could not be made. What was queued for it is lost.</summary>
     void Unreachable(ReplicaId peer);
+
+    /// <summary>A member has seen newer data of this one. No envelopes pass until it withdraws that.</summary>
+    void TakenForOldCopy(ReplicaId accuser)
+    {
+    }
 }

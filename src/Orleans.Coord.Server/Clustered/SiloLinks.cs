@@ -50,6 +50,7 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
                 Incarnation = replica.Directory.Incarnation,
                 Generation = replica.Directory.Generation,
                 LastIndex = () => replica.Directory.Log.LastIndex.Value,
+                IsOnlyVoter = replica.Pump.IsOnlyVoter,
                 Founders = beginning.Founders,
                 IsFirstRun = beginning.IsFirstRun,
                 Tls = security.Tls,
@@ -159,7 +160,9 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
                 var address = new DnsEndPoint(link.Address.ToString(), link.Port);
                 if (id != _settings.Replica && !address.Equals(_announced.GetValueOrDefault(id)))
                 {
-                    _addresses[id] = _announced[id] = address;
+                    // A working link stays, because the new silo may have this member's id by mistake.
+                    _announced[id] = address;
+                    _addresses[id] = IsLinkedTo(id) ? _addresses.GetValueOrDefault(id, address) : address;
                 }
             }
 

@@ -62,15 +62,15 @@ internal static class PeerTlsFiles
                 $"Setting Coord:PeerTls:CaFile is '{authorities}', which holds no certificate in PEM form.");
         }
 
-        Read(nameof(settings.CertificateFile), settings.CertificateFile, file => new X509Certificate2Collection()
-            .ImportFromPemFile(file));
+        var chain = new X509Certificate2Collection();
+        Read(nameof(settings.CertificateFile), settings.CertificateFile, chain.ImportFromPemFile);
         bool apart = settings.KeyFile.Length > 0;
         X509Certificate2? own = null;
         Read(
             apart ? nameof(settings.KeyFile) : nameof(settings.CertificateFile),
             apart ? settings.KeyFile : settings.CertificateFile,
             file => own = X509Certificate2.CreateFromPemFile(settings.CertificateFile, file));
-        return new PeerTlsOptions { Certificate = own!, TrustedAuthorities = [.. trusted] };
+        return new PeerTlsOptions { Certificate = own!, Intermediates = [.. chain], TrustedAuthorities = [.. trusted] };
     }
 
     private static void Read(string setting, string file, Action<string> read)

@@ -54,6 +54,7 @@ internal sealed partial class ReplicaPump(
     private readonly TurnOutputs _outputs = new();
     private readonly StandbyThread _standby = new("coord replica", TimeSpan.FromSeconds(5));
     private Replica? _replica;
+    private volatile QuorumConfig? _quorum;
     private ReplicaClock? _clock;
     private long _firstLetterAt;
     private long _waitedFrom;
@@ -109,7 +110,7 @@ internal sealed partial class ReplicaPump(
     /// <param name="clock">Calls <see cref="Wake"/>. From now on only this object uses it.</param>
     public void Start(Replica replica, ReplicaClock clock)
     {
-        (_replica, _clock) = (replica, clock);
+        (_replica, _clock, _quorum) = (replica, clock, replica.Raft.Configuration);
         Run();
     }
 
@@ -258,6 +259,21 @@ internal sealed partial class ReplicaPump(
 
     public void Unreachable(ReplicaId peer) => Post(new Letter(LetterKind.PeerUnreachable, Number: peer.Value));
 
+    /// <summary>Whether the replica's log names no other voter. Any thread may ask.</summary>
+    public bool IsOnlyVoter() => _quorum is { Voters: [var only], Outgoing: [] } && only == _replica!.Raft.Id;
+
+    // Any other member cannot commit without its links. This one would go on, as a second group beside the real one.
+    public void TakenForOldCopy(ReplicaId accuser) => Inspect(_ =>
+    {
+        if (IsOnlyVoter())
+        {
+            Fail(new StorageException(
+                $"Member {accuser} has seen newer data of this member, so {directory.Path} is an old copy. Put the "
+                + "newest directory back. If there is none, see docs/MEMBERSHIP.md, \"Wrong directories and old "
+                + "copies\"."));
+        }
+    });
+
     void IThreadPoolWorkItem.Execute() => Run();
 
     void IRoundObserver.BeginRound() => _round = (this, 0);
@@ -405,6 +421,7 @@ internal sealed partial class ReplicaPump(
             }
 
             _replica.EndTurn();
+            _quorum = _replica.Raft.Configuration;
             _clock.Sleep(_replica.TicksUntilDue(_clock.LongestSleep));
             _reading.Clear();
             if (!serves && (_replica.CanServe || _replica.IsReadOnly))

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Server.Silo;
@@ -59,7 +60,9 @@ internal sealed class StandaloneHost : ISiloHost
         }
 
         DnsEndPoint own = _members.AddressOf(_settings.Replica);
-        IPAddress address = PeerSecurity.IsLoopback(own.Host) ? IPAddress.Loopback : IPAddress.Any;
+        IPAddress address = PeerSecurity.IsLoopback(own.Host)
+            ? IPAddress.TryParse(own.Host, out IPAddress? given) ? given : IPAddress.Loopback
+            : Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any;
         return _links = new TcpPeerTransport(
             new PeerTransportOptions
             {
@@ -68,6 +71,7 @@ internal sealed class StandaloneHost : ISiloHost
                 Incarnation = replica.Directory.Incarnation,
                 Generation = replica.Directory.Generation,
                 LastIndex = () => replica.Directory.Log.LastIndex.Value,
+                IsOnlyVoter = replica.Pump.IsOnlyVoter,
                 Founders = beginning.Founders,
                 IsFirstRun = beginning.IsFirstRun,
                 Listen = new IPEndPoint(address, own.Port),

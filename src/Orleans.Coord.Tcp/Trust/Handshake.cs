@@ -32,6 +32,10 @@ internal sealed class Handshake(
     private readonly bool[] _speaksOlder = new bool[byte.MaxValue + 1];
     private readonly bool[] _hasWelcomed = new bool[byte.MaxValue + 1];
 
+    // The most that each member can know of this one's log from earlier runs: nothing, if they have never met.
+    private readonly long[] _earlierIndex = [.. Enumerable.Range(0, byte.MaxValue + 1)
+        .Select(id => registry.Knows(new ReplicaId((byte)id)) ? options.LastIndex() : 0)];
+
     // Not a Lock, because .NET 8 has none that can wait with a time-out.
     private readonly object _registryLock = new();
 
@@ -43,7 +47,7 @@ internal sealed class Handshake(
     /// exchanges no envelopes. Otherwise it could form a majority with members that were away, and lose writes.
     /// </summary>
     public ReplicaId Accuser => registry.RefusedBy is { Count: > 0 } all
-        ? all.FirstOrDefault(member => admissionOf(member) == Admission.Peer)
+        ? all.FirstOrDefault(MayAccuse)
         : ReplicaId.None;
 
     /// <summary>Greets a member that this one dialled, and checks its answer.</summary>
@@ -154,13 +158,24 @@ internal sealed class Handshake(
     }
 
     private Hello Greeting(ushort version, Verdict verdict, ReplicaId to) =>
-        new(version, verdict, options.Self, to, OwnData(), options.Cluster, Port)
+        new(version, verdict, options.Self, to, OwnData(to), options.Cluster, Port)
         {
             Founders = _founders,
             IsFirstRun = options.IsFirstRun,
         };
 
-    private PeerIdentity OwnData() => new(options.Incarnation, options.Generation, _run, options.LastIndex());
+    // An old copy that is its own only voter commits by itself. Its new entries must not hide that it lacks others.
+    private PeerIdentity OwnData(ReplicaId to) => new(
+        options.Incarnation, options.Generation, _run,
+        !_hasWelcomed[to.Value] && options.IsOnlyVoter() ? _earlierIndex[to.Value] : options.LastIndex());
+
+    // An old copy takes the members that were added since for guests. But without a key or TLS, anybody can be a guest.
+    private bool MayAccuse(ReplicaId member) => admissionOf(member) switch
+    {
+        Admission.Peer => true,
+        Admission.Guest => _tls is not null || options.Key is not null,
+        _ => false,
+    };
 
     private Verdict JudgeGreeting(Hello hello)
     {
@@ -257,9 +272,9 @@ internal sealed class Handshake(
             "it knows this member with another data directory. If this member was given the wrong directory, start "
             + "it with its own, and nothing is lost. It needs a new id only if its data are lost for good",
         Verdict.OldCopy or Verdict.LostEntries =>
-            "it has seen newer data of this member, so this data directory is an old copy. Stop this member, put "
-            + "the newest directory back and start it again. If there is none, give it an empty directory and a "
-            + "new id",
+            "it has seen newer data of this member, so this data directory is an old copy. Unless the link comes "
+            + "back at once, stop this member, put the newest directory back and start it again. If there is none, "
+            + "give it an empty directory and a new id",
         Verdict.OtherFounders =>
             $"its ensemble began with the members {answer.Founders}, but this member's with {_founders}. Start all "
             + "members with the same list. To add this member to that ensemble, start it with an empty directory "
@@ -276,9 +291,9 @@ internal sealed class Handshake(
             $"an address is wrong: member {hello.From} looks for member {hello.To}, but this is member {options.Self}",
         Verdict.UnknownMember => $"member {hello.From} is not in this member's configuration",
         Verdict.OldCopy or Verdict.LostEntries =>
-            $"member {hello.From} has less data than before, so its data directory is an old copy. Stop it, put its "
-            + "newest directory back and start it again. If there is none, remove it and add it under a new id "
-            + "with an empty directory",
+            $"member {hello.From} has less data than before, so its data directory is an old copy. Unless the link "
+            + "comes back at once, stop it, put its newest directory back and start it again. If there is none, "
+            + "remove it and add it under a new id with an empty directory",
         Verdict.OtherFounders =>
             $"the ensemble of member {hello.From} began with the members {hello.Founders}, but this member's with "
             + $"{_founders}. Start all members with the same list. To add that member to this ensemble, start it "

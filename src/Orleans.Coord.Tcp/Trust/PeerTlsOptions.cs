@@ -11,6 +11,9 @@ public sealed record PeerTlsOptions
     /// <summary>This member's certificate, with its private key.</summary>
     public required X509Certificate2 Certificate { get; init; }
 
+    /// <summary>Authorities between the trusted ones and the members. They only complete chains.</summary>
+    public IReadOnlyList<X509Certificate2> Intermediates { get; init; } = [];
+
     /// <summary>The ensemble's authorities. A certificate is trusted if one of them issued it.</summary>
     public IReadOnlyList<X509Certificate2> TrustedAuthorities { get; init; } = [];
 

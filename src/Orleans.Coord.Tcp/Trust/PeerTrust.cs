@@ -10,6 +10,7 @@ namespace Orleans.Coord.Tcp;
 public sealed class PeerTrust
 {
     private readonly X509Certificate2Collection _authorities;
+    private readonly X509Certificate2Collection _intermediates;
     private readonly HashSet<string> _thumbprints;
 
     /// <summary>Reads what is trusted from the TLS settings.</summary>
@@ -29,6 +30,7 @@ public sealed class PeerTrust
         }
 
         _authorities = [.. options.TrustedAuthorities];
+        _intermediates = [.. options.Intermediates];
         _thumbprints = options.TrustedThumbprints
             .Select(print => print.Replace(":", "", StringComparison.Ordinal))
             .ToHashSet(StringComparer.OrdinalIgnoreCase);
@@ -63,6 +65,7 @@ public sealed class PeerTrust
 
         using var chain = new X509Chain { ChainPolicy = NewOfflinePolicy() };
         chain.ChainPolicy.CustomTrustStore.AddRange(_authorities);
+        chain.ChainPolicy.ExtraStore.AddRange(_intermediates);
         if (_authorities.Count > 0 && chain.Build(shown))
         {
             return null;

@@ -125,7 +125,8 @@ public static partial class CoordLimits
 
     /// <summary>
     /// Watch events that a member sends without a pause while it applies writes later than the group decides them. The
-    /// writes of all its clients wait for that. Judging counts as for <c>MaxEntryEvents</c>.
+    /// writes of all its clients wait for that. Judging counts as for <c>MaxEntryEvents</c>. Every 256 bytes of a path
+    /// count as one more event, and so does a recursive watch that lies within another one of its session.
     /// </summary>
     [Limit(
         LimitTopic.Clients, "",

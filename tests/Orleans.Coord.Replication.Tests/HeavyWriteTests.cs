@@ -278,6 +278,41 @@ public sealed class HeavyWriteTests
         Assert.Null(plain.Closed);
     }
 
+    [Theory]
+    [InlineData(1, 1, false)]
+    [InlineData(1, 8_000, true)]
+    [InlineData(200, 1, true)]
+    public void Long_paths_and_nested_watches_count_as_several_late_events(int depth, int nameBytes, bool isCut)
+    {
+        var group = new TestGroup(3, options: TestSilo.DefaultOptions with { MaxLateEvents = 400 });
+        TestMember leader = group.StartAll();
+        TestClient other = group.Join(group.Follower(leader));
+        TestClient watcher = group.Join(group.Follower(leader));
+        TestClient writer = group.Join(leader);
+        string path = "";
+        for (int i = 0; i < depth; i++)
+        {
+            path += "/" + new string('n', nameBytes);
+            writer.AddCreate(path);
+        }
+
+        writer.Send();
+        group.Run(500);
+        for (int i = 1; i <= depth; i++)
+        {
+            Watch(group, watcher, path[..(i * (1 + nameBytes))]);
+        }
+
+        for (int i = 0; i < 100; i++)
+        {
+            writer.AddSet(path, "");
+        }
+
+        writer.Send();
+        group.Run(500);
+        Assert.Equal((isCut, null), (watcher.Closed is not null, other.Closed));
+    }
+
     [Fact]
     public void Writers_wait_for_a_member_that_cannot_tell_its_watchers_as_fast()
     {
@@ -486,11 +521,11 @@ public sealed class HeavyWriteTests
 
     private static TestClient JoinAndWatch(TestGroup group, TestMember member) => Watch(group, group.Join(member));
 
-    private static TestClient Watch(TestGroup group, TestClient watcher)
+    private static TestClient Watch(TestGroup group, TestClient watcher, string path = "/")
     {
         watcher.Add(OpCode.AddWatch, w =>
         {
-            w.WriteString("/");
+            w.WriteString(path);
             w.WriteInt(1);
         });
         watcher.Send();

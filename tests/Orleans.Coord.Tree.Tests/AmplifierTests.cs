@@ -199,7 +199,7 @@ public sealed class AmplifierTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Sessions_that_wait_for_other_events_are_passed_once_in_an_entry(bool isRecursive)
+    public void Sessions_that_wait_for_other_events_cost_an_entry_nothing(bool isRecursive)
     {
         const int Sessions = 1_000;
         const int Changes = 1_000;
@@ -215,7 +215,7 @@ public sealed class AmplifierTests
         grid.Multi([.. Enumerable.Range(0, 2 * Changes).Select(
             i => (OpCode.Create, Body.Create($"/{"pq"[i % 2]}/{i}", null, 0)))]);
         Assert.Equal(Changes, grid.Result.Events.Count);
-        Assert.InRange(grid.Machine.Budget.Visits, Sessions, 2 * (Sessions + 1));
+        Assert.InRange(grid.Machine.Budget.Visits, 0, 2);
         grid.SetData("/p", "new");
         Assert.Equal(Sessions + 1, grid.Result.Events.Count);
     }

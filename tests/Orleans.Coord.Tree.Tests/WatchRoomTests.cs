@@ -54,6 +54,33 @@ public sealed class WatchRoomTests
     }
 
     [Fact]
+    public void A_path_finds_its_watchers_of_each_kind_while_they_change()
+    {
+        var index = new WatchIndex();
+        Watcher[] watchers = [.. Enumerable.Range(0, 40).Select(id => new Watcher(id, "") { Who = new("") })];
+        var model = new WatchKinds[watchers.Length];
+        var random = new SplitMix64(5);
+        List<Watcher> found = [];
+        for (int round = 0; round < 5_000; round++)
+        {
+            WatchedPath path = index.Intern("/a"u8);
+            int id = random.Below(watchers.Length);
+            index.Set(watchers[id], path, model[id] = (WatchKinds)(1 + random.Below(15)));
+            if (random.Below(3) == 0)
+            {
+                index.Remove(watchers[id], path);
+                model[id] = WatchKinds.None;
+            }
+
+            var wanted = (WatchKinds)random.Below(16);
+            index.List(path, wanted, found);
+            Assert.Equal(watchers.Where(one => (model[one.SessionId] & wanted) != 0), found.OrderBy(w => w.SessionId));
+            Assert.Equal(model, watchers.Select(one => index.KindsOf(one, path)));
+            Assert.Equal(model.Count(one => one.HasFlag(WatchKinds.PersistentRecursive)), index.CountRecursiveAt(path));
+        }
+    }
+
+    [Fact]
     public void A_session_keeps_no_room_for_watches_that_are_gone()
     {
         const int Many = 10_000;

@@ -54,7 +54,7 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
                 continue;
             }
 
-            if (_late.IsTooMuch(session, events: 1))
+            if (_late.IsTooMuch(session, WatchTable.CostOf(e.Path)))
             {
                 table.Close(session, LateReason, ClosingKind.Limit);
             }

@@ -24,8 +24,8 @@ public sealed class ApplyResult
     public List<WatchEvent> Events { get; } = [];
 
     /// <summary>
-    /// Work for watchers that no event shows, counted in events. It is the judging of access control lists, and each
-    /// change that a session may not see.
+    /// Work for watchers that no event shows, counted in events. It is the judging of access control lists, each
+    /// change that a session may not see, and recursive watches that lie within each other.
     /// </summary>
     public List<(long SessionId, int Events)> Judged { get; } = [];
 

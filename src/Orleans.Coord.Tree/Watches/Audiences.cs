@@ -2,36 +2,30 @@ namespace Orleans.Coord.Tree;
 
 /// <summary>
 /// The sessions that wait for certain events at a path. One entry may have thousands of events for the same path, and
-/// thousands of sessions may watch it for other events. So the entry looks at those sessions only once.
+/// thousands of its watchers may have left just now. So the entry looks at those sessions only once.
 /// </summary>
 internal sealed class Audiences(WatchIndex paths)
 {
-    // A cache never pays off for one session. For a few sessions, it pays off only after a few look-ups.
-    private const int Few = 16;
+    // Passing fewer sessions again costs less than keeping a list.
+    private const int Few = 4;
 
-    private readonly List<Watcher> _few = [];
+    private readonly List<Watcher> _found = [];
     private Dictionary<(WatchedPath Path, WatchKinds Kinds), List<Watcher>>? _known;
-    private int _questions;
 
-    /// <summary>How often this entry has looked at a session that waits for other events.</summary>
+    /// <summary>How often this entry has looked at a session that no longer waits for the event.</summary>
     public long Passed { get; private set; }
 
     /// <summary>Forgets everything, because watches may have been added.</summary>
-    public void Clear() => (_known, _questions, Passed) = (null, 0, 0);
+    public void Clear() => (_known, Passed) = (null, 0);
 
     /// <summary>The sessions that have one of these kinds of watch. The list is valid until the next call.</summary>
     public List<Watcher> Of(WatchedPath path, WatchKinds kinds)
     {
-        int all = paths.CountAt(path);
-        if (all <= 1 || (++_questions <= Few && all <= Few))
+        if (_known is null || !_known.TryGetValue((path, kinds), out List<Watcher>? audience))
         {
-            return Fill(_few, path, kinds);
-        }
-
-        _known ??= [];
-        if (!_known.TryGetValue((path, kinds), out List<Watcher>? audience))
-        {
-            return _known[(path, kinds)] = Fill([], path, kinds);
+            int passed = paths.List(path, kinds, _found);
+            Passed += passed;
+            return passed <= Few ? _found : (_known ??= [])[(path, kinds)] = [.. _found];
         }
 
         if (kinds == WatchKinds.PersistentRecursive)
@@ -42,13 +36,6 @@ internal sealed class Audiences(WatchIndex paths)
         }
 
         return Keep(audience, path, kinds);
-    }
-
-    private List<Watcher> Fill(List<Watcher> audience, WatchedPath path, WatchKinds kinds)
-    {
-        paths.List(path, kinds, audience);
-        Passed += paths.CountAt(path) - audience.Count;
-        return audience;
     }
 
     private List<Watcher> Keep(List<Watcher> audience, WatchedPath path, WatchKinds kinds)

@@ -6,8 +6,8 @@ namespace Orleans.Coord.Tree;
 /// <summary>
 /// The watched paths, and who watches each. A million watches must not pause the silo. So there is no object for a
 /// watch or for a path of normal length, and the hash table grows by one bucket at a time (Litwin, "Linear Hashing",
-/// 1980). Each path has a block: its number, a word for each watcher, and its bytes. One write may pass a million
-/// watchers that wait for other events, so the word has their kinds too.
+/// 1980). Each path has a block: its number, a word for each watcher, and its bytes. The word has the watcher's
+/// kinds too, and the words are sorted by them. So a write never looks at watchers that wait for other events.
 /// </summary>
 internal sealed class WatchIndex
 {
@@ -16,6 +16,7 @@ internal sealed class WatchIndex
 
     // A watcher's word has its number above these bits.
     private const int KindBits = 4;
+    private const int AllKinds = (1 << KindBits) - 1;
 
     private readonly CellArena _cells = new();
     private readonly Numbered<byte[]> _longBlocks = new();
@@ -51,22 +52,38 @@ internal sealed class WatchIndex
     /// <summary>The number of a path's watchers. A removed path has none, until the next path is added.</summary>
     public int CountAt(WatchedPath path) => _records[path.Number].Watchers;
 
+    /// <summary>How many of them watch recursively.</summary>
+    public int CountRecursiveAt(WatchedPath path) => WordsOf(_records[path.Number]) is { IsEmpty: false } words
+        ? words.Length - CountUpTo(words, (int)WatchKinds.PersistentRecursive - 1)
+        : 0;
+
     /// <summary>Fills a list with the connected watchers that have one of the kinds at a path.</summary>
-    public void List(WatchedPath path, WatchKinds kinds, List<Watcher> found)
+    /// <returns>How many such watchers it has passed because they have left.</returns>
+    public int List(WatchedPath path, WatchKinds kinds, List<Watcher> found)
     {
         found.Clear();
-        foreach (int word in WordsOf(_records[path.Number]))
+        int seen = 0;
+        for (ReadOnlySpan<int> rest = WordsOf(_records[path.Number]); !rest.IsEmpty;)
         {
-            if ((word & (int)kinds) != 0 && _watchers[word >> KindBits] is { HasLeft: false } watcher)
+            int alike = CountUpTo(rest, rest[0] & AllKinds);
+            foreach (int word in (rest[0] & (int)kinds) != 0 ? rest[..alike] : [])
             {
-                found.Add(watcher);
+                seen++;
+                if (_watchers[word >> KindBits] is { HasLeft: false } watcher)
+                {
+                    found.Add(watcher);
+                }
             }
+
+            rest = rest[alike..];
         }
+
+        return seen - found.Count;
     }
 
     /// <summary>What a session has set at a path.</summary>
     public WatchKinds KindsOf(Watcher watcher, WatchedPath path) => watcher.Paths.TryGetValue(path, out int position)
-        ? (WatchKinds)(WordsOf(_records[path.Number])[position] & ((1 << KindBits) - 1))
+        ? (WatchKinds)(WordsOf(_records[path.Number])[position] & AllKinds)
         : WatchKinds.None;
 
     /// <summary>Adds a session's watch at a path, or replaces its kinds.</summary>
@@ -89,7 +106,9 @@ internal sealed class WatchIndex
             position = record.Watchers++;
         }
 
-        WordsOf(record)[position] = (watcher.Number << KindBits) | (int)kinds;
+        Span<int> words = WordsOf(record);
+        position = MoveGap(path, words, position, (int)kinds);
+        words[position] = (watcher.Number << KindBits) | (int)kinds;
     }
 
     /// <summary>Removes a watch. The path goes with its last one.</summary>
@@ -97,13 +116,8 @@ internal sealed class WatchIndex
     {
         Invariant.Check(watcher.Paths.Remove(path, out int position));
         ref Record record = ref _records[path.Number];
-        Span<int> words = WordsOf(record);
-        if (position < --record.Watchers)
-        {
-            words[position] = words[^1];
-            _watchers[words[^1] >> KindBits]!.Paths[path] = position;
-        }
-
+        MoveGap(path, WordsOf(record), position, kinds: AllKinds + 1);
+        record.Watchers--;
         if (watcher.Paths.Count == 0)
         {
             _watchers.Remove(watcher.Number);
@@ -116,6 +130,41 @@ internal sealed class WatchIndex
         else if (Sparse.Is(record.Watchers, record.Capacity))
         {
             Resize(path.Number, record.Capacity / 2);
+        }
+    }
+
+    // How many words have these kinds or lower ones.
+    private static int CountUpTo(ReadOnlySpan<int> words, int kinds)
+    {
+        // Most paths have only one kind of watcher.
+        int low = (words[^1] & AllKinds) <= kinds ? words.Length : 0;
+        for (int high = words.Length; low < high;)
+        {
+            int middle = (low + high) / 2;
+            (low, high) = (words[middle] & AllKinds) <= kinds ? (middle + 1, high) : (low, middle);
+        }
+
+        return low;
+    }
+
+    // Moves a free position to where these kinds belong, and returns it. One word moves for each other kind on the way.
+    private int MoveGap(WatchedPath path, Span<int> words, int gap, int kinds)
+    {
+        while (true)
+        {
+            int before = gap > 0 ? words[gap - 1] & AllKinds : kinds;
+            int after = gap + 1 < words.Length ? words[gap + 1] & AllKinds : kinds;
+            if (before <= kinds && kinds <= after)
+            {
+                return gap;
+            }
+
+            int next = before > kinds
+                ? CountUpTo(words[..gap], before - 1)
+                : gap + CountUpTo(words[(gap + 1)..], after);
+            words[gap] = words[next];
+            _watchers[words[gap] >> KindBits]!.Paths[path] = gap;
+            gap = next;
         }
     }
 

@@ -22,6 +22,7 @@ public sealed class WatchTable
     // Even the shortest list must be fetched from memory, and its verdict must be kept.
     private const int EventsOfVerdict = 3;
     private const int ManyJudged = 1024;
+    private const int WatchersPerVisit = 8;
 
     // Thousands of connections may end in one turn. The watches beyond these wait for later turns.
     private const int MostRemovedAtOnce = 10_000;
@@ -30,9 +31,9 @@ public sealed class WatchTable
     private readonly Dictionary<long, Watcher> _bySession = [];
     private readonly Queue<Watcher> _leaving = [];
 
-    // For each path's hash, the number of recursive watches there. So one pass over a znode's path finds those above
+    // For each hash, the number of paths with recursive watches. So one pass over a znode's path finds those above
     // it. Paths may share a hash, so the guess must be checked.
-    private readonly Dictionary<ulong, (int Watches, WatchedPath? Guess)> _recursive = new(BytesComparer.Instance);
+    private readonly Dictionary<ulong, (int Paths, WatchedPath? Guess)> _recursive = new(BytesComparer.Instance);
     private readonly WatchersAbove _above;
     private readonly Audiences _audiences;
 
@@ -44,6 +45,7 @@ public sealed class WatchTable
     private int _events;
     private int _share;
     private long _visits;
+    private long _passed;
     private int _removedAtOnce;
 
     internal WatchTable() => (_above, _audiences) = (new WatchersAbove(FindRecursive), new Audiences(_paths));
@@ -130,16 +132,15 @@ public sealed class WatchTable
         int names = _recursive.Count > 0 ? CoordLimits.MaxPathNames : 0;
         for (ReadOnlySpan<byte> rest = path; names > 0 && rest.Length > 1; names--)
         {
-            (int watches, WatchedPath? guess) = _recursive.GetValueOrDefault(hash);
-            count += Math.Max(watches, CountAt(guess));
+            count += CountAt(_recursive.GetValueOrDefault(hash).Guess);
             hash = WatchersAbove.HashNext(hash, ref rest);
         }
 
         return count;
     }
 
-    /// <summary>Setting and removing a watch hashes its path. So the watch of a long path counts as several.</summary>
-    internal static int CostOf(ReadOnlySpan<byte> path) => 1 + (path.Length / BytesPerWatch);
+    /// <summary>The work of a watch or an event grows with its path. So one of a long path counts as several.</summary>
+    public static int CostOf(ReadOnlySpan<byte> path) => 1 + (path.Length / BytesPerWatch);
 
     private int CountAt(WatchedPath? path) => path is { } watched ? _paths.CountAt(watched) : 0;
 
@@ -208,7 +209,9 @@ public sealed class WatchTable
     /// <summary>Removes watches of departed sessions, up to a number. One of a long path counts as several.</summary>
     public void RemoveSome(int most)
     {
-        _removedAtOnce = 0;
+        // Writes must pass these watches until they are gone. If they do, it pays to remove them faster.
+        most = Math.Max(most, (int)Math.Min(_passed / WatchersPerVisit, MostRemovedAtOnce));
+        (_removedAtOnce, _passed) = (0, 0);
         while (most > 0 && _leaving.TryPeek(out Watcher? watcher))
         {
             most -= RemoveOf(watcher, most);
@@ -267,6 +270,7 @@ public sealed class WatchTable
     internal long EndEntry()
     {
         long visits = _audiences.Passed + _visits;
+        _passed += _audiences.Passed;
         _audiences.Clear();
         _visits = 0;
         return visits;
@@ -331,6 +335,12 @@ public sealed class WatchTable
             }
         }
 
+        foreach (Watcher watcher in _above.Repeated)
+        {
+            result.Judged.Add((watcher.SessionId, WatchersAbove.ManyRepeats));
+        }
+
+        _above.Repeated.Clear();
         if (hasLeft)
         {
             // The entry's other events need not pass these sessions again.
@@ -340,8 +350,7 @@ public sealed class WatchTable
 
     private void FindRecursive(ReadOnlySpan<byte> folder, ulong hash, List<Watcher> found)
     {
-        const int WatchersPerVisit = 8;
-        if (!_recursive.TryGetValue(hash, out (int Watches, WatchedPath? Guess) known))
+        if (!_recursive.TryGetValue(hash, out (int Paths, WatchedPath? Guess) known))
         {
             return;
         }
@@ -394,6 +403,7 @@ public sealed class WatchTable
         if (watcher.LastTrigger != _trigger && MayRead(watcher, acl, result))
         {
             shared ??= path.ToArray();
+            _visits += CostOf(path) - 1;
             result.Events.Add(new WatchEvent(watcher.SessionId, type, shared));
         }
 
@@ -485,7 +495,8 @@ public sealed class WatchTable
         DataWatchCount += Has(after, DataKinds) - Has(before, DataKinds);
         ChildWatchCount += Has(after, ChildKinds) - Has(before, ChildKinds);
         int recursive = Has(after, WatchKinds.PersistentRecursive) - Has(before, WatchKinds.PersistentRecursive);
-        if (recursive != 0)
+        // Only the first and the last watcher of a path count, because a deep path takes long to hash.
+        if (recursive != 0 && _paths.CountRecursiveAt(watched) == (recursive > 0 ? 0 : 1))
         {
             CountRecursive(watched, recursive);
         }
@@ -498,13 +509,13 @@ public sealed class WatchTable
     private void CountRecursive(WatchedPath watched, int more)
     {
         ulong hash = HashOf(_paths[watched]);
-        ref (int Watches, WatchedPath? Guess) known =
+        ref (int Paths, WatchedPath? Guess) known =
             ref CollectionsMarshal.GetValueRefOrAddDefault(_recursive, hash, out _);
-        known.Watches += more;
-        Invariant.Check(known.Watches >= 0);
+        known.Paths += more;
+        Invariant.Check(known.Paths >= 0);
         // The guess must not outlive its last watch.
         known.Guess = more > 0 ? known.Guess ?? watched : known.Guess == watched ? null : known.Guess;
-        if (known.Watches == 0)
+        if (known.Paths == 0)
         {
             _recursive.Remove(hash);
         }

@@ -28,6 +28,9 @@ internal sealed class Watcher(long sessionId, object origin)
     /// <summary>Whether <see cref="WatchersAbove"/> contains it.</summary>
     public bool IsAbove { get; set; }
 
+    /// <summary>How often <see cref="WatchersAbove"/> has met it again, since that was last counted.</summary>
+    public int Repeats { get; set; }
+
     /// <summary>Number of the last trigger that it was told of, so that it is not told twice.</summary>
     public long LastTrigger { get; set; }
 

@@ -5,6 +5,9 @@ namespace Orleans.Coord.Tree;
 /// <summary>The sessions that watch recursively anywhere above a znode.</summary>
 internal sealed class WatchersAbove
 {
+    /// <summary>See <see cref="Repeated"/>.</summary>
+    public const int ManyRepeats = 64;
+
     private readonly FindWatchers _find;
     private readonly FolderTrail<Folder> _folders;
 
@@ -20,6 +23,12 @@ internal sealed class WatchersAbove
 
     /// <summary>Adds the sessions that watch a folder recursively.</summary>
     public delegate void FindWatchers(ReadOnlySpan<byte> folder, ulong hash, List<Watcher> found);
+
+    /// <summary>
+    /// Sessions that watch several nested folders cause work for each, but get one event. This lists a session once for
+    /// every <see cref="ManyRepeats"/> further folders. The caller clears it.
+    /// </summary>
+    public List<Watcher> Repeated { get; } = [];
 
     /// <summary>
     /// Continues a folder's hash with the next slash and name, and removes them from the rest of the path. The hash
@@ -61,6 +70,11 @@ internal sealed class WatchersAbove
             {
                 _watchers[i].IsAbove = true;
                 _watchers[kept++] = _watchers[i];
+            }
+            else if (++_watchers[i].Repeats == ManyRepeats)
+            {
+                _watchers[i].Repeats = 0;
+                Repeated.Add(_watchers[i]);
             }
         }
 

@@ -12,6 +12,7 @@ internal sealed class FileWatch(
 {
     // The newest snapshot that was lost.
     private LogIndex _lost;
+    private bool _isRepairing;
 
     /// <summary>Reads a few sectors of each file, by its name, and reports what is gone.</summary>
     /// <exception cref="DiskException">The whole directory is gone, or the disk fails.</exception>
@@ -23,14 +24,21 @@ internal sealed class FileWatch(
             _lost = LogIndex.Max(_lost, index);
             if (index > Covered)
             {
-                observer.FileLost(path);
+                Report(path, observer);
             }
         }
 
         CheckManifest(observer);
-        if (LogIndex.Max(_lost, CheckSegments(observer)) > Covered && !snapshots.IsBusy)
+        Segment[] segments = map.Segments();
+        bool isCovered = LogIndex.Max(_lost, CheckSegments(segments, observer)) <= Covered;
+        if (!isCovered && !snapshots.IsBusy)
         {
             observer.SnapshotNeeded();
+        }
+        else if (_isRepairing && isCovered && !segments[^1].IsLost && !files.IsManifestLost)
+        {
+            _isRepairing = false;
+            observer.FilesReplaced();
         }
     }
 
@@ -54,10 +62,9 @@ internal sealed class FileWatch(
     }
 
     // Returns the newest entry that is in a lost segment.
-    private LogIndex CheckSegments(ILogStoreObserver observer)
+    private LogIndex CheckSegments(Segment[] segments, ILogStoreObserver observer)
     {
         LogIndex lost = default;
-        Segment[] segments = map.Segments();
         for (int i = 0; i < segments.Length; i++)
         {
             Segment segment = segments[i];
@@ -66,9 +73,8 @@ internal sealed class FileWatch(
             if (!segment.IsLost && (isNewest || last > Covered)
                 && !Passes(segment.Path, file => HasBatches(file, segment)))
             {
-                factory.DistrustSpares();
+                Report(segment.Path, observer);
                 segment.IsLost = true;
-                observer.FileLost(segment.Path);
             }
 
             lost = segment.IsLost ? LogIndex.Max(lost, last) : lost;
@@ -84,10 +90,16 @@ internal sealed class FileWatch(
         string path = Path.Combine(directory, FileNames.Manifest);
         if (!files.IsManifestLost && !Passes(path, file => Manifest.Read(file, path).IsAsNewAs(known)))
         {
-            factory.DistrustSpares();
+            Report(path, observer);
             files.IsManifestLost = true;
-            observer.FileLost(path);
         }
+    }
+
+    private void Report(string path, ILogStoreObserver observer)
+    {
+        _isRepairing = true;
+        factory.DistrustSpares();
+        observer.FileLost(path);
     }
 
     private bool HasSize(string path, long bytes) => Passes(path, file => file.Length >= bytes);

@@ -19,6 +19,7 @@ public sealed class PeerRegistry
     private readonly Lock _writing = new();
     private readonly Lock _gate = new();
     private readonly SortedDictionary<ReplicaId, PeerIdentity> _known = [];
+    private readonly HashSet<ReplicaId> _onlyShown = [];
     private volatile ReplicaId[] _refusedBy;
     private ReplicaId[] _savedRefusals;
     private bool _changed;
@@ -35,8 +36,9 @@ public sealed class PeerRegistry
         ReadLines(FileNames.Shown, words =>
             words is [_, string generation, string run, string index]
             && TryNumber(generation, out long opened) && TryHex(run, out ulong drawn) && TryNumber(index, out long last)
-            && (!_known.TryGetValue(IdOf(words), out PeerIdentity known)
-                || Set(IdOf(words), new PeerIdentity(known.Incarnation, opened, drawn, last))));
+            && (_known.TryGetValue(IdOf(words), out PeerIdentity known)
+                ? Set(IdOf(words), new PeerIdentity(known.Incarnation, opened, drawn, last))
+                : _onlyShown.Add(IdOf(words))));
         var refusedBy = new SortedSet<ReplicaId>();
         ReadLines(FileNames.Refused, words => words is [_] && refusedBy.Add(IdOf(words)));
         _refusedBy = _savedRefusals = [.. refusedBy];
@@ -56,6 +58,9 @@ public sealed class PeerRegistry
             return _known.TryGetValue(member, out PeerIdentity known) ? known : null;
         }
     }
+
+    /// <summary>Whether a member was ever welcome. One of the two files is enough to know that.</summary>
+    public bool Knows(ReplicaId member) => _onlyShown.Contains(member) || Find(member) is not null;
 
     /// <summary>Judges what a member says about its data, and remembers it if the member is welcome.</summary>
     /// <exception cref="StorageException">It cannot be remembered.</exception>

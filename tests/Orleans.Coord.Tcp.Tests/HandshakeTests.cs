@@ -66,6 +66,18 @@ public sealed class HandshakeTests
         await away.TalkToAsync(copy);
     }
 
+    [Theory]
+    [InlineData(false, 0)]
+    [InlineData(true, 4)]
+    public void A_guest_can_call_a_member_an_old_copy_only_with_the_key(bool hasKey, byte accuser)
+    {
+        var registry = new MemoryRegistry();
+        registry.NoteAnswer(new ReplicaId(4), isRefused: true);
+        EnsembleKey? key = hasKey ? EnsembleKey.Parse(Convert.ToBase64String(new byte[32])) : null;
+        var handshake = new Handshake(Member.Configure(1)[0] with { Key = key }, registry, static _ => Admission.Guest);
+        Assert.Equal(new ReplicaId(accuser), handshake.Accuser);
+    }
+
     [Fact]
     public async Task A_refusal_counts_neither_after_a_welcome_nor_from_a_former_member()
     {

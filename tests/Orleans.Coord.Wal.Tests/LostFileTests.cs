@@ -60,6 +60,7 @@ public sealed class LostFileTests : IDisposable
         Append(writesMeanwhile ? 1 : 0);
         _directory.CheckFiles();
         Assert.NotEmpty(_recorder.Lost);
+        Assert.Equal(0, _recorder.Replacements);
         Run();
         if (_recorder.SnapshotsNeeded > 0)
         {
@@ -69,6 +70,7 @@ public sealed class LostFileTests : IDisposable
         (int, int) reported = (_recorder.Lost.Count, _recorder.SnapshotsNeeded);
         _directory.CheckFiles();
         Assert.Equal(reported, (_recorder.Lost.Count, _recorder.SnapshotsNeeded));
+        Assert.Equal(1, _recorder.Replacements);
         Append(1);
         AssertRestartFindsAll();
     }
@@ -94,7 +96,16 @@ public sealed class LostFileTests : IDisposable
         _directory.CheckFiles();
         TakeSnapshot(behind: 1);
         _directory.CheckFiles();
-        Assert.Equal(2, _recorder.SnapshotsNeeded);
+        Assert.Equal((2, 0), (_recorder.SnapshotsNeeded, _recorder.Replacements));
+    }
+
+    [Fact]
+    public void Members_stay_known_without_the_file_of_peers()
+    {
+        var member = new ReplicaId(2);
+        new PeerRegistry(_directory.Path, new NativeDisk()).Judge(member, new PeerIdentity(1, 1, 1, 0));
+        Shell("rm data/PEERS");
+        Assert.True(new PeerRegistry(_directory.Path, new NativeDisk()).Knows(member));
     }
 
     private DataDirectory Open() => DataDirectory.Open(_folder["data"], Make.SmallOptions, new NativeDisk());

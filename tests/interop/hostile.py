@@ -1164,10 +1164,10 @@ def test_cleaned_directory():
         client = zkwire.Client(server.port)
         client.must(zkwire.create("/kept"))
         client.close()
-        for files in ("*.wal", "*.snap"):
+        for times, files in enumerate(("*.wal", "*.snap"), 1):
             for file in list(server.data.glob(files)):
                 file.unlink()
-            suite.eventually(lambda: any(server.data.glob("*.wal")) and any(server.data.glob("*.snap")), "new files")
+            suite.eventually(lambda: server.log_tail().count("A restart is safe now") == times, "new files")
         assert "was deleted, moved or overwritten" in server.log_tail(), server.log_tail()
         assert not any(file.stat().st_mode & 0o007 for file in server.data.glob("*.snap"))
         server.kill()

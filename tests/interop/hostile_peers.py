@@ -486,7 +486,9 @@ def test_copy_of_only_voter():
         first.stop()
         for silo in others:
             silo.start("Coord:Join=true")
-        assert "is an old copy. Put the newest directory back" in refused(first, alone)
+        # A supervisor would start it again and again.
+        for _ in range(4):
+            assert "is an old copy. Put the newest directory back" in refused(first)
         assert read(others[0], "/acknowledged") == b"x"
 
 

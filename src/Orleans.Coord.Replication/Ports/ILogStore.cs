@@ -88,6 +88,11 @@ public interface ILogStoreObserver
     {
     }
 
+    /// <summary>New files have replaced all lost ones, so the next start finds what it needs.</summary>
+    void FilesReplaced()
+    {
+    }
+
     /// <summary>Only a new snapshot can replace lost files. This is repeated each second until one does.</summary>
     void SnapshotNeeded()
     {

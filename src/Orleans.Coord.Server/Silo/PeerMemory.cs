@@ -45,7 +45,7 @@ internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IDisposable
     /// <inheritdoc cref="PeerRegistry.Find"/>
     public PeerIdentity? Find(ReplicaId member) => _registry.Find(member);
 
-    public bool Knows(ReplicaId member) => Find(member) is not null;
+    public bool Knows(ReplicaId member) => _registry.Knows(member);
 
     public PeerJudgement Judge(ReplicaId member, in PeerIdentity shown) => _registry.Judge(member, shown);
 

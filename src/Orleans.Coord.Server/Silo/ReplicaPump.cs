@@ -226,6 +226,8 @@ internal sealed partial class ReplicaPump(
 
     public void FileLost(string path) => FileIsLost(logger, path);
 
+    public void FilesReplaced() => FilesAreReplaced(logger, directory.Path);
+
     public void SnapshotNeeded() => Inspect(static replica => replica.SnapshotSoon());
 
     public void Failed(StorageException error) => Fail(error);
@@ -269,8 +271,8 @@ internal sealed partial class ReplicaPump(
         {
             Fail(new StorageException(
                 $"Member {accuser} has seen newer data of this member, so {directory.Path} is an old copy. Put the "
-                + "newest directory back. If there is none, see docs/MEMBERSHIP.md, \"Wrong directories and old "
-                + "copies\"."));
+                + "newest directory back. If there is none, or if this one is the newest, see docs/MEMBERSHIP.md, "
+                + "\"Wrong directories and old copies\"."));
         }
     });
 
@@ -565,6 +567,9 @@ internal sealed partial class ReplicaPump(
         375,
         LogLevel.Error,
         "{Path} was deleted, moved or overwritten, but the next start needs it. This silo now writes its data again "
-        + "from memory, so keep it running. Stop the job that changed the file. The silo removes old files itself")]
+        + "from memory. Keep it running until event 376, and stop the job that changed the file")]
     private static partial void FileIsLost(ILogger logger, string path);
+
+    [LoggerMessage(376, LogLevel.Information, "New files have replaced the lost ones in {Path}. A restart is safe now")]
+    private static partial void FilesAreReplaced(ILogger logger, string path);
 }

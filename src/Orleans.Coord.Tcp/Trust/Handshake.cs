@@ -32,9 +32,11 @@ internal sealed class Handshake(
     private readonly bool[] _speaksOlder = new bool[byte.MaxValue + 1];
     private readonly bool[] _hasWelcomed = new bool[byte.MaxValue + 1];
 
-    // The most that each member can know of this one's log from earlier runs: nothing, if they have never met.
+    // The most that each member can know of this one's log from earlier runs: nothing, if they have never met. A member
+    // that has refused this one gets the same answer, so that a restart does not change its mind.
     private readonly long[] _earlierIndex = [.. Enumerable.Range(0, byte.MaxValue + 1)
-        .Select(id => registry.Knows(new ReplicaId((byte)id)) ? options.LastIndex() : 0)];
+        .Select(static id => new ReplicaId((byte)id))
+        .Select(id => registry.Knows(id) && !registry.RefusedBy.Contains(id) ? options.LastIndex() : 0)];
 
     // Not a Lock, because .NET 8 has none that can wait with a time-out.
     private readonly object _registryLock = new();

@@ -22,6 +22,8 @@ internal sealed class Recorder : ILogStoreObserver
 
     internal int SnapshotsNeeded { get; private set; }
 
+    internal int Replacements { get; private set; }
+
     internal List<bool> Low { get; } = [];
 
     public void Persisted(long token) => Record(() =>
@@ -37,6 +39,8 @@ internal sealed class Recorder : ILogStoreObserver
     public void SnapshotDamaged(string finding) => Record(() => Damaged.Add(finding));
 
     public void FileLost(string path) => Record(() => Lost.Add(path));
+
+    public void FilesReplaced() => Record(() => Replacements++);
 
     public void SnapshotNeeded() => Record(() => SnapshotsNeeded++);
 

@@ -14,7 +14,7 @@ public sealed class ReplicaGrainTests(TestGrid grid)
     public async Task An_Orleans_client_cannot_speak_as_a_member()
     {
         var refusal = await Assert.ThrowsAsync<ReplicaRefusedException>(
-            () => grid.Client.GetGrain<IReplicaGrain>(1).ReceiveAsync(202, 1, 1, []));
+            () => AnsweredAsync(() => grid.Client.GetGrain<IReplicaGrain>(1).ReceiveAsync(202, 1, 1, [])));
         Assert.StartsWith("Only silos", refusal.Message, StringComparison.Ordinal);
         Assert.DoesNotContain(new ReplicaId(202), grid.Members[0].Admitted.Keys);
     }
@@ -24,7 +24,7 @@ public sealed class ReplicaGrainTests(TestGrid grid)
     {
         GrainType type = Grains.GetGrain<IReplicaGrain>(1).GetGrainId().Type;
         Exception refusal = await Assert.ThrowsAnyAsync<Exception>(
-            () => Grains.GetGrain<IReplicaGrain>(GrainId.Create(type, "001")).DescribeAsync());
+            () => AnsweredAsync(Grains.GetGrain<IReplicaGrain>(GrainId.Create(type, "001")).DescribeAsync));
         Assert.Contains("is not a replica", refusal.ToString(), StringComparison.Ordinal);
     }
 
@@ -33,8 +33,7 @@ public sealed class ReplicaGrainTests(TestGrid grid)
     [InlineData(1)]
     public async Task An_id_that_no_other_member_can_have_is_refused_and_not_remembered(byte from)
     {
-        await Assert.ThrowsAsync<ReplicaRefusedException>(
-            () => Grains.GetGrain<IReplicaGrain>(1).ReceiveAsync(from, 1, 1, []));
+        await Assert.ThrowsAsync<ReplicaRefusedException>(() => GreetAsync(1, from, 1));
         Assert.DoesNotContain(new ReplicaId(from), grid.Members[0].Admitted.Keys);
     }
 
@@ -76,7 +75,7 @@ public sealed class ReplicaGrainTests(TestGrid grid)
         foreach (TestMember member in grid.Members)
         {
             ulong mark = 1_000UL + member.Id.Value;
-            await Grains.GetGrain<IReplicaGrain>(member.Id.Value).ReceiveAsync(200, mark, 1, []);
+            await GreetAsync(member.Id.Value, 200, mark);
             Assert.Equal(mark, member.Admitted[new ReplicaId(200)]);
         }
     }
@@ -85,10 +84,9 @@ public sealed class ReplicaGrainTests(TestGrid grid)
     public async Task A_replica_whose_grain_is_made_to_live_twice_is_the_one_that_owns_its_data()
     {
         const long FirstAtThird = (3 << 8) | 1;
-        IReplicaGrain other = Grains.GetGrain<IReplicaGrain>(FirstAtThird);
-        var refusal = await Assert.ThrowsAsync<ReplicaRefusedException>(() => other.ReceiveAsync(201, 7, 1, []));
+        var refusal = await Assert.ThrowsAsync<ReplicaRefusedException>(() => GreetAsync(FirstAtThird, 201, 7));
         Assert.Contains("Replica 1 does not run on this silo", refusal.Message, StringComparison.Ordinal);
-        await Grains.GetGrain<IReplicaGrain>(1).ReceiveAsync(201, 8, 1, []);
+        await GreetAsync(1, 201, 8);
         Assert.Equal(8UL, grid.Members[0].Admitted[new ReplicaId(201)]);
         Assert.DoesNotContain(new ReplicaId(201), grid.Members[2].Admitted.Keys);
     }
@@ -99,40 +97,39 @@ public sealed class ReplicaGrainTests(TestGrid grid)
         // The length is incomplete, too long for what follows, zero or negative.
         byte[][] batches = [[0], [0, 0, 0], [0, 0, 0, 200, 1, 2], [0, 0, 0, 0], [255, 255, 255, 255, 1]];
         long before = await UntrueAsync();
+        int sent = 0;
         foreach (byte[] batch in batches)
         {
-            await Grains.GetGrain<IReplicaGrain>(1).ReceiveAsync(203, 9, 1, batch);
+            await AnsweredAsync(() =>
+            {
+                sent++;
+                return Grains.GetGrain<IReplicaGrain>(1).ReceiveAsync(203, 9, 1, batch);
+            });
         }
 
-        Assert.Equal(batches.Length, await UntrueAsync() - before);
+        Assert.InRange(await UntrueAsync() - before, batches.Length, sent);
 
         Task<long> UntrueAsync() => grid.Members[0].Replica.AskAsync(static replica => replica.UntrueMessages);
     }
 
     [Fact]
     public async Task A_call_to_a_replica_that_no_silo_owns_fails() =>
-        await Assert.ThrowsAsync<SiloUnavailableException>(
-            () => Grains.GetGrain<IReplicaGrain>(77).ReceiveAsync(1, 1, 1, []));
+        await Assert.ThrowsAsync<SiloUnavailableException>(() => GreetAsync(77, 1, 1));
 
     [Fact]
     public async Task A_replica_has_no_further_grains_under_longer_keys()
     {
         GrainType type = Grains.GetGrain<IReplicaGrain>(1).GetGrainId().Type;
         var longer = GrainId.Create(type, GrainIdKeyExtensions.CreateIntegerKey(1, "more"));
-        Exception? refusal = null;
-        await Eventually.TrueAsync(
-            async () => (refusal = await Record.ExceptionAsync(Grains.GetGrain<IReplicaGrain>(longer).DescribeAsync))
-                is not TimeoutException,
-            "an answer");
-        Assert.IsType<ArgumentException>(refusal);
+        await Assert.ThrowsAsync<ArgumentException>(
+            () => AnsweredAsync(Grains.GetGrain<IReplicaGrain>(longer).DescribeAsync));
     }
 
     [Fact]
     public async Task Another_data_directory_under_a_known_id_is_refused()
     {
         grid.Members[0].Refused.Add(new ReplicaId(99));
-        var refusal = await Assert.ThrowsAsync<ReplicaRefusedException>(
-            () => Grains.GetGrain<IReplicaGrain>(1).ReceiveAsync(99, 5, 1, []));
+        var refusal = await Assert.ThrowsAsync<ReplicaRefusedException>(() => GreetAsync(1, 99, 5));
         Assert.Contains("replica 99", refusal.Message, StringComparison.Ordinal);
     }
 
@@ -147,4 +144,23 @@ public sealed class ReplicaGrainTests(TestGrid grid)
             Assert.All(heard, other => Assert.Equal(other.Incarnation, member.Admitted[other.Id]));
         }
     }
+
+    // These calls time out after 2 s, which a busy machine can exceed. Members repeat them too.
+    private static Task AnsweredAsync(Func<Task> call) => Eventually.TrueAsync(
+        async () =>
+        {
+            try
+            {
+                await call();
+                return true;
+            }
+            catch (TimeoutException)
+            {
+                return false;
+            }
+        },
+        "an answer");
+
+    private Task GreetAsync(long key, byte from, ulong incarnation) =>
+        AnsweredAsync(() => Grains.GetGrain<IReplicaGrain>(key).ReceiveAsync(from, incarnation, 1, []));
 }

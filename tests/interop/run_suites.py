@@ -21,7 +21,7 @@ HERE = Path(__file__).resolve().parent
 # longest first, so that none is left alone in the end.
 SUITES = {
     "kazoo": ("kazoo_suite.py", 20),
-    "hostile": ("hostile.py", 20),
+    "hostile": ("hostile.py", 40),
     "hostile-peers": ("hostile_peers.py", 25),
     "diskless": ("diskless.py", 20),
     "dotnet": ("dotnet_client.py", 20),

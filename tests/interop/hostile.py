@@ -29,6 +29,7 @@ import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import ensemble
 import orleanswire
 import postgres
 import servers
@@ -1119,30 +1120,11 @@ def test_words_for_strangers():
 @suite.long_only
 def test_secrets():
     """secrets given to ./coord up --nodes are on no member's command line"""
-    with tempfile.TemporaryDirectory(prefix="interop-") as folder:
-        port = servers.free_port(3)
-        process = subprocess.Popen(
-            ["./coord", "up", "--nodes", "3", "--port", str(port), "--data", folder,
-             "--set", "Coord:Sasl:Users:bob=a-secret-word", "--set", "Coord:TickTimeMs=1500"],
-            cwd=servers.REPOSITORY, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-            text=True)
-        try:
-            for line in process.stdout:
-                if line.startswith("ready "):
-                    break
-            lines = [(Path("/proc") / pid / "cmdline") for pid in os.listdir("/proc") if pid.isdigit()]
-            shown = []
-            for line in lines:
-                with contextlib.suppress(OSError):
-                    words = line.read_bytes().decode(errors="replace").split("\0")
-                    if folder + "/1" in words or folder + "/2" in words or folder + "/3" in words:
-                        shown.append(words)
-            assert len(shown) == 3, shown
-            assert not any("a-secret-word" in word for words in shown for word in words), shown
-            assert "tickTime=1500" in servers.four_letter_word(port + 1, "conf")
-        finally:
-            process.terminate()
-            process.wait(zkwire.DEADLINE)
+    with ensemble.Ensemble(["Coord:Sasl:Users:bob=a-secret-word", "Coord:TickTimeMs=1500"]) as group:
+        for number in (1, 2, 3):
+            line = Path(f"/proc/{group.pid(number)}/cmdline").read_text()
+            assert str(group.data) in line and "a-secret-word" not in line, line
+        assert "tickTime=1500" in servers.four_letter_word(group.ports[1], "conf")
 
 
 def test_removed_directory(host="orleans"):

@@ -18,6 +18,7 @@ import tempfile
 import time
 from pathlib import Path
 
+import ensemble
 import membership
 import orleanswire
 import servers
@@ -273,20 +274,9 @@ def test_wrong_key(group):
 
 def test_nodes_make_a_key(host="orleans"):
     """./coord up --nodes 3 creates a key that only its owner can read, and uses it"""
-    with tempfile.TemporaryDirectory(prefix="interop-") as folder:
-        data, log = Path(folder) / "data", Path(folder) / "log"
-        port = servers.free_port()
-        with open(log, "wb") as output:
-            process = subprocess.Popen(
-                ["./coord", "up", "--nodes", "3", "--host", host, "--port", str(port), "--data", str(data)],
-                cwd=servers.REPOSITORY, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
-        try:
-            suite.eventually(lambda: "\nready " in log.read_text(), "three silos", servers.START_DEADLINE)
-            assert stat.S_IMODE((data / "ensemble.key").stat().st_mode) == 0o600
-            assert "no authentication" not in log.read_text()
-        finally:
-            process.terminate()
-            process.wait(servers.STOP_DEADLINE)
+    with ensemble.Ensemble(host=host) as group:
+        assert stat.S_IMODE((group.data / "ensemble.key").stat().st_mode) == 0o600
+        assert "no authentication" not in group.log.read_text()
 
 
 @suite.long_only

@@ -225,7 +225,7 @@ def main():
     for each in chosen:
         program, minutes, *own = SUITES[each]
         if each not in left_out:
-            commands.append((each, minutes, program, *common, "--match", only.get(each, ""), *own,
+            commands.append((each, minutes, program, *common, "--match=" + only.get(each, ""), *own,
                              *(LONGER.get(each, []) if options.long else [])))
     (passed, failed, skipped), took = run_all(commands, options.long)
     print("seconds (of a processor): " + ", ".join(

@@ -54,10 +54,10 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
                 next = entry.Index.Next;
                 if (entry.Kind == EntryKind.Command && Command.TryRead(entry.Payload.Span, out Command command)
                     && command.Kind == CommandKind.ExpireSession
-                    && core.Machine.Sessions.TryGet(command.SessionId, out Session? session)
-                    && command.Generation >= session.Generation)
+                    && (!core.Machine.Sessions.TryGet(command.SessionId, out Session? session)
+                        || command.Generation >= session.Generation))
                 {
-                    Revoke(session.Id);
+                    Revoke(command.SessionId, command.Generation);
                 }
             }
         }
@@ -152,14 +152,14 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
             return false;
         }
 
-        Revoke(sessionId);
+        Revoke(sessionId, generation);
         return true;
     }
 
     // The entry may wait long for the disks. Meanwhile, no answer to a ping may say that the session lives.
-    private void Revoke(long sessionId)
+    private void Revoke(long sessionId, int generation)
     {
-        Leases.Revoke(sessionId);
+        Leases.Revoke(sessionId, generation);
         if (table.TryGet(sessionId, out ClientSession? session))
         {
             table.Close(session, "the session has expired");
@@ -220,6 +220,7 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
     {
         if (core.Result.Code != CoordErrorCode.Ok)
         {
+            Leases.Reinstate(command.SessionId, command.Generation);
             return;
         }
 

@@ -12,7 +12,9 @@ public sealed class SessionLeases
     private readonly int _bucketMs;
     private readonly Dictionary<long, Lease> _leases = [];
     private readonly Dictionary<long, List<long>> _buckets = [];
-    private readonly HashSet<long> _revoked = [];
+
+    // The generation that the expiry of each session names.
+    private readonly Dictionary<long, int> _revoked = [];
     private long _nextBucket = long.MinValue;
 
     /// <summary>Creates an empty table.</summary>
@@ -32,7 +34,12 @@ public sealed class SessionLeases
         Invariant.Check(timeoutMs > 0);
         ref Lease lease = ref CollectionsMarshal.GetValueRefOrAddDefault(_leases, sessionId, out bool exists);
         lease.Generation = generation;
-        _revoked.Remove(sessionId);
+        if (_revoked.TryGetValue(sessionId, out int expired) && generation > expired)
+        {
+            // The client came back before the expiry, which will have no effect.
+            _revoked.Remove(sessionId);
+        }
+
         lease.TimeoutMs = timeoutMs;
         lease.DeadlineMs = nowMs + timeoutMs;
         // A client may come back with a shorter time-out.
@@ -130,10 +137,19 @@ public sealed class SessionLeases
     }
 
     /// <summary>The session's expiry is in the log, so no touch can save it any more.</summary>
-    internal void Revoke(long sessionId) => _revoked.Add(sessionId);
+    internal void Revoke(long sessionId, int generation) => _revoked[sessionId] = generation;
+
+    /// <summary>An expiry was applied, and had no effect.</summary>
+    internal void Reinstate(long sessionId, int generation)
+    {
+        if (_revoked.TryGetValue(sessionId, out int expired) && generation == expired)
+        {
+            _revoked.Remove(sessionId);
+        }
+    }
 
     /// <summary>See <see cref="Revoke"/>.</summary>
-    internal bool IsRevoked(long sessionId) => _revoked.Contains(sessionId);
+    internal bool IsRevoked(long sessionId) => _revoked.ContainsKey(sessionId);
 
     private bool EmptyBucket(List<long> bucket, long nowMs, int max, List<(long SessionId, int Generation)> expired)
     {

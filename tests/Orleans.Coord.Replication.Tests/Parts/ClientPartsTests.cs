@@ -25,6 +25,21 @@ public sealed class ClientPartsTests
     }
 
     [Theory]
+    [InlineData(4, true)]
+    [InlineData(5, true)]
+    [InlineData(6, false)]
+    public void Only_a_newer_attach_saves_a_session_whose_expiry_is_in_the_log(int attached, bool ends)
+    {
+        var leases = new SessionLeases(bucketMs: 100);
+        leases.Revoke(7, generation: 5);
+        leases.Grant(7, attached, timeoutMs: 4_000, nowMs: 0);
+        leases.Reinstate(7, generation: 3);
+        Assert.Equal(ends, leases.IsRevoked(7));
+        leases.Reinstate(7, generation: 5);
+        Assert.False(leases.IsRevoked(7));
+    }
+
+    [Theory]
     [InlineData(6)]
     [InlineData(8)]
     [InlineData(long.MaxValue)]

@@ -4,7 +4,7 @@ namespace Orleans.Coord;
 public static partial class CoordLimits
 {
     /// <summary>
-    /// Identities that a connection can add with <c>auth</c> requests. Every later write carries them.
+    /// Identities of a connection: its address, and those that it adds with <c>auth</c>. Every write carries them.
     /// </summary>
     [Limit(LimitTopic.Clients, "", "`AUTHFAILED`, and the connection is closed")]
     public const int MaxIdentities = 64;

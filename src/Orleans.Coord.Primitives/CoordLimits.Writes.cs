@@ -66,9 +66,12 @@ public static partial class CoordLimits
     [Limit(LimitTopic.State, "", "`QUOTAEXCEEDED` for one more")]
     public const int MaxSessionEphemerals = 250_000;
 
-    /// <summary>Length of the text with a quota's limits or statistics.</summary>
+    /// <summary>
+    /// Length of the text with a quota's limits or statistics; 1,024 before feature level 12. ZooKeeper's tools write
+    /// at most 125 bytes.
+    /// </summary>
     [Limit(LimitTopic.Writes, "bytes", "The quota is ignored")]
-    public const int MaxQuotaBytes = 1024;
+    public const int MaxQuotaBytes = 128;
 
     /// <summary>
     /// Total size of the results of numbered writes that are kept for all sessions, plus 64 bytes for each result.

@@ -100,18 +100,28 @@ public sealed class AmplifierTests
         Assert.InRange(grid.Machine.Budget.Znodes, 1, 201);
     }
 
-    [Fact]
-    public void The_text_of_a_quota_is_not_read_if_it_is_too_long_to_be_one()
+    [Theory]
+    [InlineData(FeatureLevels.Bounded, 1024)]
+    [InlineData(FeatureLevels.ShortQuotas - 1, 1024)]
+    [InlineData(FeatureLevels.ShortQuotas, 128)]
+    public void The_text_of_a_quota_is_not_read_if_it_is_too_long_to_be_one(byte level, int mostBytes)
     {
-        var grid = new Harness { Options = CommandOptions.EnforceQuota };
+        string longest = "count=1,bytes=-1=;countHardLimit=1".PadRight(mostBytes, ',');
+        var grid = new Harness { Options = CommandOptions.EnforceQuota, Level = level };
         grid.Create("/a");
         grid.Create("/zookeeper/quota/a");
         grid.Create("/zookeeper/quota/a/zookeeper_stats");
-        grid.Create("/zookeeper/quota/a/zookeeper_limits", data: "count=1,bytes=-1=;countHardLimit=1");
+        grid.Create("/zookeeper/quota/a/zookeeper_limits", data: longest);
         Assert.Equal(QuotaExceeded, grid.Create("/a/b"));
-        string padded = "count=1,bytes=-1=;countHardLimit=1" + new string(',', CoordLimits.MaxQuotaBytes);
-        grid.SetData("/zookeeper/quota/a/zookeeper_limits", padded);
+        grid.SetData("/zookeeper/quota/a/zookeeper_limits", longest + ",");
         Assert.Equal(Ok, grid.Create("/a/b"));
+    }
+
+    [Fact]
+    public void The_longest_numbers_fit_into_the_text_of_a_quota()
+    {
+        var longest = new QuotaFigures(long.MinValue, long.MinValue, long.MinValue, long.MinValue);
+        Assert.InRange(longest.ToBytes().Length, 0, CoordLimits.MaxQuotaBytes);
     }
 
     [Fact]

@@ -6,11 +6,14 @@ namespace Orleans.Coord.Tree;
 /// </summary>
 public sealed record EntryLimits
 {
-    /// <summary>The limits from <see cref="FeatureLevels.Brief"/> on.</summary>
-    public static EntryLimits Brief { get; } = new();
+    /// <summary>The limits from <see cref="FeatureLevels.ShortQuotas"/> on.</summary>
+    public static EntryLimits Newest { get; } = new();
+
+    /// <summary>The limits from <see cref="FeatureLevels.Brief"/> on, until the next ones.</summary>
+    public static EntryLimits Brief { get; } = Newest with { QuotaBytes = 1024 };
 
     /// <summary>The limits from <see cref="FeatureLevels.Bounded"/> on, until the next ones.</summary>
-    public static EntryLimits Bounded { get; } = new() { Znodes = 50_000, EndZnodes = 50_000 };
+    public static EntryLimits Bounded { get; } = Brief with { Znodes = 50_000, EndZnodes = 50_000 };
 
     /// <summary>
     /// The limits before those levels, so that the entries of old logs keep their effect. Only entries that no array
@@ -34,8 +37,13 @@ public sealed record EntryLimits
     };
 
     /// <summary>The limits at a level.</summary>
-    public static EntryLimits Of(byte level) =>
-        level >= FeatureLevels.Brief ? Brief : level >= FeatureLevels.Bounded ? Bounded : Unbounded;
+    public static EntryLimits Of(byte level) => level switch
+    {
+        >= FeatureLevels.ShortQuotas => Newest,
+        >= FeatureLevels.Brief => Brief,
+        >= FeatureLevels.Bounded => Bounded,
+        _ => Unbounded,
+    };
 
     /// <inheritdoc cref="CoordLimits.MaxPathBytes"/>
     public int PathBytes { get; init; } = CoordLimits.MaxPathBytes;

@@ -61,6 +61,9 @@ public static class FeatureLevels
     /// <summary>Entries take fewer bytes on the disk and between members. They do the same as before.</summary>
     public const byte PackedEntries = 11;
 
+    /// <summary>The text of a quota must be short, because each operation of a multi reads it.</summary>
+    public const byte ShortQuotas = 12;
+
     /// <summary>The newest level that this version knows.</summary>
-    public const byte Newest = PackedEntries;
+    public const byte Newest = ShortQuotas;
 }

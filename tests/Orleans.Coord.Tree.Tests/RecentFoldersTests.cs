@@ -1,4 +1,5 @@
 using System.Text;
+using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Tree.Tests;
 
@@ -23,10 +24,12 @@ public sealed class RecentFoldersTests
         {
             string name = AnyName();
             _tree.BeginUndoable();
+            ReadAhead(name);
             for (int changes = random.Below(4); changes > 0; changes--)
             {
                 Toggle(Encoding.UTF8.GetBytes(name), removesFolder: random.Below(2) == 0, new Change(step, step));
-                Check(AnyName(), name);
+                Check(AnyName(), name, name);
+                ReadAhead(name);
             }
 
             Action end = random.Below(3) == 0 ? _tree.Rollback : _tree.Commit;
@@ -34,6 +37,12 @@ public sealed class RecentFoldersTests
             _tree.EndEntry();
             Check(AnyName(), name);
         }
+    }
+
+    private void ReadAhead(string name)
+    {
+        _tree.Prefetch.Add(OpCode.GetData, Body.PathWatch($"/{name}/leaf", watch: false));
+        _tree.Prefetch.Run();
     }
 
     private void Toggle(byte[] name, bool removesFolder, Change change)

@@ -9,7 +9,9 @@ internal sealed class FolderFinder(ZnodeStore store)
     // The folder that was found last, and its path.
     private readonly byte[] _lastPath = new byte[CoordLimits.MaxPathBytes];
     private ChildTable? _last;
-    private RecentFolders? _recent;
+
+    /// <summary>Null until the tree has many folders.</summary>
+    public RecentFolders? Recent { get; private set; }
 
     /// <summary>Returns null if there is none. The path begins with a slash, or is empty for the root.</summary>
     public ChildTable? Find(Znode root, ReadOnlySpan<byte> path)
@@ -20,8 +22,8 @@ internal sealed class FolderFinder(ZnodeStore store)
         }
 
         bool mayBeRecent = store.Tables.Count >= ManyFolders && path.Length <= RecentFolders.MaxPathBytes;
-        RecentFolders? recent = mayBeRecent ? _recent ??= new RecentFolders() : null;
-        ChildTable? table = recent?.Find(path);
+        RecentFolders? recent = mayBeRecent ? Recent ??= new RecentFolders() : null;
+        ChildTable? table = recent?.Find(path, RecentFolders.PlaceOf(path));
         if (table is null && (table = Walk(root, path)) is not null)
         {
             recent?.Add(path, table);
@@ -42,7 +44,7 @@ internal sealed class FolderFinder(ZnodeStore store)
         if (table is not null)
         {
             _last = table == _last ? null : _last;
-            _recent?.Remove(table);
+            Recent?.Remove(table);
         }
     }
 

@@ -8,6 +8,7 @@ namespace Orleans.Coord.Tree;
 /// Reads the records of the znodes that the next requests name, before these are served. In a large tree, most records
 /// are not in the processor's cache. A processor waits for many places in memory about as long as for one, if none
 /// depends on another. So each step reads for all requests what the step before has found. The tree stays as it is.
+/// The requests then get their znodes from here, so that no path is looked up twice.
 /// </summary>
 public sealed class Prefetch
 {
@@ -19,10 +20,17 @@ public sealed class Prefetch
 
     private readonly ZnodeTree _tree;
     private readonly ZnodeStore _store;
+    private readonly FolderFinder _folders;
     private readonly Place[] _places = new Place[MaxRequests];
+    private readonly byte[] _paths = new byte[MaxRequests * MaxPathBytes];
     private int _count;
 
-    internal Prefetch(ZnodeTree tree, ZnodeStore store) => (_tree, _store) = (tree, store);
+    // After a run, the places between these two wait for their requests.
+    private int _next;
+    private int _found;
+
+    internal Prefetch(ZnodeTree tree, ZnodeStore store, FolderFinder folders) =>
+        (_tree, _store, _folders) = (tree, store, folders);
 
     /// <summary>Whether the tree is so large that this makes requests faster.</summary>
     public bool IsWorthwhile => _store.Bytes >= FromBytes;
@@ -50,29 +58,29 @@ public sealed class Prefetch
             return;
         }
 
-        int last = path.LastIndexOf((byte)'/');
-        if (_tree.FindFolder(path[..last]) is { } folder)
-        {
-            ulong hash = folder.Names.HashOf(path[(last + 1)..]);
-            _places[_count++] = new Place { Bucket = folder.BucketOf(hash), Hash = hash };
-        }
+        int start = _count == 0 ? 0 : _places[_count - 1].End;
+        path.CopyTo(_paths.AsSpan(start));
+        ref Place place = ref _places[_count++];
+        (place.Start, place.Slash, place.End) = (start, start + path.LastIndexOf((byte)'/'), start + path.Length);
+        Forget();
     }
 
-    /// <summary>Reads what the noted requests need, and forgets them.</summary>
+    /// <summary>Reads what the noted requests need.</summary>
     /// <returns>How many of them probably name an existing znode.</returns>
     public int Run()
     {
         Span<Place> places = _places.AsSpan(0, _count);
-        int sum = 0;
+        int sum = FindBuckets(places);
         foreach (ref Place place in places)
         {
-            sum += place.Bucket.Touch(place.Hash);
+            sum += place.Bucket?.Touch(place.Hash) ?? 0;
         }
 
         int found = 0;
         foreach (ref Place place in places)
         {
-            place.Slot = place.Bucket.Guess(place.Hash);
+            place.Slot = place.Bucket?.Guess(place.Hash) ?? -1;
+            place.Bucket = null;
             found += place.Slot >= 0 ? 1 : 0;
         }
 
@@ -87,10 +95,15 @@ public sealed class Prefetch
         }
 
         Sum = sum;
-        places.Clear();
-        _count = 0;
+        (_next, _found, _count) = (0, _count, 0);
         return found;
     }
+
+    /// <summary>The slot of a znode, if it is the next one that the last run has found; otherwise −1.</summary>
+    internal int Take(ReadOnlySpan<byte> path) => _next < _found ? TakeNext(path) : -1;
+
+    /// <summary>Forgets what the last run has found. Call it when a znode leaves the tree.</summary>
+    internal void Forget() => _found = 0;
 
     /// <summary>Reads the records of up to 64 neighbouring slots, for a snapshot. They may be far apart.</summary>
     /// <param name="first">The first slot.</param>
@@ -107,12 +120,65 @@ public sealed class Prefetch
         Sum = sum;
     }
 
+    private int FindBuckets(Span<Place> places)
+    {
+        int sum = 0;
+        RecentFolders? recent = _folders.Recent;
+        if (recent is not null)
+        {
+            foreach (ref Place place in places)
+            {
+                place.Recent = RecentFolders.PlaceOf(FolderOf(place));
+            }
+
+            foreach (ref Place place in places)
+            {
+                sum += recent.Touch(place.Recent);
+            }
+        }
+
+        foreach (ref Place place in places)
+        {
+            ReadOnlySpan<byte> path = FolderOf(place);
+            if ((recent?.Find(path, place.Recent) ?? _folders.Find(_tree.Root, path)) is { } folder)
+            {
+                place.Hash = folder.Names.HashOf(NameOf(place));
+                place.Bucket = folder.BucketOf(place.Hash);
+            }
+        }
+
+        return sum;
+    }
+
+    private int TakeNext(ReadOnlySpan<byte> path)
+    {
+        ref Place place = ref _places[_next];
+        if (!path.SequenceEqual(_paths.AsSpan(place.Start..place.End)))
+        {
+            return -1;
+        }
+
+        _next++;
+        // The run has compared only a part of the name's hash.
+        return place.Slot >= 0 && _store.IsNamed(place.Slot, NameOf(place)) ? place.Slot : -1;
+    }
+
+    private ReadOnlySpan<byte> FolderOf(in Place place) => _paths.AsSpan(place.Start..place.Slash);
+
+    private ReadOnlySpan<byte> NameOf(in Place place) => _paths.AsSpan((place.Slash + 1)..place.End);
+
     [StructLayout(LayoutKind.Auto)]
     private struct Place
     {
-        public ChildBucket Bucket;
+        public int Recent;
+        public ChildBucket? Bucket;
         public ulong Hash;
         public int Slot;
         public long Cell;
+
+        // Where its path is in _paths.
+        public int Start;
+        public int Slash;
+        public int End;
     }
 }

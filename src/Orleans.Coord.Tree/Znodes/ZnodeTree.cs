@@ -35,7 +35,7 @@ internal sealed partial class ZnodeTree
     {
         _store = new ZnodeStore(acls);
         _folders = new FolderFinder(_store);
-        Prefetch = new Prefetch(this, _store);
+        Prefetch = new Prefetch(this, _store, _folders);
     }
 
     public Prefetch Prefetch { get; }
@@ -107,13 +107,15 @@ internal sealed partial class ZnodeTree
             return null;
         }
 
+        if (Prefetch.Take(path) is >= 0 and int known)
+        {
+            return new Znode(_store, known);
+        }
+
         int last = path.LastIndexOf((byte)'/');
-        ChildTable? folder = FindFolder(path[..last]);
+        ChildTable? folder = _folders.Find(Root, path[..last]);
         return folder?.Find(path[(last + 1)..]) is >= 0 and int slot ? new Znode(_store, slot) : null;
     }
-
-    /// <inheritdoc cref="FolderFinder.Find"/>
-    public ChildTable? FindFolder(ReadOnlySpan<byte> path) => _folders.Find(Root, path);
 
     public Znode Create(
         Znode parent,
@@ -496,6 +498,7 @@ internal sealed partial class ZnodeTree
         Acls.Release(Acls[fields.Acl]);
         _store.Tables[fields.Table]!.Remove(node.Slot, path);
         _folders.Forget(_store.Tables[fields.Children]);
+        Prefetch.Forget();
         _store.Mark(node.Slot, isDead: true);
         _store.Registry.MarkDeleted(node.Slot);
     }

@@ -92,6 +92,35 @@ public sealed class HandshakeTests
     }
 
     [Fact]
+    public async Task A_member_that_commits_while_its_answer_is_under_way_is_no_old_copy()
+    {
+        PeerTransportOptions[] options = Member.Configure(2);
+        var registry = new MemoryRegistry();
+        var judge = new Handshake(options[0], registry, static _ => Admission.Peer);
+        Handshake StartMember() => new(options[1], new MemoryRegistry(), static _ => Admission.Peer);
+        Handshake member = StartMember();
+        await ShakeAsync(member, judge, to: 1);
+
+        registry.Needed = 100;
+        await ShakeAsync(judge, member, to: 2);
+
+        // Greetings are still judged in full, and so are the answers of a refused run or a new one.
+        await Assert.ThrowsAsync<PeerRefusedException>(() => ShakeAsync(member, judge, to: 1));
+        await Assert.ThrowsAsync<PeerRefusedException>(() => ShakeAsync(judge, member, to: 2));
+        await Assert.ThrowsAsync<PeerRefusedException>(() => ShakeAsync(judge, StartMember(), to: 2));
+
+        static async Task ShakeAsync(Handshake dialling, Handshake accepting, byte to)
+        {
+            using Socket listener = RawPeer.Listen(new IPEndPoint(IPAddress.Loopback, 0));
+            using var near = new TcpClient();
+            await near.ConnectAsync((IPEndPoint)listener.LocalEndPoint!);
+            await using var far = new NetworkStream(await listener.AcceptAsync(), ownsSocket: true);
+            await Task.WhenAll(
+                dialling.DialAsync(near.GetStream(), new ReplicaId(to), default), accepting.AcceptAsync(far, default));
+        }
+    }
+
+    [Fact]
     public async Task A_registry_that_fails_lets_nobody_in_and_harms_nobody()
     {
         PeerTransportOptions[] options = Member.Configure(2);

@@ -80,7 +80,10 @@ internal sealed class PeerConnection : IFrameSink
         }
         catch (Exception exception) when (exception is IOException or ObjectDisposedException)
         {
-            return Volatile.Read(ref _reason) ?? exception.Message.TrimEnd('.');
+            return Volatile.Read(ref _reason)
+                ?? (exception.GetBaseException() is ObjectDisposedException
+                    ? "this member has closed it"
+                    : exception.Message.TrimEnd('.'));
         }
         finally
         {

@@ -32,6 +32,9 @@ internal sealed class Handshake(
     private readonly bool[] _speaksOlder = new bool[byte.MaxValue + 1];
     private readonly bool[] _hasWelcomed = new bool[byte.MaxValue + 1];
 
+    // The run of each member that this one has welcomed last.
+    private readonly ulong[] _welcomeRun = new ulong[byte.MaxValue + 1];
+
     // The most that each member can know of this one's log from earlier runs: nothing, if they have never met. A member
     // that has refused this one gets the same answer, so that a restart does not change its mind.
     private readonly long[] _earlierIndex = [.. Enumerable.Range(0, byte.MaxValue + 1)
@@ -186,8 +189,8 @@ internal sealed class Handshake(
             : hello.To != options.Self ? Verdict.OtherMember
             : admissionOf(hello.From) switch
             {
-                Admission.Peer => JudgeData(hello),
-                Admission.Guest when hello.Port != 0 => JudgeGuest(hello),
+                Admission.Peer => JudgeData(hello, isAnswer: false),
+                Admission.Guest when hello.Port != 0 => JudgeGuest(hello, isAnswer: false),
                 _ => Verdict.UnknownMember,
             };
     }
@@ -209,8 +212,8 @@ internal sealed class Handshake(
         }
 
         return answer.Verdict != Verdict.Welcome ? Verdict.Welcome
-            : admissionOf(expected) != Admission.Peer ? JudgeGuest(answer)
-            : JudgeData(answer);
+            : admissionOf(expected) != Admission.Peer ? JudgeGuest(answer, isAnswer: true)
+            : JudgeData(answer, isAnswer: true);
     }
 
     private Verdict JudgeEnsemble(Hello hello) =>
@@ -227,11 +230,12 @@ internal sealed class Handshake(
     }
 
     // A member that restarts may take a voter for a guest, until it has read its log.
-    private Verdict JudgeGuest(Hello hello) => registry.Knows(hello.From) ? JudgeData(hello) : JudgeFounders(hello);
+    private Verdict JudgeGuest(Hello hello, bool isAnswer) =>
+        registry.Knows(hello.From) ? JudgeData(hello, isAnswer) : JudgeFounders(hello);
 
     // This comes last. The registry remembers only members that passed every other check, and no guests, because they
     // have no vote.
-    private Verdict JudgeData(Hello hello)
+    private Verdict JudgeData(Hello hello, bool isAnswer)
     {
         Verdict verdict = JudgeFounders(hello);
         if (verdict != Verdict.Welcome)
@@ -239,7 +243,7 @@ internal sealed class Handshake(
             return verdict;
         }
 
-        WithRegistry(() => verdict = registry.Judge(hello.From, hello.Data) switch
+        WithRegistry(() => verdict = AskRegistry(hello.From, hello.Data, isAnswer) switch
         {
             PeerJudgement.Welcome => Verdict.Welcome,
             PeerJudgement.OldCopy when hello.Version != Hello.OlderVersion => Verdict.OldCopy,
@@ -247,6 +251,17 @@ internal sealed class Handshake(
             _ => Verdict.OtherIncarnation,
         });
         return verdict;
+    }
+
+    // While a member's answer is under way, its own link may report newer commits. So the answer of a welcome run
+    // proves nothing about its log. A greeting does, and the member can send nothing without one.
+    private PeerJudgement AskRegistry(ReplicaId member, PeerIdentity shown, bool isAnswer)
+    {
+        ref ulong run = ref _welcomeRun[member.Value];
+        PeerJudgement judgement = registry.Judge(
+            member, isAnswer && run != 0 && run == shown.Run ? shown with { LastIndex = long.MaxValue } : shown);
+        run = judgement == PeerJudgement.Welcome ? shown.Run : 0;
+        return judgement;
     }
 
     private void WithRegistry(Action use)

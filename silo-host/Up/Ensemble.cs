@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Net;
 
 namespace Orleans.Coord.SiloHost;
 
@@ -81,6 +82,7 @@ internal sealed class Ensemble
             }
         }
 
+        RefuseBusyPorts(settings, count);
         string data = Path.GetFullPath(settings.DataDirectory);
         string host = Hosts.Choose(settings);
         Console.WriteLine($"coord: {count} silos of one ensemble, {host} host; data in {data}/1 to {data}/{count}");
@@ -101,6 +103,20 @@ internal sealed class Ensemble
             throw new StartupException(
                 $"--nodes configures the group itself, and cannot use the setting Coord:{chosen.Path}. Remove the "
                 + "setting, or start each silo separately without --nodes.");
+        }
+    }
+
+    // The member would say so too, but its line would be lost among the warnings of the others.
+    private static void RefuseBusyPorts(CoordSettings settings, int count)
+    {
+        IPAddress address = IPAddress.TryParse(settings.ClientAddress, out IPAddress? own) ? own : IPAddress.Loopback;
+        int first = settings.ClientPort;
+        int busy = Enumerable.Range(first, count).FirstOrDefault(port => !FreePorts.IsFree(port, address));
+        if (busy != 0)
+        {
+            throw new StartupException(
+                $"The members need the ports {first} to {first + count - 1}, but {new IPEndPoint(address, busy)} is "
+                + "in use or not available. Stop the program that uses it, or choose another --port.");
         }
     }
 

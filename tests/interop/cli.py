@@ -110,6 +110,14 @@ def test_busy_port(folder):
                     "--set", f"Coord:{setting}={taken}")
 
 
+def test_busy_port_of_a_member(folder):
+    """--nodes with a busy port starts no member"""
+    first = servers.free_port(3)
+    with socket.create_server((servers.HOST, first + 2)):
+        refused([f":{first + 2} is in use", "--port"], "--nodes", 3, "--port", first, "--data", folder / "group")
+    assert not (folder / "group").exists()
+
+
 def test_owned_directory(folder):
     """a data directory that another silo owns"""
     with servers.Server("coord") as server:

@@ -19,6 +19,20 @@ def describe(directory):
             f"one `fdatasync` {sync_us(directory):.0f} µs, one round trip on the loopback {round_trip_us():.0f} µs")
 
 
+def watch_stolen():
+    """Returns a function for the share of all processor time since now that a virtual machine's host has taken away."""
+    def ticks():
+        # user, nice, system, idle, iowait, irq, softirq, steal
+        return [int(word) for word in Path("/proc/stat").read_text().split()[1:9]]
+
+    def stolen():
+        after = ticks()
+        return (after[-1] - before[-1]) / max(1, sum(after) - sum(before))
+
+    before = ticks()
+    return stolen
+
+
 def sync_us(directory):
     """Median microseconds of a write of one sector with its fdatasync, in a file that has its size already."""
     return statistics.median(syncs_us(directory, TIMES))

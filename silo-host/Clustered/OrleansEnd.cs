@@ -20,6 +20,7 @@ internal sealed class OrleansEnd(ILoggerFactory loggers) : IFatalErrorHandler
         string reason = exception?.Message ?? context?.Split(" Membership:")[0] ?? "unknown";
         SiloLog.OrleansEnded(loggers.CreateLogger("Orleans.Coord.Silo"), reason);
         loggers.Dispose();
+        Console.Error.WriteLine("coord: Orleans has ended this silo. " + reason);
         // Ends at once, because another silo may already run this one's replica.
         using var self = Process.GetCurrentProcess();
         self.Kill();

@@ -10,6 +10,8 @@ namespace Orleans.Coord.SiloHost;
 /// </summary>
 internal sealed class Ensemble
 {
+    private const string ErrorMark = "coord: ";
+
     private static readonly TimeSpan _restartDelay = TimeSpan.FromSeconds(1);
 
     private readonly int _count;
@@ -20,6 +22,7 @@ internal sealed class Ensemble
     private readonly KeyValuePair<string, string?>[] _settings;
     private readonly string[] _group;
     private readonly TaskCompletionSource[] _ready;
+    private readonly string?[] _errors;
 
     private Ensemble(
         string host, int count, CoordSettings settings, string data, string[] options,
@@ -43,6 +46,7 @@ internal sealed class Ensemble
                 "Coord:Members=" + string.Join(',', PeerPorts(count, data).Select((port, i) => string.Create(
                     CultureInfo.InvariantCulture, $"{i + 1}=127.0.0.1:{port};127.0.0.1:{firstPort + i}"))),
             ];
+        _errors = new string?[count];
         _ready = [.. Enumerable.Range(0, count).Select(
             _ => new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously))];
     }
@@ -136,7 +140,7 @@ internal sealed class Ensemble
         return codes.Max();
     }
 
-    // A member that was ready once is started again when it dies. One that never was has printed the reason.
+    // A member that was ready once is started again when it dies. One that never was ends the others too.
     private async Task<int> KeepRunningAsync(int id, CancellationTokenSource ending)
     {
         while (true)
@@ -150,7 +154,10 @@ internal sealed class Ensemble
             if (!_ready[id - 1].Task.IsCompleted)
             {
                 await ending.CancelAsync();
-                return code == 0 ? 1 : code;
+                // This is printed last. The others warn about the loss while they stop, which would hide the reason.
+                throw new StartupException(
+                    $"Silo {id} ended with code {code} before it was ready, so the others were stopped. "
+                    + (_errors[id - 1] ?? $"See the lines that begin with [{id}]."));
             }
 
             Console.WriteLine($"coord: silo {id} ended with code {code}; starting it again");
@@ -237,6 +244,11 @@ internal sealed class Ensemble
         else
         {
             Console.WriteLine($"[{id}] {line}");
+        }
+
+        if (line.StartsWith(ErrorMark, StringComparison.Ordinal))
+        {
+            _errors[id - 1] = line[ErrorMark.Length..];
         }
     }
 

@@ -118,6 +118,15 @@ def test_busy_port_of_a_member(folder):
     assert not (folder / "group").exists()
 
 
+def test_failing_member(folder):
+    """--nodes ends with the reason why a member cannot start"""
+    (folder / "2").write_text("")
+    done = subprocess.run(
+        ["./coord", "up", "--nodes", "3", "--host", "standalone", "--port", str(servers.free_port(3)),
+         "--data", folder], cwd=servers.REPOSITORY, capture_output=True, text=True, timeout=servers.START_DEADLINE)
+    assert done.returncode == 1 and "Silo 2 ended" in done.stderr and "not a directory" in done.stderr, done
+
+
 def test_owned_directory(folder):
     """a data directory that another silo owns"""
     with servers.Server("coord") as server:

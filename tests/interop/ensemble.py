@@ -40,7 +40,11 @@ class Ensemble:
                  *self.options],
                 cwd=servers.REPOSITORY, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         ready = "ready " + ",".join(f"127.0.0.1:{port}" for port in self.ports) + "\n"
-        self.wait(lambda: ready in self.log.read_text(), "the ready line", servers.START_DEADLINE)
+        try:
+            self.wait(lambda: ready in self.log.read_text(), "the ready line", servers.START_DEADLINE)
+        except BaseException:
+            self.__exit__()
+            raise
         return self
 
     def __exit__(self, *_):

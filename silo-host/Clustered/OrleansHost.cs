@@ -228,7 +228,7 @@ internal sealed class OrleansHost : ISiloHost
             if (_settings.Database.Length > 0)
             {
                 await EndedSilos.DeclareDeadAsync(
-                    host.Services.GetRequiredService<IMembershipTable>(), _cancelled);
+                    host.Services.GetRequiredService<PatientMembership>().Stored, _cancelled);
             }
 
             await host.StartAsync();
@@ -306,6 +306,7 @@ internal sealed class OrleansHost : ISiloHost
             .AddIncomingGrainCallFilter(management)
             .Services.AddSingleton<IActivationWorkingSetObserver>(management));
         builder.UseOrleans(UseClustering);
+        PatientMembership.Use(builder.Services, _settings.Replica, member => IsLinkedTo(member) == true, logger);
         builder.UseOrleans(UseTls);
         if (_security.Key is { } key)
         {

@@ -197,6 +197,8 @@ internal static class SiloRunner
             .AddFilter("Orleans", LogLevel.Warning)
             // Routes of Orleans' own clients: a stack trace for each silo that is away. Event 241 reports the same.
             .AddFilter("Orleans.Runtime.GrainDirectory.ClientDirectory", LogLevel.Critical)
+            // Two stack traces for each slow silo, although Orleans tries again.
+            .AddFilter("Orleans.Runtime.GrainDirectory.GrainDirectoryHandoffManager", LogLevel.Error)
             .AddFilter("Orleans.Coord", LogLevel.Information)
             // Starting a silo without reading its output must not stop it, so lines are dropped instead.
             .AddConsole(console =>

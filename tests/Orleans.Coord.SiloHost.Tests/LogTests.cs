@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Time.Testing;
 using Orleans.Coord.Server.Figures;
 
 namespace Orleans.Coord.SiloHost.Tests;
@@ -9,7 +10,7 @@ namespace Orleans.Coord.SiloHost.Tests;
 public sealed class LogTests : IDisposable
 {
     private readonly TestLog _log = new();
-    private readonly SetTime _time = new();
+    private readonly FakeTimeProvider _time = new();
 
     [Theory]
     [InlineData(null)]
@@ -61,7 +62,7 @@ public sealed class LogTests : IDisposable
 
         Log(logger, LogLevel.Warning, "Refused 127.0.0.2:40000: another ensemble");
         Assert.Equal(4, _log.Lines.Count);
-        _time.Pass(TimeSpan.FromSeconds(10));
+        _time.Advance(TimeSpan.FromSeconds(10));
         for (int port = 41000; port < 41009; port++)
         {
             Log(logger, LogLevel.Warning, $"Refused 127.0.0.1:{port}: another ensemble");
@@ -93,7 +94,7 @@ public sealed class LogTests : IDisposable
         }
 
         Assert.Equal(66, _log.Lines.Count);
-        _time.Pass(TimeSpan.FromSeconds(2));
+        _time.Advance(TimeSpan.FromSeconds(2));
         Log(logger, LogLevel.Warning, "Refused member 100");
         Assert.StartsWith("70 more lines like this one", _log.Lines[66].Text, StringComparison.Ordinal);
     }
@@ -124,7 +125,7 @@ public sealed class LogTests : IDisposable
         oversight.Look();
         oversight.Look();
         Assert.Equal(lines, _log.Lines.Count(line => line.Id == id || id == 0));
-        _time.Pass(TimeSpan.FromDays(1));
+        _time.Advance(TimeSpan.FromDays(1));
         oversight.Look();
         Assert.Equal(2 * lines, _log.Lines.Count(line => line.Id == id || id == 0));
     }
@@ -165,13 +166,4 @@ public sealed class LogTests : IDisposable
 
     private static void Log(ILogger logger, LogLevel level, string text) =>
         logger.Log(level, new EventId(220), text, null, (state, _) => state);
-
-    private sealed class SetTime : TimeProvider
-    {
-        private DateTimeOffset _now = DateTimeOffset.UnixEpoch.AddYears(50);
-
-        public void Pass(TimeSpan time) => _now += time;
-
-        public override DateTimeOffset GetUtcNow() => _now;
-    }
 }

@@ -2,6 +2,9 @@
 """Silos that join an Orleans cluster and leave it, as processes: each brings a member of the group, a dead voter is
 replaced by one of them, and nothing acknowledged is lost meanwhile."""
 
+import fcntl
+import json
+import os
 import shutil
 import signal
 import subprocess
@@ -13,6 +16,8 @@ import servers
 import suite
 
 VOTERS = (1, 2, 3)
+# Orleans' SiloStatus.
+JOINING, DEAD = 2, 6
 
 
 class Silo(membership.Silo):
@@ -28,6 +33,21 @@ class Silo(membership.Silo):
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(
                 command, cwd=servers.REPOSITORY, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+
+    def status(self):
+        """The status of this member's newest silo in Orleans' table; None if it has none."""
+        rows = json.loads((self.group.folder / "cluster/silos.json").read_text())["Silos"]
+        return next((row["Status"] for row in reversed(rows) if row["Name"].startswith(f"coord-{self.number}:")), None)
+
+    def freeze_if_joining(self):
+        """Holds the table's lock meanwhile, so that the frozen silo does not keep it."""
+        with open(self.group.folder / "cluster/silos.lock") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            if self.status() != JOINING:
+                return False
+            self.process.send_signal(signal.SIGSTOP)
+            os.waitid(os.P_PID, self.process.pid, os.WSTOPPED)
+            return True
 
 
 class Cluster(membership.Group):
@@ -62,6 +82,33 @@ def test_join(cluster):
         silo = cluster.add(4)
         cluster.wait(lambda: silo.mode() == "observer", "the new silo to serve")
         assert cluster.states()[4] == "observer observer"
+
+
+def test_slow_start(cluster):
+    """a silo that misses its probes while it starts is not declared dead"""
+    silo, others = cluster.silos[3], [cluster.silos[1], cluster.silos[2]]
+
+    def reports():
+        return sum(other.log.read_text().count("The silo of member 3 does not answer") for other in others)
+
+    def restart():
+        assert silo.stop() == 0
+        silo.start()
+
+    def caught():
+        if silo.mode():
+            restart()
+        return silo.freeze_if_joining()
+
+    before = reports()
+    restart()
+    cluster.wait(caught, "the silo to join")
+    try:
+        cluster.wait(lambda: reports() > before or silo.status() == DEAD, "the others to miss the silo")
+        assert silo.status() == JOINING
+    finally:
+        silo.process.send_signal(signal.SIGCONT)
+    cluster.wait(silo.mode, "the slow silo to serve")
 
 
 @suite.long_only

@@ -23,6 +23,16 @@ public sealed class ReplicaSilos(IClusterMembershipService membership, ReplicaHo
         return linkPort == 0 ? name : name + PortMark + linkPort.ToString(CultureInfo.InvariantCulture);
     }
 
+    /// <summary>The own replica of the silo with this name; null if it has none.</summary>
+    public static ReplicaId? IdOf(string name)
+    {
+        string id = name.Split(PortMark)[0];
+        return id.StartsWith(Prefix, StringComparison.Ordinal)
+            && byte.TryParse(id.AsSpan(Prefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out byte value)
+            && value > 0
+                ? new ReplicaId(value) : null;
+    }
+
     /// <summary>The active silo of a member, or null.</summary>
     public SiloAddress? Find(ReplicaId id) => Active().GetValueOrDefault(id)?.SiloAddress;
 
@@ -120,15 +130,6 @@ public sealed class ReplicaSilos(IClusterMembershipService membership, ReplicaHo
         }
 
         return active;
-    }
-
-    private static ReplicaId? IdOf(string name)
-    {
-        string id = name.Split(PortMark)[0];
-        return id.StartsWith(Prefix, StringComparison.Ordinal)
-            && byte.TryParse(id.AsSpan(Prefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out byte value)
-            && value > 0
-                ? new ReplicaId(value) : null;
     }
 
     private static IPEndPoint? LinkOf(ClusterMember member)

@@ -1,0 +1,121 @@
+using System.Net;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Orleans.Coord.Grains.Placement;
+
+namespace Orleans.Coord.SiloHost.Clustered;
+
+/// <summary>
+/// Holds back this silo's votes against a silo that is probably only slow: one that is still starting, or whose replica
+/// answers on its link. Orleans ends a silo that misses three probes, and the group would lose a healthy member.
+/// </summary>
+/// <param name="stored">Orleans' table of silos.</param>
+/// <param name="own">This silo's replica.</param>
+/// <param name="isLinkedTo">Whether another replica answers on its link.</param>
+/// <param name="time">Measures the patience.</param>
+/// <param name="logger">Learns which silos are slow.</param>
+internal sealed partial class PatientMembership(
+    IMembershipTable stored, ReplicaId own, Func<ReplicaId, bool> isLinkedTo, TimeProvider time, ILogger logger)
+    : IMembershipTable
+{
+    // The patience must end, because no silo can join while an active one does not answer Orleans.
+    private static readonly TimeSpan _patience = TimeSpan.FromMinutes(1);
+
+    // Orleans votes after each missed probe. So a longer pause means that the silo has answered.
+    private static readonly TimeSpan _longestPause = TimeSpan.FromSeconds(20);
+
+    private readonly Dictionary<SiloAddress, (long First, long Last)> _votes = [];
+
+    // Orleans reads the whole table before each vote.
+    private volatile MembershipEntry[] _silos = [];
+
+    /// <summary>The table itself, for callers who know that a silo has ended.</summary>
+    public IMembershipTable Stored => stored;
+
+    /// <summary>Puts this class in front of the table that the clustering has registered.</summary>
+    public static void Use(IServiceCollection services, ReplicaId own, Func<ReplicaId, bool> isLinkedTo, ILogger logger)
+    {
+        ServiceDescriptor table = services.Single(static service => service.ServiceType == typeof(IMembershipTable));
+        services.Remove(table);
+        services.AddSingleton(table.ImplementationType!);
+        services.AddSingleton(provider => new PatientMembership(
+            (IMembershipTable)provider.GetRequiredService(table.ImplementationType!), own, isLinkedTo,
+            TimeProvider.System, logger));
+        services.AddSingleton<IMembershipTable>(static provider => provider.GetRequiredService<PatientMembership>());
+    }
+
+    public async Task<MembershipTableData> ReadAll()
+    {
+        MembershipTableData table = await stored.ReadAllAsync();
+        _silos = [.. table.Members.Select(static row => row.Item1)];
+        return table;
+    }
+
+    // A silo changes another one's row only to vote against it, or to declare it dead.
+    public async Task<bool> UpdateRow(MembershipEntry entry, string etag, TableVersion tableVersion) =>
+        !Spares(entry.SiloAddress) && await stored.UpdateRowAsync(entry, etag, tableVersion);
+
+    public Task InitializeMembershipTable(bool tryInitTableVersion) =>
+        stored.InitializeMembershipTableAsync(tryInitTableVersion);
+
+    public Task<MembershipTableData> ReadRow(SiloAddress key) => stored.ReadRowAsync(key);
+
+    public Task<bool> InsertRow(MembershipEntry entry, TableVersion tableVersion) =>
+        stored.InsertRowAsync(entry, tableVersion);
+
+    public Task UpdateIAmAlive(MembershipEntry entry) => stored.UpdateIAmAliveAsync(entry);
+
+    public Task CleanupDefunctSiloEntries(DateTimeOffset beforeDate) =>
+        stored.CleanupDefunctSiloEntriesAsync(beforeDate);
+
+    public Task DeleteMembershipTableEntries(string clusterId) => stored.DeleteMembershipTableEntriesAsync(clusterId);
+
+    private bool Spares(SiloAddress address)
+    {
+        MembershipEntry[] silos = _silos;
+        MembershipEntry? silo = Array.Find(silos, one => one.SiloAddress.Equals(address));
+        if (silo is null || ReplicaSilos.IdOf(silo.SiloName) is not { } member || member == own)
+        {
+            return false;
+        }
+
+        // After a restart, the link belongs to the member's newer silo.
+        bool isReplaced = silos.Any(other => other.Status != SiloStatus.Dead
+            && ReplicaSilos.IdOf(other.SiloName) == member && other.SiloAddress.Generation > address.Generation);
+        string? excuse = isReplaced ? null
+            : silo.Status == SiloStatus.Joining ? "it is still starting"
+            : isLinkedTo(member) ? "its replica answers"
+            : null;
+        return excuse is not null && HasPatience(address, member, excuse);
+    }
+
+    private bool HasPatience(SiloAddress silo, ReplicaId member, string excuse)
+    {
+        lock (_votes)
+        {
+            long now = time.GetTimestamp();
+            foreach ((SiloAddress other, (_, long last)) in _votes)
+            {
+                if (time.GetElapsedTime(last, now) > _longestPause)
+                {
+                    _votes.Remove(other);
+                }
+            }
+
+            if (!_votes.TryGetValue(silo, out (long First, long Last) votes))
+            {
+                votes.First = now;
+                Slow(logger, member, silo.Endpoint, excuse);
+            }
+
+            _votes[silo] = (votes.First, now);
+            return time.GetElapsedTime(votes.First, now) < _patience;
+        }
+    }
+
+    [LoggerMessage(
+        458, LogLevel.Warning,
+        "The silo of member {Member} does not answer Orleans at {Address}, but {Excuse}. It gets one more minute "
+        + "before it is declared dead. Check the load of both machines, and whether a firewall blocks that port")]
+    private static partial void Slow(ILogger logger, ReplicaId member, IPEndPoint address, string excuse);
+}

@@ -1,0 +1,111 @@
+using System.Net;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
+using Orleans.Coord.Grains.Clustering;
+using Orleans.Coord.Grains.Placement;
+using Orleans.Coord.SiloHost.Clustered;
+
+namespace Orleans.Coord.SiloHost.Tests;
+
+public sealed class PatientMembershipTests : IDisposable
+{
+    private const byte Own = 1;
+    private const byte Linked = 2;
+    private const byte Silent = 3;
+
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("coord-");
+    private readonly FakeTimeProvider _time = new();
+    private readonly ServiceProvider _services;
+    private readonly PatientMembership _table;
+    private int _generation;
+
+    public PatientMembershipTests()
+    {
+        _services = new ServiceCollection()
+            .AddOrleans(silo => silo.UseFileClustering(_folder.FullName))
+            .BuildServiceProvider();
+        _table = new PatientMembership(
+            _services.GetRequiredService<IMembershipTable>(), new ReplicaId(Own), member => member.Value == Linked,
+            _time, NullLogger.Instance);
+    }
+
+    public void Dispose()
+    {
+        _services.Dispose();
+        _folder.Delete(recursive: true);
+    }
+
+    [Theory]
+    [InlineData(Linked, SiloStatus.Active)]
+    [InlineData(Silent, SiloStatus.Joining)]
+    public async Task A_slow_silo_gets_one_more_minute(byte member, SiloStatus status)
+    {
+        SiloAddress silo = await AddAsync(member, status);
+
+        await SurvivesAsync(silo, seconds: 60);
+
+        Assert.True(await DeclareDeadAsync(silo));
+    }
+
+    [Fact]
+    public async Task A_silo_that_has_recovered_gets_the_whole_minute_again()
+    {
+        SiloAddress silo = await AddAsync(Linked, SiloStatus.Active);
+        await SurvivesAsync(silo, seconds: 50);
+
+        _time.Advance(TimeSpan.FromSeconds(30));
+
+        await SurvivesAsync(silo, seconds: 60);
+    }
+
+    [Fact]
+    public async Task A_silo_whose_replica_is_silent_too_is_declared_dead_at_once() =>
+        Assert.True(await DeclareDeadAsync(await AddAsync(Silent, SiloStatus.Active)));
+
+    [Fact]
+    public async Task A_silo_changes_its_own_rows_at_once() =>
+        Assert.True(await DeclareDeadAsync(await AddAsync(Own, SiloStatus.Joining)));
+
+    [Fact]
+    public async Task The_link_of_a_restarted_member_does_not_protect_its_old_silo()
+    {
+        SiloAddress old = await AddAsync(Linked, SiloStatus.Active);
+        SiloAddress restarted = await AddAsync(Linked, SiloStatus.Joining);
+
+        Assert.False(await DeclareDeadAsync(restarted));
+        Assert.True(await DeclareDeadAsync(old));
+    }
+
+    private async Task SurvivesAsync(SiloAddress silo, int seconds)
+    {
+        for (int passed = 0; passed < seconds; passed += 10)
+        {
+            Assert.False(await DeclareDeadAsync(silo));
+            _time.Advance(TimeSpan.FromSeconds(10));
+        }
+    }
+
+    private async Task<SiloAddress> AddAsync(byte member, SiloStatus status)
+    {
+        var entry = new MembershipEntry
+        {
+            SiloAddress = SiloAddress.New(IPAddress.Loopback, 11_000 + member, ++_generation),
+            SiloName = ReplicaSilos.NameOf(new ReplicaId(member), 12_000 + member),
+            Status = status,
+        };
+        Assert.True(await _table.InsertRow(entry, (await _table.ReadAll()).Version.Next()));
+        return entry.SiloAddress;
+    }
+
+    // Orleans reads the table, and writes a changed copy of the row.
+    private async Task<bool> DeclareDeadAsync(SiloAddress silo)
+    {
+        MembershipTableData table = await _table.ReadAll();
+        (MembershipEntry entry, string etag) = table.TryGet(silo)!;
+        var dead = new MembershipEntry { SiloAddress = silo, SiloName = entry.SiloName, Status = SiloStatus.Dead };
+        await _table.UpdateRow(dead, etag, table.Version.Next());
+        return (await _table.ReadRow(silo)).Members[0].Item1.Status == SiloStatus.Dead;
+    }
+}

@@ -162,6 +162,27 @@ public sealed class LogTests : IDisposable
             "This process did not run for 30 s", Assert.Single(_log.Lines).Text, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(0, true, false, true, false)]
+    [InlineData(1, true, true, true, true)]
+    [InlineData(2, true, true, false, true, true)]
+    public async Task A_clock_is_reported_once_if_it_stays_wrong(int lines, params bool[] isWrong)
+    {
+        var checks = new Queue<bool>(isWrong);
+        var oversight = new Oversight(_log, new SiloMeters(), "/data", () => [], _time)
+        {
+            ClocksFarOff = () => Task.FromResult<IReadOnlyList<(ReplicaId, long)>>(
+                checks.Dequeue() ? [(new ReplicaId(2), -25_000)] : []),
+        };
+        while (checks.Count > 0)
+        {
+            await oversight.LookAtClocksAsync(_time.GetUtcNow());
+            _time.Advance(TimeSpan.FromSeconds(10));
+        }
+
+        Assert.Equal(lines, _log.Lines.Count(line => line.Id == 362));
+    }
+
     public void Dispose() => _log.Dispose();
 
     private static void Log(ILogger logger, LogLevel level, string text) =>

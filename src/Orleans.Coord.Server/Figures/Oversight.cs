@@ -14,7 +14,7 @@ internal sealed class Oversight : IAsyncDisposable
     private static readonly TimeSpan _period = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan _longPause = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan _betweenSlowLines = TimeSpan.FromMinutes(1);
-    private static readonly TimeSpan _betweenClocks = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan _betweenClocks = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan _betweenCertificates = TimeSpan.FromDays(1);
     private static readonly TimeSpan _notice = TimeSpan.FromDays(30);
 
@@ -29,7 +29,7 @@ internal sealed class Oversight : IAsyncDisposable
     private DateTimeOffset _nextSlowLine;
     private DateTimeOffset _nextCertificates;
     private DateTimeOffset _nextClocks;
-    private HashSet<ReplicaId> _toldClocks = [];
+    private Dictionary<ReplicaId, int> _wrongChecks = [];
 
     /// <param name="logger">Receives the problems.</param>
     /// <param name="meters">Measures the log's syncs.</param>
@@ -70,6 +70,26 @@ internal sealed class Oversight : IAsyncDisposable
         if (time >= _longPause)
         {
             SiloLog.DidNotRun(_logger, (long)time.TotalSeconds);
+        }
+    }
+
+    /// <summary>
+    /// Reports a clock once, when it is wrong at two checks in a row. Right after a pause, correct clocks look wrong.
+    /// </summary>
+    public async Task LookAtClocksAsync(DateTimeOffset now)
+    {
+        if (ClocksFarOff is null || now < _nextClocks)
+        {
+            return;
+        }
+
+        _nextClocks = now + _betweenClocks;
+        IReadOnlyList<(ReplicaId Member, long OffsetMs)> found = await ClocksFarOff().WaitAsync(_stop.Token);
+        _wrongChecks = found.ToDictionary(one => one.Member, one => _wrongChecks.GetValueOrDefault(one.Member) + 1);
+        foreach ((ReplicaId member, long offsetMs) in found.Where(one => _wrongChecks[one.Member] == 2))
+        {
+            var offset = TimeSpan.FromSeconds(Math.Round(Math.Abs(offsetMs) / 1000.0));
+            SiloLog.ClockFarOff(_logger, member, offset, offsetMs > 0 ? "ahead of" : "behind");
         }
     }
 
@@ -120,25 +140,6 @@ internal sealed class Oversight : IAsyncDisposable
             _nextSlowLine = now + _betweenSlowLines;
             SiloLog.SlowSync(_logger, (long)longest.TotalMilliseconds, _path);
         }
-    }
-
-    // Reports each wrong clock once, until it is right again.
-    private async Task LookAtClocksAsync(DateTimeOffset now)
-    {
-        if (ClocksFarOff is null || now < _nextClocks)
-        {
-            return;
-        }
-
-        _nextClocks = now + _betweenClocks;
-        IReadOnlyList<(ReplicaId Member, long OffsetMs)> found = await ClocksFarOff().WaitAsync(_stop.Token);
-        foreach ((ReplicaId member, long offsetMs) in found.Where(one => !_toldClocks.Contains(one.Member)))
-        {
-            var offset = TimeSpan.FromSeconds(Math.Round(Math.Abs(offsetMs) / 1000.0));
-            SiloLog.ClockFarOff(_logger, member, offset, offsetMs > 0 ? "ahead of" : "behind");
-        }
-
-        _toldClocks = [.. found.Select(static one => one.Member)];
     }
 
     private void LookAtCertificates(DateTimeOffset now)

@@ -18,23 +18,24 @@ using Orleans.Networking.Shared;
 namespace Orleans.Coord.SiloHost.Clustered;
 
 /// <summary>One silo of an Orleans cluster: its replica, its sessions and its znodes are grains.</summary>
-internal sealed class OrleansHost : ISiloHost
+internal sealed partial class OrleansHost : ISiloHost
 {
     private const int CachedAddresses = 10_000;
 
     private static readonly TimeSpan _clientAbsence = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(5);
 
     private readonly CoordSettings _settings;
     private readonly PeerSecurity _security;
     private readonly ILoggerFactory _loggers;
-    private readonly CancellationToken _cancelled;
+    private readonly CancellationTokenSource _stop;
     // Replicas that any silo may run are reached through their grains. Replicas with a home of their own use sockets.
     private GrainPeerTransport? _grainLinks;
     private SiloLinks? _siloLinks;
     private readonly TaskCompletionSource<Exception> _failure =
         new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private readonly LocalReplicas _replicas;
+    private LocalReplicas _replicas;
 
     // The ports for other silos and for Orleans clients. They are chosen when the cluster is joined, unless the
     // settings name them.
@@ -47,16 +48,16 @@ internal sealed class OrleansHost : ISiloHost
     private Task<IHost>? _built;
     private Task _services = Task.CompletedTask;
     private IHost? _host;
-    private bool _stopping;
+    private Task _staying = Task.CompletedTask;
 
     /// <param name="settings">Checked settings.</param>
     /// <param name="loggers">For links, storage and Orleans.</param>
-    /// <param name="cancelled">Ends a start that waits for the database.</param>
+    /// <param name="cancelled">Ends a start that waits for the database or for other silos.</param>
     /// <exception cref="StartupException">The silos cannot authenticate each other.</exception>
     public OrleansHost(CoordSettings settings, ILoggerFactory loggers, CancellationToken cancelled)
     {
         _settings = settings;
-        _cancelled = cancelled;
+        _stop = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
         _security = PeerSecurity.OfSilos(settings, "the ports for other silos");
         if (_security.Tls is { } tls)
         {
@@ -64,11 +65,7 @@ internal sealed class OrleansHost : ISiloHost
         }
 
         _loggers = loggers;
-        _replicas = new LocalReplicas(settings.Replica)
-        {
-            MaxFrameBytes = settings.MaxFrameBytes,
-            MaxUnreadBytes = settings.MaxUnsentBytes,
-        };
+        _replicas = NewReplicas(new GrainRefusals());
     }
 
     public string Description =>
@@ -173,13 +170,9 @@ internal sealed class OrleansHost : ISiloHost
         }
 
         _grainLinks?.Start(_host!.Services, identity, replica.Pump);
-        if (!_settings.IsGrouped)
-        {
-            return;
-        }
-
-        _roster = Roster.Start(_host!.Services, replica, _settings.LongestAbsence, _loggers);
-        if (_store is not null)
+        StartRoster(replica);
+        _staying = StayAsync(replica);
+        if (_settings.IsGrouped && _store is not null)
         {
             _standIns = StandIns.Start(_settings, _host!.Services, _store, replica, _loggers);
         }
@@ -187,6 +180,8 @@ internal sealed class OrleansHost : ISiloHost
 
     public async ValueTask StopAsync()
     {
+        await _stop.CancelAsync();
+        await _staying;
         await (_roster?.DisposeAsync() ?? default);
         await (_standIns?.DisposeAsync() ?? default);
         // Writes are tried no longer than now: a database that does not answer must not keep the process alive.
@@ -195,21 +190,101 @@ internal sealed class OrleansHost : ISiloHost
 
     public async ValueTask DisposeAsync()
     {
-        _stopping = true;
         _grainLinks?.Stop();
         await (_siloLinks?.DisposeAsync() ?? default);
         _store?.Dispose();
-        if (_host is not null)
+        if (Interlocked.Exchange(ref _host, null) is { } host)
         {
-            await _host.StopAsync();
-            _host.Dispose();
+            await host.StopAsync();
+            host.Dispose();
+        }
+
+        _stop.Dispose();
+    }
+
+    private LocalReplicas NewReplicas(GrainRefusals refusals) => new(_settings.Replica)
+    {
+        MaxFrameBytes = _settings.MaxFrameBytes,
+        MaxUnreadBytes = _settings.MaxUnsentBytes,
+        LinkPort = _siloLinks?.Port ?? 0,
+        Refusals = refusals,
+    };
+
+    private void StartRoster(ReplicaHost replica) => _roster =
+        _settings.IsGrouped ? Roster.Start(_host!.Services, replica, _settings.LongestAbsence, _loggers) : null;
+
+    // Joins the cluster again whenever Orleans drops this silo. The replica and its links work on meanwhile.
+    private async Task StayAsync(ReplicaHost replica)
+    {
+        ILogger logger = _loggers.CreateLogger("Orleans.Coord.Silo");
+        try
+        {
+            while (true)
+            {
+                await _host!.Services.GetRequiredService<OrleansEnd>().Dropped.WaitAsync(_stop.Token);
+                await (Interlocked.Exchange(ref _roster, null)?.DisposeAsync() ?? default);
+                using (IHost old = Interlocked.Exchange(ref _host, null))
+                {
+                    await DiscardAsync(old.StopAsync);
+                }
+
+                // The old grains may not have given back their shares of the limits.
+                LocalReplica own = _replicas.Own;
+                _replicas = NewReplicas(_replicas.Refusals);
+                _replicas.Add(own);
+                await JoinAsync();
+                StartRoster(replica);
+                Rejoined(logger);
+            }
+        }
+#pragma warning disable CA1031 // Any failure ends the silo, unless it is stopping already.
+        catch (Exception e)
+#pragma warning restore CA1031
+        {
+            if (!_stop.IsCancellationRequested)
+            {
+                _failure.TrySetResult(e);
+            }
         }
     }
 
-    private Task JoinAsync() => _settings.Database.Length == 0 ? JoinOnceAsync()
-        : DatabaseWait.UntilItAnswersAsync(
-            JoinOnceAsync, _loggers.CreateLogger("Orleans.Coord.Storage"), _cancelled);
+    private static async Task DiscardAsync(Func<CancellationToken, Task> stop)
+    {
+        using var patience = new CancellationTokenSource(_patience);
+        await stop(patience.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
 
+    // Orleans refuses to stop a silo whose start has failed, and its ports would stay open. So this stops its stages.
+    // The host must be disposed before the silo's own last stage, because disposing it later never returns.
+    private static async Task StartOrDiscardAsync(IHost host, CancellationToken cancelled)
+    {
+        bool hasStarted = false;
+        var stages = host.Services.GetRequiredService<ISiloLifecycleSubject>();
+        stages.Subscribe(
+            nameof(OrleansHost), ServiceLifecycleStage.RuntimeInitialize + 1, static _ => Task.CompletedTask,
+            _ => hasStarted ? Task.CompletedTask : Task.Run(host.Dispose, CancellationToken.None));
+        try
+        {
+            await host.StartAsync(cancelled);
+            hasStarted = true;
+        }
+        catch when (stages.HighestCompletedStage > ServiceLifecycleStage.RuntimeInitialize)
+        {
+            await DiscardAsync(stages.OnStop);
+            throw;
+        }
+    }
+
+    private async Task JoinAsync()
+    {
+        while (_host is null)
+        {
+            await (_settings.Database.Length == 0 ? JoinOnceAsync() : DatabaseWait.UntilItAnswersAsync(
+                JoinOnceAsync, _loggers.CreateLogger("Orleans.Coord.Storage"), _stop.Token));
+        }
+    }
+
+    // Leaves _host empty if Orleans drops this silo before it has joined.
     private async Task JoinOnceAsync()
     {
         if (_settings.Database.Length > 0)
@@ -223,22 +298,37 @@ internal sealed class OrleansHost : ISiloHost
         await _services.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         // The links need only the others' addresses, so they do not wait until Orleans has joined.
         _siloLinks?.Follow(host.Services.GetRequiredService<ReplicaSilos>());
+        Task dropped = host.Services.GetRequiredService<OrleansEnd>().Dropped;
+        using var attempt = new CancellationTokenSource();
+        // A cancelled start logs stack traces, so it gets some time to finish.
+        using CancellationTokenRegistration stopping = _stop.Token.Register(() => attempt.CancelAfter(_patience));
         try
         {
             if (_settings.Database.Length > 0)
             {
                 await EndedSilos.DeclareDeadAsync(
-                    host.Services.GetRequiredService<PatientMembership>().Stored, _cancelled);
+                    host.Services.GetRequiredService<PatientMembership>().Stored, _stop.Token);
             }
 
-            await host.StartAsync();
+            Task started = StartOrDiscardAsync(host, attempt.Token);
+            if (await Task.WhenAny(started, dropped) == dropped)
+            {
+                await attempt.CancelAsync();
+            }
+
+            await started;
         }
 #pragma warning disable CA1031 // Orleans throws what its parts throw; each ends the start.
         catch (Exception e)
 #pragma warning restore CA1031
         {
-            // It never ran, so it cannot be stopped: Orleans would throw and hide the reason.
             host.Dispose();
+            _stop.Token.ThrowIfCancellationRequested();
+            if (dropped.IsCompleted)
+            {
+                return;
+            }
+
             throw new StartupException(
                 $"The Orleans cluster {_settings.ClusterId} could not be joined: {e.Message}", e);
         }
@@ -248,11 +338,12 @@ internal sealed class OrleansHost : ISiloHost
     }
 
     // Orleans would log a stack trace without the setting or the port.
-    private int PortOf(string setting, int chosen, int free)
+    private int PortOf(string setting, int chosen, int last)
     {
         var address = IPAddress.Parse(_settings.SiloAddress);
-        return chosen == 0 ? free
-            : FreePorts.IsFree(chosen, address) ? chosen
+        int wanted = chosen == 0 ? last : chosen;
+        return FreePorts.IsFree(wanted, address) ? wanted
+            : chosen == 0 ? FreePorts.Find()
             : throw new StartupException(
                 $"Coord:{setting}: {new IPEndPoint(address, chosen)} is in use, or not an address of this machine. "
                 + "Choose another port, or 0 for any free one.");
@@ -260,9 +351,8 @@ internal sealed class OrleansHost : ISiloHost
 
     private IHost Build()
     {
-        int[] free = FreePorts.Find(2);
-        _siloPort = PortOf(nameof(_settings.SiloPort), _settings.SiloPort, free[0]);
-        _clientPort = PortOf(nameof(_settings.GrainClientPort), _settings.GrainClientPort, free[1]);
+        _siloPort = PortOf(nameof(_settings.SiloPort), _settings.SiloPort, _siloPort);
+        _clientPort = PortOf(nameof(_settings.GrainClientPort), _settings.GrainClientPort, _clientPort);
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new HostApplicationBuilderSettings
         {
             DisableDefaults = true,
@@ -270,7 +360,8 @@ internal sealed class OrleansHost : ISiloHost
         builder.Services.AddSingleton(_loggers);
         // The silo belongs to this program and ends with it, so Orleans must not handle signals.
         builder.Services.AddSingleton<IHostLifetime, NoLifetime>();
-        builder.Services.AddSingleton<IFatalErrorHandler>(new OrleansEnd(_loggers));
+        var end = new OrleansEnd(_loggers, canRejoin: !_settings.IsInGrainStorage);
+        builder.Services.AddSingleton(end).AddSingleton<IFatalErrorHandler>(end);
         ReplicaHomes homes = _settings.IsInGrainStorage ? ReplicaHomes.AnySilo : ReplicaHomes.OwnSilo;
         ILogger logger = _loggers.CreateLogger("Orleans.Coord.Silo");
         int most = DescriptorLimits.MaxOthers(_settings.UsableConnections);
@@ -393,11 +484,14 @@ internal sealed class OrleansHost : ISiloHost
 
     private void Stopped()
     {
-        if (!_stopping)
+        if (_host is not null)
         {
             _failure.TrySetResult(new StorageException("Orleans has stopped this silo; its log says why."));
         }
     }
+
+    [LoggerMessage(460, LogLevel.Information, "This silo has joined the Orleans cluster again")]
+    private static partial void Rejoined(ILogger logger);
 
     private sealed class NoLifetime : IHostLifetime
     {

@@ -7,7 +7,7 @@ namespace Orleans.Coord.SiloHost.Clustered;
 
 /// <summary>
 /// Holds back this silo's votes against a silo that is probably only slow: one that is still starting, or whose replica
-/// answers on its link. Orleans ends a silo that misses three probes, and the group would lose a healthy member.
+/// answers on its link. Orleans drops a silo that misses three probes, and a new start would slow it down further.
 /// </summary>
 /// <param name="stored">Orleans' table of silos.</param>
 /// <param name="own">This silo's replica.</param>
@@ -28,6 +28,10 @@ internal sealed partial class PatientMembership(
 
     // Orleans reads the whole table before each vote.
     private volatile MembershipEntry[] _silos = [];
+    private volatile SiloAddress? _self;
+
+    /// <summary>Learns that the table has lost this silo. Orleans ignores that, but new silos cannot find it.</summary>
+    public Action<string>? Lost { get; init; }
 
     /// <summary>The table itself, for callers who know that a silo has ended.</summary>
     public IMembershipTable Stored => stored;
@@ -40,13 +44,22 @@ internal sealed partial class PatientMembership(
         services.AddSingleton(table.ImplementationType!);
         services.AddSingleton(provider => new PatientMembership(
             (IMembershipTable)provider.GetRequiredService(table.ImplementationType!), own, isLinkedTo,
-            TimeProvider.System, logger));
+            TimeProvider.System, logger)
+        {
+            Lost = provider.GetRequiredService<OrleansEnd>().Drop,
+        });
         services.AddSingleton<IMembershipTable>(static provider => provider.GetRequiredService<PatientMembership>());
     }
 
     public async Task<MembershipTableData> ReadAll()
     {
+        SiloAddress? self = _self;
         MembershipTableData table = await stored.ReadAllAsync();
+        if (self is not null && table.TryGet(self) is null)
+        {
+            Lost?.Invoke("The table of silos has lost its row.");
+        }
+
         _silos = [.. table.Members.Select(static row => row.Item1)];
         return table;
     }
@@ -60,8 +73,13 @@ internal sealed partial class PatientMembership(
 
     public Task<MembershipTableData> ReadRow(SiloAddress key) => stored.ReadRowAsync(key);
 
-    public Task<bool> InsertRow(MembershipEntry entry, TableVersion tableVersion) =>
-        stored.InsertRowAsync(entry, tableVersion);
+    // A silo inserts only its own row.
+    public async Task<bool> InsertRow(MembershipEntry entry, TableVersion tableVersion)
+    {
+        bool isInserted = await stored.InsertRowAsync(entry, tableVersion);
+        _self = isInserted ? entry.SiloAddress : _self;
+        return isInserted;
+    }
 
     public Task UpdateIAmAlive(MembershipEntry entry) => stored.UpdateIAmAliveAsync(entry);
 

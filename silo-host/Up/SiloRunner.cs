@@ -183,7 +183,7 @@ internal static class SiloRunner
 
     // These messages are for the operator already. Anything else is a defect, and its trace helps us.
     private static string Explain(Exception failure) =>
-        failure is StorageException or FeatureLevelException or DivergenceException
+        failure is StartupException or StorageException or FeatureLevelException or DivergenceException
             ? failure.Message : failure.ToString();
 
     // Messages of libraries about their own work do not help an operator. Settings may ask for them by the same names,
@@ -197,8 +197,9 @@ internal static class SiloRunner
             .AddFilter("Orleans", LogLevel.Warning)
             // Routes of Orleans' own clients: a stack trace for each silo that is away. Event 241 reports the same.
             .AddFilter("Orleans.Runtime.GrainDirectory.ClientDirectory", LogLevel.Critical)
-            // Two stack traces for each slow silo, although Orleans tries again.
+            // Stack traces for each slow silo, although Orleans tries again.
             .AddFilter("Orleans.Runtime.GrainDirectory.GrainDirectoryHandoffManager", LogLevel.Error)
+            .AddFilter("Orleans.Runtime.Metadata.ClusterManifestProvider", LogLevel.Error)
             .AddFilter("Orleans.Coord", LogLevel.Information)
             // Starting a silo without reading its output must not stop it, so lines are dropped instead.
             .AddConsole(console =>

@@ -26,7 +26,7 @@ public sealed class LocalReplicas
     public ReplicaId OwnId { get; }
 
     /// <summary>What the limits have refused Orleans clients.</summary>
-    public GrainRefusals Refusals { get; } = new();
+    public GrainRefusals Refusals { get; init; } = new();
 
     /// <summary>Frames of this many bytes or more are refused.</summary>
     public int MaxFrameBytes { get; init; } = CoordLimits.DefaultMaxFrameBytes;

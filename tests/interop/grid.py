@@ -2,9 +2,11 @@
 """Silos that join an Orleans cluster and leave it, as processes: each brings a member of the group, a dead voter is
 replaced by one of them, and nothing acknowledged is lost meanwhile."""
 
+import contextlib
 import fcntl
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -17,7 +19,21 @@ import suite
 
 VOTERS = (1, 2, 3)
 # Orleans' SiloStatus.
-JOINING, DEAD = 2, 6
+JOINING, ACTIVE, DEAD = 2, 3, 6
+
+
+@contextlib.contextmanager
+def locked_table(folder):
+    """The file with Orleans' table of silos. No silo uses it meanwhile."""
+    with open(folder / "silos.lock") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield folder / "silos.json"
+
+
+def status_of(folder, number):
+    """The status of a member's newest silo in that table; None if it has none."""
+    rows = json.loads((folder / "silos.json").read_text())["Silos"]
+    return next((row["Status"] for row in reversed(rows) if row["Name"].startswith(f"coord-{number}:")), None)
 
 
 class Silo(membership.Silo):
@@ -35,15 +51,12 @@ class Silo(membership.Silo):
                 command, cwd=servers.REPOSITORY, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def status(self):
-        """The status of this member's newest silo in Orleans' table; None if it has none."""
-        rows = json.loads((self.group.folder / "cluster/silos.json").read_text())["Silos"]
-        return next((row["Status"] for row in reversed(rows) if row["Name"].startswith(f"coord-{self.number}:")), None)
+        return status_of(self.group.folder / "cluster", self.number)
 
-    def freeze_if_joining(self):
-        """Holds the table's lock meanwhile, so that the frozen silo does not keep it."""
-        with open(self.group.folder / "cluster/silos.lock") as lock:
-            fcntl.flock(lock, fcntl.LOCK_EX)
-            if self.status() != JOINING:
+    def freeze_if(self, status):
+        """Freezes the silo if it has this status, at a moment when it does not hold the table's lock."""
+        with locked_table(self.group.folder / "cluster"):
+            if self.status() != status:
                 return False
             self.process.send_signal(signal.SIGSTOP)
             os.waitid(os.P_PID, self.process.pid, os.WSTOPPED)
@@ -84,31 +97,60 @@ def test_join(cluster):
         assert cluster.states()[4] == "observer observer"
 
 
+def test_pause(cluster):
+    """a silo that Orleans drops during a pause joins again, in the same process"""
+    silo = cluster.silos[3]
+    with frozen(cluster, silo, lambda: silo.freeze_if(ACTIVE)):
+        cluster.wait(lambda: silo.status() == DEAD, "Orleans to drop the silo")
+
+
+@suite.long_only
 def test_slow_start(cluster):
-    """a silo that misses its probes while it starts is not declared dead"""
+    """a silo that misses its probes while it starts is dropped only later, and then tries again"""
     silo, others = cluster.silos[3], [cluster.silos[1], cluster.silos[2]]
 
-    def reports():
-        return sum(other.log.read_text().count("The silo of member 3 does not answer") for other in others)
-
-    def restart():
-        assert silo.stop() == 0
-        silo.start()
+    def excuses():
+        return sum(len(re.findall("member 3 does not answer .* still starting", other.log.read_text()))
+                   for other in others)
 
     def caught():
         if silo.mode():
-            restart()
-        return silo.freeze_if_joining()
+            assert silo.stop() == 0
+            silo.start(f"Coord:SiloPort={servers.free_port()}", f"Coord:GrainClientPort={servers.free_port()}")
+        return silo.freeze_if(JOINING)
 
-    before = reports()
-    restart()
-    cluster.wait(caught, "the silo to join")
+    before = excuses()
+    with frozen(cluster, silo, caught):
+        cluster.wait(lambda: silo.status() == DEAD, "Orleans to drop the silo")
+        assert excuses() > before
+
+
+@contextlib.contextmanager
+def frozen(cluster, silo, freeze):
+    """Repeats `freeze` until it succeeds. After the block, the silo must join and serve."""
+    def is_back():
+        assert silo.process.poll() is None, "the silo has ended"
+        return silo.status() == ACTIVE and silo.mode()
+
     try:
-        cluster.wait(lambda: reports() > before or silo.status() == DEAD, "the others to miss the silo")
-        assert silo.status() == JOINING
+        cluster.wait(freeze, "the moment to freeze the silo")
+        yield
     finally:
         silo.process.send_signal(signal.SIGCONT)
-    cluster.wait(silo.mode, "the slow silo to serve")
+    cluster.wait(is_back, "the silo to join again")
+
+
+@suite.long_only
+def test_lost_table(cluster):
+    """the table of silos is deleted under load, and a restarted silo still finds the others"""
+    with membership.Load(cluster):
+        with locked_table(cluster.folder / "cluster") as table:
+            table.unlink()
+        silo = cluster.silos[1]
+        silo.kill()
+        silo.start()
+        cluster.wait(lambda: silo.mode() in ("leader", "follower"), "the restarted silo to serve")
+        cluster.wait(lambda: all(one.status() == ACTIVE for one in cluster.silos.values()), "all silos to join")
 
 
 @suite.long_only

@@ -14,6 +14,7 @@ import urllib.request
 from pathlib import Path
 
 import ensemble
+import grid
 import servers
 import suite
 import zkwire
@@ -228,6 +229,23 @@ def test_orleans_client(group):
         ann.stop()
 
 
+def test_orleans_client_after_pauses(group):
+    """OrleansClient: a client works on after Orleans has dropped each silo once"""
+    cluster = group.data / "cluster"
+    with Sample("OrleansClient", cluster, "eve", 50) as eve:
+        for number in range(1, ensemble.MEMBERS + 1):
+            eve.await_line("has its turn", len(eve.lines))
+            pid = group.pid(number)
+            with grid.locked_table(cluster):
+                group.signal(number, signal.SIGSTOP)
+            group.wait(lambda: grid.status_of(cluster, number) == grid.DEAD, "Orleans to drop the silo")
+            group.signal(number, signal.SIGCONT)
+            group.wait(lambda: grid.status_of(cluster, number) == grid.ACTIVE, "the silo to join again")
+            assert group.pid(number) == pid
+        eve.await_line("has its turn", len(eve.lines))
+        eve.stop()
+
+
 def main():
     options = suite.arguments(__doc__).parse_args()
     report = suite.Report("samples")
@@ -237,7 +255,8 @@ def main():
         suite.run_tests(report, options.match, tests, server.address)
     if options.server == "coord":
         with ensemble.Ensemble() as group:
-            suite.run_tests(report, options.match, [test_history, test_orleans_client], group)
+            tests = [test_history, test_orleans_client, test_orleans_client_after_pauses]
+            suite.run_tests(report, options.match, tests, group)
     sys.exit(report.finish())
 
 

@@ -82,6 +82,29 @@ public sealed class GroupClockTests
         Assert.InRange(leader.Replica.Machine.LastTime, 1_600_000_000_000, 1_600_000_000_000 + (Year / 2));
     }
 
+    [Fact]
+    public void An_idle_group_follows_when_all_its_clocks_jump()
+    {
+        var group = new TestGroup(3);
+        foreach (TestMember member in group.Members)
+        {
+            member.Memory = new NoMemory();
+        }
+
+        TestMember leader = group.StartAll();
+        group.Run(2000);
+        foreach (TestMember member in group.Members)
+        {
+            member.WallMs = Wall + Year;
+        }
+
+        group.Run(5000);
+
+        Assert.All(group.Members, member => Assert.Empty(member.Replica.ClocksFarOff));
+        group.Join(leader);
+        Assert.InRange(leader.Replica.Machine.LastTime, Wall + Year, Wall + (2 * Year));
+    }
+
     private sealed class NoMemory : IPeerMemory
     {
         public void Committed(ReplicaId member, long index)

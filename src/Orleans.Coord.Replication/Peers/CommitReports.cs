@@ -14,10 +14,14 @@ internal sealed class CommitReports(IPeerMemory memory)
     private const int EveryMs = 500;
     private const int ReportBytes = 2 * sizeof(long);
 
-    private long _toldMs = long.MinValue / 2;
+    // An idle member reports too. Its clock may have been set, or its last report may have been read late.
+    private const int IdleEveryMs = 3000;
+
+    private long _checkedMs = long.MinValue / 2;
+    private long? _toldMs;
     private LogIndex _told;
 
-    /// <summary>Time has passed: tells the others if there is something new.</summary>
+    /// <summary>Time has passed: tells the others if there is something new, or the last report is old.</summary>
     public void ReportIfDue(ReplicaCore core, PeerLinks links)
     {
         if (!IsDue(core.Raft, core.Now.MonotonicMs))
@@ -61,16 +65,17 @@ internal sealed class CommitReports(IPeerMemory memory)
 
     private bool IsDue(RaftNode raft, long nowMs)
     {
-        if (nowMs - _toldMs < EveryMs)
+        if (nowMs - _checkedMs < EveryMs)
         {
             return false;
         }
 
-        _toldMs = nowMs;
+        _checkedMs = nowMs;
         LogIndex index = raft.Log.Commit < raft.Log.Stable ? raft.Log.Commit : raft.Log.Stable;
-        bool isNew = index > _told;
+        bool isDue = index > _told || nowMs - _toldMs >= IdleEveryMs;
         _told = index;
-        return isNew;
+        _toldMs = isDue ? nowMs : _toldMs;
+        return isDue;
     }
 
     private void Report(ReplicaCore core, PeerLinks links, ReadOnlySpan<ReplicaId> members)

@@ -216,7 +216,6 @@ internal sealed partial class OrleansHost : ISiloHost
     // Joins the cluster again whenever Orleans drops this silo. The replica and its links work on meanwhile.
     private async Task StayAsync(ReplicaHost replica)
     {
-        ILogger logger = _loggers.CreateLogger("Orleans.Coord.Silo");
         try
         {
             while (true)
@@ -232,12 +231,11 @@ internal sealed partial class OrleansHost : ISiloHost
                 LocalReplica own = _replicas.Own;
                 _replicas = NewReplicas(_replicas.Refusals);
                 _replicas.Add(own);
-                await JoinAsync();
+                await RejoinAsync();
                 StartRoster(replica);
-                Rejoined(logger);
             }
         }
-#pragma warning disable CA1031 // Any failure ends the silo, unless it is stopping already.
+#pragma warning disable CA1031 // A defect must end the silo, and not only this loop.
         catch (Exception e)
 #pragma warning restore CA1031
         {
@@ -246,6 +244,25 @@ internal sealed partial class OrleansHost : ISiloHost
                 _failure.TrySetResult(e);
             }
         }
+    }
+
+    private async Task RejoinAsync()
+    {
+        ILogger logger = _loggers.CreateLogger("Orleans.Coord.Silo");
+        while (_host is null)
+        {
+            try
+            {
+                await JoinAsync();
+            }
+            catch (StartupException e)
+            {
+                CannotRejoin(logger, e.Message);
+                await Task.Delay(_patience, _stop.Token);
+            }
+        }
+
+        Rejoined(logger);
     }
 
     private static async Task DiscardAsync(Func<CancellationToken, Task> stop)
@@ -492,6 +509,12 @@ internal sealed partial class OrleansHost : ISiloHost
 
     [LoggerMessage(460, LogLevel.Information, "This silo has joined the Orleans cluster again")]
     private static partial void Rejoined(ILogger logger);
+
+    [LoggerMessage(
+        461, LogLevel.Error,
+        "{Reason} This silo keeps trying. Fix the cause before you restart other silos, because they may not find "
+        + "this one")]
+    private static partial void CannotRejoin(ILogger logger, string reason);
 
     private sealed class NoLifetime : IHostLifetime
     {

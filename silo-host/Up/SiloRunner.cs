@@ -183,7 +183,7 @@ internal static class SiloRunner
 
     // These messages are for the operator already. Anything else is a defect, and its trace helps us.
     private static string Explain(Exception failure) =>
-        failure is StartupException or StorageException or FeatureLevelException or DivergenceException
+        failure is StorageException or FeatureLevelException or DivergenceException
             ? failure.Message : failure.ToString();
 
     // Messages of libraries about their own work do not help an operator. Settings may ask for them by the same names,

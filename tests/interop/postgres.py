@@ -12,6 +12,7 @@ from pathlib import Path
 import ensemble
 import servers
 import suite
+import zkwire
 
 PROGRAMS = Path("/usr/lib/postgresql/15/bin")
 
@@ -118,6 +119,18 @@ def test_starts_later(database):
     finally:
         for silo in silos:
             silo.destroy()
+
+
+def test_cannot_rejoin(database):
+    """a silo whose row is deleted serves on while it cannot join, and joins when the database is repaired"""
+    with servers.Server("coord", [database.setting(), "Coord:Host=orleans", "Coord:ClusterId=lost"]) as silo:
+        database.query("ALTER TABLE OrleansQuery RENAME TO hidden; DELETE FROM coord_silo WHERE cluster_id = 'lost'")
+        try:
+            suite.eventually(lambda: "This silo keeps trying" in silo.log_tail(), "the silo to say that it cannot join")
+            zkwire.Client(silo.port).close()
+        finally:
+            database.query("ALTER TABLE hidden RENAME TO OrleansQuery")
+        suite.eventually(lambda: "joined the Orleans cluster again" in silo.log_tail(), "the silo to join")
 
 
 def test_silos(database):

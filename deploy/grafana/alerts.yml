@@ -109,6 +109,13 @@ groups:
         annotations:
           summary: "The database with the replicas does not answer {{ $labels.instance }}."
           action: "Check the database, and the network to it."
+      - alert: CoordOutsideCluster
+        expr: coord_orleans_joined == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is not in its Orleans cluster, so Orleans clients cannot use it."
+          action: "Read its log. Check the database with the membership, and the network between the silos."
       - alert: CoordLoginsRefused
         expr: increase(auth_failed_count[10m]) > 20
         labels: {severity: warning}

@@ -33,6 +33,20 @@ tests:
             exp_annotations:
               summary: "No member has a leader, so all writes wait."
               action: "Start the members that are down, and check the network between them. Event 304 in their logs names the missing ones."
+  - name: a silo cannot join its cluster
+    interval: 15s
+    input_series:
+      - {series: 'coord_orleans_joined{job="coord", instance="a"}', values: '0x20'}
+      - {series: 'coord_orleans_joined{job="coord", instance="b"}', values: '0x4 1x16'}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: CoordOutsideCluster, exp_alerts: []}
+      - eval_time: 3m
+        alertname: CoordOutsideCluster
+        exp_alerts:
+          - exp_labels: {severity: warning, job: coord, instance: a}
+            exp_annotations:
+              summary: "a is not in its Orleans cluster, so Orleans clients cannot use it."
+              action: "Read its log. Check the database with the membership, and the network between the silos."
   - name: a disk fills
     interval: 15s
     input_series:

@@ -21,6 +21,8 @@ internal static class Database
         "SELECT count(*) FROM OrleansQuery WHERE QueryKey = 'MembershipReadAllKey' "
         + "OR (QueryKey = 'WriteToStorageKey' AND QueryText LIKE '%coord_record%')";
 
+    private const string EmptyWrite = "UPDATE coord_silo SET cluster_id = cluster_id WHERE false";
+
     /// <summary>
     /// The connection string for the replicas' data. They run the same few statements all the time, and the database
     /// takes longer to plan them than to run them. What the operator has set stays.
@@ -35,6 +37,21 @@ internal static class Database
         }
 
         return tuned.ConnectionString;
+    }
+
+    /// <summary>Identifies a database. It contains no password.</summary>
+    /// <exception cref="StartupException">This is not a connection string.</exception>
+    public static string NameOf(string connectionString)
+    {
+        try
+        {
+            var parts = new NpgsqlConnectionStringBuilder(connectionString);
+            return $"{parts.Host}:{parts.Port}/{parts.Database ?? parts.Username}/{parts.SearchPath}";
+        }
+        catch (ArgumentException e)
+        {
+            throw Malformed(e);
+        }
     }
 
     /// <summary>Creates what Orleans' clustering and grain storage need, or updates it. May be repeated.</summary>
@@ -60,7 +77,7 @@ internal static class Database
         }
         catch (ArgumentException e)
         {
-            throw new StartupException($"Setting Coord:Database is not a PostgreSQL connection string: {e.Message}", e);
+            throw Malformed(e);
         }
         catch (DbException e)
         {
@@ -68,7 +85,7 @@ internal static class Database
         }
     }
 
-    /// <summary>Throws unless the database exists and has been initialized.</summary>
+    /// <summary>Throws unless the database exists, has been initialized, and accepts writes.</summary>
     /// <exception cref="StartupException">The message says what is missing, and what to do.</exception>
     public static async Task CheckAsync(string connectionString)
     {
@@ -80,6 +97,9 @@ internal static class Database
             {
                 throw NotInitialized(null);
             }
+
+            await using NpgsqlCommand write = source.CreateCommand(EmptyWrite);
+            await write.ExecuteNonQueryAsync();
         }
         catch (PostgresException e) when (e.SqlState == PostgresErrorCodes.UndefinedTable)
         {
@@ -87,13 +107,16 @@ internal static class Database
         }
         catch (ArgumentException e)
         {
-            throw new StartupException($"Setting Coord:Database is not a PostgreSQL connection string: {e.Message}", e);
+            throw Malformed(e);
         }
         catch (DbException e)
         {
             throw Cannot(e);
         }
     }
+
+    private static StartupException Malformed(Exception cause) =>
+        new($"Setting Coord:Database is not a PostgreSQL connection string: {cause.Message}", cause);
 
     private static StartupException NotInitialized(Exception? cause) =>
         new("The database of Coord:Database is not prepared for silos, or only for another version. Run ./coord "

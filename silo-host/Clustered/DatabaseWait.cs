@@ -1,5 +1,6 @@
 using System.Data.Common;
 using Microsoft.Extensions.Logging;
+using Npgsql;
 
 namespace Orleans.Coord.SiloHost.Clustered;
 
@@ -35,8 +36,10 @@ internal static partial class DatabaseWait
         }
     }
 
-    // Waiting does not cure a wrong password or a missing table. It helps if the server is unavailable or busy.
-    private static bool IsAway(Exception cause) => cause is DbException { IsTransient: true } or TimeoutException;
+    // Waiting does not cure a wrong password or a missing table. It helps if the server is unavailable or busy, or if
+    // it is a standby during a failover.
+    private static bool IsAway(Exception cause) => cause is DbException { IsTransient: true } or TimeoutException
+        or DbException { SqlState: PostgresErrorCodes.ReadOnlySqlTransaction };
 
     private static IEnumerable<Exception> Causes(Exception? exception)
     {
@@ -48,7 +51,7 @@ internal static partial class DatabaseWait
 
     [LoggerMessage(
         379, LogLevel.Warning,
-        "The database of Coord:Database does not answer: {Reason}. This silo waits for it, and then starts. Check the "
+        "The database of Coord:Database is not available: {Reason}. This silo waits for it. Check the "
         + "database, the network to it, and the address in the setting")]
     private static partial void Waits(ILogger logger, string reason);
 }

@@ -35,6 +35,7 @@ internal sealed partial class OrleansHost : ISiloHost
     private readonly TaskCompletionSource<Exception> _failure =
         new(TaskCreationOptions.RunContinuationsAsynchronously);
 
+    private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private LocalReplicas _replicas;
 
     // The ports for other silos and for Orleans clients. They are chosen when the cluster is joined, unless the
@@ -119,6 +120,8 @@ internal sealed partial class OrleansHost : ISiloHost
             return _grainLinks;
         }
 
+        string table = _settings.Database.Length > 0 ? Database.NameOf(_settings.Database) : _settings.ClusterFolder;
+        memory.KeepAddresses($"{_settings.SiloAddress} {_settings.ClusterId} {table}");
         _siloLinks = SiloLinks.Listen(_settings, _security, replica, memory, beginning, _loggers);
         _replicas.LinkPort = _siloLinks.Port;
         return _siloLinks;
@@ -142,6 +145,10 @@ internal sealed partial class OrleansHost : ISiloHost
 
     public bool? IsStorageAnswering => _store?.IsAnswering;
 
+    public bool? IsInCluster => _host is not null;
+
+    public Task Started => _started.Task;
+
     public Task<Exception> Failure => _failure.Task;
 
     public async Task<ReplicaStorage?> OpenStorageAsync()
@@ -157,25 +164,21 @@ internal sealed partial class OrleansHost : ISiloHost
         return storage;
     }
 
-    public async Task StartAsync(ReplicaHost replica)
+    public Task StartAsync(ReplicaHost replica)
     {
         // Read this first. The log changes once the replica hears from others.
         PeerIdentity identity = PeerAdmission.IdentityOf(replica.Directory);
         LocalReplica local = _admission?.Guard(_settings.Replica, replica.Pump)
             ?? new LocalReplica(_settings.Replica, replica.Pump, replica.Pump, static (_, _) => false);
         _replicas.Add(local with { LargeBuffers = LargeBuffers.Shared, Describe = Describe });
-        if (_host is null)
-        {
-            await JoinAsync();
-        }
-
         _grainLinks?.Start(_host!.Services, identity, replica.Pump);
-        StartRoster(replica);
-        _staying = StayAsync(replica);
+        _staying = Task.Run(() => StayAsync(replica));
         if (_settings.IsGrouped && _store is not null)
         {
             _standIns = StandIns.Start(_settings, _host!.Services, _store, replica, _loggers);
         }
+
+        return Task.CompletedTask;
     }
 
     public async ValueTask StopAsync()
@@ -210,16 +213,17 @@ internal sealed partial class OrleansHost : ISiloHost
         Refusals = refusals,
     };
 
-    private void StartRoster(ReplicaHost replica) => _roster =
-        _settings.IsGrouped ? Roster.Start(_host!.Services, replica, _settings.LongestAbsence, _loggers) : null;
-
-    // Joins the cluster again whenever Orleans drops this silo. The replica and its links work on meanwhile.
+    // Joins the cluster, and again whenever Orleans drops this silo. The replica serves ZooKeeper clients meanwhile.
     private async Task StayAsync(ReplicaHost replica)
     {
         try
         {
+            await JoinAsync();
+            _started.SetResult();
             while (true)
             {
+                _roster = _settings.IsGrouped
+                    ? Roster.Start(_host!.Services, replica, _settings.LongestAbsence, _loggers) : null;
                 await _host!.Services.GetRequiredService<OrleansEnd>().Dropped.WaitAsync(_stop.Token);
                 await (Interlocked.Exchange(ref _roster, null)?.DisposeAsync() ?? default);
                 using (IHost old = Interlocked.Exchange(ref _host, null))
@@ -232,7 +236,6 @@ internal sealed partial class OrleansHost : ISiloHost
                 _replicas = NewReplicas(_replicas.Refusals);
                 _replicas.Add(own);
                 await RejoinAsync();
-                StartRoster(replica);
             }
         }
 #pragma warning disable CA1031 // A defect must end the silo, and not only this loop.
@@ -306,7 +309,7 @@ internal sealed partial class OrleansHost : ISiloHost
     {
         if (_settings.Database.Length > 0)
         {
-            await Database.CheckAsync(_settings.Database);
+            await Database.CheckAsync(_settings.Database).WaitAsync(_stop.Token);
         }
 
         IHost host = Interlocked.Exchange(ref _built, null) is { } built ? await built : Build();

@@ -95,9 +95,24 @@ internal static class SiloRunner
         }
 
         LogAdminAddress(settings, log);
-        Console.WriteLine("ready " + address);
+        // Not later, because the database that Orleans waits for may itself wait for this service.
         manager.Ready(silo.IsMemberAsync);
-        Exception? failure = await WaitAsync(silo, host, cancelled);
+        Task<Exception?> end = WaitAsync(silo, host, cancelled);
+        if (!host.Started.IsCompleted)
+        {
+            SiloLog.NotJoined(log);
+        }
+
+        if (await Task.WhenAny(host.Started, end) != end)
+        {
+            Console.WriteLine("ready " + address);
+        }
+
+        return await ReportEndAsync(await end, log);
+    }
+
+    private static async Task<int> ReportEndAsync(Exception? failure, ILogger log)
+    {
         if (failure is null)
         {
             SiloLog.Stops(log);
@@ -183,7 +198,7 @@ internal static class SiloRunner
 
     // These messages are for the operator already. Anything else is a defect, and its trace helps us.
     private static string Explain(Exception failure) =>
-        failure is StorageException or FeatureLevelException or DivergenceException
+        failure is StorageException or FeatureLevelException or DivergenceException or StartupException
             ? failure.Message : failure.ToString();
 
     // Messages of libraries about their own work do not help an operator. Settings may ask for them by the same names,

@@ -13,6 +13,7 @@ internal static class FileNames
     internal const string Refused = "REFUSED";
     internal const string Voters = "VOTERS";
     internal const string Member = "MEMBER";
+    internal const string Links = "LINKS";
     internal const string Temporary = ".tmp";
     private const string LogPrefix = "log-";
     private const string LogSuffix = ".wal";

@@ -80,6 +80,14 @@ def missing(server):
     return not_ours(server) or (None if PROGRAMS.exists() else "PostgreSQL 15 is not installed")
 
 
+def answers(silo):
+    try:
+        zkwire.Client(silo.port).close()
+        return True
+    except (OSError, zkwire.Disconnected):
+        return False
+
+
 def test_not_initialized(database):
     """a silo says that the database is not initialized, and init-db that it cannot be reached"""
     with tempfile.TemporaryDirectory() as folder:
@@ -99,7 +107,7 @@ def test_initialize(database):
 
 
 def test_starts_later(database):
-    """a silo that starts while the database is away says so and waits: for the database, or until it is stopped"""
+    """a silo that starts while the database is away says so, serves ZooKeeper clients, and is ready later"""
     stopped, patient = silos = [
         servers.Server("coord", [database.setting(), "Coord:Host=orleans", f"Coord:ClusterId=later-{number}"])
         for number in (1, 2)]
@@ -111,8 +119,8 @@ def test_starts_later(database):
             for silo in silos:
                 suite.eventually(lambda: "This silo waits for it" in silo.log_tail(), "the silo to say it",
                                  servers.START_DEADLINE)
-            stopped.stop()
-            assert "This silo was stopped before it was ready" in stopped.log_tail(), stopped.log_tail()
+            suite.eventually(lambda: answers(patient), "the silo to serve without the database")
+            assert stopped.stop() == 0 and "\nready " not in stopped.log_tail(), stopped.log_tail()
         finally:
             database.start()
         patient.wait_ready()
@@ -143,6 +151,46 @@ def test_silos(database):
         note = ensemble.under_load(silos, lambda: database.restart(pause=5))
         assert pids == [silos.pid(number) for number in range(1, ensemble.MEMBERS + 1)], "a silo was restarted"
         return note
+
+
+def test_cold_start(database):
+    """three silos restart while their database is down or read-only: they serve, end dead sessions, and join later"""
+    def joined():
+        return [servers.four_letter_word(port, "mntr").split("zk_coord_orleans_joined\t")[1][0] for port in silos.ports]
+
+    def remembers_all(number):
+        links = silos.data / str(number) / "LINKS"
+        return links.exists() and all(f"\n{other} " in links.read_text() for other in numbers)
+
+    def is_released():
+        client = zkwire.Client(silos.ports[1])
+        client.must(zkwire.sync("/"))
+        names = zkwire.read_children(client.must(zkwire.children("/")))[0]
+        client.close()
+        assert "kept" in names
+        return "lock" not in names
+
+    numbers = range(1, ensemble.MEMBERS + 1)
+    with ensemble.Ensemble([database.setting(), "Coord:ClusterId=cold", servers.PATIENT_ELECTIONS]) as silos:
+        silos.wait(lambda: all(map(remembers_all, numbers)), "the addresses on disk")
+        holder = zkwire.Client(silos.ports[0], timeout_ms=10_000)
+        holder.must(zkwire.multi(zkwire.create("/kept"), zkwire.create("/lock", flags=zkwire.EPHEMERAL)))
+        database.stop()
+        try:
+            silos.kill(*numbers)
+            silos.leader()
+        finally:
+            (database.folder / "data" / "standby.signal").touch()
+            database.start()
+        try:
+            pids = list(map(silos.pid, numbers))
+            silos.wait(lambda: "read-only transaction" in silos.log.read_text(), "a silo to try the standby")
+            silos.wait(is_released, "the end of the dead session")
+            assert joined() == ["0"] * ensemble.MEMBERS
+        finally:
+            database.query("SELECT pg_promote()")
+        silos.wait(lambda: joined() == ["1"] * ensemble.MEMBERS, "the silos to join", servers.START_DEADLINE)
+        assert pids == list(map(silos.pid, numbers)), "a silo was restarted"
 
 
 def main():

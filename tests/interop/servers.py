@@ -263,10 +263,11 @@ class Server:
             time.sleep(0.02)
 
     def stop(self):
-        """Ends the server in the orderly way; its data stay."""
+        """Ends the server in the orderly way; its data stay. Returns its exit code."""
         if self.running:
             self._process.terminate()
         self._await_end()
+        return self._process.returncode
 
     def kill(self):
         """kill -9 of the serving process, as a crash would; its data stay."""

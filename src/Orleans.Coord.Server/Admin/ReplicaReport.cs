@@ -68,6 +68,7 @@ internal sealed class ReplicaReport(ReplicaHost host, CoordSettings settings, Si
                 .. server.Figures,
                 .. surroundings.LinkCounters() is { } links ? ReplicaFigures.OfLinks(links) : [],
                 ReplicaFigures.OfGrains(surroundings.GrainRefusals()),
+                .. ReplicaFigures.OfCluster(surroundings.IsInCluster()),
                 .. host.Archiver?.Figures ?? [],
                 .. StorageFigures.Of(host.Directory, surroundings, snapshot, settings),
             ],

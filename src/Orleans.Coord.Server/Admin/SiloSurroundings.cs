@@ -15,6 +15,9 @@ internal sealed record SiloSurroundings
     /// <summary>How often a limit has refused an Orleans client.</summary>
     public Func<long> GrainRefusals { get; init; } = () => 0;
 
+    /// <inheritdoc cref="ISiloHost.IsInCluster"/>
+    public Func<bool?> IsInCluster { get; init; } = () => null;
+
     /// <summary>Whether the database with the data answers; null if the data are on this machine.</summary>
     public Func<bool?> IsStorageAnswering { get; init; } = () => null;
 }

@@ -13,7 +13,8 @@ namespace Orleans.Coord.Server.Clustered;
 /// Links this silo's replica to those of the other silos over sockets of their own. Orleans' membership says which
 /// silos exist and where their replicas listen. The log says who is a member of the group. A restarted replica tells
 /// the others its address when it greets them, sooner than the membership does. A replica that neither the membership
-/// nor the log names is a guest, unless it is a first voter of a new group.
+/// nor the log names is a guest, unless it is a first voter of a new group. Until the membership is known, the
+/// addresses of the last run stand in for it.
 /// </summary>
 internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
 {
@@ -21,6 +22,7 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
 
     private readonly CoordSettings _settings;
     private readonly TcpPeerTransport _sockets;
+    private readonly PeerMemory _memory;
     private readonly ILogger _logger;
     private readonly CancellationTokenSource _stop = new();
     private readonly Lock _gate = new();
@@ -38,6 +40,7 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
         ILoggerFactory loggers)
     {
         _settings = settings;
+        _memory = memory;
         _logger = loggers.CreateLogger("Orleans.Coord.Links");
         // The first voters count as members until the log lists the members. They must not be guests, because a guest
         // loses its links when Orleans' membership names it. A follower would then lose its leader.
@@ -55,7 +58,7 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
                 IsFirstRun = beginning.IsFirstRun,
                 Tls = security.Tls,
                 Key = security.Key,
-                Listen = new IPEndPoint(IPAddress.Parse(settings.SiloAddress), settings.LinkPort),
+                Listen = OwnAddress(),
                 OpenStream = replica.Sockets.Open,
                 Peers = new Dictionary<ReplicaId, DnsEndPoint>(),
                 Introduced = Introduced,
@@ -90,7 +93,12 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
         var links = new SiloLinks(settings, security, replica, memory, beginning, loggers);
         try
         {
-            links._sockets.Start(replica.Pump);
+            // An early greeting must wait, or it would replace the remembered addresses.
+            lock (links._gate)
+            {
+                links._sockets.Start(replica.Pump);
+                links.Announced(memory.Addresses);
+            }
         }
         catch (PeerBindException e)
         {
@@ -209,7 +217,26 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
     {
         HashSet<ReplicaId> known = _known = [.. _members.Concat(_announced.Keys).Except(_refused)];
         _sockets.SetPeers(_addresses.Where(peer => known.Contains(peer.Key)).ToDictionary(), _refused);
+
+        // After a restart, the log may name a member only later. So only a removal makes this forget one.
+        var addresses = new Dictionary<ReplicaId, IPEndPoint> { [_settings.Replica] = _sockets.EndPoint };
+        foreach (ReplicaId id in _members.Union(_memory.Addresses.Keys).Except(_refused))
+        {
+            if (_addresses.TryGetValue(id, out DnsEndPoint? link) && IPAddress.TryParse(link.Host, out IPAddress? host))
+            {
+                addresses.TryAdd(id, new IPEndPoint(host, link.Port));
+            }
+        }
+
+        _memory.NoteAddresses(addresses);
     }
+
+    // Prefers the port of the last run, because the others remember that one.
+    private IPEndPoint OwnAddress() =>
+        _settings.LinkPort == 0 && _memory.Addresses.TryGetValue(_settings.Replica, out IPEndPoint? last)
+        && FreePorts.IsFree(last.Port, last.Address)
+            ? last
+            : new IPEndPoint(IPAddress.Parse(_settings.SiloAddress), _settings.LinkPort);
 
     // A cluster's name may be too long for an ensemble, or contain characters that an ensemble's name must not have.
     private static string NameOf(string cluster) =>

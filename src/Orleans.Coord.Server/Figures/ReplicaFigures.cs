@@ -146,6 +146,10 @@ internal static class ReplicaFigures
     public static Figure OfGrains(long refusals) =>
         Refusal("grain_calls", "Calls and connections of Orleans clients that a limit has refused or ended.", refusals);
 
+    /// <summary>Whether the silo is in its Orleans cluster; nothing if that is not known.</summary>
+    public static IEnumerable<Figure> OfCluster(bool? isJoined) => isJoined is null ? []
+        : [new("coord_orleans_joined", Gauge, "1 if the silo is in its Orleans cluster.", isJoined.Value ? 1 : 0)];
+
     /// <summary>The counters of the links to the other members.</summary>
     public static IEnumerable<Figure> OfLinks(PeerCounters counters) =>
     [

@@ -182,6 +182,12 @@ internal static partial class SiloLog
     [LoggerMessage(408, LogLevel.Information, "This silo is stopping on request")]
     public static partial void Stops(ILogger logger);
 
+    [LoggerMessage(
+        462, LogLevel.Warning,
+        "This silo serves ZooKeeper clients, but has not joined its Orleans cluster yet. It keeps trying, and prints "
+        + "`ready` when Orleans clients can connect too. Check the other silos, and the database if there is one")]
+    public static partial void NotJoined(ILogger logger);
+
     [LoggerMessage(409, LogLevel.Information, "This silo was stopped before it was ready")]
     public static partial void StoppedEarly(ILogger logger);
 

@@ -31,6 +31,12 @@ internal interface ISiloHost : IAsyncDisposable
     /// <summary>Whether the database with the replicas answers; null if they are on this machine.</summary>
     bool? IsStorageAnswering => null;
 
+    /// <summary>Whether the silo is in its Orleans cluster now; null if this host does not join one itself.</summary>
+    bool? IsInCluster => null;
+
+    /// <summary>Completes when the host has started fully. That can be long after <see cref="StartAsync"/>.</summary>
+    Task Started => Task.CompletedTask;
+
     /// <summary>Completes if the host ends by itself.</summary>
     Task<Exception> Failure { get; }
 

@@ -1,3 +1,4 @@
+using System.Net;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Tcp;
 using Orleans.Coord.Wal;
@@ -5,13 +6,15 @@ using Orleans.Coord.Wal;
 namespace Orleans.Coord.Server.Silo;
 
 /// <summary>
-/// What this member remembers about the other members' data. Changes are on the disk within a second, or in a
-/// database within ten.
+/// What this member remembers about the other members' data and addresses. Changes are on the disk within a second, or
+/// in a database within ten.
 /// </summary>
 internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IDisposable
 {
     private readonly TimeSpan _saveEvery;
+    private readonly ReplicaStorage _storage;
     private readonly PeerRegistry _registry;
+    private readonly Lock _savingAddresses = new();
 
     // Not a Timer, which throws if a late report changes it after it is disposed.
     private readonly ITimer _saver;
@@ -19,11 +22,16 @@ internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IDisposable
     // Reports that are not saved yet. Only one save runs at a time, because a disk that hangs would block them all.
     private int _unsaved;
 
+    private string? _source;
+    private volatile IReadOnlyDictionary<ReplicaId, IPEndPoint> _addresses = new Dictionary<ReplicaId, IPEndPoint>();
+    private IReadOnlyDictionary<ReplicaId, IPEndPoint>? _savedAddresses;
+
     /// <summary>Reads what the disk has.</summary>
     /// <exception cref="StorageException">It cannot be read.</exception>
     public PeerMemory(ReplicaStorage storage)
     {
         _saveEvery = TimeSpan.FromSeconds(storage.Disk is RecordDisk ? 10 : 1);
+        _storage = storage;
         _registry = new PeerRegistry(storage.Path, storage.Disk);
         _saver = TimeProvider.System.CreateTimer(
             _ => SaveReports(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
@@ -31,15 +39,33 @@ internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IDisposable
 
     public IReadOnlyList<ReplicaId> RefusedBy => _registry.RefusedBy;
 
+    /// <summary>Where the members listen, including this one. Empty without <see cref="KeepAddresses"/>.</summary>
+    public IReadOnlyDictionary<ReplicaId, IPEndPoint> Addresses => _addresses;
+
+    /// <summary>Reads <see cref="Addresses"/> from the disk, and saves them from now on.</summary>
+    /// <param name="source">See <see cref="LinkAddresses.Read"/>.</param>
+    public void KeepAddresses(string source)
+    {
+        _savedAddresses = _addresses = LinkAddresses.Read(_storage.Path, _storage.Disk, source);
+        _source = source;
+    }
+
+    /// <summary>Replaces <see cref="Addresses"/>, if they are kept.</summary>
+    public void NoteAddresses(IReadOnlyDictionary<ReplicaId, IPEndPoint> addresses)
+    {
+        if (_source is not null && !addresses.ToHashSet().SetEquals(_addresses))
+        {
+            _addresses = addresses;
+            SaveSoon();
+        }
+    }
+
     public void NoteAnswer(ReplicaId member, bool isRefused) => _registry.NoteAnswer(member, isRefused);
 
     public void Committed(ReplicaId member, long index)
     {
         _registry.Committed(member, index);
-        if (Interlocked.Increment(ref _unsaved) == 1)
-        {
-            _saver.Change(_saveEvery, Timeout.InfiniteTimeSpan);
-        }
+        SaveSoon();
     }
 
     /// <inheritdoc cref="PeerRegistry.Find"/>
@@ -53,6 +79,14 @@ internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IDisposable
     {
         _saver.Dispose();
         Save();
+    }
+
+    private void SaveSoon()
+    {
+        if (Interlocked.Increment(ref _unsaved) == 1)
+        {
+            _saver.Change(_saveEvery, Timeout.InfiniteTimeSpan);
+        }
     }
 
     private void SaveReports()
@@ -70,6 +104,14 @@ internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IDisposable
         try
         {
             _registry.Save();
+            lock (_savingAddresses)
+            {
+                if (_source is not null && _addresses is var addresses && addresses != _savedAddresses)
+                {
+                    LinkAddresses.Write(_storage.Path, _storage.Disk, _source, addresses);
+                    _savedAddresses = addresses;
+                }
+            }
         }
         catch (StorageException)
         {

@@ -15,6 +15,8 @@ namespace Orleans.Coord.Server.Silo;
 /// </summary>
 internal sealed class RunningSilo : IAsyncDisposable
 {
+    private static readonly TimeSpan _hostStart = TimeSpan.FromSeconds(10);
+
     private readonly ISiloHost _host;
     private readonly ReplicaHost _replica;
     private readonly GatewayServer? _gateway;
@@ -140,7 +142,8 @@ internal sealed class RunningSilo : IAsyncDisposable
     }
 
     /// <summary>
-    /// Opens the port once the replica can answer, and returns when it serves all clients, with its newest zxid.
+    /// Opens the port once the replica can answer, and returns when it serves all clients, with its newest zxid. If
+    /// the host needs over ten seconds more for its start, this returns without it.
     /// </summary>
     /// <exception cref="StartupException">The port is not available.</exception>
     /// <exception cref="OperationCanceledException">It was stopped before it could serve.</exception>
@@ -149,6 +152,11 @@ internal sealed class RunningSilo : IAsyncDisposable
         try
         {
             await OpenPortsAsync(cancelled);
+            if (!_host.Started.IsCompleted)
+            {
+                // Orleans clients cannot connect yet, so no session ages. But dead clients must lose their locks too.
+                await UnlessFailedAsync(Task.WhenAny(_host.Started, Task.Delay(_hostStart, cancelled)), cancelled);
+            }
         }
         finally
         {
@@ -156,13 +164,9 @@ internal sealed class RunningSilo : IAsyncDisposable
             _replica.Pump.Inspect(static replica => replica.Reachable(true));
         }
 
-        if (!_environment.IsEmbedded)
+        if (!_environment.IsEmbedded && _replica.IsLinked)
         {
-            await File.WriteAllTextAsync(_pidFile!, Environment.ProcessId + "\n", cancelled);
-            if (_replica.IsLinked)
-            {
-                WarmUp.Start();
-            }
+            WarmUp.Start();
         }
 
         await UnlessFailedAsync(_replica.Pump.Serving, cancelled);
@@ -194,6 +198,7 @@ internal sealed class RunningSilo : IAsyncDisposable
         {
             // Recovery leaves as much garbage as data. Collect it before anybody waits for an answer.
             GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+            await File.WriteAllTextAsync(_pidFile!, Environment.ProcessId + "\n", cancelled);
         }
 
         await BindAsync(_gateway?.StartAsync(cancelled) ?? Task.CompletedTask);
@@ -201,9 +206,16 @@ internal sealed class RunningSilo : IAsyncDisposable
 
     private async Task UnlessFailedAsync(Task reached, CancellationToken cancelled)
     {
-        if (await Task.WhenAny(reached, Failure).WaitAsync(cancelled) == Failure)
+        Task first = await Task.WhenAny(reached, Failure, _host.Failure).WaitAsync(cancelled);
+        cancelled.ThrowIfCancellationRequested();
+        if (first == Failure)
         {
             throw new StartupException("The replica stopped before it could serve. " + (await Failure).Message);
+        }
+
+        if (first != reached)
+        {
+            throw new StartupException((await _host.Failure).Message, await _host.Failure);
         }
     }
 

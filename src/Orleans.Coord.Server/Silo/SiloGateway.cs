@@ -28,6 +28,7 @@ internal static class SiloGateway
             Storage = storage,
             LinkCounters = () => host.LinkCounters,
             GrainRefusals = () => host.GrainRefusals,
+            IsInCluster = () => host.IsInCluster,
             IsStorageAnswering = () => host.IsStorageAnswering,
         };
         return new GatewayServer(

@@ -92,6 +92,28 @@ public sealed class OutputChannelTests : IDisposable
     }
 
     [Fact]
+    public async Task Much_unread_output_is_not_copied_again_and_leaves_in_order()
+    {
+        var expected = new List<byte>();
+        long allocated = 0;
+        for (byte turn = 0; turn < 100; turn++)
+        {
+            int bytes = turn % 3 == 0 ? 10 : 200_000;
+            Write(bytes, turn);
+            expected.AddRange(Enumerable.Repeat(turn, bytes));
+            long before = GC.GetAllocatedBytesForCurrentThread();
+            _channel.EndTurn(last: turn == 99);
+            allocated += GC.GetAllocatedBytesForCurrentThread() - before;
+        }
+
+        _channel.Flush();
+        Assert.Equal(expected, await ReceiveAsync(expected.Count));
+        await Eventually.TrueAsync(() => _owner.Finished == 1, "the last byte");
+        Assert.InRange(allocated, 0, 1 << 20);
+        Assert.InRange(_owner.Writes, 60, 100);
+    }
+
+    [Fact]
     public async Task The_gate_closes_while_too_much_is_unsent()
     {
         Write(8_000_000, 1);

@@ -6,15 +6,21 @@ namespace Orleans.Coord.Gateway;
 /// <summary>
 /// The sending side of one connection. It has three buffers. A turn writes the first one without a lock.
 /// <see cref="EndTurn"/> hands it over as the pending one. <see cref="Flush"/> sends the pending one as a whole while
-/// turns continue. Output that collects during a send leaves with the next one.
+/// turns continue. Output that collects during a send leaves with the next one. If it is much, it waits in pieces.
 /// </summary>
 internal sealed class OutputChannel(
     IOutputOwner owner, ClientWire wire, BufferPools pools, IntakeGate gate, SharedMemory<IOutputOwner> shared,
     int unsentBytesToPause)
 {
+    // The pending buffer does not grow beyond this. Those of many watchers would all be copied in the same turn.
+    private const int PieceBytes = 128 * 1024;
+
     private readonly Lock _lock = new();
     private JuteWriter? _turn;
     private JuteWriter? _pending;
+
+    // Full buffers that leave before the pending one.
+    private Queue<JuteWriter>? _pieces;
 
     // The buffer that is being sent, if the client does not take it at once.
     private JuteWriter? _stalled;
@@ -82,6 +88,12 @@ internal sealed class OutputChannel(
                 _pending = turn;
                 Add(turn.Length);
             }
+            else if (_pending.Length + turn.Length > Math.Max(PieceBytes, _pending.Capacity))
+            {
+                (_pieces ??= []).Enqueue(_pending);
+                _pending = turn;
+                Add(turn.Length);
+            }
             else
             {
                 _pending.WriteRaw(turn.Written);
@@ -110,8 +122,7 @@ internal sealed class OutputChannel(
                 return;
             }
 
-            buffer = _pending;
-            _pending = null;
+            buffer = TakeNext();
             _sending = buffer is not null;
         }
 
@@ -132,12 +143,21 @@ internal sealed class OutputChannel(
         {
             _dead = true;
             Add(-_unsent);
-            if (_pending is not null)
+            while (TakeNext() is { } buffer)
             {
-                pools.Return(_pending);
-                _pending = null;
+                pools.Return(buffer);
             }
         }
+    }
+
+    private JuteWriter? TakeNext()
+    {
+        if (_pieces is null || !_pieces.TryDequeue(out JuteWriter? next))
+        {
+            (next, _pending, _pieces) = (_pending, null, null);
+        }
+
+        return next;
     }
 
     // Most sends complete at once, without an allocation.
@@ -253,8 +273,7 @@ internal sealed class OutputChannel(
                 Add(-buffer.Length);
             }
 
-            next = _pending;
-            _pending = null;
+            next = TakeNext();
             _sending = next is not null;
             finished = _last && next is null;
             UpdateGate();

@@ -171,8 +171,8 @@ public sealed class AmplifierTests
         }
 
         grid.Exists("/a/3", watch: true, session: 99);
-        grid.Multi([.. Enumerable.Range(0, 30).Select(i => (OpCode.Create, Body.Create($"/a/{i}", [], 0)))]);
-        Assert.InRange(grid.Result.Events.Count, 30, 80);
+        grid.Multi([.. Enumerable.Range(0, 300).Select(i => (OpCode.Create, Body.Create($"/a/{i}", [], 0)))]);
+        Assert.InRange(grid.Result.EventCost, 30, 80);
         Assert.NotEmpty(grid.Result.Overrun);
         Assert.DoesNotContain(99, grid.Result.Overrun);
         Assert.Contains("99 NodeCreated /a/3", grid.Events);

@@ -424,6 +424,25 @@ def attack_watched_folders(group):
     client.close()
 
 
+def attack_watched_multis(group):
+    """forty sessions watch a subtree, and get all events of multis with 10,000 writes"""
+    client = group.client()
+    client.must(zkwire.create("/fan"))
+    watchers = [group.client(-1) for _ in range(40)]
+    for watcher in watchers:
+        watcher.must(zkwire.sync("/"))
+        watcher.must((ADD_WATCH, zkwire.text("/fan") + zkwire.integer(1)))
+    paths = [f"/fan/{number}" for number in range(10_000)]
+    for write in (zkwire.create, zkwire.delete):
+        client.must(zkwire.multi(*map(write, paths)))
+        frames = [watchers[0].receive_frame() for _ in paths]
+        assert all(frame.endswith(zkwire.text(path)) for frame, path in zip(frames, paths))
+        events = b"".join(map(zkwire.frame, frames))
+        assert all(watcher._take(len(events)) == events for watcher in watchers[1:])
+    for one in (client, *watchers):
+        one.close()
+
+
 def attack_identities(group):
     """a client cannot swell its writes by identities without end"""
     client = group.client()

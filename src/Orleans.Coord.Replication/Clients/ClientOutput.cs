@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+using Orleans.Coord.Jute;
 using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Replication;
@@ -20,6 +22,10 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
     private const int MostListsEnded = 64;
 
     private readonly LateEvents _late = new(core.Options.MaxLateEvents);
+
+    // The frames of an entry's shared events, and where each begins.
+    private readonly JuteWriter _frames = new();
+    private readonly List<int> _starts = [];
     private long _turnBytes;
     private bool _hasAskedForPause;
 
@@ -47,33 +53,11 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
             Count(core.Result.Events, meter);
         }
 
-        foreach (WatchEvent e in core.Result.Events)
-        {
-            if (!table.TryGet(e.SessionId, out ClientSession? session))
-            {
-                continue;
-            }
-
-            if (_late.IsTooMuch(session, WatchTable.CostOf(e.Path)))
-            {
-                table.Close(session, LateReason, ClosingKind.Limit);
-            }
-            else
-            {
-                int before = session.Connection.Output.Length;
-                WireFrames.Event(session.Connection.Output, zxid, (int)e.Type, e.Path);
-                core.Counters.EventBytes += session.Connection.Output.Length - before;
-                session.Connection.FlushAfterTurn();
-                JudgeOutput(session, e.Path.Length);
-            }
-        }
-
+        ReadOnlySpan<WatchEvent> single = CollectionsMarshal.AsSpan(core.Result.Events);
+        Send(core.Result.Ranges.Count == 0 ? single : single[SendRanges(single, zxid)..], zxid);
         foreach ((long id, int events) in core.Result.Judged)
         {
-            if (table.TryGet(id, out ClientSession? session) && _late.IsTooMuch(session, events))
-            {
-                table.Close(session, LateReason, ClosingKind.Limit);
-            }
+            Charge(id, events);
         }
 
         if (!_hasAskedForPause && _late.IsFarBehind(core.Machine.LastApplied, core.Raft.Log.Commit.Value))
@@ -96,6 +80,71 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
                 table.Close(session, OverrunReason, ClosingKind.Limit);
             }
         }
+    }
+
+    // Also sends the single events between the ranges, and returns their number.
+    private int SendRanges(ReadOnlySpan<WatchEvent> single, long zxid)
+    {
+        const int KeepBytes = 1 << 20;
+        _starts.Add(0);
+        foreach ((WatchEventType type, byte[] path, int sessions) in core.Result.Shared)
+        {
+            WireFrames.Event(_frames, zxid, (int)type, path);
+            _starts.Add(_frames.Length);
+            core.Options.ApplyMeter?.Fired(type, sessions);
+        }
+
+        int sent = 0;
+        foreach (EventRange range in core.Result.Ranges)
+        {
+            Send(single[sent..range.Position], zxid);
+            sent = range.Position;
+            // Up to twice its cost, because late writes wait for the sockets too.
+            int events = range.Cost + Math.Min(range.Cost, range.End - range.First - 1);
+            if (Charge(range.SessionId, events) is { } session)
+            {
+                ReadOnlySpan<byte> frames = _frames.Written[_starts[range.First].._starts[range.End]];
+                session.Connection.Output.WriteRaw(frames);
+                NoteEvents(session, frames.Length);
+            }
+        }
+
+        _starts.Clear();
+        _frames.Clear(KeepBytes);
+        return sent;
+    }
+
+    private void Send(ReadOnlySpan<WatchEvent> events, long zxid)
+    {
+        foreach (WatchEvent e in events)
+        {
+            if (Charge(e.SessionId, WatchTable.CostOf(e.Path)) is { } session)
+            {
+                JuteWriter output = session.Connection.Output;
+                int before = output.Length;
+                WireFrames.Event(output, zxid, (int)e.Type, e.Path);
+                NoteEvents(session, output.Length - before);
+            }
+        }
+    }
+
+    // Counts events for a session. Returns null if its connection is gone, or must go because of them.
+    private ClientSession? Charge(long sessionId, int events)
+    {
+        if (table.TryGet(sessionId, out ClientSession? session) && _late.IsTooMuch(session, events))
+        {
+            table.Close(session, LateReason, ClosingKind.Limit);
+            return null;
+        }
+
+        return session;
+    }
+
+    private void NoteEvents(ClientSession session, int bytes)
+    {
+        core.Counters.EventBytes += bytes;
+        session.Connection.FlushAfterTurn();
+        JudgeOutput(session, bytes - WireFrames.ReplyHeaderBytes);
     }
 
     // All events of one change are next to each other and share their path.

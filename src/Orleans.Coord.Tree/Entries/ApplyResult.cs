@@ -23,6 +23,15 @@ public sealed class ApplyResult
     /// <summary>The watches that fired, in the order in which each session must hear of them.</summary>
     public List<WatchEvent> Events { get; } = [];
 
+    /// <summary>Events that several sessions hear of, and the number of those. See <see cref="Ranges"/>.</summary>
+    public List<(WatchEventType Type, byte[] Path, int Sessions)> Shared { get; } = [];
+
+    /// <summary>Who hears of <see cref="Shared"/>, and where between <see cref="Events"/>. They are in order.</summary>
+    public List<EventRange> Ranges { get; } = [];
+
+    /// <summary>Sending all events takes as long as this many single ones.</summary>
+    internal int EventCost => Events.Count + (Ranges.Count == 0 ? 0 : Shared.Count + Ranges.Sum(static r => r.Cost));
+
     /// <summary>
     /// Work for watchers that no event shows, counted in events. It is the judging of access control lists, each
     /// change that a session may not see, and recursive watches that lie within each other.
@@ -75,6 +84,8 @@ public sealed class ApplyResult
         const int KeepEvents = 256 * 1024;
         const int KeepJudged = 4096;
         Overrun.Clear();
+        Shared.Clear();
+        Ranges.Clear();
         Events.Clear();
         if (Events.Capacity > KeepEvents)
         {

@@ -70,6 +70,8 @@ internal sealed class TriggerQueue
             bool isWatched = watches.Fire(trigger.Type, path, trigger.Acl, result);
             unwatched = isList && !isWatched ? trigger.Node : unwatched;
         }
+
+        watches.EndRun(result);
     }
 
     /// <summary>Removes all triggers.</summary>

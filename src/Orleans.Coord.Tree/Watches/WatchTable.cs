@@ -40,6 +40,10 @@ public sealed class WatchTable
     // Whether sessions may read znodes with these lists. Each entry asks only once.
     private readonly Dictionary<(Watcher, AclList), bool> _judged = [];
     private readonly WatchRoom _room = new();
+    private readonly EventRun _run = new();
+
+    // The recursive watchers of the entry's last change, and the list that they were judged by.
+    private (long Above, AclList Acl)? _told;
     private long _trigger;
     private long _entry;
     private int _events;
@@ -252,6 +256,7 @@ public sealed class WatchTable
     {
         _entry++;
         _events = 0;
+        _run.BeginEntry();
         _above.Clear();
         if (_judged.Count > 0)
         {
@@ -264,6 +269,13 @@ public sealed class WatchTable
         }
 
         _share = 1 + (MaxEvents / Math.Max(1, SessionCount));
+    }
+
+    /// <summary>Reports the events that sessions share. Call it after the entry's last trigger.</summary>
+    internal void EndRun(ApplyResult result)
+    {
+        _run.End(result);
+        _told = null;
     }
 
     /// <summary>Ends the entry. Returns its work besides the events, in visits.</summary>
@@ -298,12 +310,16 @@ public sealed class WatchTable
         WatchedPath? watched = _paths.Find(path);
         if (type != WatchEventType.NodeChildrenChanged)
         {
+            bool isShared = TryShare(type, path, acl, result);
             if (watched is not null)
             {
                 FireAt(type, path, watched.Value, DataKinds, WatchKinds.Data, acl, ref shared, result);
             }
 
-            FireRecursive(type, path, acl, ref shared, result);
+            if (!isShared)
+            {
+                FireRecursive(type, path, acl, ref shared, result);
+            }
         }
 
         if (watched is not null && type is (WatchEventType.NodeChildrenChanged or WatchEventType.NodeDeleted))
@@ -312,6 +328,34 @@ public sealed class WatchTable
         }
 
         return watched is not null;
+    }
+
+    // Adds a change to the run, if it has the same recursive watchers as the last one and the entry has room for it.
+    private bool TryShare(WatchEventType type, ReadOnlySpan<byte> path, AclList acl, ApplyResult result)
+    {
+        if (_told is not { } told || path.Length == 1)
+        {
+            return false;
+        }
+
+        List<Watcher> above = _above.Of(path);
+        bool isSame = told == (_above.Version, acl) && _events + _run.Cost <= MaxEvents;
+        foreach (Watcher watcher in isSame && !_run.IsOpen ? CollectionsMarshal.AsSpan(above) : [])
+        {
+            if (acl.IsPublic || _judged.GetValueOrDefault((watcher, acl)))
+            {
+                _run.Join(watcher, result);
+            }
+        }
+
+        if (!isSame || !_run.IsOpen || _events + _run.Cost + _run.CostOf(path) > MaxEvents)
+        {
+            EndRun(result);
+            return false;
+        }
+
+        _run.Add(_trigger, type, path, result);
+        return true;
     }
 
     private void FireRecursive(
@@ -323,7 +367,9 @@ public sealed class WatchTable
         }
 
         bool hasLeft = false;
-        foreach (Watcher watcher in _above.Of(path))
+        List<Watcher> above = _above.Of(path);
+        _told = above.Count > 1 ? (_above.Version, acl) : null;
+        foreach (Watcher watcher in above)
         {
             if (watcher.HasLeft || IsOverrun(watcher, path, acl, result))
             {
@@ -400,8 +446,9 @@ public sealed class WatchTable
         Watcher watcher, WatchEventType type, ReadOnlySpan<byte> path, AclList acl, ref byte[]? shared,
         ApplyResult result)
     {
-        if (watcher.LastTrigger != _trigger && MayRead(watcher, acl, result))
+        if (watcher.LastTrigger != _trigger && !_run.HasTold(watcher, _trigger) && MayRead(watcher, acl, result))
         {
+            _run.Flush(watcher, result);
             shared ??= path.ToArray();
             _visits += CostOf(path) - 1;
             result.Events.Add(new WatchEvent(watcher.SessionId, type, shared));
@@ -454,7 +501,7 @@ public sealed class WatchTable
         int events = 1 + (path.Length / BytesPerEvent) + judging;
         watcher.Events += events;
         _events += events;
-        if (_events <= MaxEvents || watcher.Events <= _share)
+        if (_events + _run.Cost <= MaxEvents || watcher.Events <= _share)
         {
             return false;
         }

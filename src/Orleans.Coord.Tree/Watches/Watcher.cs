@@ -40,6 +40,9 @@ internal sealed class Watcher(long sessionId, object origin)
     /// <summary>How many events that entry had for it.</summary>
     public int Events { get; set; }
 
+    /// <summary>Where its next range begins, in events and bytes; null outside an <see cref="EventRun"/>.</summary>
+    public (int Index, long Bytes)? RangeStart { get; set; }
+
     /// <summary>Its connection is gone. It drops the identities, because no limit counts them any more.</summary>
     public void Leave() => (HasLeft, Who) = (true, _nobody);
 }

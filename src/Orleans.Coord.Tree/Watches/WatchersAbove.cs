@@ -30,6 +30,9 @@ internal sealed class WatchersAbove
     /// </summary>
     public List<Watcher> Repeated { get; } = [];
 
+    /// <summary>Grows whenever <see cref="Of"/> meets or leaves a watched folder.</summary>
+    public long Version { get; private set; }
+
     /// <summary>
     /// Continues a folder's hash with the next slash and name, and removes them from the rest of the path. The hash
     /// contains this process's secret. Otherwise a client could watch decoys with the hashes of real folders, and each
@@ -64,6 +67,7 @@ internal sealed class WatchersAbove
         ulong hash = folder.IsEmpty ? ZnodeTree.RootHash : HashNext(above.Hash, ref last);
         _find(folder.IsEmpty ? "/"u8 : folder, hash, _watchers);
         int kept = above.Watchers;
+        Version += _watchers.Count - kept;
         for (int i = kept; i < _watchers.Count; i++)
         {
             if (!_watchers[i].IsAbove)
@@ -84,6 +88,7 @@ internal sealed class WatchersAbove
 
     private void Keep(int watchers)
     {
+        Version += _watchers.Count - watchers;
         for (int i = watchers; i < _watchers.Count; i++)
         {
             _watchers[i].IsAbove = false;

@@ -301,9 +301,13 @@ internal sealed class TestMember(TestGroup group, ReplicaId id, ulong seed, bool
             Turn(replica => replica.Persisted(token));
         }
 
-        if (Replica.WantsTurn || group.NowMs % TickMs == 0)
+        if (group.NowMs % TickMs == 0)
         {
             Turn(replica => replica.Tick());
+        }
+        else if (Replica.WantsTurn)
+        {
+            Turn(static _ => { });
         }
 
         while (Store.Finished.TryDequeue(out SnapshotMetadata? snapshot))

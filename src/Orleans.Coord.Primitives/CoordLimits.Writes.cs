@@ -131,10 +131,20 @@ public static partial class CoordLimits
     /// <summary>
     /// Watch events that a member sends without a pause while it applies writes later than the group decides them. The
     /// writes of all its clients wait for that. Judging counts as for <c>MaxEntryEvents</c>. Every 256 bytes of a path
-    /// count as one more event, and so does a recursive watch that lies within another one of its session.
+    /// count as one more event, and so does a recursive watch that lies within another one of its session. Events
+    /// that <c>MaxEntryEvents</c> counts by their bytes count up to twice as much here.
     /// </summary>
     [Limit(
         LimitTopic.Clients, "",
         "Sessions with more than an equal share lose their connections, and set their watches again")]
     public const int MaxLateEvents = 500_000;
+
+    /// <summary>
+    /// Watch events that a member may have yet to send for the writes of other members' clients. It counts only writes
+    /// with at least 1/256 of this number.
+    /// </summary>
+    [Limit(
+        LimitTopic.Clients, "",
+        "These clients wait for that member, up to 100 ms and one heartbeat for each write. Other clients pass")]
+    public const int CreditEvents = 20_000;
 }

@@ -84,7 +84,7 @@ public sealed class Replica
         _reports = core.Options.PeerMemory is { } memory ? new CommitReports(memory) : null;
         _leader = new LeaderWatch(core, _links, _expiry, _heartbeats, _attaching, _forwarding, _resending, _gate);
         _inbox = new PeerInbox(
-            core, _links, proposals, _membership, _expiry.Leases, _heartbeats, _divergence, _reports);
+            core, _links, proposals, _membership, _expiry.Leases, _heartbeats, _divergence, _reports, _output.Credits);
         _snapshots = new SnapshotDuty(core, _links, log, snapshots, _gate);
         _restore = new RestoreDuty(
             core, proposals, _features, _table, _local, _expiry.Leases, _heartbeats, authenticator);
@@ -264,6 +264,7 @@ public sealed class Replica
         while (_core.RaftHasWork);
 
         _forwarding.EndTurn();
+        _output.Credits.EndTurn();
         _heartbeats.SendTouches();
         _divergence.Send();
         _core.Disks.EndTurn(_links);
@@ -548,6 +549,7 @@ public sealed class Replica
         switch (command.Kind)
         {
             case CommandKind.Request:
+                _output.Credits.Applied(command, _output.EntryEvents);
                 _expiry.AfterRequest(command);
                 _server.AfterRequest(command);
                 break;

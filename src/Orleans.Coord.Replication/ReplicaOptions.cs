@@ -161,6 +161,9 @@ public sealed record ReplicaOptions
     /// <summary>See <see cref="CoordLimits.MaxLateEvents"/>. Tests set less.</summary>
     internal int MaxLateEvents { get; init; } = CoordLimits.MaxLateEvents;
 
+    /// <summary>See <see cref="CoordLimits.CreditEvents"/>. Tests set less.</summary>
+    internal int CreditEvents { get; init; } = CoordLimits.CreditEvents;
+
     /// <summary>Members compare their states each time after this many entries.</summary>
     internal int DigestEvery { get; init; } = 128;
 

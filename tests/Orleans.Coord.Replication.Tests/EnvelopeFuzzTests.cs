@@ -65,6 +65,7 @@ public sealed class EnvelopeFuzzTests
         sent.Add(Made(EnvelopeKind.Piece, 1, Offset + PieceSender.PieceBytes, Offset + PieceSender.PieceBytes + 4, 7));
         sent.AddRange([Made(EnvelopeKind.PieceAck, 1, Offset), Made(EnvelopeKind.Note, 1), Made(EnvelopeKind.Pause)]);
         sent.AddRange([Made(EnvelopeKind.Ended, 0, 1000, 1 << 24, 1), [.. Made(EnvelopeKind.Disk), 1]]);
+        sent.Add(Made(EnvelopeKind.Credit, 1 << 24, 1, 1, 0, 5));
         Corpus.Update(sent.DistinctBy(static bytes => (bytes[0], bytes.Length))
             .Select(static bytes => (((EnvelopeKind)bytes[0]).ToString(), bytes)));
     }

@@ -32,22 +32,26 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
     /// <summary>What one client may be sent in one turn: any single reply, and a little more.</summary>
     public int MaxOutputBytes => core.Options.MaxReplyBytes + core.Options.OutputSlackBytes;
 
+    /// <summary>Slows down other members' clients whose writes have many events here.</summary>
+    public WriteCredits Credits { get; } = new(core, table, links);
+
+    /// <summary>What the last <see cref="SendEvents"/> has cost, in events.</summary>
+    public long EntryEvents { get; private set; }
+
     /// <summary>A turn begins.</summary>
     public void BeginTurn()
     {
         _turnBytes = 0;
         _hasAskedForPause = false;
         LimitDeparted();
-        if (core.Raft.Log.Commit.Value <= core.Machine.LastApplied)
-        {
-            _late.Restart(table.Count, core.Machine.LastApplied);
-        }
+        _late.RestartIfFollowing(table.Count, core.Machine.LastApplied, core.Raft.Log.Commit.Value);
     }
 
     /// <summary>Sends the events of the newest entry, or of an operation on watches.</summary>
     /// <param name="zxid">The write that fired the watches, or <see cref="WireFrames.NoZxid"/>.</param>
     public void SendEvents(long zxid)
     {
+        EntryEvents = 0;
         if (core.Options.ApplyMeter is { } meter)
         {
             Count(core.Result.Events, meter);
@@ -131,6 +135,7 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
     // Counts events for a session. Returns null if its connection is gone, or must go because of them.
     private ClientSession? Charge(long sessionId, int events)
     {
+        EntryEvents += events;
         if (table.TryGet(sessionId, out ClientSession? session) && _late.IsTooMuch(session, events))
         {
             table.Close(session, LateReason, ClosingKind.Limit);

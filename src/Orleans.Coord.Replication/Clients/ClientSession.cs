@@ -190,4 +190,10 @@ internal struct NextWrite
 
     /// <summary>Whether it has had to wait. A retry then does not search it for ephemerals again.</summary>
     public bool HasWaited;
+
+    /// <summary>When the previous write was proposed.</summary>
+    public long PreviousMs;
+
+    /// <summary>What other members have granted, see <see cref="WriteCredits"/>. Most sessions have none.</summary>
+    public Dictionary<ReplicaId, (long Position, long EndMs)>? Credits;
 }

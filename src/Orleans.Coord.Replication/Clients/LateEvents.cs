@@ -10,18 +10,35 @@ internal sealed class LateEvents(int most)
 {
     // If more than a 25th of the limit is still to come, the other members should pause.
     private const int PartToPause = 25;
+    private const int PartOfFew = 4;
 
     private long _row;
     private long _from;
+    private (long End, long EventsBefore) _backlog;
     private long _events;
     private int _share;
 
-    /// <summary>This member has applied all that it knows to be decided. The count starts again.</summary>
+    /// <summary>
+    /// Starts the count again if this member has applied all that it knows to be decided. A member that stays a little
+    /// behind follows too, if it has worked off its last backlog with few events.
+    /// </summary>
     /// <param name="sessions">The number of its clients.</param>
     /// <param name="applied">The newest entry.</param>
-    public void Restart(int sessions, long applied)
+    /// <param name="committed">The newest decided entry.</param>
+    public void RestartIfFollowing(int sessions, long applied, long committed)
     {
-        _from = applied;
+        if (applied < _backlog.End)
+        {
+            return;
+        }
+
+        if (applied < committed && _events - _backlog.EventsBefore > most / PartOfFew)
+        {
+            _backlog = (committed, _events);
+            return;
+        }
+
+        (_from, _backlog) = (applied, (committed, 0));
         _row++;
         _events = 0;
         _share = 1 + (most / Math.Max(1, sessions));

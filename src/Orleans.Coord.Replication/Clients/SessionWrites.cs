@@ -67,7 +67,13 @@ internal sealed class SessionWrites(
             return true;
         }
 
+        // A write that was weighed may have a place in a line, where it would hold up others.
         ref int znodes = ref session.NextWrite.Znodes;
+        if (znodes == 0 && WriteCredits.MustWait(session, core.Now.MonotonicMs))
+        {
+            return true;
+        }
+
         if (session.Pending.Count == 0 && session.NextWrite.ReadsBefore.Count > 0)
         {
             // The write may have been heavy only because of the reads before it.
@@ -201,6 +207,7 @@ internal sealed class SessionWrites(
         request.Frames.HasWrites = true;
         request.Ticket = (ulong)position;
         session.LastPosition = position;
+        session.NextWrite.PreviousMs = core.Now.MonotonicMs;
         if (request.Op == OpCode.Numbered)
         {
             session.NextWrite.RepeatsUpTo = Math.Max(session.NextWrite.RepeatsUpTo, new JuteReader(body).ReadLong());

@@ -45,6 +45,9 @@ internal enum EnvelopeKind : byte
 
     /// <summary>The sender's <see cref="DiskState"/>.</summary>
     Disk = 12,
+
+    /// <summary>Sessions, their generations, and how far they may write. See <see cref="WriteCredits"/>.</summary>
+    Credit = 13,
 }
 
 /// <summary>

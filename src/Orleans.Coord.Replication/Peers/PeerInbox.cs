@@ -8,7 +8,7 @@ namespace Orleans.Coord.Replication;
 /// <summary>Reads what other members send. A message that cannot be true is reported, and changes nothing.</summary>
 internal sealed class PeerInbox(
     ReplicaCore core, PeerLinks links, Proposals proposals, MembershipSteering membership, SessionLeases leases,
-    Heartbeats heartbeats, DivergenceWatch divergence, CommitReports? reports)
+    Heartbeats heartbeats, DivergenceWatch divergence, CommitReports? reports, WriteCredits credits)
 {
     /// <summary>An envelope came from another member.</summary>
     /// <exception cref="DivergenceException">It shows that one of the members has lost writes.</exception>
@@ -95,6 +95,9 @@ internal sealed class PeerInbox(
                 break;
             case EnvelopeKind.Pause when isMember:
                 core.Pause();
+                break;
+            case EnvelopeKind.Credit when isMember:
+                credits.Take(from, body.Span);
                 break;
             case EnvelopeKind.PieceAck when !links.Lanes!.TakeAck(from, body.Span, core.Now.MonotonicMs):
                 links.Blame(from, "it sent a malformed acknowledgement");

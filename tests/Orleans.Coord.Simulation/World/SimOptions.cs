@@ -303,6 +303,7 @@ public sealed record SimOptions
         AlwaysPrefetch = true,
         // A session that is a member's only watcher may have one more, and a write has at most 16.
         MaxEntryEvents = Hostiles > 0 ? 14 : null,
+        CreditEvents = Hostiles > 0 ? 3 : CoordLimits.CreditEvents,
         ApplyWork = Hostiles > 0 ? TinyApplyWork : long.MaxValue,
         TurnWork = Hostiles > 0 ? TinyTurnWork : ReadBudget.DefaultTurnWork,
         MaxReplyBytes = Hostiles > 0 ? TinyReplyBytes : 64 << 20,

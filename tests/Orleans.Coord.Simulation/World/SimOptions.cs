@@ -165,6 +165,9 @@ public sealed record SimOptions
     /// <summary>Clients that mean harm; with some of them, what entries may do is limited to very little.</summary>
     public int Hostiles { get; init; }
 
+    /// <summary>Whether a single watcher at another member slows a writer down.</summary>
+    public bool HasTinyCredits { get; init; }
+
     /// <summary>A bug planted in the code under test, to prove that the checkers bite.</summary>
     public PlantedBug Bug { get; init; }
 
@@ -303,7 +306,7 @@ public sealed record SimOptions
         AlwaysPrefetch = true,
         // A session that is a member's only watcher may have one more, and a write has at most 16.
         MaxEntryEvents = Hostiles > 0 ? 14 : null,
-        CreditEvents = Hostiles > 0 ? 3 : CoordLimits.CreditEvents,
+        CreditEvents = HasTinyCredits ? 3 : CoordLimits.CreditEvents,
         ApplyWork = Hostiles > 0 ? TinyApplyWork : long.MaxValue,
         TurnWork = Hostiles > 0 ? TinyTurnWork : ReadBudget.DefaultTurnWork,
         MaxReplyBytes = Hostiles > 0 ? TinyReplyBytes : 64 << 20,

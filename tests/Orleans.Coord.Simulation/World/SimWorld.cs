@@ -64,9 +64,12 @@ public sealed class SimWorld
     private static SimOptions Draw(ulong seed, bool hostile)
     {
         SimOptions drawn = SimOptions.Draw(new SplitMix64(seed));
-        return hostile
-            ? drawn with { Hostiles = HostileClients, AppendBytes = Math.Max(drawn.AppendBytes, LeastHostileAppend) }
-            : drawn;
+        return !hostile ? drawn : drawn with
+        {
+            Hostiles = HostileClients,
+            AppendBytes = Math.Max(drawn.AppendBytes, LeastHostileAppend),
+            HasTinyCredits = seed % 3 == 0,
+        };
     }
 
     /// <summary>What decides everything.</summary>

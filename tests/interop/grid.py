@@ -114,7 +114,7 @@ def test_slow_start(cluster):
                    for other in others)
 
     def caught():
-        if silo.mode():
+        if silo.mode() and silo.status() == ACTIVE:
             assert silo.stop() == 0
             silo.start(f"Coord:SiloPort={servers.free_port()}", f"Coord:GrainClientPort={servers.free_port()}")
         return silo.freeze_if(JOINING)

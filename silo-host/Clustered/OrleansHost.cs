@@ -28,7 +28,6 @@ internal sealed partial class OrleansHost : ISiloHost
     private readonly CoordSettings _settings;
     private readonly PeerSecurity _security;
     private readonly ILoggerFactory _loggers;
-    private readonly ILogger _logger;
     private readonly CancellationTokenSource _stop;
     // Replicas that any silo may run are reached through their grains. Replicas with a home of their own use sockets.
     private GrainPeerTransport? _grainLinks;
@@ -67,7 +66,6 @@ internal sealed partial class OrleansHost : ISiloHost
         }
 
         _loggers = loggers;
-        _logger = loggers.CreateLogger("Orleans.Coord.Silo");
         _replicas = NewReplicas(new GrainRefusals());
     }
 
@@ -253,6 +251,7 @@ internal sealed partial class OrleansHost : ISiloHost
 
     private async Task RejoinAsync()
     {
+        ILogger logger = _loggers.CreateLogger("Orleans.Coord.Silo");
         while (_host is null)
         {
             try
@@ -261,17 +260,12 @@ internal sealed partial class OrleansHost : ISiloHost
             }
             catch (StartupException e)
             {
-                await ReportAndRestAsync(e.Message);
+                CannotRejoin(logger, e.Message);
+                await Task.Delay(_patience, _stop.Token);
             }
         }
 
-        Rejoined(_logger);
-    }
-
-    private Task ReportAndRestAsync(string reason)
-    {
-        CannotJoin(_logger, reason);
-        return Task.Delay(_patience, _stop.Token);
+        Rejoined(logger);
     }
 
     private static async Task DiscardAsync(Func<CancellationToken, Task> stop)
@@ -310,7 +304,7 @@ internal sealed partial class OrleansHost : ISiloHost
         }
     }
 
-    // Leaves _host empty if another attempt may succeed.
+    // Leaves _host empty if Orleans drops this silo before it has joined.
     private async Task JoinOnceAsync()
     {
         if (_settings.Database.Length > 0)
@@ -325,7 +319,6 @@ internal sealed partial class OrleansHost : ISiloHost
         // The links need only the others' addresses, so they do not wait until Orleans has joined.
         _siloLinks?.Follow(host.Services.GetRequiredService<ReplicaSilos>());
         Task dropped = host.Services.GetRequiredService<OrleansEnd>().Dropped;
-        var table = host.Services.GetRequiredService<PatientMembership>();
         using var attempt = new CancellationTokenSource();
         // A cancelled start logs stack traces, so it gets some time to finish.
         using CancellationTokenRegistration stopping = _stop.Token.Register(() => attempt.CancelAfter(_patience));
@@ -333,7 +326,8 @@ internal sealed partial class OrleansHost : ISiloHost
         {
             if (_settings.Database.Length > 0)
             {
-                await EndedSilos.DeclareDeadAsync(table.Stored, _stop.Token);
+                await EndedSilos.DeclareDeadAsync(
+                    host.Services.GetRequiredService<PatientMembership>().Stored, _stop.Token);
             }
 
             Task started = StartOrDiscardAsync(host, attempt.Token);
@@ -355,15 +349,8 @@ internal sealed partial class OrleansHost : ISiloHost
                 return;
             }
 
-            string reason = $"The Orleans cluster {_settings.ClusterId} could not be joined: {e.Message}";
-            if (!table.HasInserted || _settings.IsInGrainStorage)
-            {
-                throw new StartupException(reason, e);
-            }
-
-            // Perhaps another silo does not answer. That must not end a replica that serves.
-            await ReportAndRestAsync(reason);
-            return;
+            throw new StartupException(
+                $"The Orleans cluster {_settings.ClusterId} could not be joined: {e.Message}", e);
         }
 
         _host = host;
@@ -396,8 +383,9 @@ internal sealed partial class OrleansHost : ISiloHost
         var end = new OrleansEnd(_loggers, canRejoin: !_settings.IsInGrainStorage);
         builder.Services.AddSingleton(end).AddSingleton<IFatalErrorHandler>(end);
         ReplicaHomes homes = _settings.IsInGrainStorage ? ReplicaHomes.AnySilo : ReplicaHomes.OwnSilo;
+        ILogger logger = _loggers.CreateLogger("Orleans.Coord.Silo");
         int most = DescriptorLimits.MaxOthers(_settings.UsableConnections);
-        var ports = new OrleansPorts(most, _replicas, _logger) { IsAlone = IsAlone };
+        var ports = new OrleansPorts(most, _replicas, logger) { IsAlone = IsAlone };
         var management = new ManagementGuard(_replicas.Refusals);
         builder.UseOrleans(silo => silo
             .Configure<ClusterOptions>(options =>
@@ -429,12 +417,12 @@ internal sealed partial class OrleansHost : ISiloHost
             .AddIncomingGrainCallFilter(management)
             .Services.AddSingleton<IActivationWorkingSetObserver>(management));
         builder.UseOrleans(UseClustering);
-        PatientMembership.Use(builder.Services, _settings.Replica, member => IsLinkedTo(member) == true, _logger);
+        PatientMembership.Use(builder.Services, _settings.Replica, member => IsLinkedTo(member) == true, logger);
         builder.UseOrleans(UseTls);
         if (_security.Key is { } key)
         {
             builder.Services.Configure<SiloConnectionOptions>(
-                new KeyedConnections(key, _replicas.Refusals, _logger).Protect);
+                new KeyedConnections(key, _replicas.Refusals, logger).Protect);
         }
 
         builder.Services.Configure<SiloConnectionOptions>(ports.Recognise);
@@ -529,7 +517,7 @@ internal sealed partial class OrleansHost : ISiloHost
         461, LogLevel.Error,
         "{Reason} This silo keeps trying. Fix the cause before you restart other silos, because they may not find "
         + "this one")]
-    private static partial void CannotJoin(ILogger logger, string reason);
+    private static partial void CannotRejoin(ILogger logger, string reason);
 
     private sealed class NoLifetime : IHostLifetime
     {

@@ -33,9 +33,6 @@ internal sealed partial class PatientMembership(
     /// <summary>Learns that the table has lost this silo. Orleans ignores that, but new silos cannot find it.</summary>
     public Action<string>? Lost { get; init; }
 
-    /// <summary>Whether this silo has inserted its row, which shows that it can use the table.</summary>
-    public bool HasInserted => _self is not null;
-
     /// <summary>The table itself, for callers who know that a silo has ended.</summary>
     public IMembershipTable Stored => stored;
 

@@ -141,20 +141,6 @@ def test_cannot_rejoin(database):
         suite.eventually(lambda: "joined the Orleans cluster again" in silo.log_tail(), "the silo to join")
 
 
-@suite.long_only
-def test_join_fails(database):
-    """a silo serves on if its first join fails half-way, and tries again"""
-    database.query("ALTER TABLE coord_silo ADD CONSTRAINT stuck CHECK (cluster_id <> 'half' OR status <> 3)")
-    with servers.Server("coord", [database.setting(), "Coord:Host=orleans", "Coord:ClusterId=half"]).launched() as silo:
-        try:
-            # Orleans gives up after five minutes.
-            suite.eventually(lambda: "[461]" in silo.log.read_text(), "the join to fail", 300 + servers.START_DEADLINE)
-            suite.eventually(lambda: answers(silo), "the silo to serve")
-        finally:
-            database.query("ALTER TABLE coord_silo DROP CONSTRAINT stuck")
-        silo.wait_ready()
-
-
 def test_silos(database):
     """three silos: modes, kill -9 of the leader under load, the database gone for five seconds under load"""
     with ensemble.Ensemble([database.setting()]) as silos:
@@ -208,11 +194,9 @@ def test_cold_start(database):
 
 
 def main():
-    parser = suite.arguments(__doc__)
-    parser.add_argument("--long", action="store_true", help="also wait until Orleans gives up a join")
-    options = parser.parse_args()
+    options = suite.arguments(__doc__).parse_args()
     report = suite.Report("postgres")
-    tests = suite.tests_of(sys.modules[__name__], options.long)
+    tests = [test for name, test in globals().items() if name.startswith("test_")]
     lacking = missing(options.server)
     if lacking:
         for test in tests:

@@ -85,7 +85,6 @@ LONGER = {
     "hostile-peers": ["--long"],
     "ensemble": ["--long"],
     "grid": ["--long"],
-    "postgres": ["--long"],
     "membership": ["--long"],
     "conformance-orleans": ["--sample", "1"],
     "chaos": ["--seconds", "460", "--links", "namespaces", "--links", "proxies"],

@@ -152,11 +152,6 @@ internal sealed class RunningSilo : IAsyncDisposable
         try
         {
             await OpenPortsAsync(cancelled);
-            if (!_host.Started.IsCompleted)
-            {
-                // Orleans clients cannot connect yet, so no session ages. But dead clients must lose their locks too.
-                await UnlessFailedAsync(Task.WhenAny(_host.Started, Task.Delay(_hostStart, cancelled)), cancelled);
-            }
         }
         finally
         {
@@ -194,6 +189,10 @@ internal sealed class RunningSilo : IAsyncDisposable
         await BindAsync(_gateway?.StartAdminAsync(cancelled) ?? Task.CompletedTask);
         await _host.StartAsync(_replica);
         await UnlessFailedAsync(_replica.Pump.Answering, cancelled);
+
+        // Without a leader, the replica would serve old data. The host may be about to find the other members.
+        Task hostStart = Task.WhenAny(_host.Started, Task.Delay(_hostStart, cancelled));
+        await UnlessFailedAsync(Task.WhenAny(_replica.Pump.Serving, hostStart), cancelled);
         if (!_environment.IsEmbedded)
         {
             // Recovery leaves as much garbage as data. Collect it before anybody waits for an answer.
@@ -202,6 +201,9 @@ internal sealed class RunningSilo : IAsyncDisposable
         }
 
         await BindAsync(_gateway?.StartAsync(cancelled) ?? Task.CompletedTask);
+
+        // Orleans clients cannot connect before, so no session ages. But dead clients must lose their locks some time.
+        await UnlessFailedAsync(hostStart, cancelled);
     }
 
     private async Task UnlessFailedAsync(Task reached, CancellationToken cancelled)

@@ -6,13 +6,13 @@ namespace Orleans.Coord.Gateway;
 /// <summary>
 /// The sending side of one connection. It has three buffers. A turn writes the first one without a lock.
 /// <see cref="EndTurn"/> hands it over as the pending one. <see cref="Flush"/> sends the pending one as a whole while
-/// turns continue. Output that collects during a send leaves with the next one. If it is much, it waits in pieces.
+/// turns continue. Output that collects during a send leaves with the next one. A large backlog waits in pieces.
 /// </summary>
 internal sealed class OutputChannel(
     IOutputOwner owner, ClientWire wire, BufferPools pools, IntakeGate gate, SharedMemory<IOutputOwner> shared,
     int unsentBytesToPause)
 {
-    // The pending buffer does not grow beyond this. Those of many watchers would all be copied in the same turn.
+    // The pending buffer does not grow beyond this. Otherwise one turn would copy the buffers of all watchers.
     private const int PieceBytes = 128 * 1024;
 
     private readonly Lock _lock = new();

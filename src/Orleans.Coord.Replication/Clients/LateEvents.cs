@@ -19,8 +19,8 @@ internal sealed class LateEvents(int most)
     private int _share;
 
     /// <summary>
-    /// Starts the count again if this member has applied all that it knows to be decided. A member that stays a little
-    /// behind follows too, if it has worked off its last backlog with few events.
+    /// Starts the count again if this member has applied all that it knows to be decided. It also starts again if the
+    /// member is still behind, but its last backlog had few events.
     /// </summary>
     /// <param name="sessions">The number of its clients.</param>
     /// <param name="applied">The newest entry.</param>

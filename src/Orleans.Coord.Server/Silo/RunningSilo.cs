@@ -202,7 +202,7 @@ internal sealed class RunningSilo : IAsyncDisposable
 
         await BindAsync(_gateway?.StartAsync(cancelled) ?? Task.CompletedTask);
 
-        // Orleans clients cannot connect before, so no session ages. But dead clients must lose their locks some time.
+        // No session ages while Orleans clients cannot connect. The wait is limited, so dead clients lose their locks.
         await UnlessFailedAsync(hostStart, cancelled);
     }
 

@@ -151,6 +151,15 @@ public sealed class ReadOnlyTests
     }
 
     [Fact]
+    public void A_member_with_an_empty_disk_does_not_serve_its_empty_tree()
+    {
+        TestMember alone = _group.Members[0];
+        alone.Start();
+        _group.Run(20_000);
+        Assert.NotNull(new TestClient(alone).Hello(canBeReadOnly: true).Closed);
+    }
+
+    [Fact]
     public void Without_the_setting_nobody_is_served()
     {
         var group = new TestGroup(3, 3);

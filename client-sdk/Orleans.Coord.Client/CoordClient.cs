@@ -176,9 +176,9 @@ public sealed partial class CoordClient : ICoordClient
     public void UpdateServers(string servers) => _session.UpdateServers(servers);
 
     /// <summary>
-    /// Ends the session, which deletes its ephemeral znodes. Waits briefly for the server's confirmation
-    /// (<see cref="CoordClientOptions.CloseTimeout"/>). Without a connection, the server deletes the znodes when the
-    /// session times out.
+    /// Cancels <see cref="SessionLost"/>, and then ends the session, which deletes its ephemeral znodes. Waits briefly
+    /// for the server's confirmation (<see cref="CoordClientOptions.CloseTimeout"/>). Without a connection, the server
+    /// deletes the znodes when the session times out.
     /// </summary>
     public async ValueTask DisposeAsync()
     {

@@ -191,6 +191,52 @@ public sealed class SessionTests
     }
 
     [Fact]
+    public async Task Disposing_cancels_the_tokens_and_their_links_before_the_server_hears_of_it()
+    {
+        using var server = new FakeServer();
+        CoordClient client = server.NewClient(configure: o => o.CloseTimeout = Eventually.Patience);
+        using FakeConnection connection = await server.WelcomeAsync();
+        await client.WaitForConnectedAsync().Soon();
+        using CancellationTokenSource handle = client.LinkSessionLost();
+        using var ofSession = CancellationTokenSource.CreateLinkedTokenSource(client.SessionLost);
+        using var ofHandle = CancellationTokenSource.CreateLinkedTokenSource(handle.Token);
+        handle.Token.Register(static () => throw new InvalidOperationException("a careless callback"));
+        Task disposed = client.DisposeAsync().AsTask();
+        var close = await connection.ExpectAsync(OpCode.CloseSession);
+        Assert.True(ofSession.IsCancellationRequested);
+        Assert.True(ofHandle.IsCancellationRequested);
+        await connection.ReplyAsync(close, 5);
+        await disposed.Soon();
+    }
+
+    [Fact]
+    public async Task A_second_dispose_does_not_cut_the_first_one_off()
+    {
+        using var server = new FakeServer();
+        CoordClient client = server.NewClient(configure: o => o.CloseTimeout = Eventually.Patience);
+        using FakeConnection connection = await server.WelcomeAsync();
+        await client.WaitForConnectedAsync().Soon();
+        Task both = Task.WhenAll(client.DisposeAsync().AsTask(), client.DisposeAsync().AsTask());
+        var close = await connection.ExpectAsync(OpCode.CloseSession);
+        Assert.Equal(SessionState.Connected, client.State);
+        await connection.ReplyAsync(close, 5);
+        await both.Soon();
+    }
+
+    [Fact]
+    public async Task A_callback_of_the_token_may_dispose_the_client()
+    {
+        using var server = new FakeServer();
+        CoordClient client = server.NewClient(configure: o => o.CloseTimeout = TimeSpan.FromHours(1));
+        using FakeConnection connection = await server.WelcomeAsync();
+        await client.WaitForConnectedAsync().Soon();
+        client.SessionLost.Register(client.Dispose);
+        Task disposed = client.DisposeAsync().AsTask();
+        await connection.ReplyAsync(await connection.ExpectAsync(OpCode.CloseSession), 5);
+        await disposed.Soon();
+    }
+
+    [Fact]
     public async Task Giving_up_to_connect_leaves_nothing_behind()
     {
         using var server = new FakeServer();

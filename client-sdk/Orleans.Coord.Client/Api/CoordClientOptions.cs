@@ -58,7 +58,10 @@ public sealed class CoordClientOptions
     /// </summary>
     public TimeSpan MaxReconnectDelay { get; set; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>How long disposing waits for the server to confirm the end of the session. Default 2 s.</summary>
+    /// <summary>
+    /// How long disposing waits for the server to confirm the end of the session. Before that, it waits up to the same
+    /// time for the callbacks of the session's tokens. Default 2 s.
+    /// </summary>
     public TimeSpan CloseTimeout { get; set; } = TimeSpan.FromSeconds(2);
 
     /// <summary>Whether to try the servers in random order, so that clients spread over them. Default true.</summary>

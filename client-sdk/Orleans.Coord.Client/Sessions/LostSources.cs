@@ -4,11 +4,14 @@ namespace Orleans.Coord.Client;
 /// Cancellation sources that are cancelled with the session, and at once. A source linked to the session's token would
 /// depend on a callback, which a starved thread pool runs late.
 /// </summary>
-internal sealed class LostSources
+/// <param name="session">The source of the session's own token, which is cancelled first.</param>
+internal sealed class LostSources(CancellationTokenSource session)
 {
     private readonly Lock _gate = new();
     private readonly HashSet<CancellationTokenSource> _sources = [];
     private bool _ended;
+
+    public CancellationToken Token { get; } = session.Token;
 
     public CancellationTokenSource New()
     {
@@ -28,18 +31,15 @@ internal sealed class LostSources
         return source;
     }
 
-    public void CancelAll()
+    /// <summary>Cancels all tokens now. Their callbacks run on other threads, and the task waits for them.</summary>
+    public Task CancelAllAsync()
     {
         lock (_gate)
         {
             _ended = true;
-            foreach (CancellationTokenSource source in _sources)
-            {
-                // Cancels the token now, and runs its callbacks on another thread.
-                _ = source.CancelAsync();
-            }
-
+            Task[] callbacks = [session.CancelAsync(), .. _sources.Select(static source => source.CancelAsync())];
             _sources.Clear();
+            return Task.WhenAll(callbacks);
         }
     }
 

@@ -97,11 +97,13 @@ internal sealed partial class Session : IHeartbeatTarget
     /// <summary>Ends the session here, and also on the server if one is available.</summary>
     public async Task CloseAsync()
     {
-        bool first = Interlocked.Exchange(ref _closing, 1) == 0;
-        if (first && State.Value == SessionState.Connected)
+        _closing = true;
+        if (State.Value == SessionState.Connected)
         {
-            Task<CoordResult<Nothing>> closed = SendOwn(new Request<CloseOperation, Nothing>(default));
-            await ((Task)closed).WaitAsync(Options.CloseTimeout, Options.TimeProvider, Lost)
+            // The server passes the session's locks on before it answers, so their holders must know first.
+            await LostSources.CancelAllAsync().WaitAsync(Options.CloseTimeout, Options.TimeProvider)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await _closeOnServer.Value.WaitAsync(Options.CloseTimeout, Options.TimeProvider, _stop.Token)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 

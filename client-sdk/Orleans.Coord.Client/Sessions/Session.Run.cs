@@ -90,7 +90,7 @@ internal sealed partial class Session
         }
 
         string reason = await connection.Lost.ConfigureAwait(false);
-        if (_end is null && Volatile.Read(ref _closing) == 0)
+        if (_end is null && !_closing)
         {
             _dialer.NoteLoss(server, reason);
             Log.ConnectionLost(_log, _dialer.NameOf(server), SessionId, reason);
@@ -101,7 +101,7 @@ internal sealed partial class Session
         List<Request> unanswered = connection.TakeUnanswered();
         State.TrySet(SessionState.Disconnected);
         _repeats.Sort(unanswered);
-        if (Volatile.Read(ref _closing) != 0)
+        if (_closing)
         {
             EndClosed();
         }

@@ -16,7 +16,6 @@ internal sealed partial class Session
 {
     private readonly ConcurrentQueue<Request> _queue = new();
     private readonly SemaphoreSlim _places;
-    private readonly CancellationTokenSource _lost = new();
     private readonly CancellationTokenSource _stop = new();
     private readonly CancellationTokenSource _leave = new();
     private readonly Dialer _dialer;
@@ -24,9 +23,10 @@ internal sealed partial class Session
     private readonly Deadlines _deadlines;
     private readonly ILogger _log;
     private readonly Task _run;
+    private readonly Lazy<Task> _closeOnServer;
     private Ending? _end;
     private volatile Connection? _connection;
-    private int _closing;
+    private volatile bool _closing;
     private long _lastZxid;
 
     /// <param name="options">The session's own copy, validated.</param>
@@ -42,7 +42,7 @@ internal sealed partial class Session
         Root = new Chroot(_dialer.Root);
         _repeats = new Repeats(this);
         _deadlines = new Deadlines(this);
-        Lost = _lost.Token;
+        _closeOnServer = new(() => SendOwn(new Request<CloseOperation, Nothing>(default)));
         _run = Task.Run(() => RunAsync(after));
     }
 
@@ -66,9 +66,9 @@ internal sealed partial class Session
     /// <summary>Why the session has ended; null while it has not.</summary>
     public string? EndReason => Volatile.Read(ref _end)?.Reason;
 
-    public CancellationToken Lost { get; }
+    public CancellationToken Lost => LostSources.Token;
 
-    public LostSources LostSources { get; } = new();
+    public LostSources LostSources { get; } = new(new CancellationTokenSource());
 
     public long LastZxid => Volatile.Read(ref _lastZxid);
 
@@ -125,7 +125,7 @@ internal sealed partial class Session
         Request<TOperation, T> request, CancellationToken cancellationToken)
         where TOperation : struct, IOperation<T>
     {
-        ObjectDisposedException.ThrowIf(Volatile.Read(ref _closing) != 0, typeof(CoordClient));
+        ObjectDisposedException.ThrowIf(_closing, typeof(CoordClient));
         return cancellationToken.IsCancellationRequested ? Task.FromCanceled<CoordResult<T>>(cancellationToken)
             : _places.Wait(0, CancellationToken.None) ? Queue(request, cancellationToken)
             : WaitAndQueueAsync(request, cancellationToken);
@@ -168,10 +168,8 @@ internal sealed partial class Session
             return false;
         }
 
-        // Cancels the token at once, and runs its callbacks on another thread, because this may be the heartbeat
-        // thread.
-        _ = _lost.CancelAsync();
-        LostSources.CancelAll();
+        // Does not wait for the callbacks, because this may be the heartbeat thread.
+        _ = LostSources.CancelAllAsync();
         // After the tokens, so that code that waited for the state finds them cancelled.
         State.TrySet(ending.State);
         _ = _stop.CancelAsync();

@@ -37,6 +37,7 @@ internal sealed class HeldZnode : CoordHandle
 
     public override bool IsHeld => Volatile.Read(ref _release) is null
         && _client.State is not (SessionState.Expired or SessionState.Closed)
+        && !_client.SessionLost.IsCancellationRequested
         && Volatile.Read(ref _signals)?.LostToken.IsCancellationRequested != true;
 
     public override CoordTransaction CreateGuardedTransaction() => _client.CreateTransaction().Check(Path);

@@ -86,6 +86,22 @@ public sealed class LockFaultTests : RecipeTest
     }
 
     [ServerFact]
+    public async Task A_disposed_client_gives_its_locks_up_before_another_one_gets_them()
+    {
+        using var proxy = new FaultProxy(Server);
+        CoordClient leaving = await NewClientAsync(proxy);
+        CoordHandle unwatched = await new CoordLock(leaving, "/locks/b").AcquireAsync();
+        CancellationToken lost = (await new CoordLock(leaving, Path).AcquireAsync()).HandleLostToken;
+        proxy.StallAnswers();
+        Task disposed = leaving.DisposeAsync().AsTask();
+        await using CoordHandle next = await new CoordLock(Client, Path).AcquireAsync().Soon();
+        Assert.True(lost.IsCancellationRequested);
+        Assert.False(unwatched.IsHeld);
+        proxy.Resume();
+        await disposed.Soon();
+    }
+
+    [ServerFact]
     public async Task The_end_of_the_session_ends_waiting_and_holding()
     {
         CoordClient other = await NewClientAsync();

@@ -84,7 +84,7 @@ public sealed class PartitionerTests : RecipeTest
 
     private sealed class Board
     {
-        private readonly ConcurrentDictionary<int, long> _tokens = [];
+        private readonly ConcurrentDictionary<int, (long Fence, CancellationToken Lost)> _holders = [];
         private int _violations;
 
         public ConcurrentDictionary<int, string> Owners { get; } = [];
@@ -93,13 +93,16 @@ public sealed class PartitionerTests : RecipeTest
 
         public async Task WorkAsync(string name, int partition, CoordHandle handle, CancellationToken lost)
         {
-            bool rises = !_tokens.TryGetValue(partition, out long last) || last < handle.FencingToken;
-            _tokens[partition] = handle.FencingToken;
-            if (!Owners.TryAdd(partition, name) || !rises)
+            // A worker that hands a partition over has ended its work. One that loses the lock has only been told.
+            (long Fence, CancellationToken Lost) last = _holders.GetValueOrDefault(partition);
+            bool isFree = !Owners.ContainsKey(partition) || last.Lost.IsCancellationRequested;
+            if (!isFree || last.Fence >= handle.FencingToken)
             {
                 Interlocked.Increment(ref _violations);
             }
 
+            _holders[partition] = (handle.FencingToken, handle.HandleLostToken);
+            Owners[partition] = name;
             try
             {
                 await Task.Delay(Timeout.Infinite, lost);

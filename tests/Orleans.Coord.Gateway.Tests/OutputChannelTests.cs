@@ -34,6 +34,21 @@ public sealed class OutputChannelTests : IDisposable
         _far.Dispose();
     }
 
+    [Theory]
+    [InlineData(true, -1, -1)]
+    [InlineData(false, -1, 7, -1)]
+    [InlineData(false, -1, -2)]
+    public void A_reply_among_events_is_found(bool hasOnlyEvents, params int[] xids)
+    {
+        foreach (int xid in xids)
+        {
+            _channel.Turn.WriteInt(sizeof(int));
+            _channel.Turn.WriteInt(xid);
+        }
+
+        Assert.Equal(hasOnlyEvents, _channel.HasOnlyEvents);
+    }
+
     [Fact]
     public void Nothing_is_sent_before_the_flush()
     {

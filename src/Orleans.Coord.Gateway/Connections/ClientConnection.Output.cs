@@ -27,6 +27,9 @@ internal sealed partial class ClientConnection
     public object? Attachment { get; set; }
 
     /// <inheritdoc/>
+    public bool HasOnlyEvents => _output.HasOnlyEvents;
+
+    /// <inheritdoc/>
     public void FlushAfterTurn()
     {
         if (!_flushAsked)

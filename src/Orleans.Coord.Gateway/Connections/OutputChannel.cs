@@ -62,6 +62,24 @@ internal sealed class OutputChannel(
     /// <summary>What the turn wrote.</summary>
     public ReadOnlySpan<byte> TurnBytes => _turn is null ? default : _turn.Written;
 
+    /// <summary>Whether the turn has written no reply.</summary>
+    public bool HasOnlyEvents
+    {
+        get
+        {
+            const int EventXid = -1;
+            for (var frames = new JuteReader(TurnBytes); !frames.Rest.IsEmpty;)
+            {
+                if (new JuteReader(frames.ReadBuffer()).ReadInt() != EventXid)
+                {
+                    return false;
+                }
+            }
+
+            return true;
+        }
+    }
+
     /// <summary>
     /// Hands over what the turn wrote. With <paramref name="last"/> nothing follows, and the connection closes after
     /// it.

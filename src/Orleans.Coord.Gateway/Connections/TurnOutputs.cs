@@ -18,6 +18,7 @@ public sealed class TurnOutputs
     // The outputs that one thread sends at once.
     private const int Piece = 128;
 
+    private readonly EventSender _events = new(Environment.ProcessorCount);
     private List<ITurnOutput> _current = [];
     private List<ITurnOutput>? _spare = [];
 
@@ -38,6 +39,11 @@ public sealed class TurnOutputs
 
         List<ITurnOutput> written = _current;
         _current = Interlocked.Exchange(ref _spare, null) ?? [];
+        if (written.Count > Piece)
+        {
+            written.RemoveAll(TryEndAsWatcher);
+        }
+
         foreach (ITurnOutput output in written)
         {
             output.EndTurn();
@@ -73,6 +79,19 @@ public sealed class TurnOutputs
 
         written.Clear();
         Volatile.Write(ref _spare, written);
+    }
+
+    // Replies must not wait until thousands of watchers have their events.
+    private bool TryEndAsWatcher(ITurnOutput output)
+    {
+        if (!output.HasOnlyEvents)
+        {
+            return false;
+        }
+
+        output.EndTurn();
+        _events.Add(output);
+        return true;
     }
 
     private static void Send(ITurnOutput[] outputs)

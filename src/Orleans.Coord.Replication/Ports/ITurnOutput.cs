@@ -6,6 +6,9 @@ namespace Orleans.Coord.Replication;
 /// </summary>
 public interface ITurnOutput
 {
+    /// <summary>Whether the turn has written nothing but watch events. Ask before <see cref="EndTurn"/>.</summary>
+    bool HasOnlyEvents => false;
+
     /// <summary>
     /// Takes over what the turn wrote, so that the next turn may write at once. It is part of the turn and costs
     /// little.

@@ -132,7 +132,8 @@ public static partial class CoordLimits
     /// Watch events that a member sends without a pause while it applies writes later than the group decides them. The
     /// writes of all its clients wait for that. Judging counts as for <c>MaxEntryEvents</c>. Every 256 bytes of a path
     /// count as one more event, and so does a recursive watch that lies within another one of its session. Events
-    /// that <c>MaxEntryEvents</c> counts by their bytes count up to twice as much here.
+    /// that <c>MaxEntryEvents</c> counts by their bytes count up to twice as much here. The count starts again when
+    /// the member has caught up, or has applied a backlog with at most a quarter of this number.
     /// </summary>
     [Limit(
         LimitTopic.Clients, "",
@@ -140,11 +141,16 @@ public static partial class CoordLimits
     public const int MaxLateEvents = 500_000;
 
     /// <summary>
-    /// Watch events that a member may have yet to send for the writes of other members' clients. It counts only writes
-    /// with at least 1/256 of this number.
+    /// Watch events that a member may have yet to send for the writes of one other member's clients, or for sessions
+    /// that close. Only writes with at least 1/256 of this number count. The leader has the same credit again for
+    /// expired sessions, empty containers and TTL znodes.
     /// </summary>
     [Limit(
         LimitTopic.Clients, "",
-        "These clients wait for that member, up to 100 ms and one heartbeat for each write. Other clients pass")]
+        "Further such writes wait in a line, and other writes pass. Used credit returns after 200 ms at the latest")]
     public const int CreditEvents = 20_000;
+
+    /// <summary>How long expired sessions, empty containers and TTL znodes may wait for <c>CreditEvents</c>.</summary>
+    [Limit(LimitTopic.Clients, "ms", "They are deleted at full speed, and `MaxLateEvents` applies")]
+    public const int MaxCreditDelayMs = 10_000;
 }

@@ -58,19 +58,19 @@ public sealed class Replica
         var budget = new ReadBudget(core.Options.TurnWork);
         _committed = new CommittedEntries(core, proposals, budget, Apply);
         _membership = new MembershipSteering(core, proposals, log.LastIndex);
-        _reaping = new Reaping(core, proposals);
 
         var authenticator = new Authenticator(core.Options.Authentication, core.Options.PasswordSecret);
         var barriers = new Barriers(core);
         _table = new ClientTable(core);
         core.Machine.Watches.Origins = _table.OriginOf;
         _table.NoteIdsInUse();
-        _expiry = new SessionExpiry(core, _table, proposals);
+        _output = new ClientOutput(core, _table, _links);
+        _reaping = new Reaping(core, proposals, _output.Credits);
+        _expiry = new SessionExpiry(core, _table, proposals, _output.Credits);
         _heartbeats = new Heartbeats(core, _links, _table, _expiry.Leases, firstBatch);
         var limit = new SessionLimit(core, _table, _expiry);
         _local = new LocalSessions(core, _table, proposals, limit);
-        _output = new ClientOutput(core, _table, _links);
-        var writes = new SessionWrites(core, _table, proposals, _membership, _divergence);
+        var writes = new SessionWrites(core, _table, proposals, _membership, _divergence, _output.Credits);
         _resending = new Resending(core, _table, writes, barriers, _heartbeats);
         var answers = new Answers(core, _table, _local, _output, budget, authenticator, _membership, _expiry);
         _server = new RequestServer(
@@ -259,6 +259,7 @@ public sealed class Replica
             _core.RaftHasWork = false;
             Work(Raft.TakeReady());
             _membership.Follow();
+            _output.Credits.Settle();
             _server.ResumeStalled();
         }
         while (_core.RaftHasWork);
@@ -284,7 +285,7 @@ public sealed class Replica
             && ((!_core.Leads && _heartbeats.HasUnacknowledged) || _table.Attaching.Count > 0
                 || _confirmations.PendingBarriers > 0 || _resending.IsDue || !CanServe
                 || _core.IsPaused));
-        return waits ? 1 : IsAlone ? most : Math.Min(most, Raft.TicksUntilDue);
+        return waits || _output.Credits.WantsTick ? 1 : IsAlone ? most : Math.Min(most, Raft.TicksUntilDue);
     }
 
     /// <summary>

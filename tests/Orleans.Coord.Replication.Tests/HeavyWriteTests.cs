@@ -202,6 +202,7 @@ public sealed class HeavyWriteTests
     public void What_another_member_decided_is_told_to_thousands_in_several_turns()
     {
         var group = new TestGroup(3);
+        HideCrowds(group);
         TestMember leader = group.StartAll();
         TestMember follower = group.Follower(leader);
         TestClient[] watchers = [.. Enumerable.Range(0, 400).Select(_ => JoinAndWatch(group, follower))];
@@ -232,6 +233,7 @@ public sealed class HeavyWriteTests
     public void Who_watches_what_others_change_too_fast_for_this_member_is_cut_and_others_are_not(int most, bool isCut)
     {
         var group = new TestGroup(3, options: TestSilo.DefaultOptions with { MaxLateEvents = most });
+        HideCrowds(group);
         TestMember leader = group.StartAll();
         TestMember follower = group.Follower(leader);
         TestClient other = group.Join(follower);
@@ -319,6 +321,7 @@ public sealed class HeavyWriteTests
         const int Writes = 5_000;
         var group = new TestGroup(
             3, options: TestSilo.DefaultOptions with { ApplyWork = 100_000, MaxLateEvents = 300_000 });
+        HideCrowds(group);
         TestMember leader = group.StartAll();
         TestMember follower = group.Follower(leader);
         TestClient[] watchers = [.. Enumerable.Range(0, 100).Select(_ => JoinAndWatch(group, follower))];
@@ -518,6 +521,10 @@ public sealed class HeavyWriteTests
         other.Send();
         Assert.Equal(isCut, watcher.Closed is not null);
     }
+
+    // Otherwise credits would prevent the burst.
+    private static void HideCrowds(TestGroup group) =>
+        group.Loses = static (_, _, bytes) => bytes[0] == (byte)EnvelopeKind.Crowds;
 
     private static TestClient JoinAndWatch(TestGroup group, TestMember member) => Watch(group, group.Join(member));
 

@@ -1,74 +1,143 @@
 using Orleans.Coord.Jute;
-using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Replication.Tests;
 
-/// <summary>Clients of the leader write what the clients of a follower watch.</summary>
+/// <summary>Clients of the leader change what a crowd watches. The credit is enough for eight such changes.</summary>
 public sealed class WriteCreditTests
 {
-    private readonly TestGroup _group = new(
-        3, options: TestSilo.DefaultOptions with { ApplyWork = 100_000, MaxLateEvents = 20_000, CreditEvents = 800 });
+    private const int Crowd = 96;
+    private const int Ephemeral = 1;
+    private const int Container = 4;
+
+    private readonly TestGroup _group = new(3, options: TestSilo.DefaultOptions with
+    {
+        ApplyWork = 50_000,
+        MaxLateEvents = 20_000,
+        CreditEvents = 8 * Crowd,
+        ContainerCheckMs = 1000,
+    });
 
     private readonly TestMember _leader;
     private readonly TestMember _follower;
+    private readonly TestClient _writer;
 
     public WriteCreditTests()
     {
         _leader = _group.StartAll();
         _follower = _group.Follower(_leader);
+        _writer = Create(Join(_leader), "/hot");
     }
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Only_credits_keep_single_writes_from_outrunning_the_watchers(bool areLost)
+    public void Only_the_list_of_crowds_protects_the_watchers_from_a_burst(bool isLost)
     {
-        _group.Loses = (_, _, bytes) => areLost && bytes[0] == (byte)EnvelopeKind.Credit;
-        TestClient[] watchers = WatchRoot();
-        TestClient[] writers = [.. Enumerable.Range(0, 40).Select(_ => _group.Join(_leader))];
-        Array.ForEach(writers, writer => Write(writer, "/"));
+        Lose(isLost ? [EnvelopeKind.Crowds] : []);
+        TestClient[] watchers = Watch(_follower);
+        Write(_writer, "/hot", count: 500);
+        _group.Run(3_000);
+        Assert.Equal(500, Frames(_writer));
+        Assert.All(watchers, watcher => Assert.Equal(isLost, Frames(watcher) < 500));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Without_that_list_the_reports_on_sessions_protect_them_from_steady_writers(bool areLost)
+    {
+        Lose(areLost ? [EnvelopeKind.Crowds, EnvelopeKind.Credit] : [EnvelopeKind.Crowds]);
+        TestClient[] watchers = Watch(_follower);
+        TestClient[] writers = [.. Enumerable.Range(0, 40).Select(_ => Join(_leader))];
+        Array.ForEach(writers, writer => Write(writer, "/hot"));
         for (int ms = 0; ms < 2_000; ms++)
         {
             _group.Step();
-            foreach (TestClient writer in writers.Where(writer => writer.HasFrame))
+            foreach (TestClient writer in writers.Where(writer => Frames(writer) > 0))
             {
-                Assert.Equal(CoordErrorCode.Ok, writer.Next().Code);
-                Write(writer, "/");
+                Write(writer, "/hot");
             }
         }
 
-        Assert.Equal(areLost ? watchers.Length : 0, watchers.Count(watcher => watcher.Closed is not null));
+        Assert.Equal(areLost ? Crowd : 0, watchers.Count(watcher => watcher.Closed is not null));
     }
 
     [Fact]
-    public void A_session_is_free_again_when_nobody_watches_its_writes()
+    public void Other_writes_pass_and_the_writer_is_free_again_when_the_crowd_has_left()
     {
-        WatchRoot();
-        TestClient writer = _group.Join(_leader);
-        Write(writer, "/");
-        _group.Run(20);
-        Assert.Equal(8, Write(writer, "/unwatched", count: 40));
+        TestClient other = Join(_leader);
+        TestClient[] watchers = Watch(_follower);
+        Assert.Equal(8, Write(_writer, "/hot", count: 40));
+        Assert.Equal(40, Write(other, "/", count: 40));
         _group.Run(200);
-        Assert.Equal(50, Write(writer, "/unwatched", count: 50));
+        _follower.Turn(replica => Array.ForEach(watchers, replica.Disconnected));
+        _group.Run(1_100);
+        Assert.Equal(500, Write(_writer, "/hot", count: 500));
     }
 
     [Fact]
-    public void A_member_that_grants_no_more_delays_only_that_session_and_only_briefly()
+    public void A_member_that_stops_following_delays_writers_only_briefly()
     {
-        TestClient writer = _group.Join(_leader);
-        TestClient other = _group.Join(_leader);
-        Grant(writer, position: 2);
-        Grant(other, position: 2, generationsAhead: 1);
-        Assert.Equal(20, Write(other, "/", count: 20));
-        Assert.Equal(2, Write(writer, "/", count: 20));
-
-        _group.Run(290);
-        Assert.Equal(4, Replies(writer));
-        _group.Run(300);
-        Assert.Equal(16, Replies(writer));
+        Watch(_follower);
+        _group.Loses = (_, to, _) => to == _follower.Id;
+        Write(_writer, "/hot", count: 500);
+        _group.Run(150);
+        Assert.Equal(8, Frames(_writer));
+        _group.Run(200);
+        Assert.Equal(8, Frames(_writer));
+        _group.Run(1_500);
+        Assert.Equal(500 - 16, Frames(_writer));
     }
 
-    private static int Replies(TestClient client)
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public void Watchers_follow_when_many_sessions_end(bool atLeader, bool byExpiry)
+    {
+        TestClient[] services = Register(400);
+        TestClient[] watchers = Watch(atLeader ? _leader : _follower);
+        Send(services, byExpiry ? OpCode.Ping : OpCode.CloseSession);
+        _group.Run(byExpiry ? 25_000 : 3_000);
+        Assert.All(watchers, watcher => Assert.Equal(services.Length, Frames(watcher)));
+    }
+
+    [Fact]
+    public void A_dead_holder_without_a_crowd_passes_the_waiting_expiries_and_these_do_not_wait_for_ever()
+    {
+        // Each of them takes the whole credit, so all would take fifteen seconds.
+        TestClient[] services = Register(300, ephemerals: 6);
+        TestClient holder = Create(_group.Join(_leader, 21_000), "/lock", Ephemeral);
+        Watch(_follower);
+        Send([.. services, holder], OpCode.Ping);
+        _group.Run(22_000);
+        Assert.NotNull(holder.Closed);
+        Assert.InRange(services.Count(service => service.Closed is null), 200, 290);
+        _group.Run(CoordLimits.MaxCreditDelayMs);
+        Assert.All(services, service => Assert.NotNull(service.Closed));
+    }
+
+    [Fact]
+    public void Watchers_follow_when_many_containers_become_empty()
+    {
+        string[] paths = [.. Enumerable.Range(0, 400).Select(i => $"/hot/{i}")];
+        foreach (string path in paths)
+        {
+            _writer.Add(OpCode.CreateContainer, w => TestClient.WriteCreate(w, path, mode: Container));
+            _writer.AddCreate(path + "/last");
+        }
+
+        _writer.Send();
+        _group.Run(500);
+        TestClient[] watchers = Watch(_follower);
+        Array.ForEach(paths, path => _writer.AddDelete(path + "/last"));
+        _writer.Send();
+        _group.Run(5_000);
+        Assert.All(watchers, watcher => Assert.Equal(paths.Length, Frames(watcher)));
+    }
+
+    private static int Frames(TestClient client)
     {
         int count = 0;
         for (; client.HasFrame; count++)
@@ -78,6 +147,39 @@ public sealed class WriteCreditTests
 
         return count;
     }
+
+    private static void Send(TestClient[] clients, OpCode op)
+    {
+        foreach (TestClient client in clients)
+        {
+            client.Add(op);
+            client.Send();
+        }
+    }
+
+    private void Lose(EnvelopeKind[] kinds) => _group.Loses = (_, _, bytes) => kinds.Contains((EnvelopeKind)bytes[0]);
+
+    private TestClient Join(TestMember member) => _group.Join(member, timeoutMs: 40_000);
+
+    private TestClient Create(TestClient client, string path, int mode = 0)
+    {
+        client.AddCreate(path, mode: mode);
+        client.Send();
+        Assert.Equal(CoordErrorCode.Ok, _group.Next(client).Code);
+        return client;
+    }
+
+    private TestClient[] Register(int count, int ephemerals = 1) => [.. Enumerable.Range(0, count).Select(number =>
+    {
+        TestClient service = _group.Join(_leader, timeoutMs: 20_000);
+        for (int i = 0; i < ephemerals; i++)
+        {
+            service.AddCreate($"/hot/{number}-{i}", mode: Ephemeral);
+        }
+
+        service.Send();
+        return service;
+    })];
 
     // Returns how many of the writes go to the log at once.
     private long Write(TestClient writer, string path, int count = 1)
@@ -92,28 +194,21 @@ public sealed class WriteCreditTests
         return _leader.Replica.Raft.Log.LastIndex.Value - before;
     }
 
-    private void Grant(TestClient client, long position, int generationsAhead = 0)
+    private TestClient[] Watch(TestMember member)
     {
-        Assert.True(_leader.Replica.Machine.Sessions.TryGet(client.SessionId, out Session? session));
-        byte[] grant = new Envelope(FeatureLevels.Newest).Begin(EnvelopeKind.Credit).WriteLong(session.Id)
-            .WriteInt(session.Generation + generationsAhead).WriteLong(position).Written.ToArray();
-        _leader.Turn(replica => replica.PeerMessage(_follower.Id, grant));
-    }
-
-    private TestClient[] WatchRoot()
-    {
-        TestClient[] watchers = [.. Enumerable.Range(0, 100).Select(_ => _group.Join(_follower))];
+        TestClient[] watchers = [.. Enumerable.Range(0, Crowd).Select(_ => Join(member))];
         foreach (TestClient watcher in watchers)
         {
             watcher.Add(OpCode.AddWatch, static w =>
             {
-                w.WriteString("/");
+                w.WriteString("/hot");
                 w.WriteInt(0);
             });
             watcher.Send();
             Assert.Equal(CoordErrorCode.Ok, _group.Next(watcher).Code);
         }
 
+        _group.Run(100);
         return watchers;
     }
 }

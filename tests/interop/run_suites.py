@@ -62,6 +62,7 @@ SUITES = {
     "production": ("production.py", 60),
     "site": ("docs_site.py", 30),
     "crowds": ("crowds.py", 20),
+    "bursts": ("bursts.py", 20),
     "floods": ("floods.py", 20),
     "neighbours": ("neighbours.py", 40),
 }
@@ -72,11 +73,11 @@ AT_ONCE = 4
 LONG_AT_ONCE = 3
 # With `--long` these have the machine to themselves. They measure, or they build and so change the others' programs.
 ALONE = {"hostile", "crowds", "floods", "neighbours", "import", "packages", "shipping", "production", "kubernetes",
-         "site"}
+         "site", "bursts"}
 # Only with `--long`, or when named.
 LONG_ONLY = {"others", "applications", "upgrade", "shipping", "kubernetes", "production", "site", "packages", "samples",
              "dashboard", "operating", "recovery", "backup", "chaos", "diskless", "dotnet-orleans", "kazoo-orleans",
-             "zkcli-orleans", "cclient-orleans", "neighbours", "crowds", "floods"}
+             "zkcli-orleans", "cclient-orleans", "neighbours", "crowds", "floods", "bursts"}
 # What `--long` adds.
 LONGER = {
     "kill9": ["--rounds", "100"],

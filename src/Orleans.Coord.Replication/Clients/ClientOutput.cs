@@ -32,7 +32,7 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
     /// <summary>What one client may be sent in one turn: any single reply, and a little more.</summary>
     public int MaxOutputBytes => core.Options.MaxReplyBytes + core.Options.OutputSlackBytes;
 
-    /// <summary>Slows down other members' clients whose writes have many events here.</summary>
+    /// <summary>Slows down writes that have many events at other members.</summary>
     public WriteCredits Credits { get; } = new(core, table, links);
 
     /// <summary>What the last <see cref="SendEvents"/> has cost, in events.</summary>

@@ -191,9 +191,9 @@ internal struct NextWrite
     /// <summary>Whether it has had to wait. A retry then does not search it for ephemerals again.</summary>
     public bool HasWaited;
 
-    /// <summary>When the previous write was proposed.</summary>
-    public long PreviousMs;
+    /// <summary>What it waits to borrow from <see cref="WriteCredits"/>; 0 if it does not wait there.</summary>
+    public int Events;
 
-    /// <summary>What other members have granted, see <see cref="WriteCredits"/>. Most sessions have none.</summary>
-    public Dictionary<ReplicaId, (long Position, long EndMs)>? Credits;
+    /// <summary>The events of an earlier write at another member, and when that member reported them.</summary>
+    public (int Events, long AtMs) Reported;
 }

@@ -513,9 +513,10 @@ internal sealed class RequestServer(
     private bool MustWaitItsTurn(ClientSession session, OpCode op, ReadOnlySpan<byte> body)
     {
         // The first look at a large write takes time, even if the write has to wait.
-        bool isNew = session.NextWrite.Znodes == 0;
+        (int znodes, int events) = (session.NextWrite.Znodes, session.NextWrite.Events);
         bool mustWait = writes.MustWaitItsTurn(session, op, body);
-        budget.Spend(isNew && session.NextWrite.Znodes > 0 ? ReadBudget.CostOfWrite(body.Length) : 0);
+        bool hasLooked = (znodes == 0 && session.NextWrite.Znodes > 0) || session.NextWrite.Events > events;
+        budget.Spend(hasLooked ? ReadBudget.CostOfWrite(body.Length) : 0);
         return mustWait;
     }
 

@@ -8,7 +8,7 @@ namespace Orleans.Coord.Replication;
 /// Ends sessions whose clients are silent, while this member leads. Each session has a lease. When a lease runs out, an
 /// entry ends the session.
 /// </summary>
-internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposals proposals)
+internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposals proposals, WriteCredits credits)
 {
     /// <summary>The most sessions that one tick ends, so that a mass expiry is spread over time.</summary>
     public const int ExpiriesPerTick = 256;
@@ -20,6 +20,9 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
 
     // Sessions whose time is up and whose entry is not in the log yet, by their number of ephemerals.
     private readonly PriorityQueue<long, int> _overdue = new();
+
+    // Sessions whose ephemerals have many watchers wait here first, by their events.
+    private readonly PriorityQueue<long, int> _watched = new();
 
     // The newest entry that ends a large session, and the number of ephemerals that are to be deleted up to it.
     private (long Index, long Znodes) _large;
@@ -36,7 +39,7 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
     public SessionLeases Leases { get; } = new(Math.Max(1, core.Options.TickTimeMs / 4));
 
     /// <summary>Whether the next tick has more sessions to end.</summary>
-    public bool IsBehind => core.Leads && (_overdue.Count > 0 || _expired.Count == ExpiriesPerTick);
+    public bool IsBehind => core.Leads && (_overdue.Count + _watched.Count > 0 || _expired.Count == ExpiriesPerTick);
 
     /// <summary>
     /// This member was just elected. It answers pings at once, but its log may hold expiries of earlier leaders. Those
@@ -67,6 +70,7 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
     public void BeginLeading()
     {
         _overdue.Clear();
+        _watched.Clear();
         _large = default;
         _ending.Clear();
         _endingNow = 0;
@@ -113,7 +117,8 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
 
     /// <summary>
     /// Ends the sessions whose time is up. Sessions with many ephemerals take turns, so that no write waits for all of
-    /// them. Sessions with few pass them, so that nobody can delay the release of a dead client's lock.
+    /// them. Sessions with few pass them, so that nobody can delay the release of a dead client's lock. Only
+    /// sessions with many watchers wait for credit, and only for a limited time.
     /// </summary>
     public void ProposeExpiries()
     {
@@ -121,7 +126,22 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
         Leases.CollectExpired(core.Now.MonotonicMs, ExpiriesPerTick, _expired);
         foreach ((long id, _) in _expired)
         {
-            _overdue.Enqueue(id, core.Machine.EphemeralCountOf(id));
+            if (credits.EventsOfEnd(id) is > 0 and int events)
+            {
+                _watched.Enqueue(id, events);
+            }
+            else
+            {
+                _overdue.Enqueue(id, core.Machine.EphemeralCountOf(id));
+            }
+        }
+
+        // Estimates again, because earlier ends may have spent the watches.
+        for (int left = ExpiriesPerTick;
+            left > 0 && _watched.TryPeek(out long id, out _) && credits.TryBorrowForLeader(credits.EventsOfEnd(id));
+            left--)
+        {
+            _overdue.Enqueue(_watched.Dequeue(), core.Machine.EphemeralCountOf(id));
         }
 
         long znodes = core.Machine.LastApplied < _large.Index ? _large.Znodes : 0;

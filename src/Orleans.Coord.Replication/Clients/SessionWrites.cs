@@ -10,7 +10,7 @@ namespace Orleans.Coord.Replication;
 /// </summary>
 internal sealed class SessionWrites(
     ReplicaCore core, ClientTable table, Proposals proposals, MembershipSteering membership,
-    DivergenceWatch divergence)
+    DivergenceWatch divergence, WriteCredits credits)
 {
     // What a command has besides the request's body and the identities; a generous estimate.
     private const int CommandBytes = 128;
@@ -43,7 +43,7 @@ internal sealed class SessionWrites(
     private readonly WriteLine _smallLine = new();
 
     /// <summary>The lines in which sessions wait, the one for the lightest writes first.</summary>
-    public WriteLine[] Lines => field ??= [_smallLine, _line, _heavyLine];
+    public WriteLine[] Lines => field ??= [_smallLine, _line, _heavyLine, credits.Line];
 
     /// <summary>Notes that a session has sent this many bytes. None of its requests waits before them.</summary>
     public static void NoteBurst(ClientSession session, int bytes)
@@ -69,7 +69,7 @@ internal sealed class SessionWrites(
 
         // A write that was weighed may have a place in a line, where it would hold up others.
         ref int znodes = ref session.NextWrite.Znodes;
-        if (znodes == 0 && WriteCredits.MustWait(session, core.Now.MonotonicMs))
+        if (znodes == 0 && !credits.TryBorrow(session, op, body))
         {
             return true;
         }
@@ -207,7 +207,6 @@ internal sealed class SessionWrites(
         request.Frames.HasWrites = true;
         request.Ticket = (ulong)position;
         session.LastPosition = position;
-        session.NextWrite.PreviousMs = core.Now.MonotonicMs;
         if (request.Op == OpCode.Numbered)
         {
             session.NextWrite.RepeatsUpTo = Math.Max(session.NextWrite.RepeatsUpTo, new JuteReader(body).ReadLong());

@@ -1,123 +1,251 @@
+using System.Runtime.InteropServices;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Replication;
 
 /// <summary>
-/// Flow control for writes that many clients of another member watch. The writer's member cannot know what they cost.
-/// So the watchers' member grants the writing session a credit: the position up to which it may write. Other sessions
-/// need none. Credits only delay writes, so a lost or wrong one does no other harm.
+/// Flow control for writes that many clients of other members watch. Such a write borrows its events from this member's
+/// credit, and returns them when those members have applied it. They send what this needs to know
+/// (<see cref="CreditReports"/>). Credits only delay writes, so a lost or wrong report does no other harm.
 /// </summary>
 internal sealed class WriteCredits(ReplicaCore core, ClientTable table, PeerLinks links)
 {
-    // A member that is slow or gone must not stop a writer. So each write waits only briefly, and credits expire.
-    private const int LongestWaitMs = 100;
-    private const int LifeMs = 500;
+    /// <summary>If the credit allows so many writes of a kind, they need none.</summary>
+    public const int ManyWrites = 256;
 
-    // If the budget allows so many of a session's writes, the session needs no credit.
-    private const int ManyWrites = 256;
+    // A member that is slow or gone must not stop a writer. So loans and reports expire.
+    private const int LoanMs = 200;
+    private const int ReportMs = 1000;
 
-    // A session gets its first credit when this part of the budget is waiting.
-    private const int PartToBegin = 8;
-    private const int GrantBytes = sizeof(long) + sizeof(int) + sizeof(long);
+    // The largest write leaves this part of the credit to smaller ones.
+    private const int SparePart = 4;
+    private const long Unknown = long.MaxValue;
 
-    // Other members' sessions that get credits from this one, with the events of their recent writes.
-    private readonly Dictionary<long, (long Events, long AtMs)> _paced = [];
-    private readonly Dictionary<long, (int Generation, long Position)> _unsent = [];
-    private long _sweptMs;
+    private readonly Dictionary<(long Session, long Position), Loan> _loans = [];
+    private readonly Dictionary<ReplicaId, Member> _members = [];
+    private readonly WatchCrowds _crowds = new();
+    private bool _haveCrowdsChanged;
+    private int _lent;
 
-    /// <summary>Whether a session of this member has used up a credit, so that its next write must wait.</summary>
-    public static bool MustWait(ClientSession session, long nowMs)
+    // All of the leader's own entries share one loan.
+    private Loan _leadersLoan;
+    private (long SinceMs, long EndMs) _shortage = (0, long.MinValue);
+
+    // The newest entry with a loan, and the newest one that the other members were asked about.
+    private long _newest;
+    private long _asked;
+
+    /// <summary>The sessions that wait for credit.</summary>
+    public WriteLine Line { get; } = new();
+
+    /// <summary>This member's reports to the others.</summary>
+    public CreditReports Reports { get; } = new(core, table, links);
+
+    /// <summary>Whether a write or a report may be waiting for time to pass.</summary>
+    public bool WantsTick => _lent > Spare || core.Now.MonotonicMs < _shortage.EndMs || Reports.WantsTick;
+
+    private int Credit => core.Options.CreditEvents;
+
+    private int Spare => Credit / SparePart;
+
+    /// <summary>The credit that the end of a session needs; usually 0.</summary>
+    public int EventsOfEnd(long sessionId) => Needed(
+        _crowds.EventsOfEnd(core.Machine, sessionId, Credit),
+        core.Machine.Watches.Crowds.EventsOfEnd(core.Machine, sessionId, Credit));
+
+    /// <summary>The credit that one of the leader's own writes needs; usually 0.</summary>
+    public int EventsOf(OpCode op, ReadOnlySpan<byte> body) => Needed(
+        _crowds.EventsOf(core.Machine, op, body, Credit),
+        core.Machine.Watches.Crowds.EventsOf(core.Machine, op, body, Credit));
+
+    /// <summary>
+    /// Returns false if one of the leader's own entries must wait for a later tick. These entries have a separate
+    /// credit, which clients cannot use up. If it stays short for too long, they go without it.
+    /// </summary>
+    public bool TryBorrowForLeader(int events)
     {
-        if (session.NextWrite.Credits is not { } credits || nowMs - session.NextWrite.PreviousMs >= LongestWaitMs)
+        long nowMs = core.Now.MonotonicMs;
+        if (_leadersLoan.Events + events > Credit)
+        {
+            _shortage = (nowMs < _shortage.EndMs ? _shortage.SinceMs : nowMs, nowMs + ReportMs);
+            return nowMs - _shortage.SinceMs >= CoordLimits.MaxCreditDelayMs;
+        }
+
+        _leadersLoan = events == 0 ? _leadersLoan : new Loan(_leadersLoan.Events + events, Unknown, nowMs + LoanMs);
+        return true;
+    }
+
+    /// <summary>Returns false if a session's next write must wait. The caller asks again in every turn.</summary>
+    public bool TryBorrow(ClientSession session, OpCode op, ReadOnlySpan<byte> body)
+    {
+        ref int events = ref session.NextWrite.Events;
+        events = events > 0 ? events : Estimate(session, op, body);
+        if (events == 0)
+        {
+            return true;
+        }
+
+        // A refused write leaves its position to the next one.
+        Repay((session.Id, session.LastPosition + 1));
+        if (!Line.TryPass(session, events, _lent + events <= Credit))
         {
             return false;
         }
 
-        foreach ((long position, long endMs) in credits.Values)
+        _loans.Add((session.Id, session.LastPosition + 1), new Loan(events, Unknown, core.Now.MonotonicMs + LoanMs));
+        (_lent, events) = (_lent + events, 0);
+        return true;
+    }
+
+    /// <summary>This member has applied a write, which has cost it so many events.</summary>
+    public void Applied(in Command write, long events)
+    {
+        Reports.Applied(write, events);
+        if (_lent > 0 && _loans.TryGetValue((write.SessionId, write.Position), out Loan loan))
         {
-            if (nowMs < endMs && session.LastPosition >= position)
+            _loans[(write.SessionId, write.Position)] = LoanUntil(core.Machine.LastApplied, loan.Events);
+        }
+    }
+
+    /// <summary>Ends the loans that are due, and follows the reports.</summary>
+    public void Settle()
+    {
+        if (_members.Count == 0 && _lent == 0 && _leadersLoan.Events == 0)
+        {
+            return;
+        }
+
+        long applied = core.Machine.LastApplied;
+        foreach ((ReplicaId id, Member member) in _members)
+        {
+            bool counts = core.Now.MonotonicMs < Math.Min(member.FollowsUntilMs, member.WatchesUntilMs)
+                && links.FeatureLevelOf(id) > 0;
+            applied = counts ? Math.Min(applied, member.Applied) : applied;
+            _haveCrowdsChanged |= counts != member.Counts;
+            member.Counts = counts;
+        }
+
+        foreach (((long, long) write, Loan loan) in _loans)
+        {
+            if (IsDue(loan, applied))
             {
-                return true;
+                Repay(write);
             }
         }
 
-        return false;
-    }
-
-    /// <summary>A write was applied, and has cost this member so many events.</summary>
-    public void Applied(in Command write, long events)
-    {
-        long budget = core.Options.CreditEvents;
-        if (!_paced.TryGetValue(write.SessionId, out (long Events, long AtMs) recent)
-            && (events * ManyWrites < budget
-                || events * (core.Raft.Log.Commit.Value - core.Machine.LastApplied + 1) < budget / PartToBegin
-                || table.TryGet(write.SessionId, out _)))
+        _leadersLoan = _leadersLoan.Zxid == Unknown ? LoanUntil(core.Raft.Log.LastIndex.Value, _leadersLoan.Events)
+            : IsDue(_leadersLoan, applied) ? default : _leadersLoan;
+        if (_haveCrowdsChanged)
         {
-            return;
-        }
-
-        // The estimate falls slowly, because cheap and expensive writes may alternate.
-        events = Math.Max(events, recent.Events * 7 / 8);
-        if (events * ManyWrites < budget)
-        {
-            _paced.Remove(write.SessionId);
-            _unsent[write.SessionId] = (write.Generation, long.MaxValue);
-            return;
-        }
-
-        _paced[write.SessionId] = (events, core.Now.MonotonicMs);
-        _unsent[write.SessionId] = (write.Generation, write.Position + Math.Max(1, budget / events / _paced.Count));
-        if (recent.Events == 0)
-        {
-            // At once, because the session may write much more before this turn ends.
-            Send();
-            core.Peers?.Flush();
+            _haveCrowdsChanged = false;
+            _crowds.ReadFrom(_members.Values.Where(static one => one.Counts).Select(static one => one.Crowds));
         }
     }
 
-    /// <summary>Sends the turn's grants, and forgets sessions whose credits have expired.</summary>
+    /// <summary>Sends the reports. If credit is short, asks the other members for their progress.</summary>
     public void EndTurn()
     {
-        Send();
-        if (_paced.Count > 0 && core.Now.MonotonicMs - _sweptMs >= LifeMs)
+        Reports.EndTurn();
+        if (_lent + _leadersLoan.Events > Spare && _newest > _asked)
         {
-            _sweptMs = core.Now.MonotonicMs;
-            foreach ((long id, (_, long atMs)) in _paced)
+            _asked = _newest;
+            links.Begin(EnvelopeKind.CreditRequest).WriteLong(_asked);
+            links.SendToLinked();
+        }
+    }
+
+    /// <summary>Takes an envelope of the kind <see cref="EnvelopeKind.Credit"/>.</summary>
+    public void TakeProgress(ReplicaId from, ReadOnlySpan<byte> body)
+    {
+        var reader = new JuteReader(body);
+        long applied = reader.ReadLong();
+        Member member = MemberOf(from);
+        if (applied != member.Applied || applied >= _asked)
+        {
+            (member.Applied, member.FollowsUntilMs) = (applied, core.Now.MonotonicMs + ReportMs);
+        }
+
+        while (reader.Rest.Length >= sizeof(long) + sizeof(int))
+        {
+            (long id, int events) = (reader.ReadLong(), reader.ReadInt());
+            if (table.TryGet(id, out ClientSession? session))
             {
-                if (_sweptMs - atMs >= LifeMs)
+                member.WatchesUntilMs = core.Now.MonotonicMs + ReportMs;
+                if (events >= ReportedEvents(session))
                 {
-                    _paced.Remove(id);
+                    session.NextWrite.Reported = (Math.Min(events, Credit), core.Now.MonotonicMs);
                 }
             }
         }
     }
 
-    /// <summary>Takes another member's grants for the sessions of this one.</summary>
-    public void Take(ReplicaId from, ReadOnlySpan<byte> body)
+    /// <summary>Takes an envelope of the kind <see cref="EnvelopeKind.Crowds"/>.</summary>
+    public void TakeCrowds(ReplicaId from, ReadOnlySpan<byte> body)
     {
-        for (var reader = new JuteReader(body); reader.Rest.Length >= GrantBytes;)
+        if (!WatchCrowds.IsValidLength(body.Length))
         {
-            (long id, int generation, long position) = (reader.ReadLong(), reader.ReadInt(), reader.ReadLong());
-            if (table.TryGet(id, out ClientSession? session) && session.Generation == generation)
-            {
-                (session.NextWrite.Credits ??= [])[from] = (position, core.Now.MonotonicMs + LifeMs);
-            }
+            links.Blame(from, "it sent a malformed list of watched paths");
+            return;
+        }
+
+        Member member = MemberOf(from);
+        member.WatchesUntilMs = core.Now.MonotonicMs + ReportMs;
+        if (!body.SequenceEqual(member.Crowds))
+        {
+            (member.Crowds, _haveCrowdsChanged) = (body.ToArray(), true);
         }
     }
 
-    private void Send()
-    {
-        if (_unsent.Count > 0)
-        {
-            Envelope envelope = links.Begin(EnvelopeKind.Credit);
-            foreach ((long id, (int generation, long position)) in _unsent)
-            {
-                envelope.WriteLong(id).WriteInt(generation).WriteLong(position);
-            }
+    private Member MemberOf(ReplicaId id) => CollectionsMarshal.GetValueRefOrAddDefault(_members, id, out _) ??= new();
 
-            links.SendToLinked();
-            _unsent.Clear();
+    // The weight of an ordinary write includes this member's own watchers, so it needs no credit for them.
+    private int Estimate(ClientSession session, OpCode op, ReadOnlySpan<byte> body) =>
+        op == OpCode.CloseSession ? EventsOfEnd(session.Id)
+        : _members.Count == 0 ? 0
+        : Needed(ReportedEvents(session), _crowds.EventsOf(core.Machine, op, body, Credit));
+
+    // The larger of two estimates counts.
+    private int Needed(int one, int other) => Math.Max(one, other) is int events && events * ManyWrites >= Credit
+        ? Math.Min(events, Credit - Spare)
+        : 0;
+
+    // The figure falls slowly, because cheap and expensive writes may alternate.
+    private int ReportedEvents(ClientSession session)
+    {
+        (int events, long atMs) = session.NextWrite.Reported;
+        return events == 0 ? 0 : (int)(events * Math.Max(0, atMs + ReportMs - core.Now.MonotonicMs) / ReportMs);
+    }
+
+    private Loan LoanUntil(long zxid, int events)
+    {
+        _newest = Math.Max(_newest, zxid);
+        return new Loan(events, zxid, core.Now.MonotonicMs + LoanMs);
+    }
+
+    private bool IsDue(Loan loan, long applied) => loan.Zxid <= applied || loan.EndMs <= core.Now.MonotonicMs;
+
+    private void Repay((long Session, long Position) write)
+    {
+        if (_loans.Remove(write, out Loan loan))
+        {
+            _lent -= loan.Events;
         }
+    }
+
+    private readonly record struct Loan(int Events, long Zxid, long EndMs);
+
+    private sealed class Member
+    {
+        public byte[] Crowds { get; set; } = [];
+
+        public long Applied { get; set; }
+
+        public long FollowsUntilMs { get; set; } = long.MinValue;
+
+        public long WatchesUntilMs { get; set; } = long.MinValue;
+
+        // Whether loans wait for it. It must have watchers, and follow the log.
+        public bool Counts { get; set; }
     }
 }

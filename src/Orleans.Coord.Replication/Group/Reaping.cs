@@ -4,7 +4,7 @@ using Orleans.Coord.Tree;
 namespace Orleans.Coord.Replication;
 
 /// <summary>The leader's search for empty containers and for znodes whose time to live is over.</summary>
-internal sealed class Reaping(ReplicaCore core, Proposals proposals)
+internal sealed class Reaping(ReplicaCore core, Proposals proposals, WriteCredits credits)
 {
     private const int ReapedPerCheck = 1024;
 
@@ -12,33 +12,47 @@ internal sealed class Reaping(ReplicaCore core, Proposals proposals)
     private const int MoreAfterMs = 250;
 
     private readonly List<byte[]> _reapable = [];
+    private int _proposed;
     private long _nextReapMs = core.Now.MonotonicMs + core.Options.ContainerCheckMs;
 
     /// <summary>Looks for some if it is time to, and proposes to delete them.</summary>
     public void ProposeReaping()
     {
-        if (core.Now.MonotonicMs < _nextReapMs)
+        if (_proposed == _reapable.Count && core.Now.MonotonicMs >= _nextReapMs)
         {
-            return;
+            Collect();
         }
 
+        // The rest waits for a later tick. It may be out of date by then, but each entry checks its znode again.
+        while (_proposed < _reapable.Count && TryPropose(_reapable[_proposed]))
+        {
+            _proposed++;
+        }
+    }
+
+    private void Collect()
+    {
         _reapable.Clear();
+        _proposed = 0;
         bool hasMore = core.Machine.CollectReapable(core.StampMs, ReapedPerCheck, _reapable)
             || _reapable.Count == ReapedPerCheck;
         _nextReapMs = core.Now.MonotonicMs
             + (hasMore ? Math.Min(core.Options.ContainerCheckMs, MoreAfterMs) : core.Options.ContainerCheckMs);
-        foreach (byte[] path in _reapable)
+    }
+
+    private bool TryPropose(byte[] path)
+    {
+        core.Body.Clear();
+        core.Body.WriteBuffer(path);
+        if (!credits.TryBorrowForLeader(credits.EventsOf(OpCode.DeleteContainer, core.Body.Written)))
         {
-            core.Body.Clear();
-            core.Body.WriteBuffer(path);
-            core.Command.Clear();
-            CommandCodec.WriteRequest(
-                core.Command, CommandOptions.None, core.StampMs, 0, 0, 0, OpCode.DeleteContainer, default,
-                core.Body.Written);
-            if (!proposals.TrySubmit(core.Command.Written))
-            {
-                return;
-            }
+            return false;
         }
+
+        core.Command.Clear();
+        CommandCodec.WriteRequest(
+            core.Command, CommandOptions.None, core.StampMs, 0, 0, 0, OpCode.DeleteContainer, default,
+            core.Body.Written);
+        return proposals.TrySubmit(core.Command.Written);
     }
 }

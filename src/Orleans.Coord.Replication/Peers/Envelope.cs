@@ -46,8 +46,15 @@ internal enum EnvelopeKind : byte
     /// <summary>The sender's <see cref="DiskState"/>.</summary>
     Disk = 12,
 
-    /// <summary>Sessions, their generations, and how far they may write. See <see cref="WriteCredits"/>.</summary>
-    Credit = 13,
+    /// <summary>The sender's <see cref="Tree.WatchCrowds"/>. See <see cref="WriteCredits"/>.</summary>
+    /// <remarks>Earlier builds used 13 for another message.</remarks>
+    Crowds = 14,
+
+    /// <summary>An entry's index. Receivers report their progress until they have applied it.</summary>
+    CreditRequest = 15,
+
+    /// <summary>The sender's last applied index, then sessions with the events of their most expensive write.</summary>
+    Credit = 16,
 }
 
 /// <summary>

@@ -97,7 +97,13 @@ internal sealed class PeerInbox(
                 core.Pause();
                 break;
             case EnvelopeKind.Credit when isMember:
-                credits.Take(from, body.Span);
+                credits.TakeProgress(from, body.Span);
+                break;
+            case EnvelopeKind.Crowds when isMember:
+                credits.TakeCrowds(from, body.Span);
+                break;
+            case EnvelopeKind.CreditRequest when isMember:
+                credits.Reports.TakeRequest(body.Span);
                 break;
             case EnvelopeKind.PieceAck when !links.Lanes!.TakeAck(from, body.Span, core.Now.MonotonicMs):
                 links.Blame(from, "it sent a malformed acknowledgement");

@@ -63,6 +63,9 @@ public sealed class WatchTable
     /// <summary>How many watches there may be.</summary>
     public WatchLimits Limits { get; set; } = new();
 
+    /// <summary>The paths that many sessions watch.</summary>
+    public WatchCrowds Crowds { get; } = new();
+
     /// <summary>Bytes that all watches take, estimated.</summary>
     public long Bytes => _room.Bytes;
 
@@ -519,6 +522,7 @@ public sealed class WatchTable
         }
 
         CountChange(watched, before, after);
+        Crowds.Note(_paths, watched, before, after);
         if (after != WatchKinds.None)
         {
             _paths.Set(watcher, watched, after);

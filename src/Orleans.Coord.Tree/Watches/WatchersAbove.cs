@@ -40,10 +40,17 @@ internal sealed class WatchersAbove
     /// </summary>
     public static ulong HashNext(ulong folder, ref ReadOnlySpan<byte> rest)
     {
+        ReadOnlySpan<byte> name = NextName(ref rest);
+        return TreeHash.Bytes(name, TreeHash.Pair(folder, BytesComparer.Instance.GetHashCode(name)));
+    }
+
+    /// <summary>Returns the next slash and name, and removes them from the rest of the path.</summary>
+    public static ReadOnlySpan<byte> NextName(scoped ref ReadOnlySpan<byte> rest)
+    {
         int slash = rest[1..].IndexOf((byte)'/');
         ReadOnlySpan<byte> name = slash < 0 ? rest : rest[..(slash + 1)];
         rest = rest[name.Length..];
-        return TreeHash.Bytes(name, TreeHash.Pair(folder, BytesComparer.Instance.GetHashCode(name)));
+        return name;
     }
 
     /// <summary>Forgets everything, because watches may have changed.</summary>

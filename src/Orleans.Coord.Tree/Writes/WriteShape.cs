@@ -197,11 +197,16 @@ public static class WriteShape
     private static long WeighPart(ZnodeTree tree, WatchTable watches, OpCode op, JuteReader reader)
     {
         const int EventsPerZnode = 16;
-        long limit = LimitOf(op, reader);
+        long znodes = ZnodesOf(tree, op, reader);
         ReadOnlySpan<byte> path = reader.ReadString();
-        long znodes = limit > 1 && tree.Find(path) is { } root ? Math.Min(limit, 1 + root.Below) : 1;
         return znodes + (znodes * watches.WatchersOf(path) * WatchTable.CostOf(path) / EventsPerZnode);
     }
+
+    /// <summary>How many znodes an operation would change now. The reader is a copy.</summary>
+    internal static long ZnodesOf(ZnodeTree tree, OpCode op, JuteReader reader) =>
+        LimitOf(op, reader) is > 1 and long limit && tree.Find(reader.ReadString()) is { } root
+            ? Math.Min(limit, 1 + root.Below)
+            : 1;
 
     // The most znodes that a removeRecursive may remove; 0 for other operations.
     private static long LimitOf(OpCode op, JuteReader reader) =>

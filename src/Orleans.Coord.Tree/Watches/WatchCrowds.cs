@@ -1,0 +1,223 @@
+using System.Numerics;
+using System.Runtime.InteropServices;
+using Orleans.Coord.Jute;
+
+namespace Orleans.Coord.Tree;
+
+/// <summary>
+/// The paths that many sessions watch, by their hashes. Members exchange these, so that each knows in advance what a
+/// write costs the others. Counts are rounded down to a multiple of 16.
+/// </summary>
+public sealed class WatchCrowds
+{
+    internal const int MostWritten = 4096;
+
+    private const int Step = 16;
+    private const int CrowdBytes = sizeof(long) + sizeof(int);
+
+    // The lowest bit of a key says whether the watches are recursive.
+    private const ulong Recursive = 1;
+
+    private readonly Dictionary<ulong, int> _watchers = new(BytesComparer.Instance);
+    private bool _hasRecursive;
+
+    /// <summary>The number of crowds.</summary>
+    public int Count => _watchers.Count;
+
+    /// <summary>Whether a crowd has grown since the last <see cref="WriteTo"/>.</summary>
+    public bool HasGrown { get; private set; }
+
+    /// <summary>Appends up to 4,096 crowds of 12 bytes each. If there are more, it leaves small ones out.</summary>
+    public void WriteTo(JuteWriter output)
+    {
+        ArgumentNullException.ThrowIfNull(output);
+        HasGrown = false;
+
+        // Sorting would take too long. So crowds of the same magnitude count as equal.
+        Span<int> places = stackalloc int[8 * sizeof(int)];
+        places.Clear();
+        foreach (int watchers in _watchers.Values)
+        {
+            places[BitOperations.Log2((uint)watchers)]++;
+        }
+
+        for (int magnitude = places.Length - 1, left = MostWritten; magnitude >= 0; magnitude--)
+        {
+            places[magnitude] = Math.Min(places[magnitude], left);
+            left -= places[magnitude];
+        }
+
+        foreach ((ulong key, int watchers) in _watchers)
+        {
+            if (places[BitOperations.Log2((uint)watchers)]-- > 0)
+            {
+                output.WriteLong((long)key);
+                output.WriteInt(watchers);
+            }
+        }
+    }
+
+    /// <summary>Whether <see cref="WriteTo"/> can have written so many bytes.</summary>
+    public static bool IsValidLength(int bytes) => bytes % CrowdBytes == 0 && bytes <= MostWritten * CrowdBytes;
+
+    /// <summary>Replaces the crowds with those that others have written. The largest one at each path counts.</summary>
+    public void ReadFrom(IEnumerable<byte[]> members)
+    {
+        ArgumentNullException.ThrowIfNull(members);
+        _watchers.Clear();
+        _hasRecursive = false;
+        foreach (byte[] written in members)
+        {
+            for (var reader = new JuteReader(written); reader.Rest.Length >= CrowdBytes;)
+            {
+                ref int watchers = ref At((ulong)reader.ReadLong());
+                watchers = Math.Max(watchers, reader.ReadInt());
+            }
+        }
+    }
+
+    /// <summary>Estimates a write's events in these crowds. One of a long path counts as several.</summary>
+    /// <param name="machine">The tree.</param>
+    /// <param name="op">The operation on the wire.</param>
+    /// <param name="body">Its body, readable or not.</param>
+    /// <param name="most">Where to stop counting.</param>
+    public int EventsOf(CoordStateMachine machine, OpCode op, ReadOnlySpan<byte> body, int most)
+    {
+        ArgumentNullException.ThrowIfNull(machine);
+        if (Count == 0)
+        {
+            return 0;
+        }
+
+        var reader = new JuteReader(body);
+        op = op == OpCode.Numbered ? WrappedRequest.Read(op, ref reader).Op : op;
+        long events = op == OpCode.Multi ? 0 : EventsOfPart(machine.Tree, op, reader);
+        while (op == OpCode.Multi && events < most && MultiHeader.TryReadNext(ref reader, out OpCode part))
+        {
+            events += EventsOfPart(machine.Tree, part, reader);
+            if (!Operation.Of(part).MayStandInMulti || !MultiHeader.Skip(part, ref reader))
+            {
+                break;
+            }
+        }
+
+        return (int)Math.Min(events, most);
+    }
+
+    /// <summary>Estimates the events of a session's end, from a sample of its ephemerals.</summary>
+    /// <param name="machine">The tree.</param>
+    /// <param name="sessionId">The session.</param>
+    /// <param name="most">The highest result.</param>
+    public int EventsOfEnd(CoordStateMachine machine, long sessionId, int most)
+    {
+        const int SamplePaths = 16;
+        const int SampleBytes = 1024;
+        ArgumentNullException.ThrowIfNull(machine);
+        if (Count == 0 || machine.Tree.EphemeralsOf(sessionId) is not { } slots)
+        {
+            return 0;
+        }
+
+        (long events, int paths, int bytes) = (0, 0, 0);
+        foreach (int slot in slots.Items[..Math.Min(SamplePaths, slots.Count)])
+        {
+            Znode node = machine.Tree[slot]!.Value;
+            if (bytes + node.PathLength <= SampleBytes)
+            {
+                events += EventsAt(OpCode.Delete, node.FullPath());
+                (paths, bytes) = (paths + 1, bytes + node.PathLength);
+            }
+        }
+
+        return (int)Math.Min(most, Math.Min(events, int.MaxValue) * slots.Count / Math.Max(1, paths));
+    }
+
+    /// <summary>A session's kinds at a path are about to change.</summary>
+    internal void Note(WatchIndex paths, WatchedPath watched, WatchKinds before, WatchKinds after)
+    {
+        int all = paths.CountAt(watched);
+        if (all + 1 < Step)
+        {
+            return;
+        }
+
+        int recursive = paths.CountRecursiveAt(watched);
+        int moreRecursive = Has(after & WatchKinds.PersistentRecursive) - Has(before & WatchKinds.PersistentRecursive);
+        if (Growth(recursive, moreRecursive) is not 0 and int ofRecursive)
+        {
+            Add(RecursiveKey(paths[watched]), ofRecursive);
+        }
+
+        if (Growth(all - recursive, Has(after) - Has(before) - moreRecursive) is not 0 and int ofOthers)
+        {
+            Add(Key(paths[watched]), ofOthers);
+        }
+
+        static int Has(WatchKinds kinds) => kinds == WatchKinds.None ? 0 : 1;
+        static int Growth(int count, int more) => Step * (((count + more) / Step) - (count / Step));
+    }
+
+    private void Add(ulong key, int watchers)
+    {
+        HasGrown |= watchers > 0;
+        if ((At(key) += watchers) == 0)
+        {
+            _watchers.Remove(key);
+        }
+    }
+
+    private ref int At(ulong key)
+    {
+        _hasRecursive |= (key & Recursive) != 0;
+        return ref CollectionsMarshal.GetValueRefOrAddDefault(_watchers, key, out _);
+    }
+
+    // The reader is a copy. Each operation that changes a znode begins with its path.
+    private long EventsOfPart(ZnodeTree tree, OpCode op, JuteReader reader) =>
+        WriteShape.ZnodesOf(tree, op, reader) * Math.Min(int.MaxValue, EventsAt(op, reader.ReadString()));
+
+    private long EventsAt(OpCode op, ReadOnlySpan<byte> path)
+    {
+        if (path.IsEmpty || op is OpCode.Check or OpCode.SetAcl)
+        {
+            return 0;
+        }
+
+        long watchers = WatchersAt(Key(path));
+        watchers += op == OpCode.SetData ? 0 : WatchersAt(Key(path[..Math.Max(1, path.LastIndexOf((byte)'/'))]));
+        ulong key = ZnodeTree.RootHash | Recursive;
+        ReadOnlySpan<byte> rest = path;
+        for (int names = 0; _hasRecursive && names <= CoordLimits.MaxPathNames; names++)
+        {
+            watchers += WatchersAt(key);
+            if (rest.Length <= 1)
+            {
+                break;
+            }
+
+            key = NextKey(key, ref rest);
+        }
+
+        return Math.Min(watchers, int.MaxValue) * WatchTable.CostOf(path);
+    }
+
+    private int WatchersAt(ulong key) => _watchers.TryGetValue(key, out int watchers) ? watchers : 0;
+
+    // All members must get the same keys, so they contain no secret. A client gains nothing by a collision, because it
+    // could watch the other path itself.
+    private static ulong Key(ReadOnlySpan<byte> path) => TreeHash.Bytes(path, ZnodeTree.RootHash) & ~Recursive;
+
+    private static ulong RecursiveKey(ReadOnlySpan<byte> path)
+    {
+        ulong key = ZnodeTree.RootHash | Recursive;
+        while (path.Length > 1)
+        {
+            key = NextKey(key, ref path);
+        }
+
+        return key;
+    }
+
+    private static ulong NextKey(ulong folder, ref ReadOnlySpan<byte> rest) =>
+        TreeHash.Bytes(WatchersAbove.NextName(ref rest), folder) | Recursive;
+}

@@ -1,0 +1,127 @@
+using System.Text;
+using Orleans.Coord.Jute;
+
+namespace Orleans.Coord.Tree.Tests;
+
+public sealed class WatchCrowdsTests
+{
+    private readonly CoordStateMachine _machine = new();
+    private readonly WatchTable _table = new();
+
+    [Theory]
+    [InlineData("/a", WatchKinds.Data, OpCode.SetData, "/a", 32)]
+    [InlineData("/a", WatchKinds.Data, OpCode.Check, "/a", 0)]
+    [InlineData("/a", WatchKinds.Child, OpCode.Delete, "/a/b", 32)]
+    [InlineData("/", WatchKinds.Child, OpCode.Create, "/a", 32)]
+    [InlineData("/a", WatchKinds.Persistent, OpCode.SetData, "/a/b", 0)]
+    [InlineData("/a", WatchKinds.PersistentRecursive, OpCode.SetData, "/a", 32)]
+    [InlineData("/a", WatchKinds.PersistentRecursive, OpCode.Delete, "/a/b/c", 32)]
+    [InlineData("/a", WatchKinds.PersistentRecursive, OpCode.SetData, "/ab", 0)]
+    [InlineData("/", WatchKinds.PersistentRecursive, OpCode.SetData, "/", 32)]
+    [InlineData("/", WatchKinds.PersistentRecursive, OpCode.Create, "/a", 32)]
+    public void Another_member_knows_the_events_of_a_write(
+        string watched, WatchKinds kinds, OpCode op, string path, int events)
+    {
+        Watch(watched, kinds, sessions: 40);
+        Assert.Equal(events, Read(Written()).EventsOf(_machine, op, Body.Path(path), int.MaxValue));
+    }
+
+    [Fact]
+    public void The_parts_of_a_multi_add_up_and_the_largest_crowd_of_any_member_counts()
+    {
+        Watch("/a", WatchKinds.Data, sessions: 16);
+        byte[] small = Written();
+        Watch("/a", WatchKinds.Data, sessions: 48);
+        WatchCrowds crowds = Read(small, Written(), small);
+        byte[] multi = Body.Multi([.. Enumerable.Repeat((OpCode.SetData, Body.SetData("/a", null, -1)), 10)]);
+        Assert.Equal(480, crowds.EventsOf(_machine, OpCode.Multi, multi, int.MaxValue));
+        Assert.Equal(100, crowds.EventsOf(_machine, OpCode.Multi, multi, most: 100));
+    }
+
+    [Fact]
+    public void A_removal_counts_for_its_whole_subtree()
+    {
+        Watch("/", WatchKinds.PersistentRecursive, sessions: 16);
+        byte[] threeZnodes = Body.PathInt("/zookeeper", 100);
+        Assert.Equal(48, _table.Crowds.EventsOf(_machine, OpCode.RemoveRecursive, threeZnodes, int.MaxValue));
+    }
+
+    [Fact]
+    public void A_damaged_write_gets_an_estimate_too()
+    {
+        Watch("/", WatchKinds.PersistentRecursive, sessions: 16);
+        byte[] multi = Body.Multi(
+            (OpCode.Create, Body.Create("/a/b", null, 0)), (OpCode.Delete, Body.PathInt("a//", -1)));
+        var random = new Random(1);
+        for (int i = 0; i < 20_000; i++)
+        {
+            byte[] body = multi[..(1 + random.Next(multi.Length))];
+            body[random.Next(body.Length)] = (byte)random.Next();
+            foreach (OpCode op in new[] { OpCode.Multi, OpCode.Numbered, OpCode.RemoveRecursive })
+            {
+                Assert.InRange(_table.Crowds.EventsOf(_machine, op, body, most: 100), 0, 100);
+            }
+        }
+    }
+
+    [Fact]
+    public void Too_many_small_crowds_do_not_hide_a_large_one()
+    {
+        for (int i = 0; i < WatchCrowds.MostWritten + 10; i++)
+        {
+            Watch($"/{i}", WatchKinds.Data, sessions: 16);
+        }
+
+        Watch("/large", WatchKinds.Data, sessions: 32);
+        Assert.True(WatchCrowds.IsValidLength(Written().Length));
+        Assert.Equal(32, Read(Written()).EventsOf(_machine, OpCode.SetData, Body.Path("/large"), int.MaxValue));
+    }
+
+    [Fact]
+    public void The_crowds_follow_all_changes_of_the_watches()
+    {
+        const int Sessions = 64;
+        var random = new Random(1);
+        for (int i = 0; i < 20_000; i++)
+        {
+            (int session, var kinds) = (random.Next(Sessions), (WatchKinds)random.Next(1, 16));
+            if (random.Next(2) == 0)
+            {
+                _table.Add(session, new CallerIdentities(""), "/a"u8, kinds);
+            }
+            else
+            {
+                _table.Remove(session, "/a"u8, kinds);
+            }
+
+            int expected = _table.SessionsOf([.. "/a"u8])
+                .CountBy(static watch => watch.Value.HasFlag(WatchKinds.PersistentRecursive))
+                .Sum(static crowd => crowd.Value / 16 * 16);
+            Assert.Equal(expected, _table.Crowds.EventsOf(_machine, OpCode.SetData, Body.Path("/a"), int.MaxValue));
+        }
+
+        for (int session = 0; session < Sessions; session++)
+        {
+            _table.Forget(session);
+        }
+
+        Assert.Equal(0, _table.Crowds.Count);
+    }
+
+    private static WatchCrowds Read(params byte[][] members)
+    {
+        var crowds = new WatchCrowds();
+        crowds.ReadFrom(members);
+        return crowds;
+    }
+
+    private byte[] Written() => Body.Of(_table.Crowds.WriteTo);
+
+    private void Watch(string path, WatchKinds kinds, int sessions)
+    {
+        for (int session = 0; session < sessions; session++)
+        {
+            _table.Add(session, new CallerIdentities(""), Encoding.UTF8.GetBytes(path), kinds);
+        }
+    }
+}

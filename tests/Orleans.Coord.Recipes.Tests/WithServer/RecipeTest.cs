@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text;
 
 namespace Orleans.Coord.Recipes.Tests.WithServer;
@@ -5,7 +6,7 @@ namespace Orleans.Coord.Recipes.Tests.WithServer;
 /// <summary>Below a root of its own on the server under test: ours, or ZooKeeper 3.6 and later.</summary>
 public abstract class RecipeTest : IAsyncLifetime
 {
-    private readonly List<CoordClient> _clients = [];
+    private readonly ConcurrentQueue<CoordClient> _clients = [];
     private CoordClient? _client;
 
     /// <summary>An honest client, which is never cut off.</summary>
@@ -60,7 +61,7 @@ public abstract class RecipeTest : IAsyncLifetime
             ConnectTimeout = Eventually.Patience,
             ReconnectDelay = TimeSpan.FromMilliseconds(1),
         }).Soon();
-        _clients.Add(client);
+        _clients.Enqueue(client);
         return client;
     }
 

@@ -147,7 +147,7 @@ public static partial class CoordLimits
     /// </summary>
     [Limit(
         LimitTopic.Clients, "",
-        "Further such writes wait in a line, and other writes pass. Used credit returns after 200 ms at the latest")]
+        "Further such writes wait in a line, and other writes pass. A slow member holds credit for at most 200 ms")]
     public const int CreditEvents = 20_000;
 
     /// <summary>How long expired sessions, empty containers and TTL znodes may wait for <c>CreditEvents</c>.</summary>

@@ -76,6 +76,19 @@ public sealed class WriteCreditTests
     }
 
     [Fact]
+    public void Writes_that_never_reach_the_log_give_their_credit_back_soon()
+    {
+        TestClient[] refused = [.. Enumerable.Range(0, 8).Select(_ => Join(_leader))];
+        Watch(_follower);
+        _leader.Turn(static replica => replica.DiskLow(true));
+        Assert.All(refused, client => Assert.Equal(0, Write(client, "/hot")));
+        _leader.Turn(static replica => replica.DiskLow(false));
+        Write(_writer, "/hot");
+        _group.Run(120);
+        Assert.Equal(1, Frames(_writer));
+    }
+
+    [Fact]
     public void A_member_that_stops_following_delays_writers_only_briefly()
     {
         Watch(_follower);

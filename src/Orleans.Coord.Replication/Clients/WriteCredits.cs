@@ -18,6 +18,9 @@ internal sealed class WriteCredits(ReplicaCore core, ClientTable table, PeerLink
     private const int LoanMs = 200;
     private const int ReportMs = 1000;
 
+    // After it has borrowed, a write may be refused, or wait in another line. It must not hold up others for long.
+    private const int UnusedMs = 50;
+
     // The largest write leaves this part of the credit to smaller ones.
     private const int SparePart = 4;
     private const long Unknown = long.MaxValue;
@@ -128,7 +131,7 @@ internal sealed class WriteCredits(ReplicaCore core, ClientTable table, PeerLink
 
         foreach (((long, long) write, Loan loan) in _loans)
         {
-            if (IsDue(loan, applied))
+            if (IsDue(loan, applied) || IsUnused(write, loan))
             {
                 Repay(write);
             }
@@ -224,6 +227,10 @@ internal sealed class WriteCredits(ReplicaCore core, ClientTable table, PeerLink
     }
 
     private bool IsDue(Loan loan, long applied) => loan.Zxid <= applied || loan.EndMs <= core.Now.MonotonicMs;
+
+    private bool IsUnused((long Session, long Position) write, Loan loan) =>
+        loan.Zxid == Unknown && loan.EndMs - LoanMs + UnusedMs <= core.Now.MonotonicMs
+        && !(table.TryGet(write.Session, out ClientSession? session) && session.LastPosition >= write.Position);
 
     private void Repay((long Session, long Position) write)
     {

@@ -117,8 +117,8 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
 
     /// <summary>
     /// Ends the sessions whose time is up. Sessions with many ephemerals take turns, so that no write waits for all of
-    /// them. Sessions with few pass them, so that nobody can delay the release of a dead client's lock. Only
-    /// sessions with many watchers wait for credit, and only for a limited time.
+    /// them. Sessions with few pass them, so that a dead client's lock is released in time. If a crowd watches a
+    /// session's ephemerals, it may wait for credit, up to <see cref="CoordLimits.MaxCreditDelayMs"/>.
     /// </summary>
     public void ProposeExpiries()
     {

@@ -6,7 +6,7 @@ namespace Orleans.Coord.Replication;
 /// <summary>
 /// Tells the other members what their <see cref="WriteCredits"/> need: which paths many of this member's clients watch,
 /// and how far it has applied the log. Paths do not explain all work, so it also names sessions whose writes have had
-/// many events. A member with neither only answers requests.
+/// many events. A member without such paths or sessions reports only when it is asked.
 /// </summary>
 internal sealed class CreditReports(ReplicaCore core, ClientTable table, PeerLinks links)
 {

@@ -6,12 +6,12 @@ namespace Orleans.Coord.Replication;
 
 /// <summary>
 /// Flow control for writes that many clients of other members watch. Such a write borrows its events from this member's
-/// credit, and returns them when those members have applied it. They send what this needs to know
+/// credit, and returns them when those members have applied it. They report their crowds and their progress
 /// (<see cref="CreditReports"/>). Credits only delay writes, so a lost or wrong report does no other harm.
 /// </summary>
 internal sealed class WriteCredits(ReplicaCore core, ClientTable table, PeerLinks links)
 {
-    /// <summary>If the credit allows so many writes of a kind, they need none.</summary>
+    /// <summary>A write needs no credit if more than this many like it would fit.</summary>
     public const int ManyWrites = 256;
 
     // A member that is slow or gone must not stop a writer. So loans and reports expire.

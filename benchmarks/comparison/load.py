@@ -1,6 +1,7 @@
 """The loads that are compared, and the generator that puts them on a server."""
 
 import json
+import socket
 import subprocess
 import sys
 from pathlib import Path
@@ -49,11 +50,24 @@ def build(project=GENERATOR):
         sys.exit(f"{project.name} does not build:\n{built.stdout}")
 
 
-def generate(server, operation, *arguments, addresses=None):
+def leader_first(addresses):
+    """A single client uses the first address. A follower is slower, so the election must not decide a comparison."""
+    def follows(address):
+        try:
+            with socket.create_connection(tuple(address.split(":")), timeout=30) as connection:
+                connection.sendall(b"srvr")
+                return "Mode: follower" in connection.makefile().read()
+        except OSError as error:
+            raise RuntimeError(f"{address} does not answer srvr: {error}") from error
+
+    return sorted(addresses, key=follows) if len(addresses) > 1 else addresses
+
+
+def generate(server, operation, *arguments):
     """One run of the load generator; error replies and lost servers end the comparison."""
     command = [
         str(GENERATOR / "bin" / "Release" / "net10.0" / "coord-load"), operation, "--json",
-        "--server", ",".join(addresses or server.addresses()), "--pid", ",".join(map(str, server.pids())),
+        "--server", ",".join(leader_first(server.addresses())), "--pid", ",".join(map(str, server.pids())),
         *map(str, arguments),
     ]
     run = subprocess.run(command, capture_output=True, text=True)

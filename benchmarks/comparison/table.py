@@ -1,5 +1,6 @@
 """Renders what was measured as Markdown tables."""
 
+import math
 import statistics
 
 MEBIBYTE = 1024 * 1024
@@ -77,16 +78,24 @@ def of_hosts(loads, results, hosts):
 
 
 def of_commits(loads, results):
-    """One row per load: a row has moved if all rounds of one commit are above all of the other."""
+    """One row per load: the ratio is the median of the rounds' ratios, because the machine's speed drifts."""
     rows = []
     for load in loads:
         before, now = results[load, "before"], results[load, "now"]
-        moved = ("faster" if min(now["rounds"]) > max(before["rounds"])
-                 else "slower" if max(now["rounds"]) < min(before["rounds"]) else "")
-        rows.append([load.name, *_compare(before, now, "opsPerSecond", "{:,.0f}", lambda _: True), moved,
+        ratios = [new / old for old, new in zip(before["rounds"], now["rounds"])]
+        rows.append([load.name, *(f"{side['opsPerSecond']:,.0f}" for side in (before, now)),
+                     f"{statistics.median(ratios):.2f}", _movement(ratios),
                      *_compare(before, now, "serverCpuPer100k", "{:.3f}", lambda _: True), _latency(before), _latency(now)])
     return render(["load", "before ops/s", "now", "ratio", "moved", "before CPU s/100k", "now", "ratio",
                    "before p50/p99 us", "now p50/p99 us"], rows)
+
+
+def _movement(ratios):
+    """A sign test: a row has moved if one commit wins more rounds than it would by chance, in 19 of 20 runs."""
+    for name, wins in ("faster", sum(ratio > 1 for ratio in ratios)), ("slower", sum(ratio < 1 for ratio in ratios)):
+        if sum(math.comb(len(ratios), more) for more in range(wins, len(ratios) + 1)) < 2 ** len(ratios) / 20:
+            return name
+    return ""
 
 
 def of_memory(results):

@@ -89,6 +89,25 @@ public sealed class WriteCreditTests
     }
 
     [Fact]
+    public void A_request_for_an_index_that_never_comes_expires()
+    {
+        _follower.Receive(
+            _leader.Id, [.. new Envelope(_leader.Level).Begin(EnvelopeKind.CreditRequest).WriteLong(1L << 60).Written]);
+        foreach (bool isAsked in (bool[])[true, false])
+        {
+            bool hasReported = false;
+            _group.Loses = (_, _, bytes) =>
+            {
+                hasReported |= (EnvelopeKind)bytes[0] == EnvelopeKind.Credit;
+                return false;
+            };
+            Write(_writer, "/hot");
+            _group.Run(1_100);
+            Assert.Equal(isAsked, hasReported);
+        }
+    }
+
+    [Fact]
     public void A_member_that_stops_following_delays_writers_only_briefly()
     {
         Watch(_follower);

@@ -38,6 +38,18 @@ public sealed class WatchCrowdsTests
         Assert.Equal(100, crowds.EventsOf(_machine, OpCode.Multi, multi, most: 100));
     }
 
+    [Theory]
+    [InlineData(10_000, 30, 0)]
+    [InlineData(40_000, 2, 100)]
+    [InlineData(1, 600_000, 100)]
+    public void A_write_that_takes_too_long_to_estimate_counts_as_the_most(int parts, int pathBytes, int events)
+    {
+        Watch("/a", WatchKinds.PersistentRecursive, sessions: 16);
+        byte[] part = Body.SetData("/".PadRight(pathBytes, 'b'), null, -1);
+        byte[] multi = Body.Multi([.. Enumerable.Repeat((OpCode.SetData, part), parts)]);
+        Assert.Equal(events, _table.Crowds.EventsOf(_machine, OpCode.Multi, multi, most: 100));
+    }
+
     [Fact]
     public void A_removal_counts_for_its_whole_subtree()
     {

@@ -12,6 +12,9 @@ internal sealed class CreditReports(ReplicaCore core, ClientTable table, PeerLin
 {
     private const int RepeatMs = 400;
 
+    // A request expires, because a faulty member may name an index that the log never reaches.
+    private const int RequestMs = 1000;
+
     // Crowds that grow are reported sooner. The pause is longer if there are many, because listing them takes time.
     private const int PauseMs = 10;
     private const int CrowdsPerMs = 100;
@@ -22,10 +25,12 @@ internal sealed class CreditReports(ReplicaCore core, ClientTable table, PeerLin
     private readonly Dictionary<long, int> _expensive = [];
     private (long AtMs, int Count) _toldCrowds = (long.MinValue / 2, 0);
     private long _told;
-    private long _asked;
+    private (long Index, long EndMs) _asked = (0, long.MinValue);
 
     /// <summary>Whether a report waits for the end of a pause.</summary>
     public bool WantsTick => !core.IsAlone && core.Machine.Watches.Crowds.HasGrown;
+
+    private long Asked => core.Now.MonotonicMs < _asked.EndMs ? _asked.Index : 0;
 
     /// <summary>A write was applied, and has cost this member so many events.</summary>
     public void Applied(in Command write, long events)
@@ -41,7 +46,8 @@ internal sealed class CreditReports(ReplicaCore core, ClientTable table, PeerLin
     }
 
     /// <summary>Takes an envelope of the kind <see cref="EnvelopeKind.CreditRequest"/>.</summary>
-    public void TakeRequest(ReadOnlySpan<byte> body) => _asked = Math.Max(_asked, new JuteReader(body).ReadLong());
+    public void TakeRequest(ReadOnlySpan<byte> body) =>
+        _asked = (Math.Max(Asked, new JuteReader(body).ReadLong()), core.Now.MonotonicMs + RequestMs);
 
     /// <summary>Sends the reports that are due.</summary>
     public void EndTurn()
@@ -52,7 +58,7 @@ internal sealed class CreditReports(ReplicaCore core, ClientTable table, PeerLin
         }
 
         bool isNews = TrySendCrowds() || _expensive.Count > 0;
-        if (isNews || _told < Math.Min(_asked, core.Machine.LastApplied))
+        if (isNews || _told < Math.Min(Asked, core.Machine.LastApplied))
         {
             _told = core.Machine.LastApplied;
             Envelope envelope = links.Begin(EnvelopeKind.Credit).WriteLong(_told);

@@ -15,6 +15,10 @@ public sealed class WatchCrowds
     private const int Step = 16;
     private const int CrowdBytes = sizeof(long) + sizeof(int);
 
+    // An estimate reads at most this much of a write's paths. Each operation adds some bytes to its path.
+    private const int MostPathBytes = 512 << 10;
+    private const int PartBytes = 16;
+
     // The lowest bit of a key says whether the watches are recursive.
     private const ulong Recursive = 1;
 
@@ -80,7 +84,7 @@ public sealed class WatchCrowds
     /// <param name="machine">The tree.</param>
     /// <param name="op">The operation on the wire.</param>
     /// <param name="body">Its body, readable or not.</param>
-    /// <param name="most">Where to stop counting.</param>
+    /// <param name="most">Where to stop counting. It is also the result for more than about 512 KiB of paths.</param>
     public int EventsOf(CoordStateMachine machine, OpCode op, ReadOnlySpan<byte> body, int most)
     {
         ArgumentNullException.ThrowIfNull(machine);
@@ -91,10 +95,11 @@ public sealed class WatchCrowds
 
         var reader = new JuteReader(body);
         op = op == OpCode.Numbered ? WrappedRequest.Read(op, ref reader).Op : op;
-        long events = op == OpCode.Multi ? 0 : EventsOfPart(machine.Tree, op, reader);
+        int bytesLeft = MostPathBytes;
+        long events = op == OpCode.Multi ? 0 : EventsOfPart(machine.Tree, op, reader, ref bytesLeft);
         while (op == OpCode.Multi && events < most && MultiHeader.TryReadNext(ref reader, out OpCode part))
         {
-            events += EventsOfPart(machine.Tree, part, reader);
+            events += EventsOfPart(machine.Tree, part, reader, ref bytesLeft);
             if (!Operation.Of(part).MayStandInMulti || !MultiHeader.Skip(part, ref reader))
             {
                 break;
@@ -173,8 +178,14 @@ public sealed class WatchCrowds
     }
 
     // The reader is a copy. Each operation that changes a znode begins with its path.
-    private long EventsOfPart(ZnodeTree tree, OpCode op, JuteReader reader) =>
-        WriteShape.ZnodesOf(tree, op, reader) * Math.Min(int.MaxValue, EventsAt(op, reader.ReadString()));
+    private long EventsOfPart(ZnodeTree tree, OpCode op, JuteReader reader, ref int bytesLeft)
+    {
+        ReadOnlySpan<byte> path = new JuteReader(reader.Rest).ReadString();
+        bytesLeft -= PartBytes + path.Length;
+        return bytesLeft < 0
+            ? int.MaxValue
+            : WriteShape.ZnodesOf(tree, op, reader) * Math.Min(int.MaxValue, EventsAt(op, path));
+    }
 
     private long EventsAt(OpCode op, ReadOnlySpan<byte> path)
     {

@@ -121,7 +121,8 @@ public static partial class CoordLimits
     /// every 64 bytes. Judging an access control list for a watcher counts too: as hundreds of events, if the watcher
     /// has kilobytes of identities. Each list after its first adds three. One that lets everybody read is free.
     /// Consecutive changes with the same recursive watchers and the same list count less: once for every 256 bytes that
-    /// a session gets. So 70 such watchers can follow a multi of 10,000 writes with paths of 18 bytes.
+    /// a session gets. So 70 such watchers can follow a multi of 10,000 writes with paths of 18 bytes. Near the limit,
+    /// repeated events for a parent's children count by their bytes too. Beyond it, these repeats are left out.
     /// </summary>
     [Limit(
         LimitTopic.Clients, "",

@@ -240,7 +240,7 @@ public sealed partial class CoordStateMachine
 
         result.Refusal = Budget.Refusal;
         _sessions.EndWatches(result);
-        Budget.Visits += Watches.EndEntry();
+        Budget.Visits += Watches.Firing.EndEntry();
         result.Work = ReadWork.OfEntry(Budget, result.EventCost)
             + ReadWork.Bytes(command.Body.Length + Joined.Length + result.Body.Length) + Tree.CopiedBytes
             + (Tree.Moved * ReadWork.Visit);

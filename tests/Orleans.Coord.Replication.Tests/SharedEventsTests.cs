@@ -2,11 +2,12 @@ using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Replication.Tests;
 
-/// <summary>Large writes below a folder that several sessions watch recursively.</summary>
+/// <summary>Large writes below a folder that several sessions watch.</summary>
 public sealed class SharedEventsTests
 {
     private const int Watchers = 6;
     private const int Seeds = 100;
+    private const int Persistent = 0;
     private const int Recursive = 1;
 
     private static readonly string[] _folders = ["/a", "/a/b", "/a/c", "/d"];
@@ -28,6 +29,49 @@ public sealed class SharedEventsTests
         Assert.Equal(isTooMuch ? paths[..heard.Length] : paths, heard);
     }
 
+    [Theory]
+    [InlineData(70, 10_000, true)]
+    [InlineData(700, 1_000, true)]
+    [InlineData(2_000, 10_000, false)]
+    public void Watchers_of_parents_stay_connected_however_many_children_change(int sessions, int creates, bool hearAll)
+    {
+        var silo = new TestSilo();
+        TestClient writer = silo.Join();
+        Multi(writer, _folders.Select(folder => Create(folder, isSecret: false)));
+        TestClient whole = Watch(silo.Join(), "/", Recursive);
+        TestClient[] watchers = [.. Enumerable.Range(0, sessions)
+            .Select(_ => Watch(Watch(silo.Join(), "/a", Persistent), "/d", Persistent))];
+        Multi(writer, Enumerable.Range(0, creates).Select(i => Create($"/{"ad"[i % 2]}/{i}", isSecret: false)));
+
+        Assert.Equal(creates, EventsOf(whole).Count);
+        Assert.All(watchers, watcher => Assert.Null(watcher.Closed));
+        int[] counts = [.. EventsOf(watchers[^1]).CountBy(e => e).Select(same => same.Value)];
+        Assert.Equal(2, counts.Length);
+        Assert.All(counts, count => Assert.Equal(hearAll, count == creates / 2));
+    }
+
+    [Fact]
+    public void Repeated_events_come_before_the_deletion_of_the_parent_and_only_to_those_who_may_read_it()
+    {
+        var silo = new TestSilo();
+        TestClient[] watchers = [.. Enumerable.Range(0, 200).Select(_ => silo.Join())];
+        Array.ForEach(watchers[1..], watcher => watcher.AddAuth("digest", "user0:secret"));
+        Array.ForEach(watchers, watcher => Watch(watcher, "/a", Persistent));
+        string[] paths = ["/a", .. Enumerable.Range(0, 500).Select(i => $"/a/{i}")];
+        Multi(watchers[1], [
+            .. paths.Select(path => Create(path, isSecret: true)),
+            .. paths.Reverse().Select(path => Change(OpCode.Delete, path))]);
+
+        Assert.Empty(EventsOf(watchers[0]));
+        Assert.Equal(
+            [
+                WatchEventType.NodeCreated,
+                .. Enumerable.Repeat(WatchEventType.NodeChildrenChanged, 1000),
+                WatchEventType.NodeDeleted,
+            ],
+            EventsOf(watchers[^1]).Select(e => (WatchEventType)e.Type));
+    }
+
     [Fact]
     public void Each_session_hears_what_it_would_hear_alone_or_is_cut_before_a_gap()
     {
@@ -39,15 +83,22 @@ public sealed class SharedEventsTests
             for (int number = 0; number < Watchers; number++)
             {
                 var alone = EventsOf(Play(seed, only: number)[number]);
-                var heard = EventsOf(limited[number]);
+                var heard = WithoutRepeats(EventsOf(limited[number]));
                 bool isCut = limited[number].Closed is not null;
                 Assert.True(alone.SequenceEqual(EventsOf(together[number])), $"seed {seed}");
+                alone = WithoutRepeats(alone);
                 Assert.True(heard.SequenceEqual(isCut ? alone.Take(heard.Count) : alone), $"seed {seed}, limited");
                 cut += isCut ? 1 : 0;
             }
         }
 
         Assert.InRange(cut, Seeds, Seeds * (Watchers - 1));
+    }
+
+    private static List<(long Zxid, int Type, string Path)> WithoutRepeats(List<(long, int Type, string)> events)
+    {
+        HashSet<(long, int, string)> seen = [];
+        return events.FindAll(e => e.Type != (int)WatchEventType.NodeChildrenChanged || seen.Add(e));
     }
 
     // Random watches of all kinds, then random multis. Only every second watcher may read the secret znodes.

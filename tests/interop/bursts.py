@@ -29,6 +29,10 @@ def recursive(path):
     return hostile.ADD_WATCH, zkwire.text(path) + zkwire.integer(1)
 
 
+def persistent(path):
+    return hostile.ADD_WATCH, zkwire.text(path) + zkwire.integer(0)
+
+
 @contextlib.contextmanager
 def clients(group, count, member=0, **options):
     made = [group.client(member, **options) for _ in range(count)]
@@ -96,6 +100,15 @@ def goodbyes(group):
                 service.send((zkwire.CLOSE, b""))
 
 
+def registrar(group):
+    """one session has registered 2,000 services, and closes"""
+    paths = folder(group, "/registry", 2000)
+    with clients(group, 1) as (owner,):
+        pipeline(owner, [zkwire.create(path, b"", zkwire.EPHEMERAL) for path in paths])
+        with watched(group, [persistent("/registry")], ["/registry"] * len(paths), count=300):
+            owner.send((zkwire.CLOSE, b""))
+
+
 def expiries(group):
     """the sessions of 500 registered services expire"""
     paths = folder(group, "/expiring", 500)
@@ -111,8 +124,7 @@ def reaping(group):
     with clients(group, 1) as (writer,):
         pipeline(writer, [zkwire.create_container(path) for path in paths])
         pipeline(writer, [zkwire.create(path + "/last") for path in paths])
-        children = hostile.ADD_WATCH, zkwire.text("/containers") + zkwire.integer(0)
-        with watched(group, [children], ["/containers"] * len(paths)):
+        with watched(group, [persistent("/containers")], ["/containers"] * len(paths)):
             writer.send(*(zkwire.delete(path + "/last") for path in paths))
 
 
@@ -121,7 +133,7 @@ def main():
     report = suite.Report("bursts")
     _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
-    bursts = [writers, configuration, goodbyes, expiries, reaping]
+    bursts = [writers, configuration, goodbyes, registrar, expiries, reaping]
     for name, members in hostile.groups([*SETTINGS, *options.set]):
         hostile.run_group(report, options.match, hostile.Group(name, members, long=True), bursts)
     sys.exit(report.finish())

@@ -1,8 +1,8 @@
 namespace Orleans.Coord.Tree;
 
 /// <summary>
-/// Consecutive changes of one entry that the same sessions hear of, through their recursive watches. Each change is
-/// listed once, and each session gets a range of that list. Copying a range costs far less than making its events.
+/// Consecutive changes of one entry that the same sessions hear of. Each change is listed once, and each session gets
+/// a range of that list. Copying a range costs far less than making its events.
 /// </summary>
 internal sealed class EventRun
 {
@@ -26,8 +26,8 @@ internal sealed class EventRun
     /// <summary>What the entry's runs have cost, in events.</summary>
     public int Cost => (int)(_copied / BytesPerEvent);
 
-    /// <summary>What one more change would cost, in events.</summary>
-    public long CostOf(ReadOnlySpan<byte> path) => CopiesOf(path) / BytesPerEvent;
+    /// <summary>What more changes of a path would cost, in events.</summary>
+    public long CostOf(ReadOnlySpan<byte> path, int changes = 1) => changes * CopiesOf(path) / BytesPerEvent;
 
     /// <summary>A new entry is about to report what it did.</summary>
     public void BeginEntry() => (_bytes, _copied) = (0, 0);
@@ -40,9 +40,9 @@ internal sealed class EventRun
     }
 
     /// <summary>Tells all sessions of the run about a change.</summary>
-    public void Add(long trigger, WatchEventType type, ReadOnlySpan<byte> path, ApplyResult result)
+    public void Add(long trigger, WatchEventType type, byte[] path, ApplyResult result)
     {
-        result.Shared.Add((type, path.ToArray(), _watchers.Count));
+        result.Shared.Add((type, path, _watchers.Count));
         _lastTrigger = trigger;
         _bytes += FrameBytes + path.Length;
         _copied += CopiesOf(path);

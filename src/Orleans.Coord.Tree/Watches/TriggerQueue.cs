@@ -46,14 +46,17 @@ internal sealed class TriggerQueue
     /// <summary>Reports everything to the history and the watches.</summary>
     public void Fire(long zxid, long time, ChangeHistory history, WatchTable watches, ApplyResult result)
     {
+        WatchFiring firing = watches.Firing;
         if (watches.Count > 0)
         {
-            watches.BeginEntry();
+            firing.BeginEntry();
         }
 
         Znode? unwatched = null;
+        int left = _triggers.Count;
         foreach (ref readonly Trigger trigger in CollectionsMarshal.AsSpan(_triggers))
         {
+            left--;
             bool isList = trigger.Type == WatchEventType.NodeChildrenChanged;
             if (isList && trigger.Node == unwatched)
             {
@@ -62,16 +65,19 @@ internal sealed class TriggerQueue
             }
 
             ReadOnlySpan<byte> path = trigger.Node == _known ? _path.AsSpan(0, _knownLength) : _paths.Of(trigger.Node);
-            if (!isList)
+            if (isList)
+            {
+                // Each change of a list comes with a trigger for the child.
+                unwatched = firing.FireChildren(path, trigger.Acl, left / 2, result) ? unwatched : trigger.Node;
+            }
+            else
             {
                 history.Add(zxid, time, trigger.Type, path, trigger.Acl);
+                firing.Fire(trigger.Type, path, trigger.Acl, result);
             }
-
-            bool isWatched = watches.Fire(trigger.Type, path, trigger.Acl, result);
-            unwatched = isList && !isWatched ? trigger.Node : unwatched;
         }
 
-        watches.EndRun(result);
+        firing.EndTriggers(result);
     }
 
     /// <summary>Removes all triggers.</summary>

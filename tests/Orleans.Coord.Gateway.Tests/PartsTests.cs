@@ -130,8 +130,8 @@ public sealed class PartsTests
 
     [Theory]
     [InlineData(20_000, 1_048_576, 100, 20_000)]
-    [InlineData(0, 1_048_576, 100, 1_048_152)]
-    [InlineData(20_000, 1024, 100, 600)]
+    [InlineData(0, 1_048_576, 100, 1_031_770)]
+    [InlineData(20_000, 1024, 100, 586)]
     [InlineData(20_000, 512, 100, 206)]
     [InlineData(20_000, 200, 150, 8)]
     [InlineData(20_000, -1, -1, 20_000)]

@@ -56,6 +56,24 @@ public sealed class RealDiskTests : IDisposable
     }
 
     [Fact]
+    public void A_full_segment_keeps_only_one_descriptor()
+    {
+        using DataDirectory directory = Open();
+        for (int i = 1; Directory.GetFiles(directory.Path, "*.wal").Length < 3; i++)
+        {
+            directory.Log.Append([Make.Entry(i)], null, i);
+            _recorder.WaitFor(() => _recorder.Token == i);
+        }
+
+        // The check for lost files opens it too, for a moment.
+        string first = Path.Combine(Path.GetFileName(directory.Path), FileNames.Segment(1));
+        Assert.True(SpinWait.SpinUntil(
+            () => Directory.GetFiles("/proc/self/fd").Count(
+                link => new FileInfo(link).LinkTarget?.EndsWith(first, StringComparison.Ordinal) == true) == 1,
+            Eventually.Patience));
+    }
+
+    [Fact]
     public void Entries_can_be_read_before_they_are_synced()
     {
         using DataDirectory directory = Open();

@@ -14,6 +14,9 @@ public static class DescriptorLimits
     private const int Reserve = ForFiles + CoordLimits.MaxAdminConnections + CoordLimits.MaxStrangers + LeastOthers;
     private const int Least = 8;
 
+    // A large tree has a long log, and each segment stays open. So a higher limit must give the log more too.
+    private const int PartForLog = 64;
+
     /// <summary>The most connections that leave enough descriptors for everything else.</summary>
     /// <param name="wanted">What the operator wants; 0 for as many as possible.</param>
     public static int MaxConnections(int wanted) => MaxConnections(
@@ -44,6 +47,6 @@ public static class DescriptorLimits
     private static long RoomOf(long limit, long open)
     {
         long free = limit - Math.Max(0, open);
-        return free - Math.Clamp(free / 2, LeastReserve, Reserve);
+        return free - Math.Clamp(free / 2, LeastReserve, Reserve + (Math.Max(0, free) / PartForLog));
     }
 }

@@ -65,6 +65,11 @@ public interface IDiskFile : IDisposable
     /// </summary>
     bool TryWritePastCache(long offset, ReadOnlySpan<byte> bytes) => false;
 
+    /// <summary>Closes the descriptors that writes past the cache have opened. The file stays usable.</summary>
+    void ReleaseWriters()
+    {
+    }
+
     /// <summary>
     /// Drops a synced file from the system's cache, so that the next reads show what the disk has. Returns false if the
     /// system cannot do that.

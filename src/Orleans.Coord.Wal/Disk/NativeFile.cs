@@ -217,10 +217,16 @@ internal sealed class NativeFile : IDiskFile
     }
 
     /// <inheritdoc/>
-    public void Dispose()
+    public void ReleaseWriters()
     {
         Close(ref _through);
         Close(ref _past);
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        ReleaseWriters();
         Close(ref _descriptor);
     }
 

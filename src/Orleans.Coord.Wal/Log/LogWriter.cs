@@ -138,6 +138,7 @@ internal sealed class LogWriter(
         try
         {
             space.Check(observer);
+            _segment.File.ReleaseWriters();
             _segment = files.Start(batchBytes, _sequence, map.LastIndex, _hardState);
             map.Add(_segment);
             return true;

@@ -4,7 +4,7 @@ namespace Orleans.Coord.Wal;
 public sealed record WalOptions
 {
     /// <summary>Size of a log segment. A single batch larger than this gets a segment of its own.</summary>
-    public long SegmentBytes { get; init; } = 32L << 20;
+    public long SegmentBytes { get; init; } = 16L << 20;
 
     /// <summary>
     /// Size of a segment made in a hurry: the very first one, and any that is needed before the background has zeroed

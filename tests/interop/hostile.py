@@ -1277,7 +1277,7 @@ def large_writes_on_silos():
 def large_writes(make=servers.ensemble):
     """three members that allow 30 MiB: clients that write 29 MB each, again and again, cause no election"""
     group = Group("three members", make(3, [
-        *SETTINGS, DEFAULT_ELECTIONS, "Coord:MaxFrameBytes=31457280", "Coord:SegmentBytes=268435456"]), long=False)
+        *SETTINGS, DEFAULT_ELECTIONS, "Coord:MaxFrameBytes=31457280"]), long=False)
     with group.running():
         term = group.figure("coord_term")
         clients = [group.client(number) for number in range(4)]

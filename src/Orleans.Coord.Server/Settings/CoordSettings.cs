@@ -337,8 +337,10 @@ internal sealed class CoordSettings
         ZooKeeper = "4lw.commands.whitelist")]
     public string FourLetterWords { get; set; } = "";
 
-    [Setting("The size of a log file", Min = 1 << 20, Max = 1L << 34, Unit = "bytes")]
-    public long SegmentBytes { get; set; } = 32L << 20;
+    [Setting(
+        "The size of a log file. The silo keeps all of them open, so raise it for a tree of several gigabytes",
+        Min = 1 << 20, Max = 1L << 34, Unit = "bytes")]
+    public long SegmentBytes { get; set; } = 16L << 20;
 
     [Setting(
         "The silo takes a snapshot when the log has grown by this much, or by two thirds of the last snapshot if "
@@ -447,8 +449,8 @@ internal sealed class CoordSettings
             MinTimeout <= MaxTimeout, nameof(MinSessionTimeoutMs), MinTimeout.ToString(),
             $"at most MaxSessionTimeoutMs, which is {MaxTimeout}");
         Require(
-            MaxFrameBytes < SegmentBytes, nameof(MaxFrameBytes), MaxFrameBytes.ToString(),
-            $"less than SegmentBytes, which is {SegmentBytes}");
+            MaxFrameBytes < SegmentBytes || !IsInGrainStorage, nameof(MaxFrameBytes), MaxFrameBytes.ToString(),
+            $"less than SegmentBytes, which is {SegmentBytes}, with Storage=GrainStorage");
     }
 
     internal ReplicaId Replica => new((byte)ReplicaId);

@@ -11,7 +11,7 @@ internal sealed class OldFiles
 {
     private const string Prefix = "old-";
     private const long StepBytes = 2 << 20;
-    private const int MostKept = 16;
+    private const int MostKept = 32;
     private const int QuietSeconds = 5;
 
     // The log is quiet if it writes less than this share of a segment in a second.

@@ -544,7 +544,7 @@ internal sealed partial class ReplicaPump(
         370, LogLevel.Warning,
         "The disk of {Path} is nearly full: this silo refuses its clients' writes, except deletes. Without a "
         + "majority that has room, all members do. It needs space for Coord:DiskReserveBytes and one more snapshot. "
-        + "Free some space, or enlarge the disk")]
+        + "Free some space, or enlarge the disk. If it has room, raise the limit on open files (ulimit -n)")]
     private static partial void DiskIsLow(ILogger logger, string path);
 
     [LoggerMessage(
@@ -554,7 +554,7 @@ internal sealed partial class ReplicaPump(
     [LoggerMessage(
         372, LogLevel.Warning,
         "There was no space in {Path} for a snapshot of zxid 0x{Zxid:x}. The log cannot shrink without one. Free some "
-        + "space, or enlarge the disk")]
+        + "space, or enlarge the disk. If it has room, raise the limit on open files (ulimit -n)")]
     private static partial void NoRoomForSnapshot(ILogger logger, string path, long zxid);
 
     [LoggerMessage(

@@ -60,6 +60,28 @@ public sealed class MassExpiryTests
         Assert.Equal(1, _silo.Replica.TicksUntilDue(most: 25));
     }
 
+    [Theory]
+    [InlineData(true, 3)]
+    [InlineData(false, 0)]
+    public void A_long_end_rests_between_its_parts_while_others_write(bool othersWrite, int partsLeft)
+    {
+        TestClient other = _silo.Join();
+        TestClient owner = Owning(5 * CoordLimits.MaxEndZnodes);
+        owner.Add(OpCode.CloseSession);
+        owner.Send();
+        Assert.Equal(1, _silo.Replica.TicksUntilDue(most: 25));
+        if (othersWrite)
+        {
+            other.AddSet("/", "");
+            other.Send();
+        }
+
+        _silo.Pass(100);
+        Assert.Equal(partsLeft * CoordLimits.MaxEndZnodes, _silo.Replica.Machine.EphemeralCount);
+        _silo.Pass(100);
+        Assert.Equal(0, _silo.Replica.Machine.EphemeralCount);
+    }
+
     private TestClient Owning(int ephemerals)
     {
         TestClient client = _silo.Join(TimeoutMs);

@@ -16,6 +16,12 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
     private const int ReadBytes = 1 << 20;
     private const int FewEphemerals = CoordLimits.HeavyWriteZnodes / ExpiriesPerTick;
 
+    // The first tick may come at once, so a rest takes at least one whole tick.
+    private const int RestTicks = 2;
+
+    // A short end goes on at once, because its client may come back to create the same znodes.
+    private const int MostWithoutRest = 2 * CoordLimits.MaxEndZnodes;
+
     private readonly List<(long SessionId, int Generation)> _expired = [];
 
     // Sessions whose time is up and whose entry is not in the log yet, by their number of ephemerals.
@@ -32,6 +38,10 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
     private readonly Queue<long> _ending = [];
     private long _endingNow;
 
+    // The index of the last such entry, and the ticks until the next one may follow.
+    private long _lastPart;
+    private int _restTicks;
+
     private long _lastTickMs = core.Now.MonotonicMs;
     private long? _unreachableSinceMs;
 
@@ -39,7 +49,8 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
     public SessionLeases Leases { get; } = new(Math.Max(1, core.Options.TickTimeMs / 4));
 
     /// <summary>Whether the next tick has more sessions to end.</summary>
-    public bool IsBehind => core.Leads && (_overdue.Count + _watched.Count > 0 || _expired.Count == ExpiriesPerTick);
+    public bool IsBehind =>
+        core.Leads && (_overdue.Count + _watched.Count + _restTicks > 0 || _expired.Count == ExpiriesPerTick);
 
     /// <summary>
     /// This member was just elected. It answers pings at once, but its log may hold expiries of earlier leaders. Those
@@ -73,7 +84,7 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
         _watched.Clear();
         _large = default;
         _ending.Clear();
-        _endingNow = 0;
+        (_endingNow, _restTicks) = (0, 0);
         foreach (Session session in core.Machine.Sessions.All)
         {
             int granted = Plants.Built && core.Has(ReplicaFaults.GrantLittle) ? 1 : session.TimeoutMs;
@@ -122,6 +133,11 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
     /// </summary>
     public void ProposeExpiries()
     {
+        if (_restTicks > 0 && --_restTicks == 0)
+        {
+            ProposeNextPart();
+        }
+
         _expired.Clear();
         Leases.CollectExpired(core.Now.MonotonicMs, ExpiriesPerTick, _expired);
         foreach ((long id, _) in _expired)
@@ -210,12 +226,26 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
             _ending.Enqueue(sessionId);
         }
 
-        if (_endingNow != sessionId && core.Machine.Sessions.FindEnding(_endingNow) is not null)
+        if (_restTicks > 0 || (_endingNow != sessionId && core.Machine.Sessions.FindEnding(_endingNow) is not null))
         {
             return;
         }
 
-        _endingNow = 0;
+        // Without a rest, a follower's write would wait for two parts: the one being applied, and the next one.
+        bool othersWrite = core.Raft.Log.LastIndex.Value > _lastPart + 1;
+        (_endingNow, _lastPart) = (0, core.Machine.LastApplied);
+        if (othersWrite && _ending.TryPeek(out long next) && core.Machine.EphemeralCountOf(next) > MostWithoutRest)
+        {
+            _restTicks = RestTicks;
+        }
+        else
+        {
+            ProposeNextPart();
+        }
+    }
+
+    private void ProposeNextPart()
+    {
         while (_endingNow == 0 && _ending.TryDequeue(out long next))
         {
             _endingNow = core.Machine.Sessions.FindEnding(next) is { } session && TryEnd(session) ? next : 0;

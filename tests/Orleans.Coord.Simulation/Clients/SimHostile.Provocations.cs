@@ -124,16 +124,13 @@ internal sealed partial class SimHostile
         Send(OpCode.CloseSession, []);
     }
 
-    // Each change is an event of the child, and one of its parent.
+    // Each event of the longest path counts twice. Repeats for a parent's children would cost no connection.
     private void FireMany()
     {
-        Watch(Calm, recursive: true);
-        Watch(Calm, recursive: false);
-        (OpCode, byte[])[] pair =
-        [
-            (OpCode.Create, RequestBody.Create(Calm + "/f", "")),
-            (OpCode.Delete, RequestBody.Versioned(Calm + "/f", -1)),
-        ];
-        Send(OpCode.Multi, RequestBody.Multi([.. Enumerable.Repeat(pair, Limits.Znodes / 2).SelectMany(ops => ops)]));
+        string path = (Calm + "/").PadRight(Limits.PathBytes, 'f');
+        Send(OpCode.Create, RequestBody.Create(path, ""));
+        Watch(path, recursive: false);
+        Send(OpCode.Multi, RequestBody.Multi(
+            [.. Enumerable.Repeat((OpCode.SetData, RequestBody.Set(path, "", -1)), Limits.Znodes)]));
     }
 }

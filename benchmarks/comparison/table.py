@@ -91,7 +91,7 @@ def of_commits(loads, results):
 
 
 def _movement(ratios):
-    """A sign test: a row has moved if one commit wins more rounds than it would by chance, in 19 of 20 runs."""
+    """A sign test: a row has moved if the chance of winning so many rounds by luck is below 5 %."""
     for name, wins in ("faster", sum(ratio > 1 for ratio in ratios)), ("slower", sum(ratio < 1 for ratio in ratios)):
         if sum(math.comb(len(ratios), more) for more in range(wins, len(ratios) + 1)) < 2 ** len(ratios) / 20:
             return name

@@ -16,10 +16,10 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
     private const int ReadBytes = 1 << 20;
     private const int FewEphemerals = CoordLimits.HeavyWriteZnodes / ExpiriesPerTick;
 
-    // The first tick may come at once, so a rest takes at least one whole tick.
+    // The first tick may come at once, so only the second one ensures a pause.
     private const int RestTicks = 2;
 
-    // A short end goes on at once, because its client may come back to create the same znodes.
+    // Up to this many remaining ephemerals go without a rest, because the client may soon create them again.
     private const int MostWithoutRest = 2 * CoordLimits.MaxEndZnodes;
 
     private readonly List<(long SessionId, int Generation)> _expired = [];

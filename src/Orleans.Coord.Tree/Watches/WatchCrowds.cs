@@ -15,7 +15,7 @@ public sealed class WatchCrowds
     private const int Step = 16;
     private const int CrowdBytes = sizeof(long) + sizeof(int);
 
-    // An estimate reads at most this much of a write's paths. Each operation adds some bytes to its path.
+    // An estimate reads at most this much of a write's paths. Each operation counts as PartBytes more.
     private const int MostPathBytes = 512 << 10;
     private const int PartBytes = 16;
 

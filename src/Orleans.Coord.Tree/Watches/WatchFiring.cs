@@ -35,7 +35,7 @@ internal sealed class WatchFiring
     // The recursive watchers of the entry's last change, and the list that they were judged by.
     private (long Above, AclList Acl)? _told;
 
-    // The parents whose further changes of children are only counted.
+    // The parents whose repeated events are put off, and how many each has.
     private Dictionary<WatchedPath, Repeats>? _repeats;
     private long _trigger;
     private long _entry;
@@ -50,7 +50,7 @@ internal sealed class WatchFiring
     // How many more events the entry may have. It is negative beyond the limit.
     private int Room => _table.MaxEvents - _events - _run.Cost;
 
-    /// <summary>What entries have spent on watchers that had left, since the last call, in visits.</summary>
+    /// <summary>Returns the work spent on departed watchers since the last call, in visits.</summary>
     public long TakePassed()
     {
         (long passed, _passed) = (_passed, 0);

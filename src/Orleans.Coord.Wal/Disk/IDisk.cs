@@ -65,7 +65,7 @@ public interface IDiskFile : IDisposable
     /// </summary>
     bool TryWritePastCache(long offset, ReadOnlySpan<byte> bytes) => false;
 
-    /// <summary>Closes the descriptors that writes past the cache have opened. The file stays usable.</summary>
+    /// <summary>Closes the extra descriptors for writing past the cache. The file stays usable.</summary>
     void ReleaseWriters()
     {
     }

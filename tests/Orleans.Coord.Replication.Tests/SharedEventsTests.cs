@@ -83,10 +83,11 @@ public sealed class SharedEventsTests
             for (int number = 0; number < Watchers; number++)
             {
                 var alone = EventsOf(Play(seed, only: number)[number]);
-                var heard = WithoutRepeats(EventsOf(limited[number]));
+                var heard = EventsOf(limited[number]);
                 bool isCut = limited[number].Closed is not null;
                 Assert.True(alone.SequenceEqual(EventsOf(together[number])), $"seed {seed}");
-                alone = WithoutRepeats(alone);
+                Assert.True(heard.CountBy(e => e).All(e => e.Value <= alone.Count(e.Key.Equals)), $"seed {seed}");
+                (alone, heard) = (WithoutRepeats(alone), WithoutRepeats(heard));
                 Assert.True(heard.SequenceEqual(isCut ? alone.Take(heard.Count) : alone), $"seed {seed}, limited");
                 cut += isCut ? 1 : 0;
             }

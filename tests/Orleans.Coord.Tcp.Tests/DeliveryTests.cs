@@ -150,7 +150,9 @@ public sealed class DeliveryTests
     [Fact]
     public async Task A_send_allocates_nothing_once_the_buffers_are_there()
     {
-        Member[] members = await Member.StartAllAsync(Member.Configure(2));
+        // A heartbeat borrows the spare buffer. The first send that overlaps one would allocate a third buffer.
+        Member[] members = await Member.StartAllAsync(
+            [.. Member.Configure(2).Select(options => options with { HeartbeatInterval = TimeSpan.FromHours(1) })]);
         byte[] envelope = new byte[64];
         members[1].Observer.Intercept = (_, _) => true;
         for (int i = 0; i < 2000; i++)

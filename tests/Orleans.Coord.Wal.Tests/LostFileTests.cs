@@ -89,6 +89,24 @@ public sealed class LostFileTests : IDisposable
         AssertRestartFindsAll();
     }
 
+    [Theory]
+    [InlineData("rm data/snapshot*")]
+    [InlineData("mv data/snapshot* .")]
+    public void A_snapshot_that_is_lost_before_it_is_finished_stops_nothing(string mistake)
+    {
+        ISnapshotWriter writer = _directory.Snapshots.Create(Make.Metadata(_last));
+        writer.Write([1]);
+        Run();
+        Shell(mistake);
+        writer.Commit();
+        Run();
+        _directory.CheckFiles();
+        Assert.Equal(1, _recorder.SnapshotsNeeded);
+        TakeSnapshot();
+        Append(1);
+        AssertRestartFindsAll();
+    }
+
     [Fact]
     public void It_asks_for_snapshots_until_one_covers_the_lost_entries()
     {

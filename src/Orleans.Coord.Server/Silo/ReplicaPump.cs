@@ -553,8 +553,9 @@ internal sealed partial class ReplicaPump(
 
     [LoggerMessage(
         372, LogLevel.Warning,
-        "There was no space in {Path} for a snapshot of zxid 0x{Zxid:x}. The log cannot shrink without one. Free some "
-        + "space, or enlarge the disk. If it has room, raise the limit on open files (ulimit -n)")]
+        "There was no space in {Path} for a snapshot of zxid 0x{Zxid:x}, or somebody deleted its unfinished file. The "
+        + "log cannot shrink without one. Free some space, or enlarge the disk. If it has room, raise the limit on "
+        + "open files (ulimit -n), and keep cleaning jobs away")]
     private static partial void NoRoomForSnapshot(ILogger logger, string path, long zxid);
 
     [LoggerMessage(

@@ -8,7 +8,6 @@ internal sealed class SnapshotStore(
     string directory, WalOptions options, IDisk disk, OldFiles old, Action wakeBackground)
     : ISnapshotStore, IDisposable
 {
-    private const string TemporaryName = "snapshot" + FileNames.Temporary;
     private readonly Lock _gate = new();
     private readonly List<SnapshotMetadata> _whole = [];
     private readonly Dictionary<LogIndex, long> _bytes = [];
@@ -70,6 +69,8 @@ internal sealed class SnapshotStore(
 
     /// <summary>The snapshots that cannot be used, and why. They are deleted when there is a new one.</summary>
     internal List<(LogIndex Index, string Path, StorageException Why)> Damaged { get; } = [];
+
+    private string TemporaryPath => Path.Combine(directory, "snapshot" + FileNames.Temporary);
 
     /// <inheritdoc/>
     public bool TryPrepare(out bool hasDroppedOldest)
@@ -218,12 +219,16 @@ internal sealed class SnapshotStore(
         {
             worked = writer.RunOnce(out finished);
         }
-        catch (DiskException e) when (e.IsShortage)
+        catch (DiskException e) when (e.IsShortage || (e.Error == DiskError.NotFound && e.Path == TemporaryPath))
         {
             // The log does not depend on this snapshot: give it up, and say so.
             finished = true;
             writer.Discard();
-            space.MarkFull(observer);
+            if (e.IsShortage)
+            {
+                space.MarkFull(observer);
+            }
+
             observer.SnapshotAborted(writer.Metadata);
         }
 
@@ -236,16 +241,15 @@ internal sealed class SnapshotStore(
     internal IDiskFile CreateTemporary()
     {
         DeleteTemporary();
-        string path = Path.Combine(directory, TemporaryName);
-        return old.TryTake(path, bytes => bytes != options.SegmentBytes, out _) ?? disk.Create(path);
+        return old.TryTake(TemporaryPath, bytes => bytes != options.SegmentBytes, out _) ?? disk.Create(TemporaryPath);
     }
 
-    internal void DeleteTemporary() => disk.Delete(Path.Combine(directory, TemporaryName));
+    internal void DeleteTemporary() => disk.Delete(TemporaryPath);
 
     /// <summary>Gives the written file its name, durably, and deletes snapshots that are too old.</summary>
     internal void Publish(SnapshotMetadata metadata, long bytes)
     {
-        disk.Rename(Path.Combine(directory, TemporaryName), PathOf(metadata));
+        disk.Rename(TemporaryPath, PathOf(metadata));
         if (!(Plants.Built && (Faults & WalFaults.SkipDirectorySync) != 0))
         {
             disk.SyncDirectory(directory);

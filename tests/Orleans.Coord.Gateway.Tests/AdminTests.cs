@@ -259,6 +259,7 @@ public sealed class AdminTests
     [Theory]
     [InlineData("Host", "evil.example", HttpStatusCode.Forbidden)]
     [InlineData("Host", "evil.example:8080", HttpStatusCode.Forbidden)]
+    [InlineData("Host", "xn--", HttpStatusCode.Forbidden)]
     [InlineData("Host", "localhost:1", HttpStatusCode.OK)]
     [InlineData("Host", "[::1]:1", HttpStatusCode.OK)]
     [InlineData("Host", "coord.example", HttpStatusCode.OK)]

@@ -8,6 +8,9 @@ internal sealed class FakeReport : IServerReport
     /// <summary>Whether it never answers.</summary>
     public bool IsStuck { get; init; }
 
+    /// <summary>What each answer waits for first.</summary>
+    public Func<Task>? Before { get; init; }
+
     public ReportParts LastParts { get; private set; }
 
     public static ServerStatistics Sample { get; } = new()
@@ -41,6 +44,7 @@ internal sealed class FakeReport : IServerReport
     public async ValueTask<ServerStatistics?> ReadAsync(ReportParts parts, CancellationToken cancellationToken)
     {
         LastParts = parts;
+        await (Before?.Invoke() ?? Task.CompletedTask);
         if (IsStuck)
         {
             await Task.Delay(Timeout.Infinite, cancellationToken);

@@ -19,6 +19,35 @@ public sealed partial class FourLetterWordTests
     }
 
     [Fact]
+    public async Task Connections_that_were_replaced_while_they_waited_for_mntr_get_no_answer_made()
+    {
+        const int AtOnce = 8;
+        var gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        int made = 0;
+        var report = new FakeReport
+        {
+            Before = () =>
+            {
+                Interlocked.Increment(ref made);
+                return gate.Task;
+            },
+        };
+        await using GatewayFixture gateway =
+            await GatewayFixture.StartAsync(_all with { MaxConnections = 4 }, report: report);
+        List<Task> asked = [];
+        for (int i = 1; i <= 50; i++)
+        {
+            asked.Add(gateway.AskAsync("mntr"));
+            await Eventually.TrueAsync(() => gateway.Server.Counters.PacketsReceived >= i, "the word to be read");
+        }
+
+        gate.SetResult();
+        await Task.WhenAll(asked).ConfigureAwait(
+            ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        Assert.InRange(made, 4, AtOnce + 4);
+    }
+
+    [Fact]
     public async Task Isro_of_a_read_only_server()
     {
         var report = new FakeReport { Statistics = FakeReport.Sample with { Mode = "read-only" } };

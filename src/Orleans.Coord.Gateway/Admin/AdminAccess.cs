@@ -21,7 +21,9 @@ internal sealed class AdminAccess(IAdminAuthority? authority, IReadOnlyList<stri
     /// <summary>Why a request is refused whoever sends it; null if it is not.</summary>
     public string? WhyForeign(HttpRequest request)
     {
-        string host = request.Host.Host.Trim('[', ']').TrimEnd('.');
+        // As it was sent, because request.Host throws if it cannot decode an international name.
+        var named = new HostString(request.Headers.Host.ToString());
+        string host = named.Host.Trim('[', ']').TrimEnd('.');
         bool isKnown = host.Length == 0 || IPAddress.TryParse(host, out _) || _hosts.Contains(host)
             || _hosts.Contains("*");
         if (!isKnown)
@@ -30,7 +32,7 @@ internal sealed class AdminAccess(IAdminAuthority? authority, IReadOnlyList<stri
         }
 
         return PageOrigin.IsOwn(
-            $"{request.Scheme}://{request.Host.Value}", request.Headers.Origin.ToString(),
+            $"{request.Scheme}://{named.Value}", request.Headers.Origin.ToString(),
             request.Headers["Sec-Fetch-Site"].ToString())
                 ? null : "Requests from pages of other sites are refused";
     }

@@ -191,8 +191,7 @@ internal sealed class AdminServer : IHttpApplication<HttpContext>, IAsyncDisposa
         if (!isServed)
         {
             await AdminAccess.AnswerAsync(
-                context, command, StatusCodes.Status503ServiceUnavailable,
-                "Too many requests for lists of sessions or watches. Try again later");
+                context, command, StatusCodes.Status503ServiceUnavailable, LongAnswers.Refusal);
         }
     }
 

@@ -227,7 +227,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
         Statistics.NoteFirstFrame();
         _gateway.Counters.AddReceived(1, FrameDecoder.PrefixBytes);
         Volatile.Write(ref _deadline, long.MaxValue);
-        string answer = await _gateway.Words.AnswerAsync(word, argument);
+        string answer = await _gateway.Words.AnswerAsync(word, argument, _admission);
         _gateway.Log.Word(RemoteEndPoint, word);
         _output.Turn.WriteRaw(Encoding.UTF8.GetBytes(answer));
         StartClosing();

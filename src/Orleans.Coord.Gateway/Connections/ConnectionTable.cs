@@ -157,7 +157,7 @@ internal sealed class Admission(IPAddress address, Action abort)
     /// <summary>The client's address.</summary>
     public IPAddress Address { get; } = address;
 
-    /// <summary>Whether it was removed. Only the table uses it.</summary>
+    /// <summary>Whether it was removed. Only the table sets it.</summary>
     public bool HasLeft { get; set; }
 
     /// <summary>Its place among the silent connections. Only the table uses it.</summary>

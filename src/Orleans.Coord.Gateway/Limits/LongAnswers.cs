@@ -6,6 +6,9 @@ namespace Orleans.Coord.Gateway;
 /// </summary>
 internal static class LongAnswers
 {
+    /// <summary>What a caller hears if <see cref="TryRunAsync"/> returns false.</summary>
+    public const string Refusal = "Too many requests for lists of sessions or watches. Try again later";
+
     private const int AtOnce = 2;
 
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(5);

@@ -13,7 +13,8 @@ internal sealed class FourLetterAnswers(ReportSource source)
     /// <summary>The answer to a word. Never fails: a server that cannot tell says that it is not serving.</summary>
     /// <param name="word">The word.</param>
     /// <param name="argument">What followed it; 0 for most.</param>
-    public async ValueTask<string> AnswerAsync(string word, long argument)
+    /// <param name="asker">Its connection's place.</param>
+    public async ValueTask<string> AnswerAsync(string word, long argument, Admission asker)
     {
         if (!_allowed.Contains(word))
         {
@@ -26,7 +27,7 @@ internal sealed class FourLetterAnswers(ReportSource source)
             await _figures.WaitAsync();
             try
             {
-                return await ComposeAsync(report, argument);
+                return await ComposeAsync(report, argument, asker);
             }
             finally
             {
@@ -36,17 +37,18 @@ internal sealed class FourLetterAnswers(ReportSource source)
 
         if (!report.IsLong)
         {
-            return await ComposeAsync(report, argument);
+            return await ComposeAsync(report, argument, asker);
         }
 
-        string answer = report.NotServing;
-        await LongAnswers.TryRunAsync(async () => answer = await ComposeAsync(report, argument));
+        string answer = LongAnswers.Refusal + ".\n";
+        await LongAnswers.TryRunAsync(async () => answer = await ComposeAsync(report, argument, asker));
         return answer;
     }
 
-    private async Task<string> ComposeAsync(Report report, long argument)
+    private async Task<string> ComposeAsync(Report report, long argument, Admission asker)
     {
-        if (await source.AskAsync(report, argument) is not { } found)
+        // New connections may have replaced this one while it waited. Answers for all such would pile up without limit.
+        if (asker.HasLeft || await source.AskAsync(report, argument) is not { } found)
         {
             return report.NotServing;
         }

@@ -291,6 +291,28 @@ public sealed class AmplifierTests
     }
 
     [Fact]
+    public void The_access_control_lists_of_children_that_an_unfinished_list_keeps_are_counted()
+    {
+        const int Children = 100;
+        const int IdBytes = 300;
+        var grid = new Harness();
+        grid.Create("/p");
+        for (int i = 0; i < Children; i++)
+        {
+            Assert.Equal(Ok, grid.Create($"/p/{i}", acl: Digests(1, i + new string('u', IdBytes))));
+        }
+
+        var read = new LongRead(OpCode.GetChildren, Body.PathWatch("/p", false), 0, grid.Who, grid.Reply, LongName);
+        Assert.False(read.Run(grid.Machine, allowance: 1));
+        for (int i = 0; i < Children; i++)
+        {
+            grid.Delete($"/p/{i}");
+        }
+
+        Assert.Equal(0, grid.Machine.ShedDeparted(Children * 2 * IdBytes));
+    }
+
+    [Fact]
     public void A_running_snapshot_does_not_copy_the_large_data_of_a_znode_that_gets_a_child()
     {
         var grid = new Harness();

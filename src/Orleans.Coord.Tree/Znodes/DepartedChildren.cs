@@ -161,6 +161,6 @@ internal sealed class DepartedZnode(Znode znode, long number)
 
     public AclList Acl { get; } = znode.Acl;
 
-    /// <summary>The memory that it keeps, roughly.</summary>
-    public long Bytes => (long)OwnBytes + Name.Length + _data.Length + Acl.Weight;
+    /// <summary>The memory that it keeps, roughly. Each of them may be the last one that has its list.</summary>
+    public long Bytes => (long)OwnBytes + Name.Length + _data.Length + (Acl.IsOpen ? 0 : Acl.Bytes);
 }

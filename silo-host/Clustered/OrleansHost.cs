@@ -42,6 +42,7 @@ internal sealed partial class OrleansHost : ISiloHost
     // settings name them.
     private int _siloPort;
     private int _clientPort;
+    private int _attempts;
     private ReplicaStore? _store;
     private PeerAdmission? _admission;
     private StandIns? _standIns;
@@ -218,7 +219,16 @@ internal sealed partial class OrleansHost : ISiloHost
     {
         try
         {
-            await JoinAsync();
+            try
+            {
+                await JoinAsync();
+            }
+            catch (StartupException) when (_attempts > 1 && replica.Pump.Serving.IsCompleted)
+            {
+                // The start is over. A database that comes back broken would otherwise end all silos at once.
+                await RejoinAsync();
+            }
+
             _started.SetResult();
             while (true)
             {
@@ -307,6 +317,7 @@ internal sealed partial class OrleansHost : ISiloHost
     // Leaves _host empty if Orleans drops this silo before it has joined.
     private async Task JoinOnceAsync()
     {
+        _attempts++;
         if (_settings.Database.Length > 0)
         {
             await Database.CheckAsync(_settings.Database).WaitAsync(_stop.Token);

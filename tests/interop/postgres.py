@@ -107,10 +107,11 @@ def test_initialize(database):
 
 
 def test_starts_later(database):
-    """a silo that starts while the database is away says so, serves ZooKeeper clients, and is ready later"""
+    """a silo that starts while the database is away says so, serves on if it comes back broken, and is ready later"""
     stopped, patient = silos = [
         servers.Server("coord", [database.setting(), "Coord:Host=orleans", f"Coord:ClusterId=later-{number}"])
         for number in (1, 2)]
+    database.query("ALTER TABLE OrleansQuery RENAME TO hidden")
     database.stop()
     try:
         try:
@@ -123,6 +124,11 @@ def test_starts_later(database):
             assert stopped.stop() == 0 and "\nready " not in stopped.log_tail(), stopped.log_tail()
         finally:
             database.start()
+        try:
+            suite.eventually(lambda: "This silo keeps trying" in patient.log_tail(), "the silo to name the fault")
+            assert answers(patient)
+        finally:
+            database.query("ALTER TABLE hidden RENAME TO OrleansQuery")
         patient.wait_ready()
     finally:
         for silo in silos:

@@ -285,7 +285,8 @@ public sealed class Replica
             && ((!_core.Leads && _heartbeats.HasUnacknowledged) || _table.Attaching.Count > 0
                 || _confirmations.PendingBarriers > 0 || _resending.IsDue || !CanServe
                 || _core.IsPaused));
-        return waits || _output.Credits.WantsTick ? 1 : IsAlone ? most : Math.Min(most, Raft.TicksUntilDue);
+        return waits || _reaping.IsBehind || _output.Credits.WantsTick ? 1
+            : IsAlone ? most : Math.Min(most, Raft.TicksUntilDue);
     }
 
     /// <summary>
@@ -295,7 +296,7 @@ public sealed class Replica
     /// <param name="ticks">How many times <see cref="ReplicaOptions.TickMs"/>.</param>
     public void Tick(int ticks = 1)
     {
-        _expiry.ExcuseSilence();
+        _expiry.ExcuseSilence(ticks);
         _core.RanMs += (long)ticks * _core.Options.TickMs;
         Raft.Tick(ticks);
         _core.RaftHasWork = true;
@@ -332,14 +333,12 @@ public sealed class Replica
     public void SnapshotSoon() => _snapshots.TakeSoon();
 
     /// <summary>The oldest entry that <see cref="ReadApplied"/> can read.</summary>
-    public LogIndex FirstReadable => LogIndex.Max(_log.FirstIndex, _snapshots.Installed.Next);
+    public LogIndex FirstReadable => _snapshots.FirstReadable;
 
     /// <summary>Reads applied entries for a backup, as <see cref="ILogStore.Read"/> does.</summary>
-    public void ReadApplied(LogIndex from, LogIndex to, int maxBytes, List<Entry> entries)
-    {
-        Invariant.Check(to.Value <= Machine.LastApplied);
-        _log.Read(from, to, maxBytes, entries);
-    }
+    /// <exception cref="StorageException">They are damaged. <see cref="FirstReadable"/> then skips them.</exception>
+    public void ReadApplied(LogIndex from, LogIndex to, int maxBytes, List<Entry> entries) =>
+        _snapshots.ReadApplied(from, to, maxBytes, entries);
 
     /// <summary>
     /// Keeps the log from an entry on for a backup, even if snapshots cover it. Null keeps only what this member needs.
@@ -587,6 +586,7 @@ public sealed class Replica
         _restore.BeginLeading();
         _membership.ProposeFirst();
         _expiry.BeginLeading();
+        _reaping.BeginLeading();
         if (!IsRemoved)
         {
             _gate.Open();

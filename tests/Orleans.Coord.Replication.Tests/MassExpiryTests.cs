@@ -7,7 +7,7 @@ public sealed class MassExpiryTests
 {
     private const int TimeoutMs = 4_000;
     private const int Many = CoordLimits.HeavyWriteZnodes + 1;
-    private readonly TestSilo _silo = new();
+    private TestSilo _silo = new();
 
     [Fact]
     public void A_lock_is_released_before_the_sessions_with_many_ephemerals_end()
@@ -79,6 +79,31 @@ public sealed class MassExpiryTests
         _silo.Pass(100);
         Assert.Equal(partsLeft * CoordLimits.MaxEndZnodes, _silo.Replica.Machine.EphemeralCount);
         _silo.Pass(100);
+        Assert.Equal(0, _silo.Replica.Machine.EphemeralCount);
+    }
+
+    [Fact]
+    public void A_long_end_goes_on_after_its_lease_ran_out_and_the_log_had_no_room()
+    {
+        _silo = new TestSilo(TestSilo.DefaultOptions with { Raft = new() { MaxUncommittedBytes = 10_000 } });
+        TestClient other = _silo.Join(timeoutMs: 40_000);
+        TestClient owner = Owning(6 * CoordLimits.MaxEndZnodes);
+        owner.Add(OpCode.CloseSession);
+        owner.Send();
+        other.AddSet("/", "");
+        other.Send();
+
+        // The disk hangs for longer than the lease, so the log gets the same part twice.
+        _silo.AutoSync = false;
+        _silo.Pass(5_000);
+        other.AddSet("/", "");
+        other.Send();
+        _silo.Sync();
+        other.AddSet("/", new string('x', 20_000));
+        other.Send();
+        _silo.Pass(200);
+        _silo.AutoSync = true;
+        _silo.Pass(10_000);
         Assert.Equal(0, _silo.Replica.Machine.EphemeralCount);
     }
 

@@ -459,6 +459,20 @@ public sealed class UpkeepTests
         Assert.Equal(hasBackup ? new LogIndex(1) : silo.Store.Latest!.Index.Next, silo.Store.FirstIndex);
     }
 
+    [Fact]
+    public void A_snapshot_that_fills_the_disk_does_not_ask_for_the_next_one()
+    {
+        var silo = new TestSilo();
+        silo.Join();
+        silo.Store.IsFull = true;
+        silo.RawTurn(static replica => replica.SnapshotSoon());
+        silo.RawTurn(static replica => replica.DiskLow(true));
+        silo.Sync();
+        silo.Turn(static replica => replica.DiskLow(false));
+        Assert.Null(silo.Replica.OwnSnapshot);
+        Assert.Equal(1, silo.Store.AbortedCount);
+    }
+
     private static void WriteAuth(JuteWriter w, string? credentials)
     {
         w.WriteInt(0);

@@ -7,6 +7,7 @@ public sealed class WriteCreditTests
 {
     private const int Crowd = 96;
     private const int Ephemeral = 1;
+    private const int EphemeralSequential = 3;
     private const int Container = 4;
 
     private readonly TestGroup _group = new(3, options: TestSilo.DefaultOptions with
@@ -151,6 +152,63 @@ public sealed class WriteCreditTests
     }
 
     [Fact]
+    public void Expiries_that_wait_briefly_again_and_again_do_not_switch_the_credit_off()
+    {
+        TestClient[] services = Register(400);
+        TestClient[] watchers = Watch(_follower);
+        Send(services, OpCode.Ping);
+        for (int round = 0; round < 40; round++)
+        {
+            // Only one of each pair gets credit at once. The services expire among the last pairs.
+            Register(2, ephemerals: 6, timeoutMs: 4_000);
+            _group.Run(500);
+        }
+
+        _group.Run(5_000);
+        Assert.All(services, static service => Assert.NotNull(service.Closed));
+        Assert.All(watchers, static watcher => Assert.Null(watcher.Closed));
+    }
+
+    [Theory]
+    [InlineData(16, 1)]
+    [InlineData(0, 1100)]
+    public void Watchers_follow_the_expiries_whatever_else_the_sessions_own(int unwatched, int nameLength)
+    {
+        TestClient[] services = Register(400, ephemerals: 0);
+        foreach (TestClient service in services)
+        {
+            for (int i = 0; i <= unwatched; i++)
+            {
+                string path = i < unwatched ? "/cold" : "/hot/" + new string('n', nameLength);
+                service.AddCreate(path, mode: EphemeralSequential);
+            }
+
+            service.Send();
+            _group.Run(5);
+        }
+
+        TestClient[] watchers = Watch(_follower);
+        Send(services, OpCode.Ping);
+        _group.Run(32_000);
+        Assert.All(watchers, watcher => Assert.Equal(services.Length, Frames(watcher)));
+    }
+
+    [Fact]
+    public void Each_part_of_a_long_end_waits_for_the_watchers_member()
+    {
+        const int Part = CoordLimits.MaxEndZnodes;
+        TestClient owner = Register(1, ephemerals: 4 * Part)[0];
+        _group.RunUntil(() => _follower.Replica.Machine.EphemeralCount == 4 * Part, "all ephemerals");
+        Watch(_follower);
+        _group.Loses = (_, to, _) => to == _follower.Id;
+        Send([owner], OpCode.CloseSession);
+        _group.Run(150);
+        Assert.Equal(3 * Part, _leader.Replica.Machine.EphemeralCount);
+        _group.Run(1_000);
+        Assert.Equal(0, _leader.Replica.Machine.EphemeralCount);
+    }
+
+    [Fact]
     public void Watchers_follow_when_many_containers_become_empty()
     {
         string[] paths = [.. Enumerable.Range(0, 400).Select(i => $"/hot/{i}")];
@@ -201,17 +259,18 @@ public sealed class WriteCreditTests
         return client;
     }
 
-    private TestClient[] Register(int count, int ephemerals = 1) => [.. Enumerable.Range(0, count).Select(number =>
-    {
-        TestClient service = _group.Join(_leader, timeoutMs: 20_000);
-        for (int i = 0; i < ephemerals; i++)
+    private TestClient[] Register(int count, int ephemerals = 1, int timeoutMs = 20_000) =>
+        [.. Enumerable.Range(0, count).Select(_ =>
         {
-            service.AddCreate($"/hot/{number}-{i}", mode: Ephemeral);
-        }
+            TestClient service = _group.Join(_leader, timeoutMs);
+            for (int i = 0; i < ephemerals; i++)
+            {
+                service.AddCreate("/hot/", mode: EphemeralSequential);
+            }
 
-        service.Send();
-        return service;
-    })];
+            service.Send();
+            return service;
+        })];
 
     // Returns how many of the writes go to the log at once.
     private long Write(TestClient writer, string path, int count = 1)

@@ -29,6 +29,7 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
 
     // Sessions whose ephemerals have many watchers wait here first, by their events.
     private readonly PriorityQueue<long, int> _watched = new();
+    private long _watchedSinceMs;
 
     // The newest entry that ends a large session, and the number of ephemerals that are to be deleted up to it.
     private (long Index, long Znodes) _large;
@@ -108,10 +109,12 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
     /// Time has passed. If this process was paused, or its port is closed, it could not hear its clients. So none may
     /// expire for that. Clients of a group can use the other members, so a closed port excuses them only for a while.
     /// </summary>
-    public void ExcuseSilence()
+    /// <param name="ticks">The time that the host reports. It meant to sleep that long, so that is no pause.</param>
+    public void ExcuseSilence(int ticks)
     {
         long nowMs = core.Now.MonotonicMs;
-        if (nowMs - _lastTickMs > core.Options.LateTickMs
+        long plannedMs = (ticks + 1L) * core.Options.TickMs;
+        if (nowMs - _lastTickMs > Math.Max(core.Options.LateTickMs, plannedMs + (core.Options.LateTickMs / 2))
             || (_unreachableSinceMs is { } since && (core.IsAlone || nowMs - since < core.Options.MaxSessionTimeoutMs)))
         {
             GrantAll();
@@ -138,6 +141,7 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
             ProposeNextPart();
         }
 
+        _watchedSinceMs = _watched.Count > 0 ? _watchedSinceMs : core.Now.MonotonicMs;
         _expired.Clear();
         Leases.CollectExpired(core.Now.MonotonicMs, ExpiriesPerTick, _expired);
         foreach ((long id, _) in _expired)
@@ -154,7 +158,7 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
 
         // Estimates again, because earlier ends may have spent the watches.
         for (int left = ExpiriesPerTick;
-            left > 0 && _watched.TryPeek(out long id, out _) && credits.TryBorrowForLeader(credits.EventsOfEnd(id));
+            left > 0 && _watched.TryPeek(out long id, out _) && TryBorrow(id, _watchedSinceMs);
             left--)
         {
             _overdue.Enqueue(_watched.Dequeue(), core.Machine.EphemeralCountOf(id));
@@ -174,6 +178,9 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
             _large = isLarge ? (core.Raft.Log.LastIndex.Value, znodes) : _large;
         }
     }
+
+    private bool TryBorrow(long sessionId, long sinceMs) =>
+        credits.TryBorrowForLeader(credits.EventsOfEnd(sessionId), sinceMs);
 
     // Returns false if there is no room in the log.
     private bool TryExpire(long sessionId)
@@ -220,10 +227,13 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
             return;
         }
 
-        if (core.Machine.Sessions.FindEnding(sessionId) is { } ending && !_ending.Contains(sessionId))
+        if (core.Machine.Sessions.FindEnding(sessionId) is { } ending)
         {
             Leases.Grant(ending.Id, ending.Generation, core.Options.MinSessionTimeoutMs, core.Now.MonotonicMs);
-            _ending.Enqueue(sessionId);
+            if (!_ending.Contains(sessionId))
+            {
+                _ending.Enqueue(sessionId);
+            }
         }
 
         if (_restTicks > 0 || (_endingNow != sessionId && core.Machine.Sessions.FindEnding(_endingNow) is not null))
@@ -244,11 +254,23 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
         }
     }
 
+    // A part waits for credit and for room in the log. If that takes long, the session's lease runs out.
     private void ProposeNextPart()
     {
-        while (_endingNow == 0 && _ending.TryDequeue(out long next))
+        for (; _endingNow == 0 && _ending.TryPeek(out long next); _ending.Dequeue())
         {
-            _endingNow = core.Machine.Sessions.FindEnding(next) is { } session && TryEnd(session) ? next : 0;
+            if (core.Machine.Sessions.FindEnding(next) is not { } session)
+            {
+                continue;
+            }
+
+            if (!TryBorrow(next, core.Now.MonotonicMs) || !TryEnd(session))
+            {
+                _restTicks = 1;
+                return;
+            }
+
+            _endingNow = next;
         }
     }
 
@@ -260,6 +282,12 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
     {
         if (command.Op == OpCode.CloseSession && core.Result.Code == CoordErrorCode.Ok)
         {
+            if (core.Leads && core.Result.IsEndUnfinished)
+            {
+                // This part had the credit of its client's member. The next one must wait for it all the same.
+                TryBorrow(command.SessionId, core.Now.MonotonicMs);
+            }
+
             Leases.Remove(command.SessionId);
             ContinueEnds(command.SessionId);
         }

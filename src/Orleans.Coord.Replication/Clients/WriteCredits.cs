@@ -33,7 +33,6 @@ internal sealed class WriteCredits(ReplicaCore core, ClientTable table, PeerLink
 
     // All of the leader's own entries share one loan.
     private Loan _leadersLoan;
-    private (long SinceMs, long EndMs) _shortage = (0, long.MinValue);
 
     // The newest entry with a loan, and the newest one that the other members were asked about.
     private long _newest;
@@ -46,7 +45,7 @@ internal sealed class WriteCredits(ReplicaCore core, ClientTable table, PeerLink
     public CreditReports Reports { get; } = new(core, table, links);
 
     /// <summary>Whether a write or a report may be waiting for time to pass.</summary>
-    public bool WantsTick => _lent > Spare || core.Now.MonotonicMs < _shortage.EndMs || Reports.WantsTick;
+    public bool WantsTick => _lent > Spare || Reports.WantsTick;
 
     private int Credit => core.Options.CreditEvents;
 
@@ -64,15 +63,16 @@ internal sealed class WriteCredits(ReplicaCore core, ClientTable table, PeerLink
 
     /// <summary>
     /// Returns false if one of the leader's own entries must wait for a later tick. These entries have a separate
-    /// credit, which clients cannot use up. If it stays short for too long, they go without it.
+    /// credit, which clients cannot use up. If they have waited for too long, they go without it.
     /// </summary>
-    public bool TryBorrowForLeader(int events)
+    /// <param name="events">The credit that the entry needs.</param>
+    /// <param name="sinceMs">When the caller's line of entries was last empty.</param>
+    public bool TryBorrowForLeader(int events, long sinceMs)
     {
         long nowMs = core.Now.MonotonicMs;
         if (_leadersLoan.Events + events > Credit)
         {
-            _shortage = (nowMs < _shortage.EndMs ? _shortage.SinceMs : nowMs, nowMs + ReportMs);
-            return nowMs - _shortage.SinceMs >= CoordLimits.MaxCreditDelayMs;
+            return nowMs - sinceMs >= CoordLimits.MaxCreditDelayMs;
         }
 
         _leadersLoan = events == 0 ? _leadersLoan : new Loan(_leadersLoan.Events + events, Unknown, nowMs + LoanMs);

@@ -13,7 +13,18 @@ internal sealed class Reaping(ReplicaCore core, Proposals proposals, WriteCredit
 
     private readonly List<byte[]> _reapable = [];
     private int _proposed;
+    private long _waitsSinceMs;
     private long _nextReapMs = core.Now.MonotonicMs + core.Options.ContainerCheckMs;
+
+    /// <summary>Whether some wait for the next tick.</summary>
+    public bool IsBehind => core.Leads && _proposed < _reapable.Count;
+
+    /// <summary>This member now leads. What it found in an earlier term is out of date.</summary>
+    public void BeginLeading()
+    {
+        _reapable.Clear();
+        _proposed = 0;
+    }
 
     /// <summary>Looks for some if it is time to, and proposes to delete them.</summary>
     public void ProposeReaping()
@@ -32,6 +43,8 @@ internal sealed class Reaping(ReplicaCore core, Proposals proposals, WriteCredit
 
     private void Collect()
     {
+        // After a full list, the next one has been waiting too.
+        _waitsSinceMs = _reapable.Count == ReapedPerCheck ? _waitsSinceMs : core.Now.MonotonicMs;
         _reapable.Clear();
         _proposed = 0;
         bool hasMore = core.Machine.CollectReapable(core.StampMs, ReapedPerCheck, _reapable)
@@ -44,7 +57,7 @@ internal sealed class Reaping(ReplicaCore core, Proposals proposals, WriteCredit
     {
         core.Body.Clear();
         core.Body.WriteBuffer(path);
-        if (!credits.TryBorrowForLeader(credits.EventsOf(OpCode.DeleteContainer, core.Body.Written)))
+        if (!credits.TryBorrowForLeader(credits.EventsOf(OpCode.DeleteContainer, core.Body.Written), _waitsSinceMs))
         {
             return false;
         }

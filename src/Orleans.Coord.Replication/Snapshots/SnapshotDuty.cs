@@ -62,8 +62,11 @@ internal sealed class SnapshotDuty(
     private long _appliedMs;
     private long _lastSnapshotBytes;
 
-    /// <summary>The last entry of the newest snapshot from a leader. The log restarts after it.</summary>
-    public LogIndex Installed { get; private set; }
+    // The log restarts after a leader's snapshot. And a backup must not read a damaged log again.
+    private LogIndex _lastUnreadable;
+
+    /// <inheritdoc cref="Replica.FirstReadable"/>
+    public LogIndex FirstReadable => LogIndex.Max(log.FirstIndex, _lastUnreadable.Next);
 
     /// <summary>Whether the next slice of a snapshot can be written.</summary>
     public bool WantsTurn =>
@@ -87,6 +90,23 @@ internal sealed class SnapshotDuty(
             long byTime = (core.Now.MonotonicMs - _begunMs) * perMs;
             long byLog = _bytesSinceSnapshot / LogBytesPerZnode / core.Options.SnapshotSliceZnodes;
             return core.IsDiskLow ? long.MaxValue : UnhurriedSlices + Math.Max(byTime, byLog);
+        }
+    }
+
+    /// <inheritdoc cref="Replica.ReadApplied"/>
+    public void ReadApplied(LogIndex from, LogIndex to, int maxBytes, List<Entry> entries)
+    {
+        Invariant.Check(to.Value <= core.Machine.LastApplied);
+        try
+        {
+            log.Read(from, to, maxBytes, entries);
+        }
+        catch (StorageException)
+        {
+            // The next start may need the same entries, unless a snapshot replaces them.
+            _lastUnreadable = new LogIndex(core.Machine.LastApplied);
+            TakeSoon();
+            throw;
         }
     }
 
@@ -161,8 +181,9 @@ internal sealed class SnapshotDuty(
         {
             AbandonOwnSnapshot();
             _own = null;
-            // Only further deletes can make the next one fit.
+            // Only further deletes can make the next one fit. The disk that this one has filled must not ask for it.
             core.LowDiskBytes = 0;
+            _snapshotAsked &= !core.IsDiskLow;
         }
     }
 
@@ -405,7 +426,7 @@ internal sealed class SnapshotDuty(
             ? received
             : TreeLoader.Load(core.Options, snapshots, metadata);
         _bytesSinceSnapshot = core.LowDiskBytes = 0;
-        _previousSnapshot = Installed = metadata.Index;
+        _previousSnapshot = _lastUnreadable = metadata.Index;
         // Events for watches, and moves of sessions, were skipped. Clients arm their watches again when they reconnect.
         if (Plants.Built && core.Has(ReplicaFaults.KeepClients))
         {

@@ -24,6 +24,7 @@ internal sealed class Archiver : IAsyncDisposable
     private const int Kept = 256;
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan _snapshotPatience = TimeSpan.FromHours(1);
+    private static readonly TimeSpan _logCheck = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan _betweenLines = TimeSpan.FromHours(1);
 
     private readonly ReplicaHost _host;
@@ -299,7 +300,9 @@ internal sealed class Archiver : IAsyncDisposable
         LogMark mark = await AskAsync(replica => LogMark.At(replica, snapshot.Zxid));
         var file = new ArchiveFile(line, 0, snapshot.Zxid, mark.Time, mark.Hash);
         long length = content.Length;
-        await PutAsync(file, content, _snapshotPatience);
+        Task upload = PutAsync(file, content, _snapshotPatience);
+        await LimitLogUntilAsync(upload);
+        await upload;
         BackupLog.SnapshotSent(_logger, file.Last, file.Name, length);
         return file;
     }
@@ -338,6 +341,16 @@ internal sealed class Archiver : IAsyncDisposable
         }
     }
 
+    // The log keeps what is written during an upload, and a snapshot may take an hour.
+    private async Task LimitLogUntilAsync(Task upload)
+    {
+        long most = _host.Directory.LogBytes + _settings.MaxLogBytes;
+        while (await Task.WhenAny(upload, Task.Delay(_logCheck)) != upload)
+        {
+            await (_host.Directory.LogBytes > most ? ReleaseLogIfLargeAsync() : Task.CompletedTask);
+        }
+    }
+
     private async Task ReleaseLogIfLargeAsync()
     {
         if (_host.Directory.LogBytes <= _settings.MaxLogBytes)
@@ -360,7 +373,8 @@ internal sealed class Archiver : IAsyncDisposable
         return true;
     });
 
-    private Task<T> AskAsync<T>(Func<Replica, T> question) => _host.AskAsync(question).WaitAsync(_stop.Token);
+    // What goes wrong with a backup must not stop the replica.
+    private Task<T> AskAsync<T>(Func<Replica, T> question) => _host.LookAsync(question).WaitAsync(_stop.Token);
 
     // Limits the time, so that somebody notices a store that hangs. Some stores cannot be interrupted.
     private async Task<T> WithinAsync<T>(TimeSpan patience, Func<CancellationToken, Task<T>> work)

@@ -23,9 +23,10 @@ internal readonly record struct LogMark(uint Hash, DateTimeOffset Time)
     {
         var entries = new List<Entry>();
         long first = Math.Max(replica.FirstReadable.Value, last - Near);
-        for (long next = first; next <= last; next = entries[^1].Index.Value + 1)
+        // One at a time, because each may have a megabyte, and all clients wait.
+        for (long next = last; next >= first && entries is not [.., { Kind: EntryKind.Command }]; next--)
         {
-            replica.ReadApplied(new LogIndex(next), new LogIndex(last), int.MaxValue, entries);
+            replica.ReadApplied(new LogIndex(next), new LogIndex(next), maxBytes: 1, entries);
         }
 
         Entry command = entries.FindLast(static entry => entry.Kind == EntryKind.Command);

@@ -126,7 +126,9 @@ internal sealed class ReplicaHost : IAsyncDisposable
     public void Start(ReplicaOptions options, IPeerTransport? links)
     {
         byte[] seed = RandomNumberGenerator.GetBytes(sizeof(ulong));
-        int longestSleep = links is null ? LongestSleepAlone : LongestSleep;
+        // A pause within a sleep goes unnoticed, so long ticks must not make the sleep long.
+        int longestSleep = Math.Clamp(
+            options.LateTickMs / 2 / options.TickMs, 1, links is null ? LongestSleepAlone : LongestSleep);
         _clock = _time == TimeProvider.System
             ? new TickClock(Pump.Wake, ReplicaPump.Now().MonotonicMs, options.TickMs, longestSleep)
             : new SteppedClock(_time, () => Pump.AskAsync(static _ => true), options.TickMs);
@@ -148,13 +150,11 @@ internal sealed class ReplicaHost : IAsyncDisposable
 
     /// <summary>Runs a question in one of the replica's turns.</summary>
     /// <exception cref="StorageException">The replica has stopped, for the reason in the message.</exception>
-    public async Task<T> AskAsync<T>(Func<Replica, T> question)
-    {
-        Task<T> answer = Pump.AskAsync(question);
-        return await Task.WhenAny(answer, Pump.Failure) == answer
-            ? await answer
-            : throw new StorageException((await Pump.Failure).Message, await Pump.Failure);
-    }
+    public Task<T> AskAsync<T>(Func<Replica, T> question) => UnlessFailedAsync(Pump.AskAsync(question));
+
+    /// <inheritdoc cref="ReplicaPump.LookAsync"/>
+    /// <exception cref="StorageException">The replica has stopped, for the reason in the message.</exception>
+    public Task<T> LookAsync<T>(Func<Replica, T> question) => UnlessFailedAsync(Pump.LookAsync(question));
 
     /// <summary>Moves the replica's time ahead of the system's clocks, for tests.</summary>
     /// <exception cref="InvalidOperationException">Another object controls its time.</exception>
@@ -243,6 +243,10 @@ internal sealed class ReplicaHost : IAsyncDisposable
         },
         FeatureLevel = settings.FeatureLevel == 0 ? FeatureLevels.Newest : (byte)settings.FeatureLevel,
     };
+
+    private async Task<T> UnlessFailedAsync<T>(Task<T> answer) => await Task.WhenAny(answer, Pump.Failure) == answer
+        ? await answer
+        : throw new StorageException((await Pump.Failure).Message, await Pump.Failure);
 
     // Reads the snapshot on a thread of its own, while this one reads the log and prepares the rest.
     private static Task<CoordStateMachine?> ReadTree(DataDirectory directory) => directory.Snapshots.Latest is null

@@ -109,7 +109,7 @@ public sealed class WatchCrowds
         return (int)Math.Min(events, most);
     }
 
-    /// <summary>Estimates the events of a session's end, from a sample of its ephemerals.</summary>
+    /// <summary>Estimates the events of a session's end, from a sample of all its ephemerals.</summary>
     /// <param name="machine">The tree.</param>
     /// <param name="sessionId">The session.</param>
     /// <param name="most">The highest result.</param>
@@ -124,17 +124,20 @@ public sealed class WatchCrowds
         }
 
         (long events, int paths, int bytes) = (0, 0, 0);
-        foreach (int slot in slots.Items[..Math.Min(SamplePaths, slots.Count)])
+        int samples = Math.Min(SamplePaths, slots.Count);
+        // The sample moves with the log, so a client cannot put its watched znodes where nobody looks.
+        long first = (long)(TreeHash.Pair((ulong)sessionId, machine.LastApplied) % (ulong)slots.Count);
+        for (long i = 0; i < samples; i++)
         {
-            Znode node = machine.Tree[slot]!.Value;
-            if (bytes + node.PathLength <= SampleBytes)
+            Znode node = machine.Tree[slots.Items[(int)((first + (i * slots.Count / samples)) % slots.Count)]]!.Value;
+            if (paths == 0 || bytes + node.PathLength <= SampleBytes)
             {
                 events += EventsAt(OpCode.Delete, node.FullPath());
                 (paths, bytes) = (paths + 1, bytes + node.PathLength);
             }
         }
 
-        return (int)Math.Min(most, Math.Min(events, int.MaxValue) * slots.Count / Math.Max(1, paths));
+        return (int)Math.Min(most, Math.Min(events, int.MaxValue) * slots.Count / paths);
     }
 
     /// <summary>A session's kinds at a path are about to change.</summary>

@@ -195,6 +195,70 @@ public sealed class BackupTests : IDisposable
     }
 
     [Fact]
+    public async Task A_snapshot_whose_upload_hangs_does_not_keep_the_log_for_ever()
+    {
+        using var slow = new SlowStore(_folder.FullName);
+        await using var silo = new TestEnsemble(1, Settings(("MaxLogBytes", "67108864")))
+        {
+            Environment = new SiloEnvironment { OpenBackups = _ => slow },
+        };
+        await silo.StartAndServeAsync();
+        using var client = Writer.Connect(silo, 1);
+        client.Create("/first");
+        await slow.HasSnapshot;
+        for (int i = 0; i < 100; i++)
+        {
+            client.Create($"/n{i}", 1_000_000);
+        }
+
+        await Eventually.TrueAsync(() => silo.Told(1, 454).Any(), "the log to be let go");
+    }
+
+    [Fact]
+    public async Task A_backup_that_cannot_read_the_log_begins_a_new_line_and_stops_nothing()
+    {
+        RunningSilo? running = null;
+        await using var silo = new TestEnsemble(1, Settings())
+        {
+            WhileStarting = started => Task.FromResult(running = started),
+        };
+        await silo.StartAndServeAsync();
+        using var client = Writer.Connect(silo, 1);
+        await BackedUpAsync(silo, 1, client.Create("/first", 1_000_000));
+        long last = await running!.Replica.AskAsync(replica =>
+        {
+            foreach (string segment in Directory.GetFiles(running.Replica.Directory.Path, "*.wal"))
+            {
+                File.Open(segment, FileMode.Truncate, FileAccess.Write, FileShare.ReadWrite).Dispose();
+            }
+
+            return replica.Machine.LastApplied;
+        });
+        await Eventually.TrueAsync(() => silo.Told(1, 376).Any(), "new files");
+        await Eventually.TrueAsync(
+            () => running.Replica.AskAsync(replica => replica.FirstReadable.Value > last), "a look at the log");
+        await BackedUpAsync(silo, 1, client.Create("/second"));
+        Assert.Equal(2, (await LinesAsync()).Count);
+    }
+
+    [Fact]
+    public async Task The_mark_of_a_log_costs_one_entry_however_large_those_before_it_are()
+    {
+        RunningSilo? running = null;
+        await using var silo = new TestEnsemble(1) { WhileStarting = started => Task.FromResult(running = started) };
+        await silo.StartAndServeAsync();
+        using var client = Writer.Connect(silo, 1);
+        long last = Enumerable.Range(0, 12).Max(i => client.Create($"/n{i}", 500_000));
+        long bytes = await running!.Replica.AskAsync(replica =>
+        {
+            long before = GC.GetAllocatedBytesForCurrentThread();
+            LogMark.At(replica, last);
+            return GC.GetAllocatedBytesForCurrentThread() - before;
+        });
+        Assert.InRange(bytes, 0, 3_000_000);
+    }
+
+    [Fact]
     public async Task The_folder_that_only_root_may_read_is_not_listed()
     {
         await File.WriteAllTextAsync(Path.Combine(_folder.CreateSubdirectory("lost+found").FullName, "#12"), "");

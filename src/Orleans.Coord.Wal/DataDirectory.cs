@@ -30,10 +30,10 @@ public sealed class DataDirectory : IDisposable
         Path = path;
         _lock = ownership;
         _old = new OldFiles(path, options, disk, () => _space!.IsAmple());
-        _factory = new SegmentFactory(path, options, disk, _old);
         _snapshots = new SnapshotStore(path, options, disk, _old, WakeBackground);
         _space = new SpaceMonitor(
             path, disk, options.ReserveBytes, options.QuickSegmentBytes, () => _snapshots.NewestBytes);
+        _factory = new SegmentFactory(path, options, disk, _old, _space);
 
         Manifest manifest = DirectoryRecovery.TakeManifest(disk, path, _old, options.DrawIncarnation);
         LogRecovery recovery = new(path, manifest, disk, options.AcceptTailLoss) { Faults = options.Faults };
@@ -91,6 +91,9 @@ public sealed class DataDirectory : IDisposable
 
     /// <summary>Bytes of the log's segments, including the reserved part of the newest.</summary>
     public long LogBytes => _map.Segments().Sum(static segment => segment.Header.Capacity);
+
+    /// <summary>Bytes that the entries after an index take on disk, roughly.</summary>
+    public long LogBytesAfter(LogIndex index) => _map.BytesFrom(index.Next);
 
     /// <summary>Bytes of the snapshots that are kept.</summary>
     public long SnapshotBytes => _snapshots.Bytes;

@@ -247,6 +247,33 @@ public sealed class SessionLifeTests
     }
 
     [Fact]
+    public void With_short_time_outs_a_short_pause_expires_nobody_either()
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { TickTimeMs = 200, MinSessionTimeoutMs = 400 });
+        TestClient client = silo.Join(400);
+        silo.Pass(900, stepMs: 900);
+        Assert.Null(client.Closed);
+        silo.Pass(600);
+        Assert.NotNull(client.Closed);
+    }
+
+    [Fact]
+    public void A_client_of_a_follower_that_only_reads_keeps_even_a_very_short_session()
+    {
+        var group = new TestGroup(
+            3, options: TestSilo.DefaultOptions with { TickTimeMs = 50, MinSessionTimeoutMs = 100 });
+        TestClient client = group.Join(group.Follower(group.StartAll()), timeoutMs: 100);
+        for (int i = 0; i < 100; i++)
+        {
+            client.AddGet("/");
+            client.Send();
+            group.Run(20);
+        }
+
+        Assert.Null(client.Closed);
+    }
+
+    [Fact]
     public void A_restart_grants_every_session_a_full_time_out()
     {
         TestClient client = _silo.Join(4_000);

@@ -163,6 +163,17 @@ public sealed class FailureTests
     }
 
     [Fact]
+    public void A_spare_segment_does_not_take_the_room_for_the_next_snapshot()
+    {
+        _rig.Options = _rig.Options with { ReserveBytes = 1000 };
+        _rig.Reopen().AppendEach(1, 5).Snapshot(4);
+        _rig.Disk.CapacityBytes = _rig.Disk.UsedBytes + 1000 + _rig.Options.SegmentBytes + 2000;
+        _rig.AppendEach(6, 20);
+        _rig.Directory.CheckSpace();
+        Assert.Empty(_rig.Recorder.Low);
+    }
+
+    [Fact]
     public void A_snapshot_that_does_not_fit_is_given_up_and_the_log_goes_on()
     {
         _rig.AppendEach(1, 5);

@@ -8,7 +8,7 @@ namespace Orleans.Coord.Replication;
 /// </summary>
 internal sealed class Heartbeats
 {
-    private const int TouchMs = 200;
+    private const int LongestTouchMs = 200;
 
     // A group elects another leader within this many election time-outs, even if the first try fails.
     private const int ElectionsToWait = 3;
@@ -66,6 +66,9 @@ internal sealed class Heartbeats
 
     /// <summary>What the leader last reported as committed. Raft tells a member only of entries that it has.</summary>
     public long LeaderCommit { get; set; }
+
+    // A busy client sends no pings, so its touches must reach the leader several times in each time-out.
+    private int TouchMs => Math.Min(LongestTouchMs, _core.Options.MinSessionTimeoutMs / 4);
 
     /// <summary>Starts to measure the leader's silence from now.</summary>
     public void BeginVouching()

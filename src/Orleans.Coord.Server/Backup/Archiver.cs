@@ -132,7 +132,7 @@ internal sealed class Archiver : IAsyncDisposable
                 BackupLog.Fails(_logger, _settings.To, e.Message, _settings.IntervalMs / 1000.0, age);
             }
 
-            await ReleaseLogIfLargeAsync();
+            await TryReleaseLogAsync(_progress.Zxid);
         }
     }
 
@@ -206,22 +206,24 @@ internal sealed class Archiver : IAsyncDisposable
             replica.KeepLogFrom(new LogIndex(from));
             return from;
         });
-        (ArchiveFile piece, _) = await PutPieceAsync(line, first)
+        ArchiveFile piece = await PutPieceAsync(line, first)
             ?? throw new BackupException("The log has no entries yet.");
-        ArchiveFile snapshot = await PutSnapshotAsync(line);
+        ArchiveFile snapshot = await PutSnapshotAsync(line, piece.Last);
         return (ArchiveLine.Of([piece.Name, snapshot.Name])[0], piece.Last);
     }
 
     // Newer entries wait for the next look. Otherwise steady writes would never leave time for a snapshot.
     private async Task GoOnAsync(ArchiveLine own, long archived, long applied)
     {
-        while (archived < applied && await PutPieceAsync(own.Name, archived + 1) is var (piece, backlogBytes))
+        while (archived < applied && await PutPieceAsync(own.Name, archived + 1) is { } piece)
         {
             archived = piece.Last;
             _progress.Reached(archived);
             // If the store is slower than the writers, the backlog keeps growing.
-            bool isFarBehind = backlogBytes > _settings.MaxLogBytes;
-            await (isFarBehind ? ReleaseLogIfLargeAsync() : KeepLogFromAsync(archived - Kept));
+            if (!await TryReleaseLogAsync(archived))
+            {
+                await KeepLogFromAsync(archived - Kept);
+            }
         }
 
         var interval = TimeSpan.FromMilliseconds(_settings.SnapshotIntervalMs);
@@ -229,14 +231,14 @@ internal sealed class Archiver : IAsyncDisposable
             || (own.Snapshots[^1].Last < archived && own.Snapshots[^1].Time < DateTimeOffset.UtcNow - interval);
         if (isSnapshotDue)
         {
-            await PutSnapshotAsync(own.Name);
+            await PutSnapshotAsync(own.Name, archived);
         }
 
         await RemoveOldAsync(own);
     }
 
-    // Also estimates how much log has come after the piece. Returns null if there is nothing new.
-    private async Task<(ArchiveFile Piece, long BacklogBytes)?> PutPieceAsync(string line, long first)
+    // Returns null if there is nothing new.
+    private async Task<ArchiveFile?> PutPieceAsync(string line, long first)
     {
         List<Entry> entries = [];
         while (await AskAsync(replica => ReadSome(replica, first, entries)))
@@ -249,20 +251,17 @@ internal sealed class Archiver : IAsyncDisposable
             return null;
         }
 
-        long entryBytes = entries.Sum(static entry => (long)entry.Payload.Length) / entries.Count;
         long last = entries[^1].Index.Value;
         KeyValuePair<long, ulong>[] digests = [];
-        long entriesAfter = 0;
         LogMark mark = await AskAsync(replica =>
         {
             digests = DigestsOf(replica, first, last);
-            entriesAfter = replica.Machine.LastApplied - last;
             return LogMark.At(replica, last);
         });
         var file = new ArchiveFile(line, first, last, mark.Time, mark.Hash);
         using MemoryStream content = new LogPiece(first, entries, digests).Encode();
         await PutAsync(file, content, _patience);
-        return (file, entriesAfter * entryBytes);
+        return file;
     }
 
     // Runs in the replica's turn. Returns whether this piece can take more entries.
@@ -292,7 +291,7 @@ internal sealed class Archiver : IAsyncDisposable
             KeyValuePair.Create(last, replica.Machine.Digest), last == replica.Machine.LastApplied ? 1 : 0),
     ];
 
-    private async Task<ArchiveFile> PutSnapshotAsync(string line)
+    private async Task<ArchiveFile> PutSnapshotAsync(string line, long archived)
     {
         SnapshotDownload snapshot = await _snapshots.TakeAsync(_stop.Token)
             ?? throw new BackupException("No snapshot could be taken: the disk may be full, or too slow.");
@@ -301,7 +300,12 @@ internal sealed class Archiver : IAsyncDisposable
         var file = new ArchiveFile(line, 0, snapshot.Zxid, mark.Time, mark.Hash);
         long length = content.Length;
         Task upload = PutAsync(file, content, _snapshotPatience);
-        await LimitLogUntilAsync(upload);
+        // The log keeps what is written meanwhile, and this may take an hour.
+        while (await Task.WhenAny(upload, Task.Delay(_logCheck)) != upload)
+        {
+            await TryReleaseLogAsync(archived);
+        }
+
         await upload;
         BackupLog.SnapshotSent(_logger, file.Last, file.Name, length);
         return file;
@@ -341,30 +345,23 @@ internal sealed class Archiver : IAsyncDisposable
         }
     }
 
-    // The log keeps what is written during an upload, and a snapshot may take an hour.
-    private async Task LimitLogUntilAsync(Task upload)
+    // Stops keeping the log if too much of it is not in the archive. Returns whether that is so.
+    private async Task<bool> TryReleaseLogAsync(long archived)
     {
-        long most = _host.Directory.LogBytes + _settings.MaxLogBytes;
-        while (await Task.WhenAny(upload, Task.Delay(_logCheck)) != upload)
+        long backlogBytes = _host.Directory.LogBytesAfter(new LogIndex(archived));
+        if (backlogBytes <= _settings.MaxLogBytes)
         {
-            await (_host.Directory.LogBytes > most ? ReleaseLogIfLargeAsync() : Task.CompletedTask);
-        }
-    }
-
-    private async Task ReleaseLogIfLargeAsync()
-    {
-        if (_host.Directory.LogBytes <= _settings.MaxLogBytes)
-        {
-            return;
+            return false;
         }
 
         if (!_isLogLetGo)
         {
             _isLogLetGo = true;
-            BackupLog.LogLetGo(_logger, _host.Directory.LogBytes, _settings.To);
+            BackupLog.LogLetGo(_logger, backlogBytes, _settings.To);
         }
 
         await KeepLogFromAsync(null);
+        return true;
     }
 
     private async Task KeepLogFromAsync(long? index) => await AskAsync(replica =>

@@ -20,6 +20,9 @@ internal sealed class BackupProgress
     /// </summary>
     public TimeSpan Age => TimeSpan.FromMilliseconds(Environment.TickCount64 - Volatile.Read(ref _wholeMs));
 
+    /// <summary>The newest entry that the archive is known to have.</summary>
+    public long Zxid => Volatile.Read(ref _zxid);
+
     /// <summary>The figures.</summary>
     public IEnumerable<Figure> Figures =>
     [
@@ -27,7 +30,7 @@ internal sealed class BackupProgress
         {
             BaseName = "coord_backup_age_seconds", Scale = 0.001,
         },
-        new("coord_backup_zxid", Gauge, "Newest entry in the backup.", Volatile.Read(ref _zxid)),
+        new("coord_backup_zxid", Gauge, "Newest entry in the backup.", Zxid),
         new(
             "coord_backup_sent_bytes", Counter, "Bytes that this member has written to the backup.",
             Volatile.Read(ref _bytes)),

@@ -105,6 +105,21 @@ internal sealed class LogMap
         }
     }
 
+    /// <summary>The bytes from an entry's extent on, or those of the whole log if it begins later.</summary>
+    internal long BytesFrom(LogIndex index)
+    {
+        lock (_gate)
+        {
+            if (_extents.Count == 0 || index > _last)
+            {
+                return 0;
+            }
+
+            (Segment first, long offset, _) = Find(LogIndex.Max(index, _extents[0].First));
+            return _segments.Skip(_segments.IndexOf(first)).Sum(static segment => segment.End) - offset;
+        }
+    }
+
     /// <summary>
     /// Removes the oldest segments whose entries all lie at or before an index. Never removes the newest.
     /// </summary>

@@ -6,7 +6,7 @@ namespace Orleans.Coord.Wal;
 /// made in the background. If there is a trimmed one, its file is used, and its sectors can remain. After a crash they
 /// prove the same, because they are sealed for the trimmed segment.
 /// </summary>
-internal sealed class SegmentFactory(string directory, WalOptions options, IDisk disk, OldFiles old)
+internal sealed class SegmentFactory(string directory, WalOptions options, IDisk disk, OldFiles old, SpaceMonitor space)
 {
     private const int ChunkBytes = 1 << 20;
     private const string SpareName = "spare" + FileNames.Temporary;
@@ -160,7 +160,7 @@ internal sealed class SegmentFactory(string directory, WalOptions options, IDisk
             }
 
             // The reserve is for writes that cannot wait. A spare segment can.
-            if (disk.FreeBytes(directory) < options.ReserveBytes + options.SegmentBytes)
+            if (disk.FreeBytes(directory) < space.Reserve + options.SegmentBytes)
             {
                 return false;
             }

@@ -18,19 +18,21 @@ internal sealed class SpaceMonitor(
     private bool _low;
     private volatile bool _full;
 
+    /// <summary>The bytes to keep free: the reserve, and room for another snapshot.</summary>
+    internal long Reserve => reserveBytes + snapshotBytes();
+
     /// <summary>Looks at the disk.</summary>
     internal void Check(ILogStoreObserver observer)
     {
         // After a failed write there must be room for a new segment, or the next attempt would fail as well.
-        long reserve = reserveBytes + snapshotBytes();
-        long wanted = _full ? Math.Max(reserve, neededBytes) : reserve;
+        long wanted = _full ? Math.Max(Reserve, neededBytes) : Reserve;
         bool low = disk.FreeBytes(directory) < wanted;
         _full &= low;
         Report(low, observer);
     }
 
     /// <summary>Whether there is so much free space that files may stay that nobody needs.</summary>
-    internal bool IsAmple() => !_full && disk.FreeBytes(directory) >= 2 * (reserveBytes + snapshotBytes());
+    internal bool IsAmple() => !_full && disk.FreeBytes(directory) >= 2 * Reserve;
 
     /// <summary>A write ran out of space, whatever the figures say.</summary>
     internal void MarkFull(ILogStoreObserver observer)

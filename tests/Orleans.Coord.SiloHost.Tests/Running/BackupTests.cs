@@ -195,6 +195,30 @@ public sealed class BackupTests : IDisposable
     }
 
     [Fact]
+    public async Task A_store_that_fails_briefly_keeps_the_log_however_much_of_it_is_backed_up_already()
+    {
+        using var store = new SlowStore(_folder.FullName);
+        store.GoOn();
+        await using var silo = new TestEnsemble(1, Settings(("MaxLogBytes", "67108864")))
+        {
+            Environment = new SiloEnvironment { OpenBackups = _ => store },
+        };
+        await silo.StartAndServeAsync();
+        using var client = Writer.Connect(silo, 1);
+        for (int half = 0; half < 2; half++)
+        {
+            await BackedUpAsync(silo, 1, Enumerable.Range(0, 35).Max(i => client.Create($"/{half}-{i}", 1_000_000)));
+        }
+
+        store.DuringUpload = static () => throw new TimeoutException("A library's own exception");
+        client.Create("/last");
+        await Eventually.TrueAsync(() => silo.Told(1, 452).Any(), "a failure");
+        int looks = store.Looks;
+        await Eventually.TrueAsync(() => store.Looks > looks, "another attempt");
+        Assert.Empty(silo.Told(1, 454));
+    }
+
+    [Fact]
     public async Task A_snapshot_whose_upload_hangs_does_not_keep_the_log_for_ever()
     {
         using var slow = new SlowStore(_folder.FullName);

@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
 using Orleans.Coord.Replication;
 
 namespace Orleans.Coord.Wal.Tests;
@@ -39,6 +41,23 @@ public sealed class OwnershipTests : IDisposable
         Process.GetProcessById(int.Parse(owner, System.Globalization.CultureInfo.InvariantCulture)).Kill();
         other.WaitForExit();
         Open().Dispose();
+    }
+
+    [Fact]
+    public void The_lock_is_free_after_disposal_even_while_a_child_process_starts()
+    {
+        DataDirectory first = Open();
+        string name = Directory.GetFiles("/proc/self/fd")
+            .Single(one => new FileInfo(one).LinkTarget == _folder["LOCK"]);
+
+        // A child has such a copy of each descriptor until it runs its program.
+        int own = int.Parse(Path.GetFileName(name), System.Globalization.CultureInfo.InvariantCulture);
+        using var copy = new SafeFileHandle(Duplicate(own), ownsHandle: true);
+        first.Dispose();
+        Open().Dispose();
+
+        [DllImport("libc", EntryPoint = "dup")]
+        static extern int Duplicate(int descriptor);
     }
 
     [Fact]

@@ -16,6 +16,7 @@ internal static partial class Libc
     internal const int CloseOnExec = 0x80000;
     internal const int LockExclusive = 2;
     internal const int LockNonBlocking = 4;
+    internal const int Unlock = 8;
     internal const int SetSignal = 10;
     internal const int SetLease = 1024;
     internal const int LeaseToWrite = 1;

@@ -32,7 +32,14 @@ internal sealed class LockedDirectory(string path, string lockPath, NativeFile l
     /// <summary>Releases the lock.</summary>
     public void Dispose()
     {
+        if (_isReleased)
+        {
+            return;
+        }
+
         _isReleased = true;
+        // Closing is not enough, because a child process that is starting shares the descriptor.
+        _ = Libc.Lock(lockFile.Descriptor, Libc.Unlock);
         lockFile.Dispose();
     }
 

@@ -36,6 +36,11 @@ public sealed class DataDirectory : IDisposable
         _factory = new SegmentFactory(path, options, disk, _old, _space);
 
         Manifest manifest = DirectoryRecovery.TakeManifest(disk, path, _old, options.DrawIncarnation);
+        while (disk.FreeBytes(path) < options.ReserveBytes && _old.RunOnce())
+        {
+            // The start writes small files, and an unfinished snapshot may have taken the last byte.
+        }
+
         LogRecovery recovery = new(path, manifest, disk, options.AcceptTailLoss) { Faults = options.Faults };
         try
         {

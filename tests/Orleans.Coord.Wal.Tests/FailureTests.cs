@@ -189,6 +189,22 @@ public sealed class FailureTests
     }
 
     [Fact]
+    public void A_start_on_a_full_disk_first_deletes_the_unfinished_snapshot_that_filled_it()
+    {
+        _rig.Options = _rig.Options with { ReserveBytes = 1000, LeastReusedBytes = 1 };
+        _rig.Reopen().AppendEach(1, 5);
+        using (IDiskFile unfinished = _rig.Disk.Create(Rig.Folder + "/snapshot.tmp"))
+        {
+            unfinished.Write(0, new byte[100_000]);
+            unfinished.Sync();
+        }
+
+        _rig.Disk.SyncDirectory(Rig.Folder);
+        _rig.Disk.CapacityBytes = _rig.Disk.UsedBytes;
+        Assert.Equal(5, _rig.Reopen().Log.LastIndex.Value);
+    }
+
+    [Fact]
     public void A_full_disk_at_first_start_is_a_sentence()
     {
         Rig rig = new();

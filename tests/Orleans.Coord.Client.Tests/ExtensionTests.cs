@@ -129,15 +129,69 @@ public sealed class ExtensionTests
 
         Task<Stat> last = client.SetAsync("/b", default);
         using FakeConnection second = await server.WelcomeAsync(extensions: All);
-        for (int i = 1; i <= Window + 1; i++)
+
+        // The cancelled ones are not sent again, because their callers may have reused their data.
+        FakeRequest request = await second.ExpectAsync(OpCode.Numbered);
+        Assert.Equal((Window + 1, Window + 1, OpCode.SetData), Numbers(request));
+        await second.ReplyAsync(request, 1, OfStat());
+        await last.Soon();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Task.WhenAll(sets).Soon());
+        Assert.All(sets, set => Assert.True(set.IsCanceled));
+    }
+
+    [Fact]
+    public async Task A_write_that_is_given_up_frees_its_number()
+    {
+        using var server = new FakeServer();
+        await using CoordClient client =
+            server.NewClient(configure: options => options.ReconnectDelay = TimeSpan.FromMilliseconds(1));
+        Task<Stat> write = client.SetAsync("/a", default);
+        for (int i = 0; i < 100; i++)
         {
-            FakeRequest request = await second.ExpectAsync(OpCode.Numbered);
-            Assert.Equal(i, Numbers(request).Number);
-            await second.ReplyAsync(request, i, OfStat());
+            using FakeConnection connection = await server.WelcomeAsync(extensions: All);
+            await connection.ExpectAsync(OpCode.Numbered);
         }
 
-        await last.Soon();
-        Assert.All(sets, set => Assert.True(set.IsCanceled));
+        await Assert.ThrowsAsync<OutcomeUnknownException>(() => write.Soon());
+        Assert.Equal(0, client.Session.Numbers.Unanswered);
+    }
+
+    [Fact]
+    public async Task A_write_whose_answer_is_lost_is_unknown_at_a_read_only_server()
+    {
+        using var server = new FakeServer();
+        await using CoordClient client = server.NewClient(configure: options => options.AllowReadOnly = true);
+        Task<Stat> write = client.SetAsync("/a", default);
+        using (FakeConnection first = await server.WelcomeAsync(extensions: All))
+        {
+            await first.ExpectAsync(OpCode.Numbered);
+        }
+
+        using FakeConnection second = await server.WelcomeAsync(extensions: All, isReadOnly: true);
+        await Assert.ThrowsAsync<OutcomeUnknownException>(() => write.Soon());
+    }
+
+    [Theory]
+    [InlineData(true, SessionState.Expired)]
+    [InlineData(false, SessionState.Connected)]
+    public async Task A_read_only_server_keeps_no_session_alive_that_may_hold_a_lock(bool writes, SessionState state)
+    {
+        const int TimeoutMs = 600_000;
+        using var server = new FakeServer();
+        await using CoordClient client = server.NewClient(configure: options => options.AllowReadOnly = true);
+        using (FakeConnection first = await server.WelcomeAsync(TimeoutMs, extensions: All))
+        {
+            Task asked = writes ? client.SetAsync("/a", default) : client.ExistsAsync("/a");
+            await first.ReplyAsync(await first.ExpectAsync(writes ? OpCode.Numbered : OpCode.Exists), 1, OfStat());
+            await asked.Soon();
+        }
+
+        using FakeConnection second = await server.WelcomeAsync(TimeoutMs, extensions: All, isReadOnly: true);
+        await client.WaitForConnectedAsync().Soon();
+        long nowMs = HeartbeatThread.NowMs;
+        client.Session.Confirm(nowMs + (TimeoutMs / 2));
+        client.Session.Beat(nowMs + TimeoutMs);
+        Assert.Equal(state, client.State);
     }
 
     [Fact]

@@ -44,10 +44,10 @@ internal sealed class FakeServer : IDisposable
 
     /// <summary>Accepts a connection, grants it a session and tells it the extensions.</summary>
     public async Task<FakeConnection> WelcomeAsync(
-        int timeoutMs = 60_000, long sessionId = SessionId, string? extensions = null)
+        int timeoutMs = 60_000, long sessionId = SessionId, string? extensions = null, bool isReadOnly = false)
     {
         FakeConnection connection = await AcceptAsync();
-        await connection.SendWelcomeAsync(timeoutMs, sessionId);
+        await connection.SendWelcomeAsync(timeoutMs, sessionId, isReadOnly);
         if (timeoutMs > 0)
         {
             await connection.TellExtensionsAsync(extensions);
@@ -137,14 +137,14 @@ internal sealed class FakeConnection(Socket socket) : IDisposable
             writer.WriteString(path);
         });
 
-    public Task SendWelcomeAsync(int timeoutMs, long sessionId)
+    public Task SendWelcomeAsync(int timeoutMs, long sessionId, bool isReadOnly = false)
     {
         var writer = new JuteWriter();
         writer.WriteInt(0);
         writer.WriteInt(timeoutMs);
         writer.WriteLong(sessionId);
         writer.WriteBuffer(Password);
-        writer.WriteBool(false);
+        writer.WriteBool(isReadOnly);
         return SendRawAsync(writer.Written.ToArray());
     }
 

@@ -76,7 +76,8 @@ public sealed class CoordClientOptions
     /// <summary>
     /// Whether the client may use a server that has lost its majority. Such a server answers only reads, and the
     /// answers may be old (<see cref="ICoordClient.IsReadOnly"/>). The client moves on as soon as it finds a server
-    /// that accepts writes. Default false.
+    /// that accepts writes. A session that has written is lost if it finds none within its time-out, because the
+    /// majority may give its locks to others. Default false.
     /// </summary>
     public bool AllowReadOnly { get; set; }
 

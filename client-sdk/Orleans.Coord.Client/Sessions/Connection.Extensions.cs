@@ -60,9 +60,10 @@ internal sealed partial class Connection
 
     private bool TryNextRepeat([NotNullWhen(true)] out Request? request)
     {
-        while (_repeats.TryDequeue(out request) && request.Number > 0 && !Has(ServerExtensions.NumberedWrites))
+        while (_repeats.TryDequeue(out request) && request.Number > 0
+            && (!Has(ServerExtensions.NumberedWrites) || _session.IsReadOnly))
         {
-            // The previous server would recognise the repeated write. This one could run it a second time.
+            // This server cannot recognise the repeated write. It could run it again, or deny that it has happened.
             _session.Numbers.NoteAnswered(request.Number);
             request.Fail(new OutcomeUnknownException(request.CallerPath));
         }

@@ -112,9 +112,10 @@ internal sealed partial class Connection
 
     private void Encode(Request request)
     {
-        // A numbered write is sent again even if nobody waits for it, because answers come in the order of the numbers.
-        if ((request.IsAnswered && request.Number == 0) || !request.TrySend())
+        // A caller that no longer waits may have reused the request's data. So not even a numbered write is repeated.
+        if (request.IsAnswered || !request.TrySend())
         {
+            _session.Numbers.GiveUp(request.Number);
             request.End();
             return;
         }

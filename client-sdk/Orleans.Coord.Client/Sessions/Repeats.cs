@@ -29,6 +29,7 @@ internal sealed class Repeats(Session session) : IEnumerable<Request>
                     _queue.Enqueue(request);
                     break;
                 case OnLoss.Unknown:
+                    session.Numbers.GiveUp(request.Number);
                     request.Fail(
                         session.HasEnded ? session.EndError(path, sent: true) : new OutcomeUnknownException(path));
                     break;

@@ -3,30 +3,24 @@ namespace Orleans.Coord.Client;
 /// <content>Keeping the session alive, and closing it.</content>
 internal sealed partial class Session : IHeartbeatTarget
 {
-    // The client ends a session earlier than the server does, by one twentieth of the time-out. This allows for clocks
-    // of different speed, and for a busy machine that runs the heartbeat thread late.
-    private const int MarginPart = 20;
-
+    private readonly SessionLease _lease = new();
     private int _timeoutMs;
-    private long _confirmedMs;
 
     /// <summary>The time-out that the server granted; zero before the first connection.</summary>
     public TimeSpan Timeout => TimeSpan.FromMilliseconds(Volatile.Read(ref _timeoutMs));
 
-    /// <summary>Notes that a server has confirmed the session for a full time-out from that moment on.</summary>
+    /// <summary>
+    /// Notes that a server has confirmed the session for a full time-out from that moment on. A read-only server cannot
+    /// confirm one that may hold a lock, because the majority may end it meanwhile.
+    /// </summary>
     /// <param name="sentAtMs">When the confirmed ping or handshake was sent; 0 for a ping that was never sent.</param>
-    public void Confirm(long sentAtMs)
-    {
-        if (sentAtMs > Volatile.Read(ref _confirmedMs))
-        {
-            Volatile.Write(ref _confirmedMs, sentAtMs);
-        }
-    }
+    public void Confirm(long sentAtMs) =>
+        _lease.Heard(sentAtMs, !(Numbers.HasWritten && _welcome is { IsReadOnly: true, IsProvisional: false }));
 
     /// <summary>
     /// The session ends here slightly earlier than one time-out after the last answered ping was sent
-    /// (<see cref="DeadlineOf"/>). The server counts from a later moment. So this client knows that the session is lost
-    /// before the server gives anybody else what it held.
+    /// (<see cref="SessionLease"/>). The server counts from a later moment. So this client knows that the session is
+    /// lost before the server gives anybody else what it held.
     /// </summary>
     public long Beat(long nowMs)
     {
@@ -47,7 +41,7 @@ internal sealed partial class Session : IHeartbeatTarget
             return deadline;
         }
 
-        long giveUp = Volatile.Read(ref _confirmedMs) + (_timeoutMs * 2L / 3);
+        long giveUp = _lease.HeardMs + (_timeoutMs * 2L / 3);
         if (nowMs >= giveUp)
         {
             connection.Abort("the server did not answer a heartbeat");
@@ -59,7 +53,7 @@ internal sealed partial class Session : IHeartbeatTarget
             connection.SendPing(nowMs);
         }
 
-        return Math.Min(giveUp, Math.Max(nowMs + 1, connection.LastPingMs + (_timeoutMs / 3)));
+        return Math.Min(Math.Min(deadline, giveUp), Math.Max(nowMs + 1, connection.LastPingMs + (_timeoutMs / 3)));
     }
 
     /// <summary>
@@ -78,7 +72,7 @@ internal sealed partial class Session : IHeartbeatTarget
     {
         // Read in this order, because the confirmation is written before the time-out that came with it.
         int timeout = Volatile.Read(ref _timeoutMs);
-        deadline = timeout == 0 ? long.MaxValue : DeadlineOf(Volatile.Read(ref _confirmedMs), timeout);
+        deadline = timeout == 0 ? long.MaxValue : _lease.DeadlineMs(timeout);
         if (nowMs < deadline)
         {
             return false;
@@ -87,12 +81,6 @@ internal sealed partial class Session : IHeartbeatTarget
         Expire("no heartbeat was answered within its time-out", isUnclosed: true);
         return true;
     }
-
-    /// <summary>
-    /// When to give up a session that was last confirmed by a ping sent at that moment; in milliseconds.
-    /// </summary>
-    internal static long DeadlineOf(long confirmedMs, int timeoutMs) =>
-        confirmedMs + timeoutMs - (timeoutMs / MarginPart);
 
     /// <summary>Ends the session here, and also on the server if one is available.</summary>
     public async Task CloseAsync()

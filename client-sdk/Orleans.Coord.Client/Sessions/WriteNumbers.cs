@@ -6,6 +6,9 @@ internal sealed class WriteNumbers
     private long _last;
     private long _lastAnswered;
 
+    /// <summary>Whether any write was sent, with or without a number. The session may then own ephemerals.</summary>
+    public bool HasWritten { get; set; }
+
     /// <summary>All writes with a lower number are answered.</summary>
     public long LowestUnanswered => Volatile.Read(ref _lastAnswered) + 1;
 
@@ -24,6 +27,17 @@ internal sealed class WriteNumbers
     {
         Invariant.Check(number == _last);
         Volatile.Write(ref _last, number - 1);
+    }
+
+    /// <summary>
+    /// A write will not be sent again. If earlier ones are unanswered, a later answer frees its number.
+    /// </summary>
+    public void GiveUp(long number)
+    {
+        if (number == LowestUnanswered)
+        {
+            NoteAnswered(number);
+        }
     }
 
     /// <summary>Only the reader of the one live connection calls it.</summary>

@@ -1,3 +1,5 @@
+using Orleans.Coord.Jute;
+
 namespace Orleans.Coord.Client;
 
 /// <summary>
@@ -19,6 +21,7 @@ internal sealed class WriteWindow(WriteNumbers numbers)
 
     public void NoteSent(Request request, int bytes)
     {
+        numbers.HasWritten |= Operation.Of(request.Code).Kind == OperationKind.Write;
         if (request.Number > 0)
         {
             request.FrameBytes = bytes;

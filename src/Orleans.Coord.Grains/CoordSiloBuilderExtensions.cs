@@ -35,7 +35,10 @@ public static class CoordSiloBuilderExtensions
         silo.AddIncomingGrainCallFilter<CallGuard>();
         silo.Services.AddSingleton<IActivationWorkingSetObserver, UncalledGrains>();
         silo.Services.Configure<TypeManifestOptions>(static options => options.FieldCodecs.UnionWith(
-            [typeof(AnswerCodec<ZnodeValue>), typeof(AnswerCodec<ZnodeNames>), typeof(AnswerCodec<ZnodeReadings>)]));
+        [
+            typeof(AnswerCodec<ZnodeValue>), typeof(AnswerCodec<ZnodeNames>), typeof(AnswerCodec<ZnodeReadings>),
+            typeof(AnswerCodec<ZnodeAccess>),
+        ]));
         var connections = new SiloConnections();
         silo.Services.AddSingleton(connections);
         silo.Configure<SiloConnectionOptions>(connections.Watch);

@@ -114,6 +114,33 @@ public sealed class OwnSiloTests : IDisposable
     }
 
     [Fact]
+    public async Task A_replica_that_has_stopped_fails_the_calls_of_grains()
+    {
+        string data = Path.Combine(_folder.FullName, "data");
+        await using InProcessTestCluster cluster = await StartAsync(1, options => options.DataDirectory = data);
+        CoordSilo silo = cluster.Silos[0].ServiceProvider.GetRequiredService<CoordSilo>();
+        await silo.Serving;
+        IZnodeGrain root = cluster.Client.GetGrain<IZnodeGrain>("/");
+        await root.GetAsync();
+        Directory.Move(data, data + ".old");
+        await silo.Failure.WaitAsync(Eventually.Patience);
+        Exception error = await Assert.ThrowsAnyAsync<Exception>(() => root.GetAsync());
+        Assert.Equal(CoordErrorCode.ConnectionLoss, Assert.IsType<ZnodeException>(error).Code);
+    }
+
+    [Theory]
+    [InlineData(typeof(ZnodeValue))]
+    [InlineData(typeof(ZnodeNames))]
+    [InlineData(typeof(ZnodeReadings))]
+    [InlineData(typeof(ZnodeAccess))]
+    public async Task Each_kind_of_large_answer_gives_its_share_back_when_it_is_written(Type answer)
+    {
+        await using InProcessTestCluster cluster = await StartAsync(1, static _ => { });
+        var codecs = cluster.Silos[0].ServiceProvider.GetRequiredService<Serialization.Serializers.CodecProvider>();
+        Assert.Contains("AnswerCodec", codecs.GetCodec(answer).GetType().Name, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_replica_that_stops_before_it_has_a_quorum_says_so()
     {
         string data = Path.Combine(_folder.FullName, "data");

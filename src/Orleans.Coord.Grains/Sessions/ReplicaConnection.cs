@@ -26,6 +26,7 @@ internal sealed class ReplicaConnection(
     private readonly Lock _lock = new();
     private readonly JuteWriter _turn = new() { LargeBuffers = replica.LargeBuffers };
     private TaskCompletionSource? _room;
+    private CancellationTokenRegistration _onFailure;
     private long _outstanding;
     private long _counted;
     private bool _flushAsked;
@@ -49,7 +50,12 @@ internal sealed class ReplicaConnection(
     public bool IsClosed => Volatile.Read(ref _closed);
 
     /// <summary>Asks for a session.</summary>
-    public void Connect(ConnectRequest request) => OffGrain.Run(() => replica.Frontend.Connect(this, request));
+    public void Connect(ConnectRequest request)
+    {
+        // A replica that has failed closes nothing, so its callers would wait for ever.
+        _onFailure = replica.Failed.UnsafeRegister(static own => ((ReplicaConnection)own!).Abort(), this);
+        OffGrain.Run(() => replica.Frontend.Connect(this, request));
+    }
 
     /// <summary>Posts whole frames. Completes when there is room for more.</summary>
     /// <param name="frames">The frames.</param>
@@ -79,7 +85,11 @@ internal sealed class ReplicaConnection(
     public void Drained() => OffGrain.Run(() => replica.Frontend.Drained(this));
 
     /// <summary>Tells the replica that the client is gone.</summary>
-    public void Disconnect() => OffGrain.Run(() => replica.Frontend.Disconnected(this));
+    public void Disconnect()
+    {
+        _onFailure.Unregister();
+        OffGrain.Run(() => replica.Frontend.Disconnected(this));
+    }
 
     /// <summary>Ends the connection at once.</summary>
     public void Abort()
@@ -138,6 +148,7 @@ internal sealed class ReplicaConnection(
 
         if (IsClosed)
         {
+            _onFailure.Unregister();
             output.End();
             Release(0);
         }

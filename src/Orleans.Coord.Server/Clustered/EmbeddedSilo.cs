@@ -27,6 +27,7 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
     private readonly CalmLoggers _loggers;
     private readonly ILogger _logger;
     private readonly CancellationTokenSource _stop = new();
+    private readonly CancellationTokenSource _failed = new();
     private readonly TaskCompletionSource<Exception> _failure =
         new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -104,6 +105,7 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
         SiloLinks? links = Interlocked.Exchange(ref _links, null);
         await (links?.DisposeAsync() ?? default);
         _stop.Dispose();
+        _failed.Dispose();
     }
 
     private Task OpenAsync(CancellationToken cancellationToken)
@@ -125,6 +127,7 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
             new LocalReplica(_settings.Replica, replica.Pump, replica.Pump, static (_, _) => false)
             {
                 Describe = Describe,
+                Failed = _failed.Token,
                 LargeBuffers = Gateway.LargeBuffers.Shared,
             });
         _links?.Follow(_services.GetRequiredService<ReplicaSilos>());
@@ -184,12 +187,13 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
         }
     }
 
-    private Task GiveUpAsync(RunningSilo silo, Exception failure)
+    private async Task GiveUpAsync(RunningSilo silo, Exception failure)
     {
         Failed(_logger, failure);
         _failure.TrySetResult(failure);
         // Clients move to other members at once, instead of waiting for answers that never come.
-        return silo.Gateway?.StopAsync() ?? Task.CompletedTask;
+        await _failed.CancelAsync();
+        await (silo.Gateway?.StopAsync() ?? Task.CompletedTask);
     }
 
     // Runs while other silos can still be called, so that a leader can name its successor and clients can move to other

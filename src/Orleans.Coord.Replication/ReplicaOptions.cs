@@ -177,12 +177,7 @@ public sealed record ReplicaOptions
     internal int SnapshotSliceZnodes { get; init; } = 200;
 
     /// <summary>
-    /// If two ticks are further apart than this, in milliseconds, the host counts as having been paused. By
-    /// default it is a third of the shortest session time-out, but between 100 and 1,000.
+    /// If two ticks are further apart than this, in milliseconds, the host counts as having been paused.
     /// </summary>
-    public int LateTickMs
-    {
-        get => field > 0 ? field : Math.Clamp(MinSessionTimeoutMs / 3, 100, 1000);
-        init;
-    }
+    public int LateTickMs { get; init; } = 1000;
 }

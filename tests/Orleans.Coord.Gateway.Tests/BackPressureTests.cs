@@ -32,6 +32,22 @@ public sealed class BackPressureTests
     }
 
     [Fact]
+    public async Task The_replica_hears_of_a_client_whose_pings_wait_behind_its_long_pipeline()
+    {
+        await using GatewayFixture gateway = await GatewayFixture.StartAsync(
+            new GatewayOptions { MaxOutstandingRequestsOfConnection = 100 });
+        gateway.Frontend.Hold = true;
+        using TestClient modest = await gateway.ConnectAsync();
+        using TestClient client = await gateway.ConnectAsync();
+        await modest.SendAsync(Wire.Requests(2));
+        await client.SendAsync(Wire.Requests(200));
+        await Eventually.TrueAsync(() => gateway.Frontend.Readers.Count > 1, "two reports");
+
+        // The other one can still send pings, so it must expire if it does not.
+        Assert.Equal(gateway.Frontend.Connections.Last(), Assert.Single(gateway.Frontend.Readers.Distinct()));
+    }
+
+    [Fact]
     public async Task Reading_stops_while_too_many_requests_are_unexecuted_and_goes_on_after()
     {
         await using GatewayFixture gateway = await GatewayFixture.StartAsync(

@@ -82,49 +82,6 @@ public sealed class SessionLifeTests
         Assert.NotNull(client.Closed);
     }
 
-    [Fact]
-    public void A_session_lives_while_its_long_pipeline_of_writes_is_answered()
-    {
-        // The gateway reads no ping behind such a pipeline. These writes are heavy, so they go one at a time.
-        var silo = new TestSilo(TestSilo.DefaultOptions with { HeavyWriteZnodes = 2 });
-        TestClient client = silo.Join(4_000);
-        silo.AutoSync = false;
-        for (int i = 0; i < 12; i++)
-        {
-            client.AddSet("/", new string('x', 10_000));
-        }
-
-        client.Send();
-        for (int i = 0; i < 12; i++)
-        {
-            silo.Pass(1_000);
-            long token = silo.Store.Sync();
-            silo.RawTurn(replica => replica.Persisted(token));
-            Assert.Equal(CoordErrorCode.Ok, client.Next().Code);
-        }
-
-        Assert.Null(client.Closed);
-        silo.Pass(6_000);
-        Assert.NotNull(client.Closed);
-    }
-
-    [Fact]
-    public void A_session_lives_while_its_long_pipeline_of_reads_is_answered()
-    {
-        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 1 });
-        TestClient client = silo.Join(4_000);
-        silo.AutoSync = false;
-        for (int i = 0; i < 2_000; i++)
-        {
-            client.AddGet("/");
-        }
-
-        client.Send();
-        silo.Pass(8_000, stepMs: 500);
-        Assert.Null(client.Closed);
-        Assert.True(silo.Replica.WantsTurn, "Some reads must be left.");
-    }
-
     [Theory]
     [InlineData(50, 25)]
     [InlineData(4_000, 1)]
@@ -254,6 +211,20 @@ public sealed class SessionLifeTests
         silo.Pass(900, stepMs: 900);
         Assert.Null(client.Closed);
         silo.Pass(600);
+        Assert.NotNull(client.Closed);
+    }
+
+    [Fact]
+    public void Short_pauses_again_and_again_do_not_keep_a_dead_session_alive()
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { TickTimeMs = 200, MinSessionTimeoutMs = 400 });
+        TestClient client = silo.Join(4_000);
+        for (int i = 0; i < 5; i++)
+        {
+            silo.Pass(1_000);
+            silo.Pass(500, stepMs: 500);
+        }
+
         Assert.NotNull(client.Closed);
     }
 

@@ -111,14 +111,14 @@ internal sealed partial class ClientConnection
     }
 
     /// <summary>
-    /// Tells the replica that a slow client still reads. Its pings may be unread meanwhile, so its session would
-    /// expire. Called by the sweep.
+    /// Tells the replica that a slow client still reads, or that a client waits for the silo with a long pipeline. Its
+    /// pings may be unread meanwhile, so its session would expire. Called by the sweep.
     /// </summary>
     public void ReportReading()
     {
         long before = _delivered;
         _delivered = _output.IsStalled ? KernelQueue.Delivered(_wire.Socket) : 0;
-        if (before > 0 && _delivered > before)
+        if ((before > 0 && _delivered > before) || (!_output.IsStalled && _gate.WaitsForSilo))
         {
             ((IOutputOwner)this).Drained();
         }

@@ -66,6 +66,18 @@ internal sealed class IntakeGate(int maxBytes, int maxFrames, SharedIntake share
         }
     }
 
+    /// <summary>Whether the connection is not read, although its client reads its replies.</summary>
+    public bool WaitsForSilo
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _waiting && !WaitsForClient;
+            }
+        }
+    }
+
     private bool IsModest => _frames < FewFrames && _bytes < FewBytes;
 
     private bool WaitsForOthers => _sharedFull && (_sharedHasTooMany ? !IsModest : _bytes >= FewBytes);

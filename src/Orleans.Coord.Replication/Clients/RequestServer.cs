@@ -151,12 +151,6 @@ internal sealed class RequestServer(
 
         PendingRequest request = session.Pending.Dequeue();
         table.Writes.End(session, request);
-        if (session.ProgressMs != core.Now.MonotonicMs && (session.Pending.Count > 0 || !session.Backlog.IsEmpty))
-        {
-            // The client hears answers, so it trusts its session. Its pings may wait unread behind its requests.
-            heartbeats.KeepAlive(session);
-        }
-
         session.ProgressMs = core.Now.MonotonicMs;
         if (core.Result.Refusal is { } refusal)
         {
@@ -235,7 +229,6 @@ internal sealed class RequestServer(
         session.Pause = SessionPause.None;
         if (session.State == SessionState.Live && !_paused.WaitsForClient(session))
         {
-            heartbeats.KeepAlive(session);
             Continue(session);
             ServeBacklog(session);
         }

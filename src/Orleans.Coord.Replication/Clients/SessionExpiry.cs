@@ -119,6 +119,12 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
         {
             GrantAll();
         }
+        else if (nowMs - _lastTickMs - plannedMs is var lateMs && lateMs > core.Options.MinSessionTimeoutMs / 3)
+        {
+            // Short pauses may come again and again, so they do not earn a full time-out.
+            Leases.ExtendAll(lateMs);
+            table.UnloggedLeases.ExtendAll(lateMs);
+        }
 
         _lastTickMs = nowMs;
     }

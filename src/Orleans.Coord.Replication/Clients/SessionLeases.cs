@@ -85,6 +85,15 @@ public sealed class SessionLeases
         }
     }
 
+    /// <summary>The leader was paused for so many milliseconds, so every session gets that much more time.</summary>
+    internal void ExtendAll(long ms)
+    {
+        foreach (long id in _leases.Keys)
+        {
+            CollectionsMarshal.GetValueRefOrNullRef(_leases, id).DeadlineMs += ms;
+        }
+    }
+
     /// <summary>Milliseconds until the deadline, negative once it has passed; null for an unknown session.</summary>
     public long? Remaining(long sessionId, long nowMs) =>
         _leases.TryGetValue(sessionId, out Lease lease) ? lease.DeadlineMs - nowMs : null;

@@ -43,8 +43,7 @@ internal sealed class Reaping(ReplicaCore core, Proposals proposals, WriteCredit
 
     private void Collect()
     {
-        // After a full list, the next one has been waiting too.
-        _waitsSinceMs = _reapable.Count == ReapedPerCheck ? _waitsSinceMs : core.Now.MonotonicMs;
+        _waitsSinceMs = core.Now.MonotonicMs;
         _reapable.Clear();
         _proposed = 0;
         bool hasMore = core.Machine.CollectReapable(core.StampMs, ReapedPerCheck, _reapable)

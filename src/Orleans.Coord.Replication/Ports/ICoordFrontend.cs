@@ -23,7 +23,7 @@ public interface ICoordFrontend
 
     /// <summary>
     /// The client has read the output that had made <see cref="IClientConnection.IsOutputFull"/> true, or a part of it.
-    /// That keeps its session alive, as a ping does.
+    /// That keeps its session alive, as a ping does. A host also reports this while it holds the client's pings back.
     /// </summary>
     void Drained(IClientConnection connection) => Inspect(replica => replica.Drained(connection));
 

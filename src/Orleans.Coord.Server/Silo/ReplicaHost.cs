@@ -126,9 +126,9 @@ internal sealed class ReplicaHost : IAsyncDisposable
     public void Start(ReplicaOptions options, IPeerTransport? links)
     {
         byte[] seed = RandomNumberGenerator.GetBytes(sizeof(ulong));
-        // A pause within a sleep goes unnoticed, so long ticks must not make the sleep long.
-        int longestSleep = Math.Clamp(
-            options.LateTickMs / 2 / options.TickMs, 1, links is null ? LongestSleepAlone : LongestSleep);
+        // A pause within a sleep goes unnoticed, so the sleep must be short beside any session time-out.
+        int sleepMs = Math.Min(options.LateTickMs / 2, options.MinSessionTimeoutMs / 3);
+        int longestSleep = Math.Clamp(sleepMs / options.TickMs, 1, links is null ? LongestSleepAlone : LongestSleep);
         _clock = _time == TimeProvider.System
             ? new TickClock(Pump.Wake, ReplicaPump.Now().MonotonicMs, options.TickMs, longestSleep)
             : new SteppedClock(_time, () => Pump.AskAsync(static _ => true), options.TickMs);

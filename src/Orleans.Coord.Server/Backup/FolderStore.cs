@@ -27,7 +27,8 @@ internal sealed class FolderStore(string folder) : IBackupStore
     {
         CheckThere();
         string path = Path.Combine(folder, name);
-        string partial = path + Unfinished;
+        // Two members may write the same file at once. One must not publish what the other is still writing.
+        string partial = $"{path}.{Guid.NewGuid():N}{Unfinished}";
         Directory.CreateDirectory(Path.GetDirectoryName(path)!);
         var options = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write };
         if (!OperatingSystem.IsWindows())
@@ -35,14 +36,23 @@ internal sealed class FolderStore(string folder) : IBackupStore
             options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead;
         }
 
-        await using (var file = new FileStream(partial, options))
+        try
         {
-            await content.CopyToAsync(file, cancellationToken);
-            file.Flush(flushToDisk: true);
-        }
+            await using (var file = new FileStream(partial, options))
+            {
+                await content.CopyToAsync(file, cancellationToken);
+                file.Flush(flushToDisk: true);
+            }
 
-        File.Move(partial, path, overwrite: true);
-        return true;
+            File.Move(partial, path, overwrite: true);
+            return true;
+        }
+        catch
+        {
+            // Each attempt has its own file, so failed ones would fill the store.
+            File.Delete(partial);
+            throw;
+        }
     });
 
     /// <inheritdoc/>

@@ -291,6 +291,21 @@ public sealed class BackupTests : IDisposable
     }
 
     [Fact]
+    public async Task A_member_that_fails_to_write_a_file_does_not_damage_the_same_file_of_another_one()
+    {
+        using var store = new FolderStore(_folder.FullName);
+        var slow = new System.IO.Pipelines.Pipe();
+        Task failing = store.PutAsync("line/file", slow.Reader.AsStream(), CancellationToken.None);
+        await Eventually.TrueAsync(() => _folder.GetFiles("*", SearchOption.AllDirectories).Length > 0, "its start");
+        await store.PutAsync("line/file", new MemoryStream([1, 2, 3]), CancellationToken.None);
+        await slow.Writer.WriteAsync(new byte[100_000]);
+        await slow.Writer.CompleteAsync(new IOException("The member stops"));
+        await Assert.ThrowsAsync<BackupException>(() => failing.Soon());
+        FileInfo only = Assert.Single(_folder.GetFiles("*", SearchOption.AllDirectories));
+        Assert.Equal([1, 2, 3], await File.ReadAllBytesAsync(only.FullName));
+    }
+
+    [Fact]
     public async Task Members_share_one_line_and_another_one_goes_on_when_a_member_stops()
     {
         await using var ensemble = new TestEnsemble(3, Settings());

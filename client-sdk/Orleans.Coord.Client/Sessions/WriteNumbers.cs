@@ -40,7 +40,7 @@ internal sealed class WriteNumbers
         }
     }
 
-    /// <summary>Only the reader of the one live connection calls it.</summary>
+    /// <summary>This write and all earlier ones need no answer any more.</summary>
     public void NoteAnswered(long number)
     {
         if (number > _lastAnswered)

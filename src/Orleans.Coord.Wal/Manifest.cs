@@ -52,20 +52,8 @@ internal sealed record Manifest(
         && NewestSegment >= other.NewestSegment && Format >= other.Format;
 
     /// <summary>Makes this the directory's manifest, durably.</summary>
-    internal void Write(IDisk disk, string directory)
-    {
-        string path = Path.Combine(directory, FileNames.Manifest);
-        string temporary = path + FileNames.Temporary;
-        disk.Delete(temporary);
-        using (IDiskFile file = disk.Create(temporary))
-        {
-            file.Write(0, Encoding.ASCII.GetBytes(Text()));
-            file.Sync();
-        }
-
-        disk.Rename(temporary, path);
-        disk.SyncDirectory(directory);
-    }
+    internal void Write(IDisk disk, string directory) =>
+        TemporaryFile.Replace(disk, directory, FileNames.Manifest, Text());
 
     private static Manifest Parse(string path, string text)
     {

@@ -41,19 +41,9 @@ internal static class TextFile
     /// <exception cref="StorageException">It cannot be written.</exception>
     public static void Write(IDisk disk, string directory, string name, string text)
     {
-        string path = Path.Combine(directory, name);
-        string temporary = path + FileNames.Temporary;
         try
         {
-            disk.Delete(temporary);
-            using (IDiskFile file = disk.Create(temporary))
-            {
-                file.Write(0, Encoding.ASCII.GetBytes(text + Checksum(text)));
-                file.Sync();
-            }
-
-            disk.Rename(temporary, path);
-            disk.SyncDirectory(directory);
+            TemporaryFile.Replace(disk, directory, name, text + Checksum(text));
         }
         catch (DiskException e)
         {

@@ -117,6 +117,48 @@ public sealed class FailureTests
         Make.AssertEqual(Make.Entries(1, 1000, bytes: 400), Make.ReadAll(_rig.Reopen().Log));
     }
 
+    [Theory]
+    [InlineData("segment.tmp")]
+    [InlineData("spare.tmp")]
+    [InlineData("MANIFEST.tmp")]
+    public void A_temporary_file_that_is_deleted_just_before_it_gets_its_name_is_made_again(string name)
+    {
+        string temporary = $"{Rig.Folder}/{name}";
+        bool isDeleted = false;
+        _rig.Disk.Fault = (operation, path) =>
+        {
+            if (operation == "synced" && path == temporary && !isDeleted)
+            {
+                isDeleted = true;
+                _rig.Disk.Delete(temporary);
+            }
+
+            return null;
+        };
+        _rig.Append([Make.Entry(1, bytes: 2 * (int)_rig.Options.SegmentBytes)]);
+        _rig.AppendEach(2, 200);
+        Assert.True(isDeleted);
+        Assert.Null(_rig.Recorder.Error);
+        Assert.Equal(200, _rig.Reopen(CrashKind.PowerLoss).Log.LastIndex.Value);
+    }
+
+    [Fact]
+    public void A_segment_leaves_no_empty_file_behind_if_the_manifest_does_not_fit_at_first()
+    {
+        int refusals = 0;
+        _rig.Disk.Fault = (name, path) =>
+            name == "write" && path.EndsWith("MANIFEST.tmp") && refusals++ < 3 ? DiskError.NoSpace : null;
+        _rig.Append([Make.Entry(1, bytes: 2 * (int)_rig.Options.SegmentBytes)]);
+        for (int attempt = 0; attempt < 4; attempt++)
+        {
+            _rig.Directory.CheckSpace();
+            _rig.Settle();
+        }
+
+        Assert.Equal(2, _rig.Segments.Length);
+        Assert.Equal(1, _rig.Reopen(CrashKind.PowerLoss).Log.LastIndex.Value);
+    }
+
     [Fact]
     public void A_crash_on_a_full_disk_loses_nothing_acknowledged()
     {

@@ -22,7 +22,10 @@ internal sealed class LogFiles(
     /// Starts the next segment. Its header is durable before its name, and its name before any batch in it. So a named
     /// segment without a good header is damaged, not torn.
     /// </summary>
-    internal Segment Start(int batchBytes, long firstSequence, LogIndex previousIndex, HardState hardState)
+    internal Segment Start(int batchBytes, long firstSequence, LogIndex previousIndex, HardState hardState) =>
+        TemporaryFile.Publish(() => StartOnce(batchBytes, firstSequence, previousIndex, hardState));
+
+    private Segment StartOnce(int batchBytes, long firstSequence, LogIndex previousIndex, HardState hardState)
     {
         (IDiskFile file, string temporary, long former) = factory.Take(Sector.Bytes + (long)batchBytes);
         try
@@ -42,19 +45,12 @@ internal sealed class LogFiles(
             string path = Path.Combine(directory, FileNames.Segment(_number + 1));
             disk.Rename(temporary, path);
             disk.SyncDirectory(directory);
-            _number++;
-
             file = Reopen(file, path);
 
-            // From now on, a lost newest segment is noticed.
-            Write(_manifest with { NewestSegment = _number });
+            // From now on, a lost newest segment is noticed. If this fails, the next attempt replaces the empty file.
+            Write(_manifest with { NewestSegment = _number + 1 });
+            _number++;
             return new Segment(path, file, header);
-        }
-        catch (DiskException e) when (e.Error == DiskError.NotFound && factory.IsSpare(e.Path))
-        {
-            // An operator has deleted the spare file, which was empty.
-            file.Dispose();
-            return Start(batchBytes, firstSequence, previousIndex, hardState);
         }
         catch (DiskException)
         {

@@ -118,9 +118,6 @@ internal sealed class SegmentFactory(string directory, WalOptions options, IDisk
         }
     }
 
-    /// <summary>Whether a path from <see cref="Take"/> is that of the prepared segment.</summary>
-    internal bool IsSpare(string path) => path == PathOf(SpareName);
-
     internal void Close()
     {
         _ready?.Dispose();

@@ -81,7 +81,7 @@ internal sealed class ReplicaConnection(
         }
     }
 
-    /// <summary>Tells the replica that the output is no longer full.</summary>
+    /// <summary>Tells the replica that the output is not full. That keeps the session alive.</summary>
     public void Drained() => OffGrain.Run(() => replica.Frontend.Drained(this));
 
     /// <summary>Tells the replica that the client is gone.</summary>
@@ -134,8 +134,15 @@ internal sealed class ReplicaConnection(
     public void EndTurn()
     {
         _flushAsked = false;
-        bool kept = _turn.Length == 0 || output.TryAdd(_turn.Written);
+        bool hasOutput = _turn.Length > 0;
+        bool kept = !hasOutput || output.TryAdd(_turn.Written);
         _turn.Clear(KeptBufferBytes);
+        if (hasOutput && Volatile.Read(ref _room) is not null && !output.IsFull)
+        {
+            // The client hears answers, so it trusts its session. But it cannot send a ping until there is room.
+            Drained();
+        }
+
         if (!kept)
         {
             if (!IsClosed)

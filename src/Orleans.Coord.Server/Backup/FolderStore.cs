@@ -6,20 +6,33 @@ namespace Orleans.Coord.Server.Backup;
 internal sealed class FolderStore(string folder) : IBackupStore
 {
     private const string Unfinished = ".part";
+    private const int MostCalls = 16;
+    private static readonly TimeSpan _abandonedAfter = TimeSpan.FromDays(1);
+
+    private int _calls;
+    private volatile bool _isWriter;
 
     /// <inheritdoc/>
-    public Task<IReadOnlyList<string>> ListAsync(CancellationToken cancellationToken) => Doing(() =>
+    public Task<IReadOnlyList<string>> ListAsync(CancellationToken cancellationToken) => Doing(async () =>
     {
         CheckThere();
-        IReadOnlyList<string> names =
+        string[] files =
         [
             // A mounted disk has a folder that only root may read.
             .. Directory.EnumerateDirectories(folder).Where(static line => Path.GetFileName(line) != "lost+found")
-                .SelectMany(Directory.EnumerateFiles).Concat(Directory.EnumerateFiles(folder))
-                .Where(static file => !file.EndsWith(Unfinished, StringComparison.Ordinal))
+                .SelectMany(Directory.EnumerateFiles).Concat(Directory.EnumerateFiles(folder)),
+        ];
+        foreach (string file in files.Where(file => _isWriter && IsAbandoned(file)))
+        {
+            await DeletedFile.DeleteAsync(file);
+        }
+
+        IReadOnlyList<string> names =
+        [
+            .. files.Where(static file => !file.EndsWith(Unfinished, StringComparison.Ordinal))
                 .Select(file => Path.GetRelativePath(folder, file).Replace(Path.DirectorySeparatorChar, '/')),
         ];
-        return Task.FromResult(names);
+        return names;
     });
 
     /// <inheritdoc/>
@@ -45,6 +58,7 @@ internal sealed class FolderStore(string folder) : IBackupStore
             }
 
             File.Move(partial, path, overwrite: true);
+            _isWriter = true;
             return true;
         }
         catch
@@ -72,6 +86,11 @@ internal sealed class FolderStore(string folder) : IBackupStore
         // Nothing is held open.
     }
 
+    // A member that crashed during an upload has left this file behind.
+    private static bool IsAbandoned(string file) => file.EndsWith(Unfinished, StringComparison.Ordinal)
+        && Guid.TryParseExact(Path.GetExtension(file[..^Unfinished.Length]).TrimStart('.'), "N", out _)
+        && File.GetLastWriteTimeUtc(file) < DateTime.UtcNow - _abandonedAfter;
+
     // Never creates the folder: if a mount is missing, backups would fill this machine's disk instead.
     private void CheckThere()
     {
@@ -86,11 +105,18 @@ internal sealed class FolderStore(string folder) : IBackupStore
     {
         try
         {
-            return await Task.Run(work);
+            return Interlocked.Increment(ref _calls) <= MostCalls
+                ? await Task.Run(work)
+                : throw new BackupException(
+                    $"The folder {folder} has not answered {MostCalls} earlier calls. Repair its disk or mount.");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new BackupException($"The folder {folder} cannot be used: {e.Message.TrimEnd('.')}.", e);
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _calls);
         }
     }
 }

@@ -306,6 +306,40 @@ public sealed class BackupTests : IDisposable
     }
 
     [Fact]
+    public async Task A_folder_that_hangs_gets_only_a_few_calls_and_is_used_again_when_it_answers()
+    {
+        using var store = new FolderStore(_folder.FullName);
+        System.IO.Pipelines.Pipe[] hanging = [.. Enumerable.Range(0, 16).Select(_ => new System.IO.Pipelines.Pipe())];
+        Task[] calls = [.. hanging.Select(pipe => store.PutAsync("a/b", pipe.Reader.AsStream(), default))];
+        var refusal = await Assert.ThrowsAsync<BackupException>(() => store.ListAsync(default));
+        Assert.Contains("has not answered 16 earlier calls", refusal.Message, StringComparison.Ordinal);
+        Array.ForEach(hanging, static pipe => pipe.Writer.Complete());
+        await Task.WhenAll(calls).Soon();
+        Assert.Equal(["a/b"], await store.ListAsync(default));
+    }
+
+    [Fact]
+    public async Task A_writer_deletes_the_unfinished_files_of_old_crashes_and_nothing_else()
+    {
+        using var store = new FolderStore(_folder.FullName);
+        string Leave(string name, int daysAgo)
+        {
+            string path = Path.Combine(_folder.FullName, name);
+            File.WriteAllText(path, "");
+            File.SetLastWriteTimeUtc(path, DateTime.UtcNow.AddDays(-daysAgo));
+            return path;
+        }
+
+        string[] files =
+            [Leave($"a.{Guid.NewGuid():N}.part", 2), Leave($"b.{Guid.NewGuid():N}.part", 0), Leave("film.part", 2)];
+        await store.ListAsync(default);
+        Assert.Equal([true, true, true], files.Select(File.Exists));
+        await store.PutAsync("line/file", new MemoryStream([1]), default);
+        Assert.Equal(["line/file"], await store.ListAsync(default));
+        Assert.Equal([false, true, true], files.Select(File.Exists));
+    }
+
+    [Fact]
     public async Task Members_share_one_line_and_another_one_goes_on_when_a_member_stops()
     {
         await using var ensemble = new TestEnsemble(3, Settings());

@@ -39,7 +39,7 @@ internal sealed class ZnodeGrainDirectory(CoordDataSource clients, string root) 
             CoordTransaction Change() => stored is { } old
                 ? client.CreateTransaction().Set(path, data, old.Version)
                 : client.CreateTransaction().Create(path, data);
-            bool done = await TryCommitAsync(client, Change, stored?.Address, address, cancellationToken)
+            bool done = await TryCommitAsync(client, Change, stored?.ListedPath, address, cancellationToken)
                 .ConfigureAwait(false);
             return (done, address);
         });
@@ -84,8 +84,7 @@ internal sealed class ZnodeGrainDirectory(CoordDataSource clients, string root) 
                 .ConfigureAwait(false);
             foreach (string[] some in names.Chunk(Batch))
             {
-                await Task.WhenAll(some.Select(
-                    name => RemoveAsync(client, $"{root}/grains/{bucket}/{name}", silo, cancellationToken)))
+                await Task.WhenAll(some.Select(name => RemoveAsync(client, silo, bucket, name, cancellationToken)))
                     .ConfigureAwait(false);
             }
 
@@ -96,23 +95,28 @@ internal sealed class ZnodeGrainDirectory(CoordDataSource clients, string root) 
     }
 
     private async Task RemoveAsync(
-        CoordClient client, string path, SiloAddress silo, CancellationToken cancellationToken)
+        CoordClient client, SiloAddress silo, string bucket, string name, CancellationToken cancellationToken)
     {
-        bool done;
-        do
+        string path = $"{root}/grains/{bucket}/{GrainNames.OwnerOf(name)}";
+        string listed = $"{ListOf(silo)}/{bucket}/{name}";
+        while (await ReadAsync(client, path, cancellationToken).ConfigureAwait(false) is { } found
+            && found.ListedPath == listed)
         {
-            Stored? stored = await ReadAsync(client, path, cancellationToken).ConfigureAwait(false);
-            done = stored is not { } found || !silo.Equals(found.Address.SiloAddress)
-                || await TryRemoveAsync(client, found, cancellationToken).ConfigureAwait(false);
+            if (await TryRemoveAsync(client, found, cancellationToken).ConfigureAwait(false))
+            {
+                return;
+            }
         }
-        while (!done);
+
+        // Another silo was faster, or an operator has deleted only the entry.
+        await client.TryDeleteAsync(listed, cancellationToken: cancellationToken).ConfigureAwait(false);
     }
 
     private Task<bool> TryRemoveAsync(CoordClient client, Stored stored, CancellationToken cancellationToken) =>
         TryCommitAsync(
             client,
             () => client.CreateTransaction().Delete(PathOf(stored.Address.GrainId), stored.Version),
-            stored.Address,
+            stored.ListedPath,
             listed: null,
             cancellationToken);
 
@@ -121,13 +125,13 @@ internal sealed class ZnodeGrainDirectory(CoordDataSource clients, string root) 
     /// missing. Then the caller must read again.
     /// </summary>
     private async Task<bool> TryCommitAsync(
-        CoordClient client, Func<CoordTransaction> entry, GrainAddress? unlisted, GrainAddress? listed,
+        CoordClient client, Func<CoordTransaction> entry, string? unlisted, GrainAddress? listed,
         CancellationToken cancellationToken)
     {
         try
         {
             CoordTransaction change = entry();
-            change = unlisted is null ? change : change.Delete(ListedPathOf(unlisted));
+            change = unlisted is null ? change : change.Delete(unlisted);
             change = listed is null ? change : change.Create(ListedPathOf(listed));
             await change.CommitAsync(cancellationToken).ConfigureAwait(false);
             return true;
@@ -166,36 +170,46 @@ internal sealed class ZnodeGrainDirectory(CoordDataSource clients, string root) 
     private Task<Stored?> ReadAsync(CoordClient client, GrainId grain, CancellationToken cancellationToken) =>
         ReadAsync(client, PathOf(grain), cancellationToken);
 
-    private static async Task<Stored?> ReadAsync(CoordClient client, string path, CancellationToken cancellationToken)
+    private async Task<Stored?> ReadAsync(CoordClient client, string path, CancellationToken cancellationToken)
     {
         ZnodeData? znode = await client.TryGetAsync(path, ReadMode.Linearizable, cancellationToken)
             .ConfigureAwait(false);
-        return znode is { } found ? new Stored(Decode(path, found.Data), found.Stat.Version) : null;
+        if (znode is null)
+        {
+            return null;
+        }
+
+        (GrainAddress address, bool listsActivation) = Decode(path, znode.Data);
+        return new Stored(address, znode.Stat.Version, ListedPathOf(address, listsActivation));
     }
 
     private string PathOf(GrainId grain) => $"{root}/grains/{GrainNames.BucketOf(grain)}/{GrainNames.NameOf(grain)}";
 
     private string ListOf(SiloAddress silo) => $"{root}/silos/{silo.ToParsableString()}";
 
-    private string ListedPathOf(GrainAddress address) =>
-        $"{ListOf(address.SiloAddress!)}/{GrainNames.BucketOf(address.GrainId)}/{GrainNames.NameOf(address.GrainId)}";
+    // Names the activation, because the next one of a grain may be on the same silo. Older builds did not.
+    private string ListedPathOf(GrainAddress address, bool listsActivation = true) =>
+        $"{ListOf(address.SiloAddress!)}/{GrainNames.BucketOf(address.GrainId)}/" + (listsActivation
+            ? GrainNames.NameOf(address.GrainId, address.ActivationId.ToParsableString())
+            : GrainNames.NameOf(address.GrainId));
 
     private static byte[] Encode(GrainAddress address) => JsonSerializer.SerializeToUtf8Bytes(new Entry(
         address.GrainId.ToString(), address.ActivationId.ToParsableString(), address.SiloAddress!.ToParsableString(),
-        address.MembershipVersion.Value));
+        address.MembershipVersion.Value, ListsActivation: true));
 
-    private static GrainAddress Decode(string path, ReadOnlyMemory<byte> data)
+    private static (GrainAddress Address, bool ListsActivation) Decode(string path, ReadOnlyMemory<byte> data)
     {
         try
         {
             Entry entry = JsonSerializer.Deserialize<Entry>(data.Span) ?? throw new JsonException("null");
-            return new GrainAddress
+            var address = new GrainAddress
             {
                 GrainId = GrainId.Parse(entry.Grain, CultureInfo.InvariantCulture),
                 ActivationId = ActivationId.FromParsableString(entry.Activation),
                 SiloAddress = SiloAddress.FromParsableString(entry.Silo),
                 MembershipVersion = new MembershipVersion(entry.Membership),
             };
+            return (address, entry.ListsActivation);
         }
         catch (Exception e) when (e is JsonException or FormatException or ArgumentException)
         {
@@ -203,7 +217,7 @@ internal sealed class ZnodeGrainDirectory(CoordDataSource clients, string root) 
         }
     }
 
-    private readonly record struct Stored(GrainAddress Address, int Version);
+    private readonly record struct Stored(GrainAddress Address, int Version, string ListedPath);
 
-    private sealed record Entry(string Grain, string Activation, string Silo, long Membership);
+    private sealed record Entry(string Grain, string Activation, string Silo, long Membership, bool ListsActivation);
 }

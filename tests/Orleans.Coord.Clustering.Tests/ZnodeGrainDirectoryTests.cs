@@ -1,4 +1,6 @@
+using System.Diagnostics;
 using System.Net;
+using System.Text;
 using Orleans.Coord.Client;
 
 namespace Orleans.Coord.Clustering.Tests;
@@ -49,7 +51,61 @@ public sealed class ZnodeGrainDirectoryTests : IClassFixture<OneServer>
         await _clients.Current.DeleteRecursiveAsync($"{_root}/grains");
         GrainAddress second = New("half", _one);
         Assert.Equal(second, await _directory.Register(second, first));
-        Assert.Equal((1, 1), (await CountAsync("grains"), await CountAsync("silos")));
+        Assert.Equal(1, await CountAsync("grains"));
+        await _directory.UnregisterSilos([_one]);
+        Assert.Equal((0, 0), (await CountAsync("grains"), await CountAsync("silos")));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_slow_caller_does_not_touch_the_next_activation_on_the_same_silo(bool replaces)
+    {
+        GrainAddress first = New("reborn", _one);
+        GrainAddress second = New("reborn", _one);
+        await _directory.Register(first);
+        var isSlow = new AsyncLocal<bool>();
+        int pauses = 0;
+        using var listener = new ActivityListener
+        {
+            ShouldListenTo = static source => source.Name == CoordClient.TelemetryName,
+            Sample = (ref options) =>
+            {
+                // The caller has read the entry, and is about to change it.
+                if (isSlow.Value && options.Name.EndsWith("Multi", StringComparison.Ordinal) && pauses++ == 0)
+                {
+                    Task.Run(async () =>
+                    {
+                        isSlow.Value = false;
+                        await _directory.Unregister(first);
+                        await _directory.Register(second);
+                    }).Wait();
+                }
+
+                return ActivitySamplingResult.None;
+            },
+        };
+        ActivitySource.AddActivityListener(listener);
+        isSlow.Value = true;
+        await (replaces ? _directory.Register(New("reborn", _one), first) : _directory.Unregister(first));
+        Assert.Equal(second, await _directory.Lookup(first.GrainId));
+    }
+
+    [Fact]
+    public async Task An_entry_of_an_older_build_is_removed_with_its_silo()
+    {
+        GrainAddress old = New("old", _one);
+        string name = $"{GrainNames.BucketOf(old.GrainId)}/{GrainNames.NameOf(old.GrainId)}";
+        await _clients.Current.EnsurePathAsync($"{_root}/silos/{_one.ToParsableString()}/{name}");
+        await _clients.Current.EnsurePathAsync($"{_root}/grains/{name}");
+        await _clients.Current.SetAsync($"{_root}/grains/{name}", Encoding.UTF8.GetBytes(
+            $$"""
+            {"Grain":"test/old","Activation":"{{old.ActivationId.ToParsableString()}}",
+             "Silo":"{{_one.ToParsableString()}}","Membership":42}
+            """));
+        Assert.Equal(old, await _directory.Lookup(old.GrainId));
+        await _directory.UnregisterSilos([_one]);
+        Assert.Equal((0, 0), (await CountAsync("grains"), await CountAsync("silos")));
     }
 
     [Fact]

@@ -6,7 +6,8 @@ namespace Orleans.Coord.RateLimiting;
 /// <summary>
 /// Grants a fixed number of permits in each window of time to the callers of all processes. Each lease is one write to
 /// a znode that all share. So it suits limits of hundreds per second, not of tens of thousands. The process whose clock
-/// is ahead opens the next window for all. No window is opened twice.
+/// is ahead opens the next window for all. No window is opened twice, unless the znode names one in the future and
+/// nobody has written it for a whole window. That happens after a wrong clock, or if the windows have become longer.
 /// </summary>
 public sealed class CoordFixedWindowLimiter : RateLimiter
 {
@@ -69,11 +70,13 @@ public sealed class CoordFixedWindowLimiter : RateLimiter
             long now = _time.GetUtcNow().Ticks;
             (long window, int used) = Parse(stored);
             long own = now / _window.Ticks;
-            (window, used) = own > window ? (own, 0) : (window, used);
-            if (used + Math.Max(1, permitCount) > _permits)
+            bool isFarAhead = window > own + 1;
+            (window, used) = own > window || (isFarAhead && IsIdle(stored!, now)) ? (own, 0) : (window, used);
+            if (Math.Max(1, permitCount) > _permits - used)
             {
                 Interlocked.Increment(ref _refused);
-                return new Lease(false, TimeSpan.FromTicks(((window + 1) * _window.Ticks) - now));
+                return new Lease(
+                    false, isFarAhead ? _window : TimeSpan.FromTicks(((window + 1) * _window.Ticks) - now));
             }
 
             byte[] next = Encoding.UTF8.GetBytes(
@@ -87,6 +90,10 @@ public sealed class CoordFixedWindowLimiter : RateLimiter
             }
         }
     }
+
+    // The server has stamped the znode. So a process whose own clock is far behind never finds it idle.
+    private bool IsIdle(ZnodeData stored, long now) =>
+        now - DateTimeOffset.FromUnixTimeMilliseconds(stored.Stat.Mtime).Ticks > _window.Ticks;
 
     // If the znode contains anything else, no permit counts as used.
     private static (long Window, int Used) Parse(ZnodeData? stored)

@@ -9,7 +9,8 @@ public sealed class CoordDoubleBarrier : ICoordDoubleBarrier
     private const string ReadyName = "ready";
     private readonly Sessions _sessions;
     private readonly string _ready;
-    private CreatedZnode? _own;
+    private Place? _own;
+    private Task _leaving = Task.CompletedTask;
     private HashSet<string> _round = [];
 
     /// <summary>Prepares a double barrier. Sends nothing yet.</summary>
@@ -63,7 +64,7 @@ public sealed class CoordDoubleBarrier : ICoordDoubleBarrier
         _own = await Steps.OrThrowAsync(
             Steps.TryAsync(
                 timeout ?? Timeout.InfiniteTimeSpan,
-                limit => _sessions.RepeatAsync<CreatedZnode?>(client => JoinAsync(client, limit), limit),
+                limit => _sessions.RepeatAsync(client => JoinAsync(client, limit), limit),
                 cancellationToken),
             Path).ConfigureAwait(false);
     }
@@ -77,28 +78,37 @@ public sealed class CoordDoubleBarrier : ICoordDoubleBarrier
     /// <exception cref="SessionLostException">The session has expired.</exception>
     public async Task LeaveAsync(CancellationToken cancellationToken = default)
     {
-        CreatedZnode own = _own ?? throw new InvalidOperationException("This participant has not entered");
+        Place own = _own ?? throw new InvalidOperationException("This participant has not entered");
         _own = null;
-        await _sessions.RepeatAsync(client => LeaveAsync(client, own, cancellationToken), cancellationToken)
-            .ConfigureAwait(false);
-    }
-
-    private async Task<bool> LeaveAsync(ICoordClient client, CreatedZnode own, CancellationToken cancellationToken)
-    {
         try
         {
-            await WaitForOthersAsync(client, own, cancellationToken).ConfigureAwait(false);
-            return true;
+            await _sessions.RepeatAsync(
+                client => WaitForOthersAsync(client, own.Znode, cancellationToken), cancellationToken)
+                .ConfigureAwait(false);
         }
         catch
         {
-            OwnNode.DeleteAsync(client, own.Path).Forget();
+            _leaving = LeaveAtOnceAsync(own);
+            _leaving.Forget();
             throw;
         }
     }
 
-    private async Task<CreatedZnode?> JoinAsync(ICoordClient client, CancellationToken cancellationToken)
+    // The last participant must close the round, even if it does not wait. Otherwise the next one would enter alone.
+    private async Task LeaveAtOnceAsync(Place own)
     {
+        await OwnNode.DeleteAsync(own.Client, own.Znode.Path).ConfigureAwait(false);
+        ZnodeChildren? children = await own.Client.ListAsync(Path, CancellationToken.None).ConfigureAwait(false);
+        if (!MembersOf(children).Overlaps(_round))
+        {
+            await EndRoundAsync(own.Client, own.Znode, isPresent: false, children).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<Place?> JoinAsync(ICoordClient client, CancellationToken cancellationToken)
+    {
+        await _leaving.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        cancellationToken.ThrowIfCancellationRequested();
         CreatedZnode? own = null;
         try
         {
@@ -107,7 +117,7 @@ public sealed class CoordDoubleBarrier : ICoordDoubleBarrier
                 late => UndoAsync(client, late), cancellationToken)
                 .ConfigureAwait(false);
             await WaitForReadyAsync(client, cancellationToken).ConfigureAwait(false);
-            return own;
+            return own is null ? null : new Place(client, own);
         }
         catch
         {
@@ -153,7 +163,8 @@ public sealed class CoordDoubleBarrier : ICoordDoubleBarrier
     /// The lowest participant waits for the highest, again and again, and leaves last. The others leave at once and
     /// wait for the lowest.
     /// </summary>
-    private async Task WaitForOthersAsync(ICoordClient client, CreatedZnode own, CancellationToken cancellationToken)
+    private async Task<bool> WaitForOthersAsync(
+        ICoordClient client, CreatedZnode own, CancellationToken cancellationToken)
     {
         string self = Paths.NameOf(own.Path);
         while (true)
@@ -165,7 +176,7 @@ public sealed class CoordDoubleBarrier : ICoordDoubleBarrier
             if (present.Length == (isPresent ? 1 : 0))
             {
                 await EndRoundAsync(client, own, isPresent, children).ConfigureAwait(false);
-                return;
+                return true;
             }
 
             string awaited = present[0] == self ? present[^1] : present[0];
@@ -199,4 +210,7 @@ public sealed class CoordDoubleBarrier : ICoordDoubleBarrier
 
     private static HashSet<string> MembersOf(ZnodeChildren? children) =>
         [.. (children?.Names ?? []).Where(static name => name != ReadyName)];
+
+    /// <summary>A participant's znode, and the session that owns it.</summary>
+    private sealed record Place(ICoordClient Client, CreatedZnode Znode);
 }

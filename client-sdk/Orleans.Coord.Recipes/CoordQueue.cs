@@ -104,6 +104,7 @@ public sealed class CoordQueue : ICoordQueue
     /// <param name="timeout">How long to wait; null for no limit.</param>
     /// <param name="cancellationToken">Cancels the call, which then takes nothing.</param>
     /// <exception cref="TimeoutException">No entry was available in time.</exception>
+    /// <exception cref="CoordException">Only entries that cannot be used are left. The error names one.</exception>
     /// <exception cref="SessionLostException">The session has expired.</exception>
     public Task<QueueItem> TakeAsync(TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
         Steps.OrThrowAsync(TryTakeAsync(timeout ?? Timeout.InfiniteTimeSpan, cancellationToken), Path);
@@ -114,6 +115,7 @@ public sealed class CoordQueue : ICoordQueue
     /// <summary>Takes an entry. Returns null if none is available in time.</summary>
     /// <param name="timeout">How long to wait; zero for one attempt.</param>
     /// <param name="cancellationToken">Cancels the call, which then takes nothing.</param>
+    /// <exception cref="CoordException">Only entries that cannot be used are left. The error names one.</exception>
     /// <exception cref="SessionLostException">The session has expired.</exception>
     public Task<QueueItem?> TryTakeAsync(TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
         Steps.TryAsync(
@@ -132,6 +134,10 @@ public sealed class CoordQueue : ICoordQueue
     /// <summary>The beginning of an entry's name.</summary>
     internal static string PrefixOf(int priority) =>
         string.Create(CultureInfo.InvariantCulture, $"entry-{priority:D3}-");
+
+    /// <summary>Whether an entry may not be read, has children, or is too large to be moved.</summary>
+    internal static bool ConcernsOneEntry(CoordException error) =>
+        error.Code is CoordErrorCode.NoAuth or CoordErrorCode.NotEmpty or CoordErrorCode.BadArguments;
 
     private static void CheckPriority(int priority)
     {
@@ -213,24 +219,34 @@ public sealed class CoordQueue : ICoordQueue
 
         ZnodeChildren? delayed = await waiting.ConfigureAwait(false);
         ZnodeChildren? entries = await listing.ConfigureAwait(false);
-        if (await Delayed(client).MoveDueAsync(delayed?.Names ?? [], cancellationToken).ConfigureAwait(false))
+        (bool hasMoved, CoordException? refusal) =
+            await Delayed(client).MoveDueAsync(delayed?.Names ?? [], cancellationToken).ConfigureAwait(false);
+        if (hasMoved)
         {
             entries = await client.ListAsync(_entries, cancellationToken).ConfigureAwait(false);
         }
 
         foreach (string name in (entries?.Names ?? []).Except(taken?.Names ?? []).Order(StringComparer.Ordinal))
         {
-            QueueItem? item = await Steps.OrUndoAsync(
-                ClaimAsync(client, name),
-                late => late?.DisposeAsync().AsTask() ?? Task.CompletedTask, cancellationToken)
-                .ConfigureAwait(false);
-            if (item is not null)
+            try
             {
-                return item;
+                QueueItem? item = await Steps.OrUndoAsync(
+                    ClaimAsync(client, name),
+                    late => late?.DisposeAsync().AsTask() ?? Task.CompletedTask, cancellationToken)
+                    .ConfigureAwait(false);
+                if (item is not null)
+                {
+                    return item;
+                }
+            }
+            catch (CoordException e) when (ConcernsOneEntry(e))
+            {
+                refusal ??= e;
             }
         }
 
-        return null;
+        // A bad entry must not block the others, but it must not stay unnoticed either.
+        return refusal is null ? null : throw refusal;
     }
 
     private async Task<QueueItem?> ClaimAsync(ICoordClient client, string name)

@@ -165,4 +165,28 @@ public sealed class AdapterTests : IAsyncLifetime
         Assert.True((await mine.AcquireAsync(3)).IsAcquired);
         Assert.False((await theirs.AcquireAsync()).IsAcquired);
     }
+
+    [Theory]
+    [InlineData(0, 1)]
+    [InlineData(365, 3600)]
+    public async Task A_limiter_recovers_from_a_shorter_window_or_a_clock_far_ahead(int daysAhead, int seconds)
+    {
+        var wrong = new FakeTimeProvider(DateTimeOffset.UtcNow.AddDays(daysAhead));
+        var clock = new FakeTimeProvider(DateTimeOffset.UtcNow);
+        await using CoordDataSource a = _server.CreateDataSource(o => o.TimeProvider = wrong);
+        await using var before = new CoordFixedWindowLimiter(a, "/rate", 1, TimeSpan.FromSeconds(seconds));
+        Assert.True((await before.AcquireAsync()).IsAcquired);
+
+        var window = TimeSpan.FromHours(1);
+        await using CoordDataSource b = _server.CreateDataSource(o => o.TimeProvider = clock);
+        await using var early = new CoordFixedWindowLimiter(b, "/rate", 1, window);
+        Assert.True((await early.AcquireAsync()).TryGetMetadata(MetadataName.RetryAfter, out TimeSpan wait));
+        Assert.Equal(window, wait);
+
+        await using CoordDataSource c = _server.CreateDataSource(
+            o => o.TimeProvider = new FakeTimeProvider(DateTimeOffset.UtcNow + (2 * window)));
+        await using var late = new CoordFixedWindowLimiter(c, "/rate", 1, window);
+        Assert.True((await late.AcquireAsync()).IsAcquired);
+        Assert.False((await late.AcquireAsync()).IsAcquired);
+    }
 }

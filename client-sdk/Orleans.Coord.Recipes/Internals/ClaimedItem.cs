@@ -72,14 +72,16 @@ internal sealed class ClaimedItem : QueueItem
                 await removal.CommitAsync().ConfigureAwait(false);
                 return;
             }
-            catch (TransactionFailedException e) when (e.FailedIndex != 0)
-            {
-                await OwnNode.DeleteAsync(_client, _claim.Path).ConfigureAwait(false);
-                throw;
-            }
             catch (CoordException e) when (_client.ShouldRetry(e))
             {
                 // The next round finds out what happened. Nobody else removes an entry that this consumer has claimed.
+            }
+            catch (Exception e) when (e is not TransactionFailedException { FailedIndex: 0 })
+            {
+                // The entry returns to the queue, whatever has failed. The caller needs to hear of the first failure.
+                await OwnNode.DeleteAsync(_client, _claim.Path, mayBeGone: true)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                throw;
             }
         }
     }

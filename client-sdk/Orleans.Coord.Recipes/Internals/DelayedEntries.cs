@@ -16,21 +16,31 @@ internal sealed class DelayedEntries(ICoordClient client, string path, string en
     public static string NameOf(int priority, TimeSpan delay, TimeProvider clock) => string.Create(
         CultureInfo.InvariantCulture, $"at-{clock.GetUtcNow().Add(delay).ToUnixTimeMilliseconds():x16}-{priority:D3}-");
 
-    /// <summary>Moves entries that are due into the queue. Returns whether there were any.</summary>
-    public async Task<bool> MoveDueAsync(IEnumerable<string> names, CancellationToken cancellationToken)
+    /// <summary>Moves entries that are due into the queue.</summary>
+    /// <returns>Whether there were any, and why the first one that stays cannot be moved.</returns>
+    public async Task<(bool Any, CoordException? Refusal)> MoveDueAsync(
+        IEnumerable<string> names, CancellationToken cancellationToken)
     {
         long now = clock.GetUtcNow().ToUnixTimeMilliseconds();
         bool any = false;
+        CoordException? refusal = null;
         foreach (string name in names.Order(StringComparer.Ordinal))
         {
-            if (TryParse(name, out long dueMs, out int priority) && dueMs <= now)
+            try
             {
-                any = true;
-                await MoveAsync(name, priority, cancellationToken).ConfigureAwait(false);
+                if (TryParse(name, out long dueMs, out int priority) && dueMs <= now)
+                {
+                    any = true;
+                    await MoveAsync(name, priority, cancellationToken).ConfigureAwait(false);
+                }
+            }
+            catch (CoordException e) when (CoordQueue.ConcernsOneEntry(e))
+            {
+                refusal ??= e;
             }
         }
 
-        return any;
+        return (any, refusal);
     }
 
     /// <summary>Waits until the first of these entries is due; for ever if there is none.</summary>

@@ -96,11 +96,28 @@ internal sealed class Sessions
             }
             catch (SessionLostException e) when (again(e))
             {
-                // The next session takes over.
+                // The caller's own code may have used another session. Then no next one would come.
+                if (await IsAliveAsync(client, cancellationToken).ConfigureAwait(false))
+                {
+                    throw;
+                }
             }
         }
 
         throw new OperationCanceledException(cancellationToken);
+    }
+
+    private static async Task<bool> IsAliveAsync(ICoordClient client, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await client.CatchUpAsync("/", cancellationToken).ConfigureAwait(false);
+            return true;
+        }
+        catch (SessionLostException)
+        {
+            return false;
+        }
     }
 
     private static async Task<bool> HasNextAsync<T>(IAsyncEnumerator<T> items)

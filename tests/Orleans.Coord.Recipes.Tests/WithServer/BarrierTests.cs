@@ -62,4 +62,20 @@ public sealed class BarrierTests : RecipeTest
         await leaving.Soon();
         await ChildrenAsync(Path, 0);
     }
+
+    [ServerFact]
+    public async Task A_round_is_closed_even_if_nobody_waits_while_leaving()
+    {
+        await using var source = new CoordDataSource(
+            new CoordClientOptions { ConnectionString = Server + Root, ConnectTimeout = Eventually.Patience });
+        CoordDoubleBarrier[] both = [new(Client, Path, 2), new(source, Path, 2)];
+        await Task.WhenAll(both.Select(static one => one.EnterAsync())).Soon();
+        foreach (CoordDoubleBarrier one in both)
+        {
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => one.LeaveAsync(new CancellationToken(true)));
+        }
+
+        await ChildrenAsync(Path, 0);
+        await Assert.ThrowsAsync<TimeoutException>(() => both[0].EnterAsync(TimeSpan.FromMilliseconds(100)));
+    }
 }

@@ -78,6 +78,16 @@ public sealed class PartitionerTests : RecipeTest
         ? []
         : [.. owners.Values.GroupBy(owner => owner).Select(group => group.Count()).Order()];
 
+    [ServerFact]
+    public async Task Work_that_has_lost_another_session_ends_the_worker_with_that_error()
+    {
+        await using var source = new CoordDataSource(
+            new CoordClientOptions { ConnectionString = Server + Root, ConnectTimeout = Eventually.Patience });
+        Task running = new CoordPartitioner(source, "/work", 1).RunAsync(
+            "a", static (_, _, _) => throw new SessionLostException("/elsewhere"), CancellationToken.None);
+        Assert.Equal("/elsewhere", (await Assert.ThrowsAsync<SessionLostException>(() => running.Soon())).Path);
+    }
+
     private static Task RunAsync(CoordClient client, string name, Board board, CancellationToken stop) =>
         new CoordPartitioner(client, "/work", Partitions).RunAsync(
             name, (partition, handle, lost) => board.WorkAsync(name, partition, handle, lost), stop);

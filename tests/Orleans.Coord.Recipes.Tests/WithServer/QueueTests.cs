@@ -130,4 +130,45 @@ public sealed class QueueTests : RecipeTest
         proxy.Cut();
         await completing.Soon();
     }
+
+    [ServerFact]
+    public async Task An_entry_returns_to_the_queue_whatever_keeps_it_from_being_completed()
+    {
+        var queue = new CoordQueue(Client, Path);
+        await queue.EnqueueAsync(Bytes("work"));
+        Action<CoordTransaction>[] mistakes =
+        [
+            static _ => throw new FormatException("the entry is no number"),
+            static with => with.Set("no path", default),
+            static with => with.Create("/large", new byte[2 << 20]),
+        ];
+        foreach (Action<CoordTransaction> mistake in mistakes)
+        {
+            await using QueueItem? item = await queue.TryTakeAsync();
+            Assert.NotNull(item);
+            await Assert.ThrowsAnyAsync<Exception>(() => item.CompleteAsync(mistake));
+        }
+
+        Assert.NotNull(await queue.TryTakeAsync());
+    }
+
+    [ServerFact]
+    public async Task Entries_that_cannot_be_used_block_no_others_and_are_named_when_nothing_else_is_left()
+    {
+        var queue = new CoordQueue(Client, Path);
+        await queue.EnqueueAsync(Bytes("good"));
+        await Client.EnsurePathAsync($"{Path}/delayed/at-0000000000000001-100-0000000000/child");
+        await Client.CreateAsync(
+            $"{Path}/entries/entry-000-0", Bytes("secret"), acl: [new Acl(Permissions.Delete, "world", "anyone")]);
+        QueueItem good = await queue.TakeAsync().Soon();
+        Assert.Equal("good", good.Data.Text());
+        await good.CompleteAsync();
+
+        var refusal = await Assert.ThrowsAnyAsync<CoordException>(() => queue.TakeAsync().Soon());
+        Assert.Contains("/delayed/at-0000000000000001", refusal.Message, StringComparison.Ordinal);
+        await Client.DeleteRecursiveAsync($"{Path}/delayed");
+        refusal = await Assert.ThrowsAnyAsync<CoordException>(() => queue.TakeAsync().Soon());
+        Assert.Contains("/entries/entry-000-0", refusal.Message, StringComparison.Ordinal);
+        await Client.DeleteAsync($"{Path}/entries/entry-000-0");
+    }
 }

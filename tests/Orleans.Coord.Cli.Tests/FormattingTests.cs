@@ -20,6 +20,19 @@ public sealed class FormattingTests
     public void Durations(long ms, string text) => Assert.Equal(text, Units.Duration(TimeSpan.FromMilliseconds(ms)));
 
     [Fact]
+    public void A_comma_in_a_subject_does_not_end_an_entry() => Assert.Equal(
+        ["CN=app,O=Acme", "", "ann:aGFzaA==", "anyone"],
+        AclText.ParseAll(["x509:CN=app,O=Acme:cdrwa,auth::r,digest:ann:aGFzaA==:w,", "world:anyone:"])
+            .Select(static entry => entry.Id));
+
+    [Fact]
+    public void What_clients_have_written_cannot_control_the_terminal()
+    {
+        Assert.Equal(@"x509:\x1b[2K\x9b:r", AclText.Show(new Acl(Permissions.Read, "x509", "\u001b[2K\u009b")));
+        Assert.Equal("0xc29b324b", DataText.Preview("\u009b2K"u8.ToArray(), 40));
+    }
+
+    [Fact]
     public void A_time_stamp_from_a_clock_ahead_is_just_now() =>
         Assert.Equal("0 ms", Units.Ago(2_000, DateTimeOffset.FromUnixTimeMilliseconds(1_000)));
 

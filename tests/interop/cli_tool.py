@@ -187,6 +187,17 @@ def test_rights(coord, server, folder):
     assert coord("get", "/secret", environment={"COORD_AUTH": "ann:secret"}) == "x"
 
 
+def test_lists_travel(coord, server, folder):
+    """cp and load refuse a list with a hidden hash; a subject with commas survives a dump"""
+    coord("create", "/lt", "--acl", "world:anyone:r,digest:ann:aGFzaA==:cdrwa")
+    coord.refused(4, ["/lt2", "Nothing was written"], "cp", "/lt", "/lt2")
+    coord.refused(4, ["/lt2", "--no-acl"], "load", "-", "/lt2", input=coord("dump", "/lt"))
+    coord.refused(1, [], "stat", "/lt2", "-q")
+    coord("create", "/lx", "--acl", "x509:CN=app,O=Acme:cdrwa,world:anyone:ra")
+    coord("load", "-", "/lx2", input=coord("dump", "/lx"))
+    assert coord("acl", "get", "/lx2").splitlines() == ["x509:CN=app,O=Acme:cdrwa", "world:anyone:ra"]
+
+
 @contextlib.contextmanager
 def running(process):
     try:
@@ -273,6 +284,8 @@ def test_shell(coord, server, folder):
     assert answer == "/sh\n/sh\n/sh/live\nlive\n1", answer
     coord.refused(1, ["/nowhere"], "shell", input="cd /nowhere\ncreate /never\n")
     coord.refused(1, [], "stat", "/never", "-q")
+    for name in ("/sh;reboot", "/sh$(reboot)", "/sh .."):
+        coord("create", name)
     assert coord("__complete", "get /sh").split() == ["/sh"]
     assert coord("__complete", "ls /zookee") == "/zookeeper"
 

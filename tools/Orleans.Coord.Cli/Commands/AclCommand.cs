@@ -52,7 +52,7 @@ internal sealed class AclGetCommand : CliCommand
 
         foreach (Acl entry in acl.Entries)
         {
-            context.Out.WriteLine(AclText.Format(entry));
+            context.Out.WriteLine(AclText.Show(entry));
         }
 
         return ExitCode.Ok;

@@ -109,5 +109,5 @@ internal sealed class DiffCommand : CliCommand
         : one.Kind != two.Kind ? $"  {one.Kind} -> {two.Kind}"
         : $"  {Entries(one)} -> {Entries(two)}";
 
-    private static string Entries(DumpedZnode znode) => string.Join(',', (znode.Acl ?? []).Select(AclText.Format));
+    private static string Entries(DumpedZnode znode) => string.Join(',', (znode.Acl ?? []).Select(AclText.Show));
 }

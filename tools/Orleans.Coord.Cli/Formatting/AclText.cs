@@ -1,14 +1,19 @@
 using System.Text.Json;
+using System.Text.RegularExpressions;
 
 namespace Orleans.Coord.Cli;
 
 /// <summary>Access control entries as <c>SCHEME:ID:PERMISSIONS</c>, the way ZooKeeper's tools write them.</summary>
-internal static class AclText
+internal static partial class AclText
 {
     private const string Letters = "rwcda";
 
     /// <summary>An entry as text.</summary>
     public static string Format(Acl entry) => $"{entry.Scheme}:{entry.Id}:{Format(entry.Permissions)}";
+
+    /// <summary>An entry for a terminal. Any client can choose an id, so control characters are spelled out.</summary>
+    public static string Show(Acl entry) => string.Concat(
+        Format(entry).Select(static letter => char.IsControl(letter) ? $"\\x{(int)letter:x2}" : letter.ToString()));
 
     /// <summary>Permissions as letters, in ZooKeeper's order <c>cdrwa</c>.</summary>
     public static string Format(Permissions permissions) => string.Concat("cdrwa".Where(
@@ -36,13 +41,17 @@ internal static class AclText
             text[(first + 1)..last]);
     }
 
-    /// <summary>Reads entries, each an argument of its own or separated by commas.</summary>
+    /// <summary>Reads entries, each an argument of its own or separated by commas. An id may contain commas.</summary>
     public static IReadOnlyList<Acl> ParseAll(IEnumerable<string> texts) =>
-        [.. texts.SelectMany(text => text.Split(',', StringSplitOptions.RemoveEmptyEntries)).Select(Parse)];
+        [.. texts.SelectMany(text => Separator().Split(text)).Where(static text => text.Length > 0).Select(Parse)];
 
     /// <summary>An array of entries.</summary>
     public static void Write(Utf8JsonWriter json, string name, IEnumerable<Acl> entries) =>
         JsonText.Write(json, name, entries.Select(Format));
+
+    // A comma after a whole entry, and not one in a certificate's subject.
+    [GeneratedRegex("(?<=:.*:[a-z]*),+")]
+    private static partial Regex Separator();
 
     private static Permissions Permission(char letter) => letter switch
     {

@@ -22,7 +22,9 @@ internal static class DataText
 
         try
         {
-            return _strict.GetString(data);
+            // Some terminals obey these control characters too.
+            string text = _strict.GetString(data);
+            return text.AsSpan().ContainsAnyInRange('\u0080', '\u009f') ? null : text;
         }
         catch (DecoderFallbackException)
         {

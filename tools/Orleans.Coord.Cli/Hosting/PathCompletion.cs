@@ -36,6 +36,9 @@ internal static class PathCompletion
         return (word[..(slash + 1)], word[(slash + 1)..]);
     }
 
+    // Any client can choose a name, and a shell inserts it without quotes. It would run `a;reboot`.
+    private static bool IsHarmless(char letter) => char.IsLetterOrDigit(letter) || "._-+=:,@%".Contains(letter);
+
     private static async Task<List<string>> ListAsync(CompletionContext context, string word)
     {
         (string typed, string prefix) = Split(word);
@@ -51,7 +54,7 @@ internal static class PathCompletion
             return
             [
                 .. (children?.Names ?? [])
-                    .Where(name => name.StartsWith(prefix, StringComparison.Ordinal))
+                    .Where(name => name.StartsWith(prefix, StringComparison.Ordinal) && name.All(IsHarmless))
                     .Order(StringComparer.Ordinal)
                     .Select(name => start + name),
             ];

@@ -123,10 +123,13 @@ internal sealed class LockClassifier(
             || name.Contains("__WRIT__", StringComparison.Ordinal));
         var holders = new List<LockPerson>();
         var waiters = new List<LockPerson>();
+        // Only these two can be the next one's blocker. A line may have thousands of contenders.
+        (string previous, string lastWriter) = ("", "");
         foreach (string name in names)
         {
             var contender = Contender.Parse(name);
-            contender.TryFindBlockers(names, out string? blocker, out _);
+            contender.TryFindBlockers([previous, lastWriter], out string? blocker, out _);
+            (previous, lastWriter) = (name, contender.IsShared ? lastWriter : name);
             LockPerson person = people[name] with
             {
                 IsReader = contender.IsShared,

@@ -66,7 +66,7 @@ internal sealed record DumpedZnode(
                 json.TryGetProperty("kind", out JsonElement kind) ? kind.GetString()! : "persistent",
                 ReadData(json),
                 json.TryGetProperty("acl", out JsonElement acl)
-                    ? AclText.ParseAll(acl.EnumerateArray().Select(static entry => entry.GetString()!))
+                    ? [.. acl.EnumerateArray().Select(static entry => AclText.Parse(entry.GetString()!))]
                     : null,
                 json.TryGetProperty("ttlMs", out JsonElement ttl) ? TimeSpan.FromMilliseconds(ttl.GetInt64()) : null);
         }

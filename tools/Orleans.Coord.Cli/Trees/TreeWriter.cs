@@ -49,9 +49,19 @@ internal sealed class TreeWriter(Link link, string root, Existing existing, Canc
     /// <summary>Writes them.</summary>
     /// <param name="znodes">Parents before children.</param>
     /// <param name="progress">Shows the progress.</param>
-    /// <exception cref="CliException">A znode already exists and must not, or the server refuses one.</exception>
+    /// <exception cref="CliException">A znode already exists and must not, the server refuses one, or a list has a
+    /// hidden hash.</exception>
     public async Task WriteAsync(IReadOnlyList<DumpedZnode> znodes, ProgressLine progress)
     {
+        if (znodes.FirstOrDefault(static znode => TreeExport.IsHidden(znode.Acl)) is { } hidden)
+        {
+            throw new CliException(
+                $"The server has hidden a password hash in the list for {Znodes.Under(root, hidden.Below)}, so its "
+                + "owner would lose access. Nothing was written. Read the znodes again with credentials that have the "
+                + "permission `admin`, or use `coord load --no-acl`.",
+                ExitCode.Denied);
+        }
+
         if (root != "/")
         {
             await link.AskAsync(async (client, limit) =>

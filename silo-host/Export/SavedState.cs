@@ -14,6 +14,9 @@ internal sealed record SavedState(CoordStateMachine Machine, QuorumConfig Group,
 {
     private const int ReadBytes = 1 << 20;
 
+    /// <summary>What was left out of the log, for the operator.</summary>
+    public IReadOnlyList<string> Notes { get; init; } = [];
+
     /// <summary>Reads a snapshot that a silo took.</summary>
     /// <exception cref="StartupException">It is not a snapshot, or is damaged or from a newer version.</exception>
     public static CoordStateMachine OfSnapshot(string file) => Reading(
@@ -24,11 +27,7 @@ internal sealed record SavedState(CoordStateMachine Machine, QuorumConfig Group,
     /// what the group has decided.</exception>
     public static CoordStateMachine OfDirectory(string path)
     {
-        if (!Directory.Exists(path))
-        {
-            throw new StartupException($"There is no folder {path}.");
-        }
-
+        RequireData(path);
         SavedState saved = OfMember(path);
         // One of several members cannot tell alone which of its last entries are valid.
         bool isDecided = saved.Committed >= saved.Last || (!saved.Group.IsJoint && saved.Group.Voters.Length <= 1);
@@ -40,9 +39,21 @@ internal sealed record SavedState(CoordStateMachine Machine, QuorumConfig Group,
                 + "pass it with --from-snapshot.");
     }
 
+    /// <summary>Refuses a folder that no silo has used. It would read as an empty tree.</summary>
+    /// <exception cref="StartupException">It is not a data directory.</exception>
+    public static void RequireData(string path)
+    {
+        if (!File.Exists(Path.Combine(path, "MANIFEST")))
+        {
+            throw new StartupException(Directory.Exists(path)
+                ? $"{path} is not a silo's data directory: it has no file MANIFEST."
+                : $"There is no folder {path}.");
+        }
+    }
+
     /// <summary>
     /// Reads a stopped member's directory with all entries of its log, even those that the group may not have
-    /// committed.
+    /// committed. Changes none of its data files.
     /// </summary>
     /// <param name="path">The directory.</param>
     /// <param name="acceptTailLoss">Whether to cut off a damaged last batch.</param>
@@ -50,7 +61,8 @@ internal sealed record SavedState(CoordStateMachine Machine, QuorumConfig Group,
     public static SavedState OfMember(string path, bool acceptTailLoss = false) => Reading(() =>
     {
         var options = new WalOptions { OwnThreads = false, AcceptTailLoss = acceptTailLoss };
-        using DataDirectory directory = DataDirectory.Open(Path.GetFullPath(path), options, new NativeDisk());
+        string folder = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
+        using DataDirectory directory = DataDirectory.Open(folder, options, new DraftDisk());
         CoordStateMachine machine = directory.Snapshots.Latest is { } latest
             ? CoordStateMachine.Restore(directory.Snapshots.ReadChunks(latest))
             : new CoordStateMachine();
@@ -94,7 +106,7 @@ internal sealed record SavedState(CoordStateMachine Machine, QuorumConfig Group,
             }
         }
 
-        return new SavedState(machine, group, last, directory.Log.HardState.Commit);
+        return new SavedState(machine, group, last, directory.Log.HardState.Commit) { Notes = directory.Notes };
     }
 
     // Without a snapshot, and until the voters change, only the file names them.

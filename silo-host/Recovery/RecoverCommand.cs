@@ -76,6 +76,11 @@ internal static class RecoverCommand
         string target = Path.GetFullPath(parsed.GetValue(To)!);
         Survivor survivor = Survivor.Read(parsed.GetValue(Data)!, target, parsed.GetValue(AcceptTailLoss));
         Console.WriteLine(Describe(survivor, target));
+        foreach (string note in survivor.Notes)
+        {
+            Console.WriteLine($"For the new group only: {note}");
+        }
+
         if (survivor.RefusedBy is [ReplicaId newer, ..])
         {
             Console.WriteLine($"This directory is an old copy. Member {newer} has newer data: use those if you can.");

@@ -24,6 +24,7 @@ internal sealed class Survivor
         RefusedBy = File.Exists(System.IO.Path.Combine(path, "REFUSED"))
             ? new PeerRegistry(path, new NativeDisk()).RefusedBy
             : [];
+        Notes = saved.Notes;
         LastZxid = saved.Machine.LastApplied;
         Undecided = Math.Max(0, saved.Last.Value - saved.Committed.Value);
         EphemeralCount = saved.Machine.EphemeralCount;
@@ -44,6 +45,9 @@ internal sealed class Survivor
 
     /// <inheritdoc cref="PeerRegistry.RefusedBy"/>
     public IReadOnlyList<ReplicaId> RefusedBy { get; }
+
+    /// <inheritdoc cref="SavedState.Notes"/>
+    public IReadOnlyList<string> Notes { get; }
 
     /// <summary>The zxid of its last entry.</summary>
     public long LastZxid { get; }
@@ -74,11 +78,7 @@ internal sealed class Survivor
             throw new StartupException($"{target} is not empty; pass a new directory with --to.");
         }
 
-        if (!File.Exists(System.IO.Path.Combine(path, "MANIFEST")))
-        {
-            throw new StartupException($"{path} is not a silo's data directory: it has no file MANIFEST.");
-        }
-
+        SavedState.RequireData(path);
         (ReplicaId id, string ensemble) = DirectoryOwner.Find(path, new NativeDisk())
             ?? throw new StartupException(
                 $"{path} does not say whose it is: it has no file MEMBER. Start its silo once with this version, stop "

@@ -1,0 +1,45 @@
+using System.Security.Cryptography;
+using Orleans.Coord.SiloHost.Export;
+using Orleans.Coord.Wal;
+
+namespace Orleans.Coord.SiloHost.Tests;
+
+/// <summary><c>recover</c> and <c>export</c> read a stopped silo's directory, which may be the last copy.</summary>
+public sealed class SavedStateTests : IDisposable
+{
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("coord-saved-");
+
+    public void Dispose() => _folder.Delete(recursive: true);
+
+    [Fact]
+    public void Reading_past_a_damaged_tail_changes_no_file()
+    {
+        DataDirectory.Open(_folder.FullName, new WalOptions { OwnThreads = false }, new NativeDisk()).Dispose();
+        using (FileStream segment = _folder.GetFiles("*.wal").Single().OpenWrite())
+        {
+            segment.SetLength(segment.Length / 2);
+        }
+
+        File.WriteAllText(Path.Combine(_folder.FullName, "notes.tmp"), "an operator's");
+        string[] before = Contents();
+        SavedState saved = SavedState.OfMember(_folder.FullName, acceptTailLoss: true);
+        Assert.Contains("is lost", Assert.Single(saved.Notes), StringComparison.Ordinal);
+        Assert.Equal(before, Contents());
+        Assert.Throws<StartupException>(() => SavedState.OfMember(_folder.FullName));
+    }
+
+    [Fact]
+    public void A_folder_that_no_silo_has_used_is_not_an_empty_tree()
+    {
+        var refusal = Assert.Throws<StartupException>(() => SavedState.OfDirectory(_folder.FullName));
+        Assert.Contains("not a silo's data directory", refusal.Message, StringComparison.Ordinal);
+        Assert.Empty(_folder.GetFiles());
+    }
+
+    private string[] Contents() =>
+    [
+        .. _folder.GetFiles().Where(static file => file.Name != "LOCK")
+            .Select(static file => file.Name + Convert.ToHexString(SHA256.HashData(File.ReadAllBytes(file.FullName))))
+            .Order(StringComparer.Ordinal),
+    ];
+}

@@ -32,10 +32,11 @@ internal sealed class ManagementGuard(GrainRefusals refusals) : IIncomingGrainCa
     /// <summary>Finds the grains whose calls expired before they reached this filter.</summary>
     public void OnIdle(IActivationWorkingSetMember member) => EndIfUnusual(member as IGrainContext);
 
-    // Each key is a grain of its own, and no limit counts these.
+    // Each key is a grain of its own, and no limit counts these. So is each hash that a caller sends with the key.
     private static void EndIfUnusual(IGrainContext? grain)
     {
-        if (grain?.GrainInstance is IManagementGrain && grain.GrainId.Key != _usualKey)
+        if (grain?.GrainInstance is IManagementGrain
+            && (grain.GrainId.Key != _usualKey || grain.GrainId.Key.GetHashCode() != _usualKey.GetHashCode()))
         {
             grain.Deactivate(new(DeactivationReasonCode.ApplicationRequested, "Its key is not 0."));
         }

@@ -41,7 +41,8 @@ public static class CoordSiloBuilderExtensions
         ]));
         var connections = new SiloConnections();
         silo.Services.AddSingleton(connections);
-        silo.Configure<SiloConnectionOptions>(connections.Watch);
+        // After the host's own checks, which drop the probes of other silos. Otherwise each probe would cause another.
+        silo.Services.PostConfigure<SiloConnectionOptions>(connections.Watch);
         silo.Services.PostConfigure<SiloOptions>(
             options => options.SiloName = ReplicaSilos.NameOf(replicas.OwnId, replicas.LinkPort));
         return silo;

@@ -19,12 +19,16 @@ public sealed class ReplicaGrainTests(TestGrid grid)
         Assert.DoesNotContain(new ReplicaId(202), grid.Members[0].Admitted.Keys);
     }
 
-    [Fact]
-    public async Task Another_spelling_of_a_replicas_key_makes_no_second_grain()
+    [Theory]
+    [InlineData("001", 0)]
+    [InlineData("1", 1)]
+    public async Task Another_spelling_or_hash_of_a_replicas_key_makes_no_second_grain(string spelling, int forgery)
     {
         GrainType type = Grains.GetGrain<IReplicaGrain>(1).GetGrainId().Type;
+        IdSpan honest = IdSpan.Create(spelling);
+        var grain = new GrainId(type, IdSpan.UnsafeCreate(honest.AsSpan().ToArray(), honest.GetHashCode() + forgery));
         Exception refusal = await Assert.ThrowsAnyAsync<Exception>(
-            () => AnsweredAsync(Grains.GetGrain<IReplicaGrain>(GrainId.Create(type, "001")).DescribeAsync));
+            () => AnsweredAsync(grid.Client.GetGrain<IReplicaGrain>(grain).DescribeAsync));
         Assert.Contains("is not a replica", refusal.ToString(), StringComparison.Ordinal);
     }
 

@@ -32,10 +32,10 @@ internal sealed class SiloConnections
         // open for longer.
         for (int attempt = 0; attempt < MaxAttempts; attempt++)
         {
-            using var socket = new Socket(silo.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
             using var timeout = new CancellationTokenSource(patience);
             try
             {
+                using var socket = new Socket(silo.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
                 await socket.ConnectAsync(silo, timeout.Token);
                 await socket.ReceiveAsync(new byte[1], timeout.Token);
             }
@@ -49,7 +49,7 @@ internal sealed class SiloConnections
             }
             catch (SocketException)
             {
-                // It broke.
+                // It broke, or this process has no descriptor left.
             }
         }
 

@@ -19,9 +19,11 @@ internal sealed class PinnedPlacementDirector(ReplicaSilos silos) : IPlacementDi
     public Task<SiloAddress> OnAddActivation(
         PlacementStrategy strategy, PlacementTarget target, IPlacementContext context)
     {
-        // A number has endless spellings, and each would be a grain that stays for ever.
+        // A number has endless spellings, and each would be a grain that stays for ever. Orleans also believes the hash
+        // that a caller sends with a key.
         if (!target.GrainIdentity.TryGetIntegerKey(out long key, out _)
             || target.GrainIdentity.Key != GrainIdKeyExtensions.CreateIntegerKey(key)
+            || target.GrainIdentity.Key.GetHashCode() != GrainIdKeyExtensions.CreateIntegerKey(key).GetHashCode()
             || ReplicaSilos.ReadKey(key) is not (ReplicaId replica, ReplicaId member))
         {
             throw new ArgumentException($"{target.GrainIdentity} is not a replica: ids are 1 to 255.");

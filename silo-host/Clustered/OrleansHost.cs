@@ -1,11 +1,9 @@
 using System.Globalization;
 using System.Net;
-using System.Net.Security;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
-using Orleans.Connections.Security;
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Grains;
 using Orleans.Coord.Grains.Clustering;
@@ -429,7 +427,11 @@ internal sealed partial class OrleansHost : ISiloHost
             .Services.AddSingleton<IActivationWorkingSetObserver>(management));
         builder.UseOrleans(UseClustering);
         PatientMembership.Use(builder.Services, _settings.Replica, member => IsLinkedTo(member) == true, logger);
-        builder.UseOrleans(UseTls);
+        if (_security.Tls is { } tls)
+        {
+            builder.Services.Configure<SiloConnectionOptions>(new TlsConnections(tls, _settings.ClusterId).Protect);
+        }
+
         if (_security.Key is { } key)
         {
             builder.Services.Configure<SiloConnectionOptions>(
@@ -443,35 +445,6 @@ internal sealed partial class OrleansHost : ISiloHost
         }
 
         return builder.Build();
-    }
-
-    // Silos and Orleans clients show a certificate of the ensemble's authorities, and check the other side's.
-    private void UseTls(ISiloBuilder silo)
-    {
-        if (_security.Tls is not { } tls)
-        {
-            return;
-        }
-
-        silo.Configure<SiloConnectionOptions>(OrleansPorts.PaceHandshakes);
-        silo.UseTls(tls.Current.Options.Certificate, options =>
-        {
-            options.RemoteCertificateMode = RemoteCertificateMode.RequireCertificate;
-            options.ClientCertificateMode = RemoteCertificateMode.RequireCertificate;
-            options.RemoteCertificateValidation = (certificate, _, _) => tls.Current.Trust.Accepts(certificate);
-            // New connections use the newest certificate.
-            options.LocalServerCertificateSelector = (_, _) => tls.Current.Options.Certificate;
-            options.LocalClientCertificateSelector = (_, _, _, _, _) => tls.Current.Options.Certificate;
-            options.OnAuthenticateAsServer = (_, accepting) =>
-                ((SslServerAuthenticationOptions)accepting.SslServerAuthenticationOptions).CertificateChainPolicy =
-                    PeerTrust.NewOfflinePolicy();
-            options.OnAuthenticateAsClient = (_, dialling) =>
-            {
-                dialling.TargetHost = _settings.ClusterId;
-                ((SslClientAuthenticationOptions)dialling.SslClientAuthenticationOptions).CertificateChainPolicy =
-                    PeerTrust.NewOfflinePolicy();
-            };
-        });
     }
 
     private void UseClustering(ISiloBuilder silo)

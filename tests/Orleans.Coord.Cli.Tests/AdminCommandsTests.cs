@@ -3,6 +3,7 @@ using System.IO.Compression;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 
@@ -20,7 +21,7 @@ public sealed class AdminCommandsTests : IDisposable
     public async Task Certificates_are_trusted_by_the_authority_for_the_names_they_are_made_for()
     {
         Assert.Equal(ExitCode.Ok, await _coord.RunAsync("cert", _folder, "a.example,127.0.0.1", "app"));
-        Assert.Equal(ExitCode.Ok, await _coord.RunAsync("cert", _folder, "later"));
+        Assert.Equal(ExitCode.Ok, await _coord.RunAsync("cert", _folder, "--client", "later"));
         using X509Certificate2 server = X509Certificate2.CreateFromPemFile(
             FileOf("a.example.pem"), FileOf("a.example-key.pem"));
         using X509Certificate2 client = X509Certificate2.CreateFromPemFile(
@@ -41,6 +42,10 @@ public sealed class AdminCommandsTests : IDisposable
             TargetHost = "127.0.0.1", CertificateChainPolicy = policy, ClientCertificates = [client],
         });
         await serving;
+        Assert.Equal(
+            ["1.3.6.1.5.5.7.3.2"],
+            client.Extensions.OfType<X509EnhancedKeyUsageExtension>().Single().EnhancedKeyUsages.Cast<Oid>()
+                .Select(static usage => usage.Value));
         Assert.True(server.MatchesHostname("a.example"));
         Assert.False(server.MatchesHostname("b.example"));
         foreach (string file in Directory.EnumerateFiles(_folder, "*-key.pem").Where(_ => !OperatingSystem.IsWindows()))

@@ -321,6 +321,13 @@ public sealed class TlsTests : IDisposable
     public void Subjects_are_written_as_Java_writes_them(string name, string expected) =>
         Assert.Equal(expected, DistinguishedName.Format(Certificates.NameOf(name)));
 
+    [Theory]
+    [InlineData("300e310c300a06035504031303615f62", "CN=a_b")]
+    [InlineData("300c310a300806035504030c01ff", "CN=#0c01ff")]
+    [InlineData("301631143008060355040a0c0162300806035504030c0161", "O=b+CN=a")]
+    public void Subjects_that_break_the_rules_of_their_encoding_have_a_name_too(string encoded, string expected) =>
+        Assert.Equal(expected, DistinguishedName.Format(new(Convert.FromHexString(encoded))));
+
     private string InFolder(string file) => Path.Combine(_folder.FullName, file);
 
     private static Task<GatewayFixture> StartAsync(ClientTlsOptions tls) =>

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
+using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
@@ -70,6 +71,46 @@ public sealed class TlsTests : IDisposable
         Assert.Equal(0, honest.Registry.Calls);
         Assert.False(impostor.Transport.IsLinkedTo(new ReplicaId(1)));
         Assert.False(honest.Transport.IsLinkedTo(new ReplicaId(2)));
+    }
+
+    [Fact]
+    public async Task An_application_with_a_certificate_of_the_members_authority_cannot_pose_as_a_member()
+    {
+        using X509Certificate2 application = Issue(_authority, isClient: true);
+        PeerTransportOptions options = Member.Configure(2)[0] with { Tls = TrustAuthority(_authority) };
+        await using Member honest = new Member(options).Start();
+        using var socket = new TcpClient();
+        await socket.ConnectAsync(honest.Transport.EndPoint);
+        await using var stream = new SslStream(socket.GetStream());
+        Task dialling = stream.AuthenticateAsClientAsync(new SslClientAuthenticationOptions
+        {
+            ClientCertificates = [application],
+            RemoteCertificateValidationCallback = static (_, shown, _, _) => shown?.Subject == "CN=member",
+        });
+        await Task.WhenAny(dialling);
+        await Eventually.TrueAsync(() => honest.Log.Has(221, "is for clients only"), "it is refused");
+        Assert.Null(honest.Options.Tls!.Current.Trust.RefuseClient(application, null));
+        Assert.Contains("for clients only", Assert.Throws<ArgumentException>(() => Trust(application, "00")).Message);
+    }
+
+    [Fact]
+    public async Task Members_link_although_each_has_another_intermediate_authority()
+    {
+        PeerCertificates Below(string name)
+        {
+            X509Certificate2 issuer = MakeAuthority(name, _authority);
+            return new(new PeerTlsOptions
+            {
+                Certificate = Issue(issuer), Intermediates = [issuer], TrustedAuthorities = [_authority],
+            });
+        }
+
+        PeerTransportOptions[] options = Member.Configure(2);
+        Member[] members = await Member.StartAllAsync(
+            options[0] with { Tls = Below("CN=last year") }, options[1] with { Tls = Below("CN=this year") });
+        await members[0].TalkToAsync(members[1]);
+        await members[0].DisposeAsync();
+        await members[1].DisposeAsync();
     }
 
     [Fact]
@@ -220,18 +261,29 @@ public sealed class TlsTests : IDisposable
 
     private static string Colons(byte[] bytes) => BitConverter.ToString(bytes).Replace('-', ':').ToLowerInvariant();
 
-    private static X509Certificate2 MakeAuthority(string name)
+    private static X509Certificate2 MakeAuthority(string name, X509Certificate2? above = null)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest(name, key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
-        return request.CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(10));
+        if (above is null)
+        {
+            return request.CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(10));
+        }
+
+        using X509Certificate2 signed = request.Create(above, above.NotBefore, above.NotAfter, [5]);
+        return signed.CopyWithPrivateKey(key);
     }
 
-    private static X509Certificate2 Issue(X509Certificate2 authority, string? issuerUrl = null)
+    private static X509Certificate2 Issue(X509Certificate2 authority, string? issuerUrl = null, bool isClient = false)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest("CN=member", key, HashAlgorithmName.SHA256);
+        if (isClient)
+        {
+            request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([new Oid("1.3.6.1.5.5.7.3.2")], false));
+        }
+
         if (issuerUrl is not null)
         {
             request.CertificateExtensions.Add(new X509AuthorityInformationAccessExtension(null, [issuerUrl]));

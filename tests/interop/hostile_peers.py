@@ -10,6 +10,7 @@ import re
 import select
 import shutil
 import socket
+import ssl
 import stat
 import struct
 import subprocess
@@ -704,6 +705,46 @@ def test_orleans_tls():
             group.wait(lambda: len(_tried_again(group) & {"leader", "follower"}) == 2
                        and stranger.mode() in ("leader", "follower"), "the third silo with its certificate")
             assert read(stranger, "/kept") == b"x"
+
+
+@suite.long_only
+def test_orleans_tls_chains():
+    """silos below different intermediate authorities link; a client's certificate opens only the port for clients"""
+    with Silos() as group:
+        def issue(name, issuer=None, *more):
+            signed = ["-CA", f"{issuer}.pem", "-CAkey", f"{issuer}.key"] if issuer else []
+            subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", f"/CN={name}",
+                            "-keyout", f"{name}.key", "-out", f"{name}.pem", *signed, *more],
+                           cwd=group.folder, check=True, capture_output=True)
+
+        def chain(name, *more):
+            issue(f"above-{name}", "root")
+            issue(name, f"above-{name}", *more)
+            parts = (f"{name}.pem", f"above-{name}.pem", f"{name}.key")
+            (group.folder / name).write_text("".join((group.folder / part).read_text() for part in parts))
+            return group.folder / name
+
+        issue("root")
+        root, clients = group.folder / "root.pem", servers.free_port()
+        for number, more in ((1, [f"Coord:GrainClientPort={clients}"]), (2, [])):
+            group.add(number, f"Coord:PeerTls:CertificateFile={chain(f'silo{number}')}",
+                      f"Coord:PeerTls:CaFile={root}", *more)
+        group.wait(lambda: all(silo.says("\nready") for silo in group.silos.values()), "two silos")
+        context = ssl.create_default_context(cafile=root)
+        context.check_hostname, context.verify_flags = False, ssl.VERIFY_DEFAULT
+        context.load_cert_chain(chain("app", "-addext", "extendedKeyUsage=clientAuth"))
+
+        def is_greeted(port):
+            plain = socket.create_connection((zkwire.HOST, port), zkwire.DEADLINE)
+            with contextlib.suppress(ssl.SSLError, ConnectionError), context.wrap_socket(plain) as connection:
+                connection.sendall(orleanswire.greeting())
+                return connection.recv(1) != b""
+            return False
+
+        first = group.silos[1]
+        assert is_greeted(clients) and not first.says("for clients only")
+        assert not is_greeted(first.silo_port)
+        group.wait(lambda: first.says("'CN=app' is for clients only"), "the reason in the log")
 
 
 def _tried_again(group):

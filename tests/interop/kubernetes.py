@@ -65,7 +65,8 @@ def site():
         with cluster.Cluster(network, folder.glob("*.tar")) as made:
             made.add("n1", "n2", "n3")
             certificates = folder / "certs"
-            made.run("./coord", "cert", certificates, "silos,coord.coord", "app")
+            made.run("./coord", "cert", certificates, "silos,coord.coord")
+            made.run("./coord", "cert", certificates, "--client", "app")
             made.kubectl("create", "secret", "generic", "coord-certificates",
                          *(f"--from-file={key}={certificates / file}" for key, file in CERTIFICATES.items()))
             [made.desk] = network.add("desk")

@@ -108,7 +108,8 @@ def start(group):
 def test_begin(site):
     """three new machines become an ensemble with TLS everywhere and no plain port"""
     site.group = site.add("a.example", "b.example", "c.example")
-    site.issue("certs", [*(machine.name for machine in site.group), "app", "admin"])
+    site.issue("certs", [machine.name for machine in site.group])
+    site.issue("certs", ["--client", "app", "admin"])
     site.members = dict(enumerate(site.group, 1))
     for number, machine in site.members.items():
         site.trust(machine)
@@ -134,7 +135,8 @@ def test_begin(site):
 
 def test_renew(site):
     """the authority and all certificates are replaced while an application writes"""
-    site.issue("next", [*(machine.name for machine in site.group), "app", "admin"])
+    site.issue("next", [machine.name for machine in site.group])
+    site.issue("next", ["--client", "app", "admin"])
     site.desk.shell("cat certs/ca.pem next/ca.pem >both.pem")
     with site.application(site.group) as goes_on:
         for step in ("cp both.pem certs/ca.pem", "cp next/* certs && cp both.pem certs/ca.pem", "cp next/ca.pem certs"):

@@ -32,7 +32,7 @@ internal static class DistinguishedName
         AsnReader reader = new AsnReader(name.RawData, AsnEncodingRules.DER).ReadSequence();
         while (reader.HasData)
         {
-            AsnReader set = reader.ReadSetOf();
+            AsnReader set = reader.ReadSetOf(skipSortOrderValidation: true);
             var pairs = new List<string>();
             while (set.HasData)
             {
@@ -54,9 +54,28 @@ internal static class DistinguishedName
         var tag = (UniversalTagNumber)reader.PeekTag().TagValue;
         bool isText = tag is UniversalTagNumber.UTF8String or UniversalTagNumber.PrintableString
             or UniversalTagNumber.IA5String or UniversalTagNumber.T61String or UniversalTagNumber.BMPString;
-        return known && isText
-            ? keyword + "=" + Escape(reader.ReadCharacterString(tag))
+        return known && isText && TextOf(reader, tag) is { } text
+            ? keyword + "=" + Escape(text)
             : (keyword ?? type) + "=#" + Convert.ToHexStringLower(raw.Span);
+    }
+
+    // Returns null if the bytes are not text of that kind.
+    private static string? TextOf(AsnReader reader, UniversalTagNumber tag)
+    {
+        // Some authorities put characters such as _ and * into a PrintableString, and Java accepts them.
+        if (tag == UniversalTagNumber.PrintableString && Ascii.IsValid(reader.PeekContentBytes().Span))
+        {
+            return Encoding.ASCII.GetString(reader.PeekContentBytes().Span);
+        }
+
+        try
+        {
+            return reader.ReadCharacterString(tag);
+        }
+        catch (AsnContentException)
+        {
+            return null;
+        }
     }
 
     private static string Escape(string value)

@@ -19,7 +19,7 @@ internal static class PeerTlsFiles
         }
 
         string used = Print(settings);
-        return new PeerCertificates(first, () =>
+        return Checked(settings, first, () =>
         {
             string print = Print(settings);
             if (print == used)
@@ -27,10 +27,33 @@ internal static class PeerTlsFiles
                 return null;
             }
 
-            PeerTlsOptions? next = Load(settings);
+            // Existing links would hide a useless certificate until one of them breaks.
+            PeerTlsOptions next = Load(settings)!;
+            Checked(settings, next, renew: null);
+            (DateTime from, DateTime to) =
+                (next.Certificate.NotBefore.ToUniversalTime(), next.Certificate.NotAfter.ToUniversalTime());
+            if (DateTime.UtcNow < from || DateTime.UtcNow > to)
+            {
+                throw new StartupException(
+                    $"The certificate in {settings.CertificateFile} is only valid from {from:u} to {to:u}.");
+            }
+
             used = print;
             return next;
         });
+    }
+
+    private static PeerCertificates Checked(
+        PeerTlsSettings settings, PeerTlsOptions options, Func<PeerTlsOptions?>? renew)
+    {
+        try
+        {
+            return new PeerCertificates(options, renew);
+        }
+        catch (ArgumentException e)
+        {
+            throw new StartupException($"{e.Message} Replace {settings.CertificateFile}.", e);
+        }
     }
 
     // Compares their content: files behind links, as Kubernetes mounts secrets, change without a new time.

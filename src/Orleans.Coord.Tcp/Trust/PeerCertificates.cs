@@ -92,11 +92,14 @@ public sealed class PeerCertificates
     /// <summary>The certificates at one moment, and which others are trusted.</summary>
     public sealed class State
     {
+        private readonly SslStreamCertificateContext _context;
+
         internal State(PeerTlsOptions options)
         {
             Options = options;
             Trust = new PeerTrust(options);
-            Context = SslStreamCertificateContext.Create(options.Certificate, null, offline: true);
+            _context = SslStreamCertificateContext.Create(
+                options.Certificate, [.. options.Intermediates], offline: true);
         }
 
         /// <summary>What they were made from.</summary>
@@ -105,6 +108,25 @@ public sealed class PeerCertificates
         /// <summary>Which certificates of others are trusted.</summary>
         public PeerTrust Trust { get; }
 
-        internal SslStreamCertificateContext Context { get; }
+        /// <summary>Makes the accepting side show this certificate with its chain, and download nothing.</summary>
+        public void Apply(SslServerAuthenticationOptions handshake)
+        {
+            ArgumentNullException.ThrowIfNull(handshake);
+            (handshake.ServerCertificate, handshake.ServerCertificateSelectionCallback) = (null, null);
+            handshake.ServerCertificateContext = _context;
+            handshake.CertificateChainPolicy = PeerTrust.NewOfflinePolicy();
+            // A resumed session has the other side's certificate without its chain.
+            handshake.AllowTlsResume = false;
+        }
+
+        /// <summary>Does the same for the dialling side.</summary>
+        public void Apply(SslClientAuthenticationOptions handshake)
+        {
+            ArgumentNullException.ThrowIfNull(handshake);
+            (handshake.ClientCertificates, handshake.LocalCertificateSelectionCallback) = (null, null);
+            handshake.ClientCertificateContext = _context;
+            handshake.CertificateChainPolicy = PeerTrust.NewOfflinePolicy();
+            handshake.AllowTlsResume = false;
+        }
     }
 }

@@ -19,11 +19,10 @@ internal sealed class PeerTls(PeerCertificates certificates)
         var options = new SslClientAuthenticationOptions
         {
             TargetHost = host,
-            ClientCertificateContext = now.Context,
-            CertificateChainPolicy = PeerTrust.NewOfflinePolicy(),
             RemoteCertificateValidationCallback =
-                (_, certificate, _, _) => (refusal = now.Trust.Refuse(certificate)) is null,
+                (_, certificate, chain, _) => (refusal = now.Trust.Refuse(certificate, chain)) is null,
         };
+        now.Apply(options);
         await ShakeHandsAsync(stream, stream.AuthenticateAsClientAsync(options, cancellationToken), () => refusal);
         return stream;
     }
@@ -39,12 +38,11 @@ internal sealed class PeerTls(PeerCertificates certificates)
         string? refusal = null;
         var options = new SslServerAuthenticationOptions
         {
-            ServerCertificateContext = now.Context,
             ClientCertificateRequired = true,
-            CertificateChainPolicy = PeerTrust.NewOfflinePolicy(),
             RemoteCertificateValidationCallback =
-                (_, certificate, _, _) => (refusal = now.Trust.Refuse(certificate)) is null,
+                (_, certificate, chain, _) => (refusal = now.Trust.Refuse(certificate, chain)) is null,
         };
+        now.Apply(options);
         try
         {
             await ShakeHandsAsync(stream, stream.AuthenticateAsServerAsync(options, cancellationToken), () => refusal);

@@ -4,7 +4,7 @@ namespace Orleans.Coord.Tcp;
 
 /// <summary>
 /// Mutual TLS between the members: both sides show a certificate and check the other's. Names in certificates do not
-/// matter, so trust only what is issued for this ensemble.
+/// matter, so trust only what is issued for this ensemble. A certificate for clients only is not a member's.
 /// </summary>
 public sealed record PeerTlsOptions
 {

@@ -9,6 +9,12 @@ namespace Orleans.Coord.Tcp;
 /// </summary>
 public sealed class PeerTrust
 {
+    private const string ServerAuthentication = "1.3.6.1.5.5.7.3.1";
+    private const string AnyUsage = "2.5.29.37.0";
+
+    // A stranger chooses its chain, and each link takes time to check.
+    private const int MostIntermediates = 4;
+
     private readonly X509Certificate2Collection _authorities;
     private readonly X509Certificate2Collection _intermediates;
     private readonly HashSet<string> _thumbprints;
@@ -21,6 +27,13 @@ public sealed class PeerTrust
         if (!options.Certificate.HasPrivateKey)
         {
             throw new ArgumentException("Cannot link the members: the TLS certificate comes without its private key.");
+        }
+
+        if (!MayServe(options.Certificate))
+        {
+            throw new ArgumentException(
+                "Cannot link the members: the TLS certificate is for clients only. A member's certificate must allow "
+                + "server authentication too.");
         }
 
         if (options.TrustedAuthorities.Count + options.TrustedThumbprints.Count == 0)
@@ -40,18 +53,25 @@ public sealed class PeerTrust
     /// A policy for one TLS handshake. .NET builds the other side's chain before it asks <see cref="Refuse"/>. By
     /// default, it would download issuers from any address that a stranger's certificate names, and wait for them.
     /// </summary>
-    public static X509ChainPolicy NewOfflinePolicy() => new()
+    internal static X509ChainPolicy NewOfflinePolicy() => new()
     {
         TrustMode = X509ChainTrustMode.CustomRootTrust,
         RevocationMode = X509RevocationMode.NoCheck,
         DisableCertificateDownloads = true,
     };
 
-    /// <summary>Whether the certificate that another member shows is trusted. No certificate is not trusted.</summary>
-    public bool Accepts(X509Certificate? certificate) => Refuse(certificate) is null;
-
     /// <summary>Why another member's certificate is not trusted, and what to do; null if it is trusted.</summary>
-    public string? Refuse(X509Certificate? certificate)
+    /// <param name="certificate">The certificate; null if it shows none.</param>
+    /// <param name="sent">The chain that came with it. It only leads to the trusted authorities.</param>
+    public string? Refuse(X509Certificate? certificate, X509Chain? sent) => RefuseClient(certificate, sent)
+        ?? (MayServe((X509Certificate2)certificate!) ? null
+            : $"its certificate '{HandshakePace.ForLog(certificate!.Subject)}' is for clients only. A member's "
+                + "certificate must allow server authentication too");
+
+    /// <summary>Does the same for an Orleans client. Its certificate need not allow server authentication.</summary>
+    /// <param name="certificate">The certificate; null if it shows none.</param>
+    /// <param name="sent">The chain that came with it.</param>
+    public string? RefuseClient(X509Certificate? certificate, X509Chain? sent)
     {
         if (certificate is not X509Certificate2 shown)
         {
@@ -66,6 +86,11 @@ public sealed class PeerTrust
         using var chain = new X509Chain { ChainPolicy = NewOfflinePolicy() };
         chain.ChainPolicy.CustomTrustStore.AddRange(_authorities);
         chain.ChainPolicy.ExtraStore.AddRange(_intermediates);
+        foreach (X509ChainElement link in sent?.ChainElements.Skip(1).Take(MostIntermediates) ?? [])
+        {
+            chain.ChainPolicy.ExtraStore.Add(link.Certificate);
+        }
+
         if (_authorities.Count > 0 && chain.Build(shown))
         {
             return null;
@@ -76,4 +101,9 @@ public sealed class PeerTrust
         return $"its certificate '{subject}', issued by '{issuer}', is not trusted ({why}). Use a "
             + "certificate of an authority in this member's Coord:PeerTls:CaFile, or add its authority to that file";
     }
+
+    // Applications often have certificates of the members' authority. Only this usage tells them apart.
+    private static bool MayServe(X509Certificate2 certificate) =>
+        certificate.Extensions.OfType<X509EnhancedKeyUsageExtension>().All(static usages =>
+            usages.EnhancedKeyUsages.Cast<Oid>().Any(static usage => usage.Value is ServerAuthentication or AnyUsage));
 }

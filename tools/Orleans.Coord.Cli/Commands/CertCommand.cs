@@ -26,6 +26,11 @@ internal sealed class CertCommand : CliCommand
         HelpName = "N",
     };
 
+    private readonly Option<bool> _client = new("--client")
+    {
+        Description = "For applications and people. Without it, the owner of a certificate can act as a silo",
+    };
+
     /// <inheritdoc/>
     public override string Name => "cert";
 
@@ -36,7 +41,7 @@ internal sealed class CertCommand : CliCommand
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>
     [
         ("coord cert certs a.example,10.0.0.1 b.example c.example", "three silos, and an authority the first time"),
-        ("coord cert certs app", "a client"),
+        ("coord cert certs --client app", "a client"),
     ];
 
     /// <inheritdoc/>
@@ -44,6 +49,7 @@ internal sealed class CertCommand : CliCommand
     {
         command.Arguments.Add(_folder);
         command.Arguments.Add(_names);
+        command.Options.Add(_client);
         command.Options.Add(_days);
     }
 
@@ -62,7 +68,8 @@ internal sealed class CertCommand : CliCommand
         List<string> made = [];
         foreach (string names in context.Get(_names)!)
         {
-            made.Add(Issue(folder, authority, names.Split(',', StringSplitOptions.RemoveEmptyEntries), days));
+            string[] all = names.Split(',', StringSplitOptions.RemoveEmptyEntries);
+            made.Add(Issue(folder, authority, all, days, context.Get(_client)));
         }
 
         foreach (string name in made)
@@ -73,8 +80,10 @@ internal sealed class CertCommand : CliCommand
         string ca = Path.Combine(folder, "ca.pem");
         context.Note("The key of each certificate is beside it, in NAME-key.pem. Anybody who has "
             + $"{Path.Combine(folder, "ca-key.pem")} can make more certificates: keep it away from servers.");
-        context.Note("Silos: settings ClientTls and PeerTls (docs/DEPLOYMENT.md). Clients: coord --ca "
-            + $"{ca} --cert {folder}/NAME.pem --key {folder}/NAME-key.pem");
+        context.Note(context.Get(_client)
+            ? $"Use one like this: coord --ca {ca} --cert {folder}/NAME.pem --key {folder}/NAME-key.pem"
+            : "These are for silos: settings ClientTls and PeerTls (docs/DEPLOYMENT.md). Their owners can read and "
+                + "change everything. For applications and people, add --client.");
         return Task.FromResult(ExitCode.Ok);
     }
 
@@ -107,7 +116,7 @@ internal sealed class CertCommand : CliCommand
         return made;
     }
 
-    private static string Issue(string folder, X509Certificate2 authority, string[] names, int days)
+    private static string Issue(string folder, X509Certificate2 authority, string[] names, int days, bool isClient)
     {
         string first = names.Length > 0 ? names[0] : throw CliException.Usage("A name is empty.");
         if (first is "ca" || first.Any(c => !char.IsAsciiLetterOrDigit(c) && c is not ('.' or '-' or '_' or ':')))
@@ -133,9 +142,10 @@ internal sealed class CertCommand : CliCommand
         request.CertificateExtensions.Add(alternatives.Build());
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(false, false, 0, true));
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature, true));
-        // A member is both a server and a client.
-        request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension(
-            [new Oid("1.3.6.1.5.5.7.3.1"), new Oid("1.3.6.1.5.5.7.3.2")], false));
+        // A member is both a server and a client. Other members refuse a certificate that is for clients only.
+        (Oid server, Oid client) = (new("1.3.6.1.5.5.7.3.1"), new("1.3.6.1.5.5.7.3.2"));
+        request.CertificateExtensions.Add(
+            new X509EnhancedKeyUsageExtension(isClient ? [client] : [server, client], false));
         request.CertificateExtensions.Add(
             X509AuthorityKeyIdentifierExtension.CreateFromCertificate(authority, true, false));
         DateTimeOffset now = DateTimeOffset.UtcNow;

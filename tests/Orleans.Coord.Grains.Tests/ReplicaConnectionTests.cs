@@ -10,7 +10,8 @@ public sealed class ReplicaConnectionTests : ICoordFrontend
     private int _renewals;
 
     public ReplicaConnectionTests() => _connection = new ReplicaConnection(
-        new LocalReplica(new ReplicaId(1), this, null!, static (_, _) => true), new OutputLog(new(0), () => { }), new());
+        new LocalReplica(new ReplicaId(1), this, null!, static (_, _) => true),
+        new OutputLog(new(0), () => { }), new());
 
     [Fact]
     public void Answers_keep_a_session_alive_only_while_its_client_waits_for_room_and_reads()

@@ -41,8 +41,7 @@ public static class CoordSiloBuilderExtensions
         ]));
         var connections = new SiloConnections();
         silo.Services.AddSingleton(connections);
-        // After the host's own checks, which drop the probes of other silos. Otherwise each probe would cause another.
-        silo.Services.PostConfigure<SiloConnectionOptions>(connections.Watch);
+        silo.Configure<SiloConnectionOptions>(connections.Watch);
         silo.Services.PostConfigure<SiloOptions>(
             options => options.SiloName = ReplicaSilos.NameOf(replicas.OwnId, replicas.LinkPort));
         return silo;

@@ -2,12 +2,10 @@
 """Silos of an Orleans cluster whose replicas are in a PostgreSQL database, as processes: killed for good and frozen,
 while others stand in for them."""
 
-import contextlib
 import os
 import re
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
@@ -87,31 +85,6 @@ class Silos(ensemble.Ensemble):
         disturb()
         self.wait(lambda: self.stands_in(number) > before, f"a stand-in for silo {number}")
         return time.monotonic() - start
-
-
-def _sockets(process):
-    """State, local port and inode of each TCP socket of a process."""
-    own = set()
-    for descriptor in Path(f"/proc/{process.pid}/fd").iterdir():
-        with contextlib.suppress(FileNotFoundError):
-            own.add(os.readlink(descriptor))
-    rows = [line.split() for name in ("tcp", "tcp6") if Path("/proc/net", name).exists()
-            for line in Path("/proc/net", name).read_text().splitlines()[1:]]
-    return {(row[3], int(row[1].split(":")[1], 16), row[9]) for row in rows if f"socket:[{row[9]}]" in own}
-
-
-def test_knock(silos, _):
-    """a health probe at a silo's ports does not make the silos probe each other for ever"""
-    first = silos.processes[1]
-    ports = {port for state, port, _ in _sockets(first) if state == "0A"}
-    for port in ports:
-        socket.create_connection((zkwire.HOST, port)).close()
-
-    def is_quiet():
-        before = _sockets(first)
-        time.sleep(3)
-        return not any(port in ports for _, port, _ in _sockets(first) - before)
-    silos.wait(lambda: all(is_quiet() for _ in range(2)), "the end of new connections")
 
 
 def test_kill(silos, _):

@@ -174,6 +174,7 @@ internal sealed class LiveImport(
     private ImportedTree ReadFiles(LiveMirror mirror)
     {
         string folder = ZooKeeperFiles.FolderOf(Logs ?? Data!);
+        long seen = mirror.Tree.LastZxid;
         try
         {
             progress.Say($"{source} has stopped: reading what it wrote after zxid 0x{mirror.Zxid:x} from {folder}");
@@ -183,16 +184,15 @@ internal sealed class LiveImport(
                 HasHidden = mirror.HasHidden,
                 IsFromNothing = mirror.Zxid == 0,
             };
-            long seen = mirror.Tree.LastZxid;
             replay.Apply(folder);
-            replay.Require(seen, source);
+            replay.RequireLogged(seen, source);
             replay.Finish();
             return new ImportedTree(mirror.Tree, leastZxid, replay.Compared);
         }
         catch (StartupException e) when (Data is not null)
         {
             progress.Say($"{e.Message} Reading the whole directory instead");
-            return ZooKeeperFiles.Read(Data, Logs, leastZxid, IgnoresDigest, progress);
+            return ZooKeeperFiles.Read(Data, Logs, leastZxid, IgnoresDigest, progress, seen);
         }
     }
 

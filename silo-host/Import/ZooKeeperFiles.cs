@@ -21,16 +21,18 @@ internal static class ZooKeeperFiles
     /// <param name="leastZxid">The lowest zxid that the result may have.</param>
     /// <param name="ignoresDigest">Whether to report a difference from ZooKeeper's digest without refusing it.</param>
     /// <param name="progress">Shown to the operator.</param>
+    /// <param name="seen">A zxid that the running ZooKeeper has shown. The files must reach it.</param>
     /// <exception cref="StartupException">There is nothing to read, it is damaged, or something is missing.</exception>
     public static ImportedTree Read(
-        string data, string? logs, long leastZxid, bool ignoresDigest, ProgressBar progress)
+        string data, string? logs, long leastZxid, bool ignoresDigest, ProgressBar progress, long seen = 0)
     {
         string snapshots = FolderOf(data);
         string transactions = FolderOf(logs ?? data);
         ReportUnknownFiles(snapshots, progress);
         var passedOver = new List<NumberedFile>();
         (NumberedFile? file, ZooKeeperSnapshot? snapshot) = ReadSnapshot(snapshots, passedOver, progress);
-        if (file is null && NumberedFile.All(transactions, "log.").Count == 0)
+        bool hasLog = NumberedFile.All(transactions, "log.").Count > 0;
+        if (file is null && !hasLog)
         {
             throw new StartupException($"{snapshots} has neither a snapshot nor a transaction log of ZooKeeper.");
         }
@@ -59,7 +61,14 @@ internal static class ZooKeeperFiles
             replay.Require(snapshot.LastZxid, file!.Name);
         }
 
+        replay.Require(seen, "the running ZooKeeper");
         replay.Finish();
+        bool isConfirmed = logs is not null && Path.GetRelativePath(snapshots, transactions) == ".";
+        if (!hasLog && !isConfirmed)
+        {
+            RequireSavedSnapshot(snapshots, file!);
+        }
+
         tree.Note(EpochOf(snapshots) << EpochBits, 0);
         return new ImportedTree(tree, leastZxid, replay.Compared);
     }
@@ -102,6 +111,19 @@ internal static class ZooKeeperFiles
             : throw new StartupException(
                 $"No snapshot in {folder} is whole ({string.Join("; ", reasons)}). Take the data directory of another "
                 + "server of the ensemble.");
+    }
+
+    // A snapshot looks complete without the log after it. That is right for one that somebody has saved. But a server
+    // leaves several, or the empty one of its first start, or its epoch.
+    private static void RequireSavedSnapshot(string folder, NumberedFile snapshot)
+    {
+        if (snapshot.Zxid == 0 || EpochOf(folder) > 0 || NumberedFile.All(folder, "snapshot.").Count > 1)
+        {
+            throw new StartupException(
+                $"Data would be missing: there is no transaction log, so all writes after {snapshot.Name} would be "
+                + "lost. Name ZooKeeper's dataLogDir with --from-logs. If there are no logs anywhere, confirm that "
+                + $"with --from-logs {folder}");
+        }
     }
 
     // Clients may have seen the zxid that begins an epoch, and no transaction has it.

@@ -22,6 +22,7 @@ internal sealed class ZooKeeperReplay(TreeImport tree, long from, ProgressBar pr
     private readonly SortedDictionary<long, (string Source, ulong Digest)> _expected = [];
     private (long Zxid, ulong Digest)? _lastDigest;
     private string _compared = "no digest of ZooKeeper's to compare";
+    private long _lastLogged;
     private long _repeated;
     private long _skipped;
     private long _applied;
@@ -119,13 +120,19 @@ internal sealed class ZooKeeperReplay(TreeImport tree, long from, ProgressBar pr
     /// <param name="zxid">The zxid.</param>
     /// <param name="source">What shows that it existed.</param>
     /// <exception cref="StartupException">The log ends before it.</exception>
-    public void Require(long zxid, string source)
+    public void Require(long zxid, string source) => Require(zxid, source, Stands);
+
+    /// <summary>Does the same if the tree did not come from the log's own folder, and so proves nothing.</summary>
+    /// <exception cref="StartupException">The log ends before the zxid.</exception>
+    public void RequireLogged(long zxid, string source) => Require(zxid, source, _lastLogged);
+
+    private static void Require(long zxid, string source, long end)
     {
         // A leader begins its epoch with a zxid that no transaction has.
-        bool isBeginning = (uint)zxid == 0 && zxid >> EpochBits > Stands >> EpochBits;
-        if (zxid > Stands && !isBeginning)
+        bool isBeginning = (uint)zxid == 0 && zxid >> EpochBits > end >> EpochBits;
+        if (zxid > end && !isBeginning)
         {
-            throw Missing($"{source} has changes up to zxid 0x{zxid:x}, but the log ends with 0x{Stands:x}");
+            throw Missing($"{source} has changes up to zxid 0x{zxid:x}, but the log ends with 0x{end:x}");
         }
     }
 
@@ -154,6 +161,7 @@ internal sealed class ZooKeeperReplay(TreeImport tree, long from, ProgressBar pr
         while (log.Next() is { } record)
         {
             Transaction header = ZooKeeperTransactions.ReadHeader(record);
+            _lastLogged = Math.Max(_lastLogged, header.Zxid);
             if (header.Zxid <= Stands)
             {
                 // This skips entries that a server has logged twice, not those before the snapshot.

@@ -335,8 +335,8 @@ def test_observer(_):
 
 
 @contextlib.contextmanager
-def following(*options):
-    """`coord import --follow`, in step; afterwards it must have ended well."""
+def following(*options, refusal=None):
+    """`coord import --follow`, in step; afterwards it must have ended well, or with that refusal."""
     process = subprocess.Popen(["./coord", "import", "--follow", *options], cwd=servers.REPOSITORY, text=True,
                                stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     lines = []
@@ -353,7 +353,7 @@ def following(*options):
         wait_for("in step with")
         yield process
         lines.append(process.communicate(timeout=zkwire.DEADLINE)[0])
-        assert process.returncode == 0 and "verified" in lines[-1], "".join(lines)
+        assert process.returncode == bool(refusal) and (refusal or "verified") in lines[-1], "".join(lines)
     finally:
         process.kill()
         process.wait()
@@ -402,6 +402,32 @@ def test_switch_over(_):
             znodes = read_all(target.port)
             writers.check(znodes)
         return f"{len(znodes)} znodes, {away:.1f} s from the stop to 500 more writes"
+    finally:
+        server.destroy()
+        target.destroy()
+
+
+def test_old_files(_):
+    """an old copy of the directory, or one without its logs, is refused"""
+    server = servers.Server("zookeeper")
+    target = new_silo()
+    try:
+        server.start()
+        client = zkwire.Client(server.port)
+        client.must(zkwire.create("/early"))
+        old = target.folder / "old"
+        shutil.copytree(server.data, old)
+        client.must(zkwire.create("/acknowledged"))
+        client.close()
+        with following("--from", server.address, "--from-data", str(old), "--data", str(target.data),
+                       refusal="the running ZooKeeper has changes up to") as process:
+            server.stop()
+            process.send_signal(signal.SIGUSR1)
+        assert not (target.data / "MANIFEST").exists()
+        for log in old.glob("version-2/log.*"):
+            log.unlink()
+        assert "there is no transaction log" in run_import("--from-data", str(old), "--check", expect=1)
+        run_import("--from-data", str(old), "--from-logs", str(old), "--check")
     finally:
         server.destroy()
         target.destroy()

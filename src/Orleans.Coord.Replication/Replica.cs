@@ -367,9 +367,9 @@ public sealed class Replica
 
     /// <summary>
     /// Hands leadership to another voter, so that this member can stop without a gap. Returns false if nobody can take
-    /// over.
+    /// over. <paramref name="mayTakeOver"/> limits the choice.
     /// </summary>
-    public bool HandOver() => _membership.HandOver(_ => true);
+    public bool HandOver(Func<ReplicaId, bool>? mayTakeOver = null) => _membership.HandOver(mayTakeOver ?? (_ => true));
 
     /// <summary>
     /// Changes the membership on the host's behalf, where a cluster runtime knows the members. The change is judged

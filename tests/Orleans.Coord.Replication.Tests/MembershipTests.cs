@@ -272,6 +272,73 @@ public sealed class MembershipTests
         _group.RunUntil(() => leader.Replica.Raft.Configuration.Voters.Length == 2, "the dead one to be gone");
     }
 
+    [Theory]
+    [InlineData(2, 0)]
+    [InlineData(3, 1)]
+    [InlineData(5, 2)]
+    public void Voters_that_are_needed_cannot_leave_while_a_new_one_has_not_come(int voters, int spare)
+    {
+        _group = TestGroup.WithConfiguration(voters);
+        TestMember leader = Start();
+        TestMember[] others = [.. _group.Members.Where(m => m != leader)];
+        TestClient admin = Admin();
+        Assert.Equal(Ok, Change(admin, joining: TestGroup.Line(voters + 1)).Code);
+        _group.AddWaiting().Crash();
+        foreach (TestMember gone in others[..spare])
+        {
+            Assert.Equal(Ok, Change(admin, leaving: $"{gone.Id}").Code);
+            gone.Crash();
+        }
+
+        Assert.Equal(NewConfigNoQuorum, Change(admin, leaving: $"{others[spare].Id}").Code);
+        Assert.Equal(Ok, Change(admin, leaving: $"{voters + 1}").Code);
+        _group.RunUntil(() => leader.Replica.Raft.Configuration.Voters.Length == voters - spare, "the removals");
+    }
+
+    [Fact]
+    public void Replaced_members_serve_until_the_new_ones_have_come()
+    {
+        Start();
+        TestMember[] old = _group.Members;
+        TestMember[] joiners = [_group.AddWaiting(), _group.AddWaiting()];
+        _group.Isolate(joiners[1]);
+        Assert.Equal(Ok, Change(Admin(), all: $"{TestGroup.Line(4)},{TestGroup.Line(5)}").Code);
+        _group.Run(3_000);
+        Assert.All(old, m => Assert.Equal((true, false), (m.Replica.CanServe, m.Replica.IsRemoved)));
+
+        _group.WaitForLeader().Crash();
+        Assert.Equal(Ok, Change(Admin(), leaving: "5").Code);
+        _group.RunUntil(() => VotersAre([4]), "the one that has come to vote alone");
+        _group.RunUntil(() => old.All(m => !m.IsUp || m.Replica.IsRemoved), "the old ones to know");
+    }
+
+    [Fact]
+    public void Voters_move_only_while_the_others_are_a_majority()
+    {
+        TestMember leader = Start();
+        TestMember[] others = [.. _group.Members.Where(m => m != leader)];
+        string[] moves = [.. others.Select(m => $"server.{m.Id}=typo{m.Id}.example:9:10;11")];
+        TestClient admin = Admin();
+        Assert.Equal(NewConfigNoQuorum, Change(admin, joining: string.Join(',', moves)).Code);
+        others[0].Crash();
+        _group.Run(3_000);
+        Assert.Equal(NewConfigNoQuorum, Change(admin, joining: moves[1]).Code);
+        Assert.Equal(Ok, Change(admin, joining: moves[0]).Code);
+    }
+
+    [Fact]
+    public void A_former_member_that_runs_without_links_takes_no_new_ones()
+    {
+        var silo = new TestSilo(TestGroup.WithConfiguration(1).Options);
+        TestClient admin = silo.Join();
+        admin.AddAuth("digest", TestGroup.SuperUser);
+        admin.AddReconfig(joining: TestGroup.Line(2));
+        admin.Send();
+        silo.Sync();
+        Assert.False(silo.Replica.Machine.Ensemble.IsEmpty);
+        Assert.Equal([Ok, Unimplemented], [admin.Next().Code, admin.Next().Code]);
+    }
+
     [Fact]
     public void A_change_while_the_voters_are_changing_is_told_to_wait()
     {

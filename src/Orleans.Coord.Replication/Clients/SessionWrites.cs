@@ -190,10 +190,13 @@ internal sealed class SessionWrites(
             session.Connection.Refused(
                 "its write is too large for the log, or names too many members or znodes (MaxCommandBytes, "
                 + "MaxWriteNames); it must send smaller writes");
-            request.Kind = PendingKind.Local;
-            request.Code = CoordErrorCode.BadArguments;
-            session.NextWrite.Znodes = 0;
-            return true;
+            return Refuse(session, ref request, CoordErrorCode.BadArguments);
+        }
+
+        if (request.Op == OpCode.Reconfig && core.IsAlone && !core.Machine.Ensemble.IsEmpty)
+        {
+            // Its data has a list of members from earlier, but it has no links.
+            return Refuse(session, ref request, CoordErrorCode.Unimplemented);
         }
 
         long position = session.LastPosition + 1;
@@ -220,6 +223,12 @@ internal sealed class SessionWrites(
         (session.NextWrite.Znodes, session.NextWrite.ReadsBefore) = (0, default);
         session.NextWrite.BurstLeft = Math.Max(0, session.NextWrite.BurstLeft - 1);
         session.NextWrite.CameAlone = false;
+        return true;
+    }
+
+    private static bool Refuse(ClientSession session, ref PendingRequest request, CoordErrorCode code)
+    {
+        (request.Kind, request.Code, session.NextWrite.Znodes) = (PendingKind.Local, code, 0);
         return true;
     }
 

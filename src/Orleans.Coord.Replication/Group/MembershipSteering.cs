@@ -23,7 +23,10 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
     private EnsembleConfig? _judgedBy;
     private bool _isRemoved;
 
-    /// <summary>Whether this member was removed. It then serves nobody, and never will under its id.</summary>
+    /// <summary>
+    /// Whether this member was removed. It then serves nobody, and never will under its id. A removed voter stays while
+    /// the group waits for new ones. They may never come, and somebody must then be there to correct the change.
+    /// </summary>
     public bool IsRemoved
     {
         get
@@ -34,7 +37,7 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
                 _isRemoved = _judgedBy.WasRemoved(core.Options.Id);
             }
 
-            return _isRemoved;
+            return _isRemoved && !(IsVoter && WaitsForVoters);
         }
     }
 
@@ -43,6 +46,9 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
 
     /// <summary>Whether the group knows this member. If not, it waits to be added.</summary>
     public bool IsMember => core.Raft.Configuration.Contains(core.Options.Id);
+
+    private bool WaitsForVoters => core.Machine.Ensemble.Members.Any(
+        member => !member.IsObserver && !core.Raft.Configuration.IsVoter(member.Replica));
 
     private bool IsChangeUnderWay =>
         core.Raft.Configuration.IsJoint || core.Raft.ConfigurationIndex > core.Raft.Log.Commit;
@@ -176,7 +182,7 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
         }
 
         EnsembleConfig wanted = core.Machine.Ensemble;
-        if (wanted.IsEmpty || !core.Raft.HasCommittedInTerm || IsChangeUnderWay)
+        if (wanted.IsEmpty || core.IsAlone || !core.Raft.HasCommittedInTerm || IsChangeUnderWay)
         {
             return;
         }
@@ -253,18 +259,38 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
             return CommandOptions.None;
         }
 
-        int voters = 0;
-        int counted = 0;
-        foreach (EnsembleMember member in next.Members)
+        return KeepsQuorum(next) ? CommandOptions.None : CommandOptions.NewConfigLacksQuorum;
+    }
+
+    private bool KeepsQuorum(EnsembleConfig next)
+    {
+        QuorumConfig now = core.Raft.Configuration;
+        (int voters, int added, int kept, int present, int moved, bool waits) = (0, 0, 0, 0, 0, false);
+        foreach (EnsembleMember member in next.Members.Where(static member => !member.IsObserver))
         {
-            // New members count as present, because the group waits for them. Together with the members that have
-            // caught up, they must be a majority.
-            bool isNew = member.Id is < 1 or > byte.MaxValue || !core.Raft.Configuration.IsVoter(member.Replica);
-            voters += member.IsObserver ? 0 : 1;
-            counted += !member.IsObserver && (isNew || core.Raft.IsCaughtUp(member.Replica)) ? 1 : 0;
+            voters++;
+            bool hasId = member.Id is >= 1 and <= byte.MaxValue;
+            EnsembleMember? before = hasId ? core.Machine.Ensemble.Find(member.Replica) : null;
+            bool isCaughtUp = hasId && core.Raft.IsCaughtUp(member.Replica);
+            if (!hasId || !now.IsVoter(member.Replica))
+            {
+                added++;
+                waits |= member == before && !isCaughtUp;
+                continue;
+            }
+
+            // The others call a voter at its new address at once, and it may not be there.
+            bool moves = before is not null && AddressOf(before) != AddressOf(member) && now.Voters.Length > 1;
+            kept++;
+            moved += moves && isCaughtUp ? 1 : 0;
+            present += isCaughtUp && !moves ? 1 : 0;
         }
 
-        return counted > voters / 2 ? CommandOptions.None : CommandOptions.NewConfigLacksQuorum;
+        // New voters count as present, because the group waits for them. But until they come, the old voters decide.
+        // These must keep a majority if some of them move, or if some leave while an earlier change still waits.
+        int wanted = core.Machine.Ensemble.Members.Count(member => !member.IsObserver && now.IsVoter(member.Replica));
+        bool needsOldMajority = moved > 0 || (waits && kept < wanted);
+        return added + present > voters / 2 && (!needsOldMajority || present > now.Voters.Length / 2);
     }
 
     /// <summary>

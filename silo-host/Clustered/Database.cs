@@ -23,6 +23,12 @@ internal static class Database
 
     private const string EmptyWrite = "UPDATE coord_silo SET cluster_id = cluster_id WHERE false";
 
+    // Without this right, old blocks would fill the database, and nobody would notice.
+    private const string EmptyDelete = "DELETE FROM coord_record WHERE false";
+
+    private const string Forgetful =
+        "SELECT min(name) FROM pg_settings WHERE name IN ('fsync', 'synchronous_commit') AND setting = 'off'";
+
     /// <summary>
     /// The connection string for the replicas' data. They run the same few statements all the time, and the database
     /// takes longer to plan them than to run them. What the operator has set stays.
@@ -86,8 +92,10 @@ internal static class Database
     }
 
     /// <summary>Throws unless the database exists, has been initialized, and accepts writes.</summary>
+    /// <param name="connectionString">The database.</param>
+    /// <param name="hasReplicas">Whether the replicas are in it. It must then keep what it confirms.</param>
     /// <exception cref="StartupException">The message says what is missing, and what to do.</exception>
-    public static async Task CheckAsync(string connectionString)
+    public static async Task CheckAsync(string connectionString, bool hasReplicas)
     {
         try
         {
@@ -100,6 +108,10 @@ internal static class Database
 
             await using NpgsqlCommand write = source.CreateCommand(EmptyWrite);
             await write.ExecuteNonQueryAsync();
+            if (hasReplicas)
+            {
+                await CheckForReplicasAsync(source);
+            }
         }
         catch (PostgresException e) when (e.SqlState == PostgresErrorCodes.UndefinedTable)
         {
@@ -112,6 +124,19 @@ internal static class Database
         catch (DbException e)
         {
             throw Cannot(e);
+        }
+    }
+
+    private static async Task CheckForReplicasAsync(NpgsqlDataSource source)
+    {
+        await using NpgsqlCommand delete = source.CreateCommand(EmptyDelete);
+        await delete.ExecuteNonQueryAsync();
+        await using NpgsqlCommand forgetful = source.CreateCommand(Forgetful);
+        if (await forgetful.ExecuteScalarAsync() is string setting)
+        {
+            throw new StartupException(
+                $"The database of Coord:Database has {setting} = off. If it crashes, all replicas lose acknowledged "
+                + $"writes together. Set {setting} = on, or use Coord:Storage=Disk.");
         }
     }
 

@@ -10,14 +10,15 @@ internal static class EndedSilos
 {
     /// <summary>Declares them dead in Orleans' membership table. Nobody listens at their ports any more.</summary>
     /// <param name="table">The table. It need not be initialized.</param>
+    /// <param name="own">This silo's address.</param>
     /// <param name="cancelled">Ends the work.</param>
-    public static async Task DeclareDeadAsync(IMembershipTable table, CancellationToken cancelled)
+    public static async Task DeclareDeadAsync(IMembershipTable table, IPAddress own, CancellationToken cancelled)
     {
         await table.InitializeMembershipTableAsync(tryInitTableVersion: true, cancelled);
         while (true)
         {
             MembershipTableData silos = await table.ReadAllAsync(cancelled);
-            if (silos.Members.FirstOrDefault(row => HasEnded(row.Item1)) is not var (silo, etag))
+            if (silos.Members.FirstOrDefault(row => HasEnded(row.Item1, own)) is not var (silo, etag))
             {
                 return;
             }
@@ -28,9 +29,13 @@ internal static class EndedSilos
         }
     }
 
-    private static bool HasEnded(MembershipEntry silo)
+    // A free port alone proves nothing. Some machines can bind any address, and each has its own loopback.
+    private static bool HasEnded(MembershipEntry silo, IPAddress own)
     {
         IPEndPoint address = silo.SiloAddress.Endpoint;
-        return silo.Status == SiloStatus.Active && FreePorts.IsFree(address.Port, address.Address);
+        bool isHere = IPAddress.IsLoopback(address.Address)
+            ? silo.HostName == Dns.GetHostName()
+            : address.Address.Equals(own);
+        return isHere && silo.Status == SiloStatus.Active && FreePorts.IsFree(address.Port, address.Address);
     }
 }

@@ -318,7 +318,7 @@ internal sealed partial class OrleansHost : ISiloHost
         _attempts++;
         if (_settings.Database.Length > 0)
         {
-            await Database.CheckAsync(_settings.Database).WaitAsync(_stop.Token);
+            await Database.CheckAsync(_settings.Database, _settings.IsInGrainStorage).WaitAsync(_stop.Token);
         }
 
         IHost host = Interlocked.Exchange(ref _built, null) is { } built ? await built : Build();
@@ -336,7 +336,8 @@ internal sealed partial class OrleansHost : ISiloHost
             if (_settings.Database.Length > 0)
             {
                 await EndedSilos.DeclareDeadAsync(
-                    host.Services.GetRequiredService<PatientMembership>().Stored, _stop.Token);
+                    host.Services.GetRequiredService<PatientMembership>().Stored,
+                    IPAddress.Parse(_settings.SiloAddress), _stop.Token);
             }
 
             Task started = StartOrDiscardAsync(host, attempt.Token);

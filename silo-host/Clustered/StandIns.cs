@@ -140,8 +140,9 @@ internal sealed partial class StandIns : IAsyncDisposable
             }
             else
             {
-                // It serves no clients. A member that does is a better leader.
-                await running.Host.AskAsync(replica => replica.HandOver()).WaitAsync(_stop.Token);
+                // It serves no clients. A member that does is a better leader, but another stand-in is not.
+                await running.Host.AskAsync(replica => replica.HandOver(voter => _silos.StandInFor(voter) is null))
+                    .WaitAsync(_stop.Token);
             }
         }
 
@@ -174,6 +175,8 @@ internal sealed partial class StandIns : IAsyncDisposable
     {
         IReadOnlyList<ReplicaId> voters = await _own.AskAsync<IReadOnlyList<ReplicaId>>(
             replica => [.. replica.Raft.Configuration.Voters]).WaitAsync(_stop.Token);
+        // A new silo is chosen like any other. But without the missing voters, no leader may tell it who they are.
+        voters = voters.Count > 0 ? voters : [.. _settings.VoterIds.Union(_local.Called)];
         long now = Environment.TickCount64;
         List<ReplicaId> mine = [];
         foreach (ReplicaId id in voters)
@@ -207,6 +210,14 @@ internal sealed partial class StandIns : IAsyncDisposable
 
         try
         {
+            // Otherwise one silo with a wrong setting would make up a majority, and serve an empty tree.
+            if (!disk.WasEverOwned())
+            {
+                throw new StorageException(
+                    "its own silo has never run it in this database. If the group is not new, check Coord:ClusterId, "
+                    + "Coord:Database and Coord:Storage");
+            }
+
             host = ReplicaHost.Open(_settings, storage, _loggers, isStandIn: true);
             IReadOnlyList<ReplicaId> voters = FirstVoters.Settle(
                 storage.Path, storage.Disk, _settings.VoterIds.Contains(id) ? _settings.VoterIds : []);
@@ -214,7 +225,9 @@ internal sealed partial class StandIns : IAsyncDisposable
             var memory = new PeerMemory(storage);
             PeerIdentity identity = PeerAdmission.IdentityOf(host.Directory);
             host.Start(ReplicaHost.OptionsOf(_settings, id, voters) with { PeerMemory = memory }, links);
-            _running.Add(id, new Running(host, disk, links, memory, Environment.TickCount64));
+            // If all voters are stand-ins, one of them must add the new silos.
+            Roster roster = Roster.Start(_silo, host, longestAbsence: null, _loggers);
+            _running.Add(id, new Running(host, disk, links, memory, roster, Environment.TickCount64));
             _local.Add(new PeerAdmission(memory, links).Guard(id, host.Pump));
             links.Start(_silo, identity, host.Pump);
             Runs(_logger, id);
@@ -257,6 +270,7 @@ internal sealed partial class StandIns : IAsyncDisposable
         }
 
         _local.Remove(id);
+        await running.Roster.DisposeAsync();
         await running.Host.HandOverAsync();
         running.Links.Stop();
         running.Disk.StopWaiting();
@@ -290,7 +304,7 @@ internal sealed partial class StandIns : IAsyncDisposable
 
     // Times are those of Environment.TickCount64.
     private sealed record Running(
-        ReplicaHost Host, RecordDisk Disk, GrainPeerTransport Links, PeerMemory Memory, long Since);
+        ReplicaHost Host, RecordDisk Disk, GrainPeerTransport Links, PeerMemory Memory, Roster Roster, long Since);
 
     private sealed record Trouble(string Reason, long NotBefore, TimeSpan Pause);
 }

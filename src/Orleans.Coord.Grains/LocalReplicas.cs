@@ -12,6 +12,7 @@ namespace Orleans.Coord.Grains;
 public sealed class LocalReplicas
 {
     private readonly ConcurrentDictionary<ReplicaId, LocalReplica> _replicas = new();
+    private readonly ConcurrentDictionary<ReplicaId, bool> _called = new();
     private int _backlogs;
 
     /// <summary>Makes an empty list.</summary>
@@ -85,6 +86,9 @@ public sealed class LocalReplicas
     public LocalReplica Own => Find(OwnId)
         ?? throw new ReplicaRefusedException($"Replica {OwnId} of this silo has not started yet. Try again.");
 
+    /// <summary>The replicas that other members have looked for at this silo.</summary>
+    public IEnumerable<ReplicaId> Called => _called.Keys;
+
     /// <summary>A replica that runs here, or null.</summary>
     public LocalReplica? Find(ReplicaId id) => _replicas.GetValueOrDefault(id);
 
@@ -97,6 +101,9 @@ public sealed class LocalReplicas
 
     /// <summary>Removes a replica that no longer runs here.</summary>
     public void Remove(ReplicaId id) => _replicas.TryRemove(id, out _);
+
+    /// <summary>Another member has sent a message to a replica that does not run here.</summary>
+    internal void NoteCalled(ReplicaId id) => _called[id] = true;
 
     /// <summary>Changes the number of grains for which many calls wait.</summary>
     internal void AddBacklogs(int change) => Interlocked.Add(ref _backlogs, change);

@@ -81,6 +81,10 @@ internal static class Refusal
     internal static StorageException DiskFailed(DiskException cause) => new(
         cause.Error == DiskError.TakenOver
             ? $"This silo must stop running the replica ({cause.Message}). The new owner has all acknowledged writes."
+        : cause.Error == DiskError.RolledBack
+            ? $"The database has lost writes that it had confirmed ({cause.Message}). It was restored, or a standby "
+                + "that was behind has replaced it. After a restart, the silos serve without these writes. If the "
+                + "newest state of the database still exists, stop all silos and bring it back."
             : $"Writing to disk failed ({cause.Message}). Unacknowledged writes may be lost, and no more are accepted. "
                 + "Check the disk, then restart.",
         cause);

@@ -18,13 +18,20 @@ public class EndedSilosTests
         using var ended = new TcpListener(IPAddress.Loopback, 0);
         running.Start();
         ended.Start();
-        IPEndPoint[] addresses =
-            [(IPEndPoint)running.LocalEndpoint, (IPEndPoint)ended.LocalEndpoint, new(IPAddress.Parse("192.0.2.1"), 1)];
-        foreach (IPEndPoint address in addresses)
+        var free = (IPEndPoint)ended.LocalEndpoint;
+        (IPEndPoint, string)[] silos =
+        [
+            ((IPEndPoint)running.LocalEndpoint, Dns.GetHostName()), (free, Dns.GetHostName()),
+            (new(IPAddress.Parse("192.0.2.1"), 1), Dns.GetHostName()), (free, "another machine"),
+            // This machine can bind the address, but it is not its own.
+            (new(IPAddress.Any, free.Port), "another machine"),
+        ];
+        foreach ((IPEndPoint address, string host) in silos)
         {
             var silo = new MembershipEntry
             {
-                SiloAddress = SiloAddress.New(address, 1), SiloName = "silo", HostName = "", Status = SiloStatus.Active,
+                SiloAddress = SiloAddress.New(address, store.Table.Silos.Count + 1), SiloName = "silo", HostName = host,
+                Status = SiloStatus.Active,
             };
             Assert.True(await table.InsertRow(silo, (await table.ReadAll()).Version.Next()));
         }
@@ -32,9 +39,9 @@ public class EndedSilosTests
         ended.Stop();
         // Another silo that starts at the same time changes the table first.
         store.Disturbances = 1;
-        await EndedSilos.DeclareDeadAsync(table, CancellationToken.None);
+        await EndedSilos.DeclareDeadAsync(table, IPAddress.Loopback, CancellationToken.None);
 
-        SiloStatus[] expected = [SiloStatus.Active, SiloStatus.Dead, SiloStatus.Active];
+        SiloStatus[] expected = [SiloStatus.Active, SiloStatus.Dead, .. Enumerable.Repeat(SiloStatus.Active, 3)];
         Assert.Equal(expected, store.Table.Silos.Select(silo => silo.Status));
     }
 

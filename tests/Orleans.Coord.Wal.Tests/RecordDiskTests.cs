@@ -87,6 +87,20 @@ public sealed class RecordDiskTests
     }
 
     [Fact]
+    public void An_owner_says_so_if_the_store_has_gone_back_in_time()
+    {
+        Recorder recorder = new();
+        DataDirectory owner = Open("the only one", recorder);
+        ReadOnlyMemory<byte> old = _records.Read(RecordDisk.HeadName)!.Value.Bytes;
+        owner.Log.Append([Make.Entry(1)], null, 1);
+        Finish(owner);
+        _records.Write(RecordDisk.HeadName, old, _records.Read(RecordDisk.HeadName)!.Value.Etag);
+        owner.Log.Append([Make.Entry(2)], null, 2);
+        Finish(owner);
+        Assert.StartsWith("The database has lost writes that it had confirmed", recorder.Error!.Message);
+    }
+
+    [Fact]
     public void Of_two_who_take_it_at_once_one_is_refused_and_hears_of_the_other()
     {
         var racing = new RacingRecords(_records, () => _records.Disk("the other").TryLock("", out _));

@@ -124,6 +124,49 @@ def test_one_left(silos, _):
         client.close()
 
 
+def test_new_silos(_, database):
+    """silos with new ids run the voters that are gone, although no leader can tell them who these are"""
+    with Silos([database.setting(), "Coord:Storage=GrainStorage", "Coord:ClusterId=newcomers"]) as silos:
+        client = zkwire.Client(silos.ports[0])
+        client.must(zkwire.create("/kept"))
+        silos.wait(lambda: b"server.3" in client.must(zkwire.get("/zookeeper/config")), "the list of members")
+        client.close()
+        silos.ports += [servers.free_port() for _ in range(3)]
+        for number in (1, 2, 3):
+            silos.end(number, signal.SIGTERM)
+        silos.start(6)
+        silos.wait(lambda: _has(silos, 6, "/kept"), "the new silo to serve the old tree")
+
+
+def _has(silos, number, path):
+    try:
+        client = zkwire.Client(silos.ports[number - 1])
+        client.must(zkwire.sync("/"))
+        return client.call(zkwire.exists(path)).error == zkwire.OK
+    except (OSError, zkwire.Disconnected):
+        return False
+
+
+def test_mistakes(_, database):
+    """one silo with a wrong ClusterId makes up no majority; a database that may forget or cannot delete is refused"""
+    stored = ["Coord:Host=orleans", "Coord:Storage=GrainStorage", "Coord:ClusterId=mistyped"]
+    alone = servers.Server("coord", [database.setting(), *stored, "Coord:Voters=1,2,3"])
+    try:
+        alone.launch()
+        suite.eventually(lambda: "has never run it" in alone.log_tail() or "\nready " in alone.log_tail(),
+                         "the silo to miss the others", servers.START_DEADLINE)
+        assert "runs that replica in its place" not in alone.log_tail(), alone.log_tail()
+    finally:
+        alone.destroy()
+    database.query("CREATE ROLE modest LOGIN; GRANT SELECT, INSERT, UPDATE ON ALL TABLES IN SCHEMA public TO modest")
+    for change, reason in (("Options=-c synchronous_commit=off", "has synchronous_commit = off"),
+                           ("Username=modest", "permission denied for table coord_record")):
+        with tempfile.TemporaryDirectory() as folder:
+            settings = [word for each in (f"{database.setting()};{change}", *stored) for word in ("--set", each)]
+            code, text = postgres.coord("up", "--port", "0", "--data", folder, *settings)
+        assert code == 1 and reason in text, text
+
+
 def test_rolled_back(silos, database):
     """a replica whose rows are put back to an old copy is refused by name, and serves again with its newest rows"""
     def restart(sql):

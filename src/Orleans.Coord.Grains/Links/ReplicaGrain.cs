@@ -23,6 +23,8 @@ internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas
 
     public IGrainContext GrainContext { get; } = context;
 
+    private ReplicaId Id => new((byte)this.GetPrimaryKeyLong());
+
     /// <summary>Only silos speak for members. Their calls come from the client that each silo has inside.</summary>
     public Task Invoke(IIncomingGrainCallContext context) =>
         context.MethodName != nameof(ReceiveAsync) || ClientShares.IsHosted(context.SourceId ?? default)
@@ -32,6 +34,11 @@ internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas
 
     public Task ReceiveAsync(byte from, ulong incarnation, long generation, byte[] envelopes)
     {
+        if (replicas.Find(Id) is null)
+        {
+            replicas.NoteCalled(Id);
+        }
+
         LocalReplica local = Local();
         var sender = new ReplicaId(from);
         if (sender == ReplicaId.None || sender == local.Id)
@@ -66,11 +73,8 @@ internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas
     public Task<string> DescribeAsync() => Task.FromResult(Local().Describe());
 
     // Looked up each time: a silo that runs another silo's replica may have given it back.
-    private LocalReplica Local()
-    {
-        var id = new ReplicaId((byte)this.GetPrimaryKeyLong());
-        return replicas.Find(id) ?? throw new ReplicaRefusedException($"Replica {id} does not run on this silo.");
-    }
+    private LocalReplica Local() =>
+        replicas.Find(Id) ?? throw new ReplicaRefusedException($"Replica {Id} does not run on this silo.");
 
     private static void Deliver(LocalReplica local, ReplicaId sender, byte[] envelopes)
     {

@@ -216,7 +216,7 @@ internal sealed partial class Roster : IAsyncDisposable
     {
         try
         {
-            string line = await _grains.GetGrain<IReplicaGrain>(id.Value).DescribeAsync();
+            string line = await _grains.GetGrain<IReplicaGrain>(id.Value).DescribeAsync().WaitAsync(_stop.Token);
             return EnsembleMember.TryParse(line, out EnsembleMember? member) ? member : null;
         }
 #pragma warning disable CA1031 // Whatever went wrong, the silo is asked again.

@@ -23,6 +23,9 @@ public enum DiskError
 
     /// <summary>Another owner has taken over the disk. Nothing that this one writes counts.</summary>
     TakenOver,
+
+    /// <summary>The store has an older state than one that it has confirmed to this owner.</summary>
+    RolledBack,
 }
 
 /// <summary>A disk operation failed. The message names the operation, the file and the system's reason.</summary>

@@ -71,6 +71,9 @@ public sealed class RecordDisk : IDisk, IDisposable
     /// <summary>Whether the store answered the last request.</summary>
     public bool IsAnswering { get; private set; } = true;
 
+    /// <summary>Whether the store has this disk already. Waits while the store does not answer.</summary>
+    public bool WasEverOwned() => Ask(() => _store.Read(HeadName)) is not null;
+
     /// <summary>Size of a block.</summary>
     internal int BlockBytes { get; init; } = 64 << 10;
 
@@ -462,8 +465,7 @@ public sealed class RecordDisk : IDisk, IDisposable
         {
             if (!TryPut(image))
             {
-                throw new DiskException(
-                    DiskError.TakenOver, "write", HeadName, $"{OwnerNow()} has taken this replica over");
+                throw WhyLost();
             }
         }
         catch (DiskException e)
@@ -493,8 +495,12 @@ public sealed class RecordDisk : IDisk, IDisposable
         }
     }
 
-    private string OwnerNow() =>
-        Ask(() => _store.Read(HeadName)) is { } head ? HeadRecord.Decode(head.Bytes, this).Owner : "nobody";
+    // Each new owner raises the epoch.
+    private DiskException WhyLost() =>
+        Ask(() => _store.Read(HeadName)) is { } found && HeadRecord.Decode(found.Bytes, this) is var head
+        && head.Epoch > _epoch
+            ? new(DiskError.TakenOver, "write", HeadName, $"{head.Owner} has taken this replica over")
+            : new(DiskError.RolledBack, "write", HeadName, "the record is older than this silo left it");
 
     private T Ask<T>(Func<T> question)
     {

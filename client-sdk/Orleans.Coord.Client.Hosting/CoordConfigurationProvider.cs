@@ -166,8 +166,19 @@ internal sealed class CoordConfigurationProvider : ConfigurationProvider, IAsync
         try
         {
             string aside = file + ".new";
-            File.WriteAllBytes(aside, JsonSerializer.SerializeToUtf8Bytes(
-                content!, ConfigurationJson.Default.DictionaryStringString));
+            var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
+            if (!OperatingSystem.IsWindows())
+            {
+                // A configuration may contain secrets.
+                options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+            }
+
+            File.Delete(aside);
+            using (var output = new FileStream(aside, options))
+            {
+                JsonSerializer.Serialize(output, content!, ConfigurationJson.Default.DictionaryStringString);
+            }
+
             File.Move(aside, file, overwrite: true);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -22,7 +22,7 @@ public sealed class CoordConfigurationSource : IConfigurationSource
 
     /// <summary>
     /// Where to keep the last content, so that the application can start when no server is available. Null for nowhere.
-    /// The file contains the znodes' data, so consider who may read it.
+    /// The file contains the znodes' data, so only the application's user can read it.
     /// </summary>
     public string? CacheFile { get; init; }
 

@@ -24,9 +24,14 @@ internal static class CoordTlsSettings
     /// <exception cref="InvalidOperationException">A setting is unknown, or a file cannot be used.</exception>
     public static SslClientAuthenticationOptions? Read(IConfigurationSection setting)
     {
-        if (setting.Value is not null)
+        // One source of the configuration may give the value, and another one the section.
+        bool hasParts = setting.GetChildren().Any();
+        if (setting.Value is not null && !CoordClientSettings.Truth(setting))
         {
-            return CoordClientSettings.Truth(setting) ? new() : null;
+            return hasParts
+                ? throw new InvalidOperationException(
+                    $"'{setting.Path}' is false, but it has settings below it. Set it to true, or remove them.")
+                : null;
         }
 
         if (setting.GetChildren().FirstOrDefault(IsUnknown) is { } unknown)

@@ -61,21 +61,21 @@ services:
   silo1:
     <<: *silo
     environment: {<<: *settings, Coord__ReplicaId: "1", Coord__SiloAddress: 172.31.81.11}
-    ports: ["2181:2181"]
+    ports: ["127.0.0.1:2181:2181"]
     volumes: ["silo1:/data"]
     networks: {silos: {ipv4_address: 172.31.81.11}}
 
   silo2:
     <<: *silo
     environment: {<<: *settings, Coord__ReplicaId: "2", Coord__SiloAddress: 172.31.81.12}
-    ports: ["2182:2181"]
+    ports: ["127.0.0.1:2182:2181"]
     volumes: ["silo2:/data"]
     networks: {silos: {ipv4_address: 172.31.81.12}}
 
   silo3:
     <<: *silo
     environment: {<<: *settings, Coord__ReplicaId: "3", Coord__SiloAddress: 172.31.81.13}
-    ports: ["2183:2181"]
+    ports: ["127.0.0.1:2183:2181"]
     volumes: ["silo3:/data"]
     networks: {silos: {ipv4_address: 172.31.81.13}}
 

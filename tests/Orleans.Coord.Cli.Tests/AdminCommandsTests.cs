@@ -89,13 +89,15 @@ public sealed class AdminCommandsTests : IDisposable
         string[] line = ["snapshot", "save", file, "--admin", whole.Address, "--token-file", FileOf("token")];
         Assert.Equal(ExitCode.Ok, await _coord.RunAsync(line));
         Assert.Equal(content, await File.ReadAllBytesAsync(file));
+        Assert.True(OperatingSystem.IsWindows() || !File.GetUnixFileMode(file).HasFlag(UnixFileMode.OtherRead));
         Assert.Contains("Authorization: Bearer the token of the silo", whole.Request, StringComparison.Ordinal);
         Assert.StartsWith("POST /commands/snapshot", whole.Request, StringComparison.Ordinal);
         Assert.Equal(ExitCode.Conflict, await _coord.RunAsync(line));
 
         using var refusing = new FakeAdmin(401, Encoding.ASCII.GetBytes("""{"error":"Not authenticated"}"""));
-        line = ["snapshot", "save", FileOf("b.snap"), "--admin", refusing.Address];
+        line = ["snapshot", "save", FileOf("b.snap"), "--admin", refusing.Address, "--auth", "sasl:ann:secret"];
         Assert.Equal(ExitCode.Denied, await _coord.RunAsync(line));
+        Assert.DoesNotContain("secret", refusing.Request, StringComparison.Ordinal);
         Assert.Contains("Not authenticated", _coord.Error.ToString(), StringComparison.Ordinal);
         Assert.Equal([file], Directory.EnumerateFiles(_folder, "*.snap*"));
     }

@@ -48,6 +48,16 @@ public sealed class SettingsTests
         Assert.StartsWith(message, error.Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("true", "'Tls:CaFile' is '/nowhere/ca.pem', which cannot be used")]
+    [InlineData("false", "'Tls' is false, but it has settings below it")]
+    public void A_value_of_Tls_does_not_hide_its_section(string value, string message)
+    {
+        var error = Assert.Throws<InvalidOperationException>(
+            () => Read(("Tls", value), ("Tls:CaFile", "/nowhere/ca.pem")));
+        Assert.StartsWith(message, error.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void Certificates_are_read_from_their_files()
     {

@@ -194,7 +194,9 @@ def test_lists_travel(coord, server, folder):
     coord.refused(4, ["/lt2", "--no-acl"], "load", "-", "/lt2", input=coord("dump", "/lt"))
     coord.refused(1, [], "stat", "/lt2", "-q")
     coord("create", "/lx", "--acl", "x509:CN=app,O=Acme:cdrwa,world:anyone:ra")
-    coord("load", "-", "/lx2", input=coord("dump", "/lx"))
+    coord("dump", "/lx", "-o", folder / "lx.jsonl")
+    assert (folder / "lx.jsonl").stat().st_mode & 0o077 == 0
+    coord("load", folder / "lx.jsonl", "/lx2")
     assert coord("acl", "get", "/lx2").splitlines() == ["x509:CN=app,O=Acme:cdrwa", "world:anyone:ra"]
 
 

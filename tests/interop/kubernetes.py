@@ -46,6 +46,13 @@ def test_rendered():
             assert said.count("(server dry run)") == len(said.splitlines()) == 5, f"{name}: {said}"
         said = server.helm("install", "coord", CHART, "--set", "host=standalone,replicas=5", code=1)
         assert "every silo votes" in said, said
+        for name in ("helm", "kustomize", "kustomize, standalone"):
+            assert '"134217728"' in rendered[name], rendered[name]
+        server.helm("install", "coord", CHART, "--set", "voters=1,replicas=1")
+        server.helm("upgrade", "coord", CHART, "--set", "voters=1,replicas=3")
+        for change in ("voters=3,replicas=3", "voters=1,replicas=1,host=standalone"):
+            said = server.helm("upgrade", "coord", CHART, "--set", change, code=1)
+            assert "began with host=orleans and voters=1" in said, said
 
 
 @contextlib.contextmanager

@@ -2,7 +2,7 @@
 # `standalone`: only the ensemble, without a database.
 host: orleans
 
-# The number of voters: 1, 3, 5 or 7. Only the first installation uses it. Later use `coord member promote`.
+# The number of voters: 1, 3, 5 or 7. It must never change. To add a voter later, use `coord member promote`.
 voters: 3
 # The number of silos. With `orleans`, the ones beyond `voters` are observers. With `standalone`, use the same number.
 replicas: 3
@@ -28,8 +28,12 @@ certificates:
 clientCertificates:
   secret: ""
 
-# Other settings, with the names from docs/SETTINGS.md: `TickTimeMs: 1000`, `ClientTls:Port: 2281`.
-settings: {}
+# Other settings, with the names from docs/SETTINGS.md: `TickTimeMs: 1000`, `ClientTls:Port: 2281`. These three
+# are a quarter of their defaults, because of the memory below. Raise them together.
+settings:
+  MaxUnsentBytes: 134217728
+  MaxWatchBytes: 134217728
+  MaxLargeRequestsBytes: 67108864
 
 storage:
   size: 10Gi

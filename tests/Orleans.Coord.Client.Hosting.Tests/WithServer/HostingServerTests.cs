@@ -53,6 +53,7 @@ public sealed class HostingServerTests : IAsyncLifetime
         }
 
         // Nothing listens at port 1.
+        Assert.True(OperatingSystem.IsWindows() || !File.GetUnixFileMode(_cacheFile).HasFlag(UnixFileMode.OtherRead));
         using var offline = (ConfigurationRoot)new ConfigurationBuilder().Add(Offline(_cacheFile)).Build();
         Assert.Equal("two", offline["Name"]);
         Assert.Contains("could not be read", Assert.Throws<InvalidOperationException>(

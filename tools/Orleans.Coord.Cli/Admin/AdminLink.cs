@@ -49,7 +49,7 @@ internal sealed class AdminLink : IDisposable
     /// <summary>A client for an admin server: with TLS if its address or the options ask for it.</summary>
     /// <param name="where">HOST:PORT, http://HOST:PORT or https://HOST:PORT.</param>
     /// <param name="settings">TLS and identities.</param>
-    /// <param name="tokenFile">The file of a token; null to send the first of the caller's credentials.</param>
+    /// <param name="tokenFile">The file of a token; null to send the caller's digest credentials.</param>
     /// <exception cref="CliException">The address or the token cannot be read.</exception>
     public static HttpClient ClientFor(string where, ConnectionSettings settings, string? tokenFile)
     {
@@ -68,7 +68,8 @@ internal sealed class AdminLink : IDisposable
         }
 
         var http = new HttpClient(handler) { Timeout = Timeout.InfiniteTimeSpan, BaseAddress = address };
-        CoordAuth? auth = settings.Auth.Count > 0 ? settings.Auth[0] : null;
+        // The admin port knows no other scheme. And SASL's password must never cross the network.
+        CoordAuth? auth = settings.Auth.FirstOrDefault(static each => each.Scheme == "digest");
         http.DefaultRequestHeaders.Authorization = tokenFile is not null
             ? new AuthenticationHeaderValue("Bearer", ReadToken(tokenFile))
             : auth is not null
@@ -106,7 +107,7 @@ internal sealed class AdminLink : IDisposable
             string why = ErrorOf(await answer.Content.ReadAsStringAsync(cancellation));
             throw new CliException(
                 $"The admin server at {_address} refused the request: {why}."
-                + (denied ? " Pass --token-file, or --auth of the super user." : ""),
+                + (denied ? " Pass --token-file, or --auth digest:super:PASSWORD." : ""),
                 denied ? ExitCode.Denied : ExitCode.Failed);
         }
     }

@@ -162,15 +162,9 @@ internal sealed class CertCommand : CliCommand
     {
         File.WriteAllText(Path.Combine(folder, name + ".pem"), certificate + "\n");
         string keyFile = Path.Combine(folder, string.Create(CultureInfo.InvariantCulture, $"{name}-key.pem"));
-        // The file is created with its final permissions, so nobody else can read the key at any moment.
+        // An old file would keep its permissions.
         File.Delete(keyFile);
-        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows())
-        {
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        }
-
-        using var writer = new StreamWriter(new FileStream(keyFile, options));
+        using var writer = new StreamWriter(PrivateFile.Create(keyFile));
         writer.WriteLine(key.ExportPkcs8PrivateKeyPem());
     }
 }

@@ -78,7 +78,7 @@ internal sealed class DumpCommand : CliCommand
     private static async Task WriteFileAsync(
         CommandContext context, string file, string root, long zxid, List<(TreeNode Node, DumpedZnode Dumped)> read)
     {
-        await using FileStream output = File.Create(file);
+        await using FileStream output = PrivateFile.Create(file);
         if (TarDump.FormOf(file) is (true, var compress))
         {
             await TarDump.WriteAsync(

@@ -62,7 +62,7 @@ internal sealed class SnapshotSaveCommand : CliCommand
         long written;
         try
         {
-            await using (FileStream output = File.Create(partial))
+            await using (FileStream output = PrivateFile.Create(partial))
             {
                 await answer.Content.CopyToAsync(output, context.Cancellation);
                 output.Flush(flushToDisk: true);

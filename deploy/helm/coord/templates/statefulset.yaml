@@ -4,6 +4,16 @@
 {{- if lt (int .Values.replicas) (int .Values.voters) }}
 {{- fail "replicas is less than voters: the group would begin without some of its voters." }}
 {{- end }}
+{{- /* New pods with other first voters would start a second, empty ensemble behind the same service. */}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "coord.name" .) }}
+{{- range (first .spec.template.spec.containers).env }}
+{{- $host := get (dict "Coord__Voters" "orleans" "Coord__Members" "standalone") .name }}
+{{- $voters := .value | default "" | splitList "," | len }}
+{{- if and $host (or (ne $host $.Values.host) (ne $voters (int $.Values.voters))) }}
+{{- fail (printf "This ensemble began with host=%s and voters=%d. Keep both values. To change its voters, see docs/MEMBERSHIP.md." $host $voters) }}
+{{- end }}
+{{- end }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -108,7 +118,9 @@ spec:
             - {name: Coord__ClientTls__Authorities, value: /client-certificates/ca.crt}
             {{- end }}
             {{- range $name, $value := .Values.settings }}
-            - {name: {{ printf "Coord__%s" (replace ":" "__" $name) | quote }}, value: {{ $value | toString | quote }}}
+            {{- /* Helm reads the numbers of a file as floats, and would print large ones with an exponent. */}}
+            {{- $isWhole := and (kindIs "float64" $value) (eq (floor $value) $value) }}
+            - {name: {{ printf "Coord__%s" (replace ":" "__" $name) | quote }}, value: {{ ternary (int64 $value) $value $isWhole | toString | quote }}}
             {{- end }}
           ports:
             - {name: client, containerPort: 2181}

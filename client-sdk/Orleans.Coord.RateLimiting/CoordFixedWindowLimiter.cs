@@ -7,7 +7,7 @@ namespace Orleans.Coord.RateLimiting;
 /// Grants a fixed number of permits in each window of time to the callers of all processes. Each lease is one write to
 /// a znode that all share. So it suits limits of hundreds per second, not of tens of thousands. The process whose clock
 /// is ahead opens the next window for all. No window is opened twice, unless the znode names one in the future and
-/// nobody has written it for a whole window. That happens after a wrong clock, or if the windows have become longer.
+/// has not changed for a whole window. That happens after a wrong clock, or if the windows have become longer.
 /// </summary>
 public sealed class CoordFixedWindowLimiter : RateLimiter
 {
@@ -18,6 +18,7 @@ public sealed class CoordFixedWindowLimiter : RateLimiter
     private long _granted;
     private long _refused;
     private long _left;
+    private volatile Sighting? _seen;
 
     /// <summary>Creates a limiter. It sends nothing before the first lease.</summary>
     /// <param name="source">The sessions to read and write with.</param>
@@ -71,7 +72,7 @@ public sealed class CoordFixedWindowLimiter : RateLimiter
             (long window, int used) = Parse(stored);
             long own = now / _window.Ticks;
             bool isFarAhead = window > own + 1;
-            (window, used) = own > window || (isFarAhead && IsIdle(stored!, now)) ? (own, 0) : (window, used);
+            (window, used) = own > window || (isFarAhead && IsIdle(stored!)) ? (own, 0) : (window, used);
             if (Math.Max(1, permitCount) > _permits - used)
             {
                 Interlocked.Increment(ref _refused);
@@ -91,9 +92,16 @@ public sealed class CoordFixedWindowLimiter : RateLimiter
         }
     }
 
-    // The server has stamped the znode. So a process whose own clock is far behind never finds it idle.
-    private bool IsIdle(ZnodeData stored, long now) =>
-        now - DateTimeOffset.FromUnixTimeMilliseconds(stored.Stat.Mtime).Ticks > _window.Ticks;
+    // Compares no clocks of different machines, because one of them is wrong.
+    private bool IsIdle(ZnodeData stored)
+    {
+        if (_seen is not { } seen || seen.Zxid != stored.Stat.Mzxid)
+        {
+            _seen = seen = new Sighting(stored.Stat.Mzxid, _time.GetTimestamp());
+        }
+
+        return _time.GetElapsedTime(seen.Timestamp) >= _window;
+    }
 
     // If the znode contains anything else, no permit counts as used.
     private static (long Window, int Used) Parse(ZnodeData? stored)
@@ -105,6 +113,9 @@ public sealed class CoordFixedWindowLimiter : RateLimiter
                 ? (window, used)
                 : (0, 0);
     }
+
+    /// <summary>When this process first saw a write of the znode.</summary>
+    private sealed record Sighting(long Zxid, long Timestamp);
 
     private sealed class Lease(bool acquired, TimeSpan? retryAfter) : RateLimitLease
     {

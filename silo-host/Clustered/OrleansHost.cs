@@ -230,8 +230,7 @@ internal sealed partial class OrleansHost : ISiloHost
             _started.SetResult();
             while (true)
             {
-                _roster = _settings.IsGrouped
-                    ? Roster.Start(_host!.Services, replica, _settings.LongestAbsence, _loggers) : null;
+                _roster = IsAlone ? null : Roster.Start(_host!.Services, replica, _settings.LongestAbsence, _loggers);
                 await _host!.Services.GetRequiredService<OrleansEnd>().Dropped.WaitAsync(_stop.Token);
                 await (Interlocked.Exchange(ref _roster, null)?.DisposeAsync() ?? default);
                 using (IHost old = Interlocked.Exchange(ref _host, null))

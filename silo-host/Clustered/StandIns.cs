@@ -165,7 +165,15 @@ internal sealed partial class StandIns : IAsyncDisposable
     // Each replica has its own tree. The trees together may take four fifths of the memory.
     private async Task<bool> HasMemoryAsync(int standIns)
     {
-        long tree = await _own.AskAsync(static replica => replica.Machine.MemoryBytes).WaitAsync(_stop.Token);
+        // A new silo's own tree is still empty.
+        long tree = 0;
+        foreach (ReplicaHost host in _running.Values.Select(static running => running.Host).Append(_own))
+        {
+            Task<long> size = host.AskAsync(static replica => replica.Machine.MemoryBytes);
+            await Task.WhenAny(size, host.Pump.Failure).WaitAsync(_stop.Token);
+            tree = Math.Max(tree, size.IsCompletedSuccessfully ? await size : 0);
+        }
+
         return Math.Min(tree, _settings.UsableTreeBytes) * (1 + standIns)
             <= GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 5 * 4;
     }

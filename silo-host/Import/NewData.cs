@@ -36,8 +36,16 @@ internal sealed record NewData(string[] Folders, ReplicaId[] Members)
             throw new StartupException("Pass the new data directory with --data FOLDER, or --check to only read.");
         }
 
+        ReplicaId[] voters = Parse(parsed.GetValue(Voters)!);
+        if (folders.Length > voters.Length)
+        {
+            throw new StartupException(
+                $"There are {folders.Length} folders, but the only voters are {string.Join(',', voters)}. Name all "
+                + "members with --voters, for instance --voters 1,2,3.");
+        }
+
         Array.ForEach(folders, ImportTarget.CheckFree);
-        return new NewData(folders, Parse(parsed.GetValue(Voters)!));
+        return new NewData(folders, voters);
     }
 
     /// <summary>A path next to the first folder, for work in progress.</summary>

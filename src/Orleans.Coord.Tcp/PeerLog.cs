@@ -118,7 +118,8 @@ internal static partial class PeerLog
 
     [LoggerMessage(
         229, LogLevel.Error,
-        "This member takes no part in the group, because member {Peer} has found its data directory to be an old copy. "
-        + "Stop it and put the newest directory back. If there is none, give it an empty directory and a new id")]
+        "This member takes no part in the group, because member {Peer} has found its data directory to be an old copy, "
+        + "or an empty one. Stop it and put the newest directory back, or mount it. If there is none, give it an empty "
+        + "directory and a new id")]
     public static partial void StaysOut(ILogger logger, ReplicaId peer);
 }

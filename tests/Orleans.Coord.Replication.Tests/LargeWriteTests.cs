@@ -63,6 +63,23 @@ public sealed class LargeWriteTests
         Assert.Equal(CoordErrorCode.Ok, Write(clients[0], checks: 2_000));
     }
 
+    // Such a path ended the estimate of the result early, so that large results passed for small ones.
+    [Fact]
+    public void A_short_write_with_too_many_slashes_keeps_no_result()
+    {
+        var silo = new TestSilo();
+        TestClient client = silo.Join();
+        client.Add(OpCode.Numbered, w =>
+        {
+            w.WriteLong(1);
+            w.WriteLong(1);
+            w.WriteInt((int)OpCode.Multi);
+            WriteChecks(w, 1, new string('/', (CoordLimits.MaxWriteNames / 8) + 1));
+        });
+        client.Send();
+        Assert.Equal((CoordErrorCode.BadArguments, 0), (client.Next().Code, silo.Replica.Machine.Sessions.ResultBytes));
+    }
+
     [Fact]
     public void Others_pass_a_large_write_and_its_own_session_does_not()
     {

@@ -327,6 +327,21 @@ public sealed class MembershipTests
     }
 
     [Fact]
+    public void One_of_two_voters_gets_the_address_at_which_it_is_linked_already()
+    {
+        var given = new Dictionary<ReplicaId, System.Net.DnsEndPoint>
+        {
+            [new ReplicaId(1)] = new("new1.example", 9),
+            [new ReplicaId(2)] = new("new2.example", 9),
+        };
+        _group = TestGroup.WithConfiguration(2, 1, TestSilo.DefaultOptions with { Peers = given });
+        ReplicaId moved = _group.Follower(Start()).Id;
+        TestClient admin = Admin();
+        Assert.Equal(NewConfigNoQuorum, Change(admin, joining: $"server.{moved}=typo.example:9:10;11").Code);
+        Assert.Equal(Ok, Change(admin, joining: $"server.{moved}=new{moved}.example:9:10;11").Code);
+    }
+
+    [Fact]
     public void A_former_member_that_runs_without_links_takes_no_new_ones()
     {
         var silo = new TestSilo(TestGroup.WithConfiguration(1).Options);

@@ -28,6 +28,19 @@ public sealed class WitnessTests : IRequestWitness
     }
 
     [Fact]
+    public void A_request_without_the_required_login_is_reported()
+    {
+        ReplicaOptions options = TestSilo.DefaultOptions;
+        TestClient stranger = new TestSilo(options with
+        {
+            Witness = this, Authentication = options.Authentication with { RequiredSchemes = ["digest"] },
+        }).Join();
+        stranger.AddGet("/secret");
+        stranger.Send();
+        Assert.Equal((OpCode.GetData, CoordErrorCode.SessionClosedRequireSaslAuth, false), Assert.Single(_seen));
+    }
+
+    [Fact]
     public void A_number_that_comes_again_is_reported_as_a_repeat()
     {
         foreach (string path in (string[])["/first", "/other"])

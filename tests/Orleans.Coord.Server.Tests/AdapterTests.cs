@@ -168,7 +168,7 @@ public sealed class AdapterTests : IAsyncLifetime
 
     [Theory]
     [InlineData(0, 1)]
-    [InlineData(365, 3600)]
+    [InlineData(365, 10)]
     public async Task A_limiter_recovers_from_a_shorter_window_or_a_clock_far_ahead(int daysAhead, int seconds)
     {
         var wrong = new FakeTimeProvider(DateTimeOffset.UtcNow.AddDays(daysAhead));
@@ -177,16 +177,14 @@ public sealed class AdapterTests : IAsyncLifetime
         await using var before = new CoordFixedWindowLimiter(a, "/rate", 1, TimeSpan.FromSeconds(seconds));
         Assert.True((await before.AcquireAsync()).IsAcquired);
 
-        var window = TimeSpan.FromHours(1);
+        var window = TimeSpan.FromSeconds(10);
         await using CoordDataSource b = _server.CreateDataSource(o => o.TimeProvider = clock);
-        await using var early = new CoordFixedWindowLimiter(b, "/rate", 1, window);
-        Assert.True((await early.AcquireAsync()).TryGetMetadata(MetadataName.RetryAfter, out TimeSpan wait));
+        await using var later = new CoordFixedWindowLimiter(b, "/rate", 1, window);
+        Assert.True((await later.AcquireAsync()).TryGetMetadata(MetadataName.RetryAfter, out TimeSpan wait));
         Assert.Equal(window, wait);
 
-        await using CoordDataSource c = _server.CreateDataSource(
-            o => o.TimeProvider = new FakeTimeProvider(DateTimeOffset.UtcNow + (2 * window)));
-        await using var late = new CoordFixedWindowLimiter(c, "/rate", 1, window);
-        Assert.True((await late.AcquireAsync()).IsAcquired);
-        Assert.False((await late.AcquireAsync()).IsAcquired);
+        clock.Advance(wait);
+        Assert.True((await later.AcquireAsync()).IsAcquired);
+        Assert.False((await later.AcquireAsync()).IsAcquired);
     }
 }

@@ -33,6 +33,14 @@ public sealed class OwnSiloTests : IDisposable
     }
 
     [Fact]
+    public async Task Two_silos_without_voters_say_that_they_have_different_trees()
+    {
+        var log = new TestLog();
+        await using InProcessTestCluster cluster = await StartAsync(2, static options => options.ReplicaId = 1, log);
+        await Eventually.TrueAsync(() => log.Count(391) == 2, "both say it");
+    }
+
+    [Fact]
     public async Task Three_silos_make_one_group_and_survive_one()
     {
         await using InProcessTestCluster cluster = await StartAsync(3, static options =>

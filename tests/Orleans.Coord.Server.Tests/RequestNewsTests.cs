@@ -124,6 +124,30 @@ public sealed class RequestNewsTests : IDisposable
         Assert.Equal(expected, string.Join(' ', Encoding.UTF8.GetString(text.Written).Trim().Split('\t').Skip(4)));
     }
 
+    [Theory]
+    [InlineData(CoordErrorCode.Ok)]
+    [InlineData(CoordErrorCode.ConnectionLoss)]
+    public void A_change_cannot_hide_behind_thousands_of_empty_ones(CoordErrorCode code)
+    {
+        var body = new Jute.JuteWriter();
+        foreach (string path in Enumerable.Repeat("/none", 30_000).Append("/db"))
+        {
+            Jute.MultiHeader.Write(body, Jute.OpCode.TryRemove, done: false);
+            body.WriteString(path);
+            body.WriteInt(-1);
+        }
+
+        var lines = new AuditLines();
+        lines.Add(new Replication.AnsweredRequest
+        {
+            Connection = null!, Frames = null!, SessionId = 1, Identities = new("10.0.0.9"), Op = Jute.OpCode.Multi,
+            Body = body.Written, Code = code,
+        });
+        var text = new Jute.JuteWriter();
+        lines.MoveTo(text);
+        Assert.Contains("/db\t", Encoding.UTF8.GetString(text.Written), StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_path_in_the_log_is_short_and_on_one_line()
     {

@@ -13,6 +13,8 @@ public sealed class TlsTests : IDisposable
     private readonly X509Certificate2 _authority = MakeAuthority("CN=ours");
     private readonly X509Certificate2 _otherAuthority = MakeAuthority("CN=theirs");
 
+    private static X509EnhancedKeyUsageExtension ClientsOnly => new([new Oid("1.3.6.1.5.5.7.3.2")], false);
+
     public void Dispose()
     {
         _authority.Dispose();
@@ -91,6 +93,19 @@ public sealed class TlsTests : IDisposable
         await Eventually.TrueAsync(() => honest.Log.Has(221, "is for clients only"), "it is refused");
         Assert.Null(honest.Options.Tls!.Current.Trust.RefuseClient(application, null));
         Assert.Contains("for clients only", Assert.Throws<ArgumentException>(() => Trust(application, "00")).Message);
+    }
+
+    [Fact]
+    public void An_authority_for_clients_cannot_make_a_member()
+    {
+        using X509Certificate2 forClients = MakeAuthority("CN=applications", _authority, isForClients: true);
+        using X509Certificate2 leaf = Issue(forClients);
+        var trust = new PeerTrust(new PeerTlsOptions
+        {
+            Certificate = Issue(_authority), Intermediates = [forClients], TrustedAuthorities = [_authority],
+        });
+        Assert.Null(trust.RefuseClient(leaf, null));
+        Assert.Contains("'CN=applications' is for clients only", trust.Refuse(leaf, null));
     }
 
     [Fact]
@@ -261,11 +276,17 @@ public sealed class TlsTests : IDisposable
 
     private static string Colons(byte[] bytes) => BitConverter.ToString(bytes).Replace('-', ':').ToLowerInvariant();
 
-    private static X509Certificate2 MakeAuthority(string name, X509Certificate2? above = null)
+    private static X509Certificate2 MakeAuthority(
+        string name, X509Certificate2? above = null, bool isForClients = false)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest(name, key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
+        if (isForClients)
+        {
+            request.CertificateExtensions.Add(ClientsOnly);
+        }
+
         if (above is null)
         {
             return request.CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(10));
@@ -281,7 +302,7 @@ public sealed class TlsTests : IDisposable
         var request = new CertificateRequest("CN=member", key, HashAlgorithmName.SHA256);
         if (isClient)
         {
-            request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([new Oid("1.3.6.1.5.5.7.3.2")], false));
+            request.CertificateExtensions.Add(ClientsOnly);
         }
 
         if (issuerUrl is not null)

@@ -483,6 +483,44 @@ def test_copy_of_only_voter():
         assert read(others[0], "/acknowledged") == b"x"
 
 
+def test_missing_mounts():
+    """two of three members start with empty directories: they form no second group, and serve again with their own"""
+    with Keyed().begin() as group:
+        *wiped, whole = group.silos.values()
+        write(whole, "/acknowledged")
+        group.wait(lambda: all(_shown(whole, silo) for silo in wiped), "it to remember the others")
+        for silo in wiped:
+            silo.stop()
+            silo.data.rename(group.folder / f"unmounted-{silo.number}")
+        for silo in wiped:
+            silo.start()
+        group.wait(lambda: all(silo.says("takes no part in the group") for silo in wiped), "both to stay out")
+        group.wait(lambda: not any(silo.mode() in ("leader", "follower") for silo in wiped), "neither to serve")
+        for silo in wiped:
+            silo.kill()
+        for silo in wiped:
+            shutil.rmtree(silo.data)
+            (group.folder / f"unmounted-{silo.number}").rename(silo.data)
+            silo.start()
+        group.serve()
+        assert read(wiped[0], "/acknowledged") == b"x"
+
+
+@suite.long_only
+def test_missing_mount_of_founder():
+    """the only first voter of a group that has grown stops if it starts with an empty directory"""
+    with Keyed(["Coord:ReconfigEnabled=true", f"Coord:SuperDigest={membership.SUPER_DIGEST}"]) as group:
+        first = group.add(1)
+        alone = f"Coord:Members={first.member}"
+        group.serve()
+        others = [group.join(2), group.join(3)]
+        write(first, "/acknowledged")
+        group.wait(lambda: all(_shown(silo, first) for silo in others), "the others to remember its data")
+        first.stop()
+        shutil.rmtree(first.data)
+        assert "or mount it" in refused(first, alone)
+
+
 @suite.long_only
 def test_other_loopbacks():
     """members link at other addresses of the loopback, with certificates of an intermediate authority"""

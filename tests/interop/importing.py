@@ -408,7 +408,7 @@ def test_switch_over(_):
 
 
 def test_old_files(_):
-    """an old copy of the directory, or one without its logs, is refused"""
+    """an old copy of the directory, one without its logs, and wrong voters are refused"""
     server = servers.Server("zookeeper")
     target = new_silo()
     try:
@@ -427,7 +427,10 @@ def test_old_files(_):
         for log in old.glob("version-2/log.*"):
             log.unlink()
         assert "there is no transaction log" in run_import("--from-data", str(old), "--check", expect=1)
-        run_import("--from-data", str(old), "--from-logs", str(old), "--check")
+        words = ["--from-data", str(old), "--from-logs", str(old), "--data", str(target.data)]
+        assert "Name all members" in run_import(*words, "--data", str(target.folder / "second"), expect=1)
+        run_import(*words, "--voters", "2,3")
+        assert "made for the members 2,3" in run("up", "--port", "0", "--data", str(target.data), expect=1)
     finally:
         server.destroy()
         target.destroy()
@@ -559,7 +562,7 @@ def large_snapshot(folder, count=1_000_000):
 
 # Those of the source, which the first of them fills and the last one damages; then those with servers of their own.
 TESTS = [test_live, test_refused, test_files, test_ensemble, test_not_twice, test_way_back, test_damaged, test_fixtures,
-         test_crash_plain]
+         test_crash_plain, test_old_files]
 
 # In its default run snapshots in snappy come from the source, in gz from a fixture.
 LONG = [test_switch_over, test_subtree, test_follow, test_crash_gz, test_crash_snappy, test_observer, test_large,

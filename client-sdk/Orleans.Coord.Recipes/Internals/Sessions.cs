@@ -114,8 +114,9 @@ internal sealed class Sessions
             await client.CatchUpAsync("/", cancellationToken).ConfigureAwait(false);
             return true;
         }
-        catch (SessionLostException)
+        catch (Exception e) when (e is SessionLostException or ObjectDisposedException)
         {
+            // The source disposes a client when it makes the next one.
             return false;
         }
     }

@@ -50,6 +50,10 @@ public sealed class ReplicaSilos(IClusterMembershipService membership, ReplicaHo
         }
     }
 
+    /// <summary>The number of active silos that have a replica, even if some have the same id.</summary>
+    public int ActiveCount => membership.CurrentSnapshot.Members.Values.Count(
+        static silo => silo.Status == SiloStatus.Active && IdOf(silo.Name) is not null);
+
     /// <summary>The members whose own silos are active.</summary>
     public IReadOnlyCollection<ReplicaId> ActiveMembers => Active().Keys;
 

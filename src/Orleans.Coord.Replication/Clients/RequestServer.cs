@@ -385,8 +385,9 @@ internal sealed class RequestServer(
         if (authenticator.Refuses(session, request.Op))
         {
             // Nothing of this session can be pending, because nothing was let through.
-            WireFrames.Reply(
-                session.Connection.Output, request.Xid, 0, CoordErrorCode.SessionClosedRequireSaslAuth);
+            const CoordErrorCode Code = CoordErrorCode.SessionClosedRequireSaslAuth;
+            AnsweredRequest.Tell(core, session, request, reader.Rest, Code);
+            WireFrames.Reply(session.Connection.Output, request.Xid, 0, Code);
             table.Close(session, "it did not authenticate with a required scheme");
             return true;
         }

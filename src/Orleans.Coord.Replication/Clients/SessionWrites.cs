@@ -15,8 +15,8 @@ internal sealed class SessionWrites(
     // What a command has besides the request's body and the identities; a generous estimate.
     private const int CommandBytes = 128;
 
-    // A name and its slash take two bytes, and may count as 8 names.
-    private const int MostNamesPerByte = 4;
+    // Each slash may count as 8 names, even without a name after it.
+    private const int MostNamesPerByte = 8;
 
     // A write counts for at least this.
     private const int MinBytes = 256;

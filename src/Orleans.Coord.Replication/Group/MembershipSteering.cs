@@ -279,8 +279,10 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
                 continue;
             }
 
-            // The others call a voter at its new address at once, and it may not be there.
-            bool moves = before is not null && AddressOf(before) != AddressOf(member) && now.Voters.Length > 1;
+            // The others call a voter at its new address at once, and it may not be there. It is there if the
+            // operator has restarted the members with that address.
+            bool moves = before is not null && AddressOf(before) != AddressOf(member) && now.Voters.Length > 1
+                && !new DnsEndPoint(member.Host, member.PeerPort).Equals(_given.GetValueOrDefault(member.Replica));
             kept++;
             moved += moves && isCaughtUp ? 1 : 0;
             present += isCaughtUp && !moves ? 1 : 0;

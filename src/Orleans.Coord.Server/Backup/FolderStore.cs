@@ -24,7 +24,8 @@ internal sealed class FolderStore(string folder) : IBackupStore
         ];
         foreach (string file in files.Where(file => _isWriter && IsAbandoned(file)))
         {
-            await DeletedFile.DeleteAsync(file);
+            // It may belong to another user. That must not stop the backups.
+            await DeletedFile.DeleteAsync(file).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         IReadOnlyList<string> names =

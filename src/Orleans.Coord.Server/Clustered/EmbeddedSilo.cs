@@ -90,11 +90,7 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
 
     public Task StartAsync(ReplicaHost replica)
     {
-        if (_settings.IsGrouped)
-        {
-            _roster = Roster.Start(_services, replica, _settings.LongestAbsence, _loggers);
-        }
-
+        _roster = Roster.Start(_services, replica, _settings.LongestAbsence, _loggers);
         return Task.CompletedTask;
     }
 

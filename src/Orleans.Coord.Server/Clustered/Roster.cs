@@ -11,10 +11,12 @@ namespace Orleans.Coord.Server.Clustered;
 /// <summary>
 /// While this silo's replica leads, matches the group's members to the cluster's silos. It records the first voters,
 /// adds the member of each new silo as an observer, and follows silos that return at another address. The operator
-/// decides who votes and who is removed. Only observers may be removed automatically, if the settings say so.
+/// decides who votes and who is removed. Only observers may be removed automatically, if the settings say so. A replica
+/// without links has no members to match. It only warns of other silos.
 /// </summary>
 internal sealed partial class Roster : IAsyncDisposable
 {
+    private const int LooksOfPatience = 3;
     private static readonly TimeSpan _period = TimeSpan.FromSeconds(2);
 
     private readonly IGrainFactory _grains;
@@ -27,6 +29,7 @@ internal sealed partial class Roster : IAsyncDisposable
     private readonly CancellationTokenSource _stop = new();
     private readonly Task _watch;
     private string? _told;
+    private int _looksInCompany;
 
     private Roster(IServiceProvider silo, ReplicaHost own, TimeSpan? longestAbsence, ILoggerFactory loggers)
     {
@@ -89,6 +92,18 @@ internal sealed partial class Roster : IAsyncDisposable
 
     private async Task LookAsync()
     {
+        if (!_own.IsLinked)
+        {
+            // A dead predecessor may still be listed for a while.
+            _looksInCompany = _silos.ActiveCount > 1 ? _looksInCompany + 1 : 0;
+            if (_looksInCompany == LooksOfPatience)
+            {
+                NotAlone(_logger);
+            }
+
+            return;
+        }
+
         (EnsembleConfig Ensemble, ReplicaId[] Voters, byte Level)? group =
             await _own.AskAsync<(EnsembleConfig, ReplicaId[], byte)?>(
                 replica => replica.CanServe && replica.Raft.Role == Consensus.RaftRole.Leader
@@ -242,6 +257,13 @@ internal sealed partial class Roster : IAsyncDisposable
         "Cannot add the member of a silo, because another member has the same address: {Change}. If that other member "
         + "is gone, remove it: ./coord member remove ID")]
     private static partial void Impossible(ILogger logger, string change);
+
+    [LoggerMessage(
+        391, LogLevel.Error,
+        "This silo has a tree of its own, but its cluster has other silos with a replica. Clients reach different "
+        + "trees, so two of them can hold one lock. Give each silo its own Coord:ReplicaId, and all the same "
+        + "Coord:Voters. Empty this silo's data directory before it joins an existing group")]
+    private static partial void NotAlone(ILogger logger);
 
     [LoggerMessage(385, LogLevel.Debug, "Could not ask replica {Replica} for its address: {Reason}")]
     private static partial void Silent(ILogger logger, ReplicaId replica, string reason);

@@ -246,8 +246,8 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
 
     [LoggerMessage(
         383, LogLevel.Warning,
-        "This silo cannot connect to member {Member}, whose silo runs an older version without a port for replicas. "
-        + "The two versions cannot run together. Stop all silos of the cluster, then start all of them with this "
-        + "version. Their data is kept")]
+        "This silo cannot connect to member {Member}, whose silo runs an older version without a port for replicas, "
+        + "or lacks Coord:Voters. In the first case, stop all silos, then start all of them with this version. Their "
+        + "data is kept. In the second, it serves a tree of its own. Stop it, empty its directory, and set the voters")]
     private static partial void Unlinkable(ILogger logger, ReplicaId member);
 }

@@ -18,7 +18,7 @@ internal sealed class AuditLines
     // Callers beyond these are described anew.
     private const int MostCallers = 4096;
 
-    // A multi may have thousands of operations. Unless it has succeeded, each has a line of its own.
+    // Of a multi that has failed. Any other is listed in full, so that no change can hide behind empty ones.
     private const int MostOperations = 1000;
 
     // Each line repeats the users' names, which a client chooses.
@@ -136,7 +136,7 @@ internal sealed class AuditLines
     private void AddMulti(in AnsweredRequest request, ReadOnlySpan<byte> body)
     {
         CoordErrorCode code = request.Code == CoordErrorCode.Ok ? OutcomeOfMulti(request.Reply) : request.Code;
-        int left = code == CoordErrorCode.Ok ? CoordLimits.MaxWriteZnodes : MostOperations;
+        int left = code is CoordErrorCode.Ok or CoordErrorCode.ConnectionLoss ? int.MaxValue : MostOperations;
         var reader = new JuteReader(body);
         while (MultiHeader.TryReadNext(ref reader, out OpCode op) && Operation.Of(op).MayStandInMulti)
         {

@@ -84,6 +84,7 @@ internal sealed class RunningSilo : IAsyncDisposable
         PeerMemory? memory = null;
         try
         {
+            RequireFounder(storage, settings.Replica);
             DirectoryOwner.Settle(storage.Path, storage.Disk, settings.Replica, settings.EnsembleName);
             bool isFirstRun = !FirstVoters.IsSettled(storage.Path, storage.Disk)
                 || replica.Directory.Log.LastIndex.Value == 0;
@@ -122,6 +123,18 @@ internal sealed class RunningSilo : IAsyncDisposable
 
             replica.DisposeAsync().AsTask().GetAwaiter().GetResult();
             throw;
+        }
+    }
+
+    // Imported data name their voters, but no owner yet.
+    private static void RequireFounder(ReplicaStorage storage, ReplicaId id)
+    {
+        if (DirectoryOwner.Find(storage.Path, storage.Disk) is null && FirstVoters.IsSettled(storage.Path, storage.Disk)
+            && FirstVoters.Settle(storage.Path, storage.Disk, []) is { Count: > 0 } voters && !voters.Contains(id))
+        {
+            throw new StartupException(
+                $"The data in {storage.Path} were made for the members {string.Join(',', voters)}, but this is member "
+                + $"{id}. Set Coord:ReplicaId to one of them, or import or restore again with the right --voters.");
         }
     }
 

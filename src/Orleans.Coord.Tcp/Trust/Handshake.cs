@@ -205,9 +205,12 @@ internal sealed class Handshake(
 
         // A low generation alone proves too little: the newest directory has one after a copy has run in its place.
         // Data cannot become an old copy while this process has them open. So a refusal after a welcome is a mistake.
-        if (answer.Verdict is Verdict.Welcome or Verdict.LostEntries && !_hasWelcomed[expected.Value])
+        // An empty directory under a known id has lost all entries. Several would form a second group.
+        bool hasLost = answer.Verdict == Verdict.LostEntries
+            || (answer.Verdict == Verdict.OtherIncarnation && options.IsFirstRun);
+        if ((hasLost || answer.Verdict == Verdict.Welcome) && !_hasWelcomed[expected.Value])
         {
-            WithRegistry(() => registry.NoteAnswer(expected, isRefused: answer.Verdict == Verdict.LostEntries));
+            WithRegistry(() => registry.NoteAnswer(expected, isRefused: hasLost));
             _hasWelcomed[expected.Value] = answer.Verdict == Verdict.Welcome;
         }
 

@@ -63,15 +63,15 @@ public sealed class PeerTrust
     /// <summary>Why another member's certificate is not trusted, and what to do; null if it is trusted.</summary>
     /// <param name="certificate">The certificate; null if it shows none.</param>
     /// <param name="sent">The chain that came with it. It only leads to the trusted authorities.</param>
-    public string? Refuse(X509Certificate? certificate, X509Chain? sent) => RefuseClient(certificate, sent)
-        ?? (MayServe((X509Certificate2)certificate!) ? null
-            : $"its certificate '{HandshakePace.ForLog(certificate!.Subject)}' is for clients only. A member's "
-                + "certificate must allow server authentication too");
+    public string? Refuse(X509Certificate? certificate, X509Chain? sent) => Judge(certificate, sent, isMember: true);
 
     /// <summary>Does the same for an Orleans client. Its certificate need not allow server authentication.</summary>
     /// <param name="certificate">The certificate; null if it shows none.</param>
     /// <param name="sent">The chain that came with it.</param>
-    public string? RefuseClient(X509Certificate? certificate, X509Chain? sent)
+    public string? RefuseClient(X509Certificate? certificate, X509Chain? sent) =>
+        Judge(certificate, sent, isMember: false);
+
+    private string? Judge(X509Certificate? certificate, X509Chain? sent, bool isMember)
     {
         if (certificate is not X509Certificate2 shown)
         {
@@ -93,7 +93,11 @@ public sealed class PeerTrust
 
         if (_authorities.Count > 0 && chain.Build(shown))
         {
-            return null;
+            // An authority for clients must not make members either.
+            return isMember && chain.ChainElements.FirstOrDefault(static link => !MayServe(link.Certificate)) is { } bad
+                ? $"its certificate '{HandshakePace.ForLog(bad.Certificate.Subject)}' is for clients only. A member's "
+                    + "certificate must allow server authentication too"
+                : null;
         }
 
         string why = string.Join(", ", chain.ChainStatus.Select(static status => status.Status).Distinct());

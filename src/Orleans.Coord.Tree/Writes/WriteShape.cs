@@ -71,7 +71,7 @@ public static class WriteShape
 
     /// <summary>
     /// Counts the names in a write as <see cref="CoordLimits.MaxWriteNames"/> describes, and estimates the bytes of its
-    /// answer from above. Stops counting beyond that limit.
+    /// answer from above. Stops counting beyond that limit, and then gives the largest estimate.
     /// </summary>
     /// <param name="op">The operation on the wire.</param>
     /// <param name="body">Its body.</param>
@@ -99,7 +99,7 @@ public static class WriteShape
             }
         }
 
-        return (names, bytes);
+        return (names, names > CoordLimits.MaxWriteNames ? long.MaxValue : bytes);
     }
 
     /// <summary>See <see cref="CoordStateMachine.WeightOf"/>.</summary>

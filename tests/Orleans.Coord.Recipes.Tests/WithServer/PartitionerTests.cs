@@ -88,6 +88,35 @@ public sealed class PartitionerTests : RecipeTest
         Assert.Equal("/elsewhere", (await Assert.ThrowsAsync<SessionLostException>(() => running.Soon())).Path);
     }
 
+    [ServerFact]
+    public async Task A_worker_joins_again_although_the_source_has_replaced_its_client_meanwhile()
+    {
+        using var proxy = new FaultProxy(Server);
+        await using var source = new CoordDataSource(new CoordClientOptions
+        {
+            ConnectionString = proxy.Address + Root, SessionTimeout = ShortSession,
+            ConnectTimeout = Eventually.Patience,
+        });
+        CoordClient first = await source.GetAsync();
+        using var stop = new CancellationTokenSource();
+        Task running = new CoordPartitioner(source, "/work", 1).RunAsync("a", async (_, _, _) =>
+        {
+            if (source.Current != first)
+            {
+                await stop.CancelAsync();
+                return;
+            }
+
+            proxy.Stall();
+            await Eventually.TrueAsync(() => source.Current != first, "the session is lost");
+            proxy.Resume();
+            proxy.Cut();
+            await source.GetAsync(CancellationToken.None);
+            throw new SessionLostException(null);
+        }, stop.Token);
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running.Soon());
+    }
+
     private static Task RunAsync(CoordClient client, string name, Board board, CancellationToken stop) =>
         new CoordPartitioner(client, "/work", Partitions).RunAsync(
             name, (partition, handle, lost) => board.WorkAsync(name, partition, handle, lost), stop);

@@ -54,7 +54,7 @@ internal sealed class ArchiveReader(IBackupStore store, ArchiveLine line, string
             try
             {
                 await using (Stream content = await store.OpenAsync(snapshot.Name, cancellationToken))
-                await using (FileStream copy = File.Create(scratch))
+                await using (FileStream copy = Import.PrivateFiles.Open(scratch, FileMode.Create, 1 << 16))
                 {
                     await content.CopyToAsync(copy, cancellationToken);
                 }

@@ -52,7 +52,7 @@ internal static class ExportCommand
     private static readonly Option<string[]> Auth = new("--auth")
     {
         HelpName = "SCHEME:CREDENTIALS",
-        Description = "Credentials for --from and --to, SCHEME:CREDENTIALS; can be repeated",
+        Description = "Credentials for --from and --to, SCHEME:CREDENTIALS; can be repeated (or COORD_AUTH)",
         AllowMultipleArgumentsPerToken = false,
     };
 
@@ -127,7 +127,7 @@ internal static class ExportCommand
             throw new StartupException($"--subtree {top} must be a path, such as /app.");
         }
 
-        string[] auth = parsed.GetValue(Auth) ?? [];
+        string[] auth = LiveZooKeeper.Credentials(parsed.GetValue(Auth));
         var live = new LiveImport(source, auth, null, 0, new ProgressBar(Console.Error)) { Top = top };
         TreeImport tree = live.ReadTree();
         if (!tree.Contains(System.Text.Encoding.UTF8.GetBytes(top)))

@@ -37,7 +37,7 @@ internal sealed class ZooKeeperSnapshotFile
 
         string file = Path.Combine(folder, $"snapshot.{machine.LastApplied:x}");
         string aside = file + ".tmp";
-        using (var output = new FileStream(aside, FileMode.CreateNew, FileAccess.Write, FileShare.None, 1 << 16))
+        using (FileStream output = PrivateFiles.Open(aside, FileMode.CreateNew, 1 << 16))
         {
             new ZooKeeperSnapshotFile(output).Write(machine);
             output.Flush(flushToDisk: true);

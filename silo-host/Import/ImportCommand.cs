@@ -46,7 +46,8 @@ internal static class ImportCommand
     private static readonly Option<string[]> Auth = new("--auth")
     {
         HelpName = "SCHEME:CREDENTIALS",
-        Description = "Credentials for --from, SCHEME:CREDENTIALS, such as digest:super:password; can be repeated",
+        Description = "Credentials for --from, SCHEME:CREDENTIALS, such as digest:super:password; can be repeated "
+            + "(or COORD_AUTH)",
         AllowMultipleArgumentsPerToken = false,
     };
 
@@ -117,7 +118,8 @@ internal static class ImportCommand
         switch (parsed.GetValue(From), folder, parsed.GetValue(FromSnapshot))
         {
             case ({ } source, _, null) when follows || (folder is null && logs is null):
-                var live = new LiveImport(source, parsed.GetValue(Auth) ?? [], spool, leastZxid, progress)
+                var live = new LiveImport(
+                    source, LiveZooKeeper.Credentials(parsed.GetValue(Auth)), spool, leastZxid, progress)
                 {
                     Data = folder,
                     Logs = logs,

@@ -30,7 +30,7 @@ internal sealed class LiveImport(
 
     /// <summary>Reads until nothing changes any more.</summary>
     /// <exception cref="StartupException">It cannot be read, or keeps changing.</exception>
-    public ImportedTree Read() => new(ReadTree(), leastZxid, NoDigest);
+    public ImportedTree Read() => FromWire(ReadTree(), NoDigest);
 
     /// <summary>The same, with ephemeral znodes.</summary>
     /// <exception cref="StartupException">It cannot be read, or keeps changing.</exception>
@@ -144,7 +144,7 @@ internal sealed class LiveImport(
         try
         {
             using LiveZooKeeper live = Open(mirror);
-            return ReadUntilQuiet(live, mirror) ? new ImportedTree(mirror.Tree, leastZxid, NoDigest) : null;
+            return ReadUntilQuiet(live, mirror) ? FromWire(mirror.Tree, NoDigest) : null;
         }
         catch (Exception e) when (e is StartupException or IOException && !IsAnswering())
         {
@@ -155,6 +155,15 @@ internal sealed class LiveImport(
                     + "ZooKeeper again, or pass its data directory with --from-data. The next run continues where this "
                     + "one stopped.", e);
         }
+    }
+
+    // ZooKeeper's replies do not show a znode's kind. Only its digest can prove that none was lost.
+    private ImportedTree FromWire(TreeImport tree, string compared)
+    {
+        progress.Say(
+            "containers and znodes with a time to live have become persistent, because ZooKeeper does not show them "
+            + "to clients. If you have some, import from its files instead");
+        return new ImportedTree(tree, leastZxid, compared);
     }
 
     private bool IsAnswering()
@@ -187,7 +196,9 @@ internal sealed class LiveImport(
             replay.Apply(folder);
             replay.RequireLogged(seen, source);
             replay.Finish();
-            return new ImportedTree(mirror.Tree, leastZxid, replay.Compared);
+            return replay.IsConfirmed
+                ? new ImportedTree(mirror.Tree, leastZxid, replay.Compared)
+                : FromWire(mirror.Tree, replay.Compared);
         }
         catch (StartupException e) when (Data is not null)
         {

@@ -44,6 +44,12 @@ internal sealed class LiveZooKeeper : IDisposable
         _progress = progress;
     }
 
+    /// <summary>The credentials of <c>--auth</c>, or else of <c>COORD_AUTH</c>, which others cannot see.</summary>
+    public static string[] Credentials(string[]? given) =>
+        given is not { Length: > 0 } && Environment.GetEnvironmentVariable("COORD_AUTH") is { Length: > 0 } text
+            ? [text.Count(':') == 1 ? "digest:" + text : text]
+            : given ?? [];
+
     /// <summary>Opens a session with a server and logs in.</summary>
     /// <exception cref="StartupException">It does not answer, or does not accept the credentials.</exception>
     public static ZooKeeperConnection Connect(string server, IEnumerable<string> auth)

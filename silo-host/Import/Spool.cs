@@ -90,8 +90,7 @@ internal sealed class Spool : IDisposable
     /// <summary>Closes the file.</summary>
     public void Dispose() => _file.Dispose();
 
-    private static FileStream OpenFile(string path, FileMode mode) =>
-        new(path, mode, FileAccess.ReadWrite, FileShare.None, 1 << 20);
+    private static FileStream OpenFile(string path, FileMode mode) => PrivateFiles.Open(path, mode, 1 << 20);
 
     private static ImportedZnode ReadZnode(ref JuteReader reader)
     {

@@ -33,6 +33,9 @@ internal sealed class ZooKeeperReplay(TreeImport tree, long from, ProgressBar pr
     /// <summary>The result of comparing ZooKeeper's digests.</summary>
     public string Compared => _compared;
 
+    /// <summary>Whether the last of ZooKeeper's digests was that of the tree.</summary>
+    public bool IsConfirmed { get; private set; }
+
     /// <summary>Whether there was no tree to begin with. The log must then be a new ZooKeeper's.</summary>
     public bool IsFromNothing { get; init; }
 
@@ -227,6 +230,7 @@ internal sealed class ZooKeeperReplay(TreeImport tree, long from, ProgressBar pr
         }
 
         bool isSame = ZooKeeperDigest.IsOf(tree.Visit, digest);
+        IsConfirmed = isSame;
         _compared = $"ZooKeeper's digest {digest:x} at zxid 0x{zxid:x} is {(isSame ? "the same" : "DIFFERENT")}";
         if (!isSame && !IgnoresDigest)
         {

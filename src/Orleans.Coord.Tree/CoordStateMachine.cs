@@ -276,7 +276,8 @@ public sealed partial class CoordStateMachine
         WriteShape.Weigh(Tree, Watches, op, body, identityBytes);
 
     /// <summary>Estimates the work of a read in the same unit. It is 0 unless the reply would be large now.</summary>
-    public int WeightOfRead(OpCode op, ReadOnlySpan<byte> body) => _reads.Weigh(op, body);
+    public int WeightOfRead(OpCode op, ReadOnlySpan<byte> body, int identityBytes) =>
+        _reads.Weigh(op, body, identityBytes);
 
     /// <summary>Whether a numbered write has run before, so that running it again only repeats its answer.</summary>
     /// <param name="sessionId">The session.</param>

@@ -20,7 +20,7 @@ public sealed class ReadWeightTests
             _grid.Create($"/p/{i}{new string('n', length)}");
         }
 
-        Assert.Equal(weight, _grid.Machine.WeightOfRead(op, Body.Of(static w => w.WriteString("/p"))));
+        Assert.Equal(weight, _grid.Machine.WeightOfRead(op, Body.Of(static w => w.WriteString("/p")), 0));
     }
 
     [Fact]
@@ -44,10 +44,24 @@ public sealed class ReadWeightTests
         Assert.Equal((0, 0), (Weigh(start - 1), Weigh(_grid.Machine.LastApplied)));
     }
 
-    private int Weigh(long since) => _grid.Machine.WeightOfRead(OpCode.GetChanges, Body.Of(w =>
+    [Fact]
+    public void The_newest_changes_and_long_identities_count_too()
+    {
+        long start = _grid.Machine.LastApplied;
+        for (int i = 0; i < 40; i++)
+        {
+            _grid.Create($"/p/{i}{new string('n', 1_000)}");
+        }
+
+        Assert.Equal((10, 0), (Weigh(start), Weigh(_grid.Machine.LastApplied - 1)));
+        Assert.InRange(Weigh(start, identityBytes: 3_200), 70, 72);
+        Assert.Equal(3, _grid.Machine.WeightOfRead(OpCode.WhoAmI, default, 16_000));
+    }
+
+    private int Weigh(long since, int identityBytes = 0) => _grid.Machine.WeightOfRead(OpCode.GetChanges, Body.Of(w =>
     {
         w.WriteString("/");
         w.WriteInt(1);
         w.WriteLong(since);
-    }));
+    }), identityBytes);
 }

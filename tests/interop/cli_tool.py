@@ -187,6 +187,23 @@ def test_rights(coord, server, folder):
     assert coord("get", "/secret", environment={"COORD_AUTH": "ann:secret"}) == "x"
 
 
+def test_slips(coord, server, folder):
+    """an unset variable deletes nothing, a plain tar empties no folder, and a copied queue gets a warning"""
+    coord("create", "/slip/db/url", "old", "-p")
+    coord("set", "/slip/db", "kept")
+    coord.refused(2, ["is empty"], "rm", "-r", "", "--yes")
+    coord.refused(2, ["--whole-tree"], "rm", "-r", "/", "--yes")
+    (folder / "db").mkdir()
+    (folder / "db/url").write_text("new")
+    subprocess.run(["tar", "cf", "plain.tar", "db"], cwd=folder, check=True)
+    coord("load", folder / "plain.tar", "/slip", "--overwrite")
+    assert (coord("get", "/slip/db"), coord("get", "/slip/db/url")) == ("kept", "new")
+    coord("create", "/slip/zookeeper/item-0000000007", "-p")
+    assert "/zookeeper/item" in coord("dump", "/", "--servers", f"{server.address}/slip")
+    coord.refused(0, ["/queue has sequential children"], "cp", "-r", "/slip/zookeeper", "/queue")
+    coord("rm", "-r", "/", "--yes", "--whole-tree", "--servers", f"{server.address}/slip")
+
+
 def test_lists_travel(coord, server, folder):
     """cp and load refuse a list with a hidden hash; a subject with commas survives a dump"""
     coord("create", "/lt", "--acl", "world:anyone:r,digest:ann:aGFzaA==:cdrwa")

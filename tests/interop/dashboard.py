@@ -175,6 +175,8 @@ def test_editor(group, axe):
         page.wait_for("document.body.innerText.includes('Saved')", "the saved znode")
         data = zkwire.read_data(group.second.must(zkwire.get("/app/made")))[0]
         assert data == b'{"size":12345678901234567891}', data
+        page.wait_for("""import('./data.js').then(
+            (data) => data.bytesOf('a\\nb', 'Text', Uint8Array.of(97, 13, 10)).join() === '97,13,10,98')""", "CRLF")
         click(page, "Edit")
         group.second.must(zkwire.put("/app/made", b"from elsewhere"))
         click(page, "Hex")

@@ -118,9 +118,9 @@ def run_import(*options, expect=0):
     return run("import", *options, expect=expect)
 
 
-def run(*options, expect=0):
-    finished = subprocess.run(["./coord", *options], cwd=servers.REPOSITORY, text=True,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=300)
+def run(*options, expect=0, **environment):
+    finished = subprocess.run(["./coord", *options], cwd=servers.REPOSITORY, text=True, timeout=300,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env={**os.environ, **environment})
     assert finished.returncode == expect, finished.stdout
     return finished.stdout
 
@@ -154,7 +154,7 @@ def test_live(source):
     """from a live ZooKeeper"""
     target = servers.Server("coord", super_digest=SUPER)
     printed = run_import("--from", source.server.address, "--auth", "digest:super:test", "--data", str(target.data))
-    assert "verified" in printed, printed
+    assert "verified" in printed and "have become persistent" in printed, printed
     return check(source, target)
 
 
@@ -163,7 +163,8 @@ def test_refused(source):
     target = new_silo()
     printed = run_import("--from", source.server.address, "--data", str(target.data), expect=1)
     assert "/app/secret" in printed and "/app/masked" in printed and "--auth" in printed, printed
-    printed = run_import("--from", source.server.address, "--auth", "digest:super:test", "--data", str(target.data))
+    assert Path(f"{target.data}.import").stat().st_mode & 0o007 == 0
+    printed = run("import", "--from", source.server.address, "--data", str(target.data), COORD_AUTH="super:test")
     assert "continuing" in printed, printed
     return check(source, target)
 

@@ -66,7 +66,7 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
             return false;
         }
 
-        long weight = core.Machine.WeightOfRead(op, body);
+        long weight = core.Machine.WeightOfRead(op, body, session.Identities.Encoded.Length);
         var reader = new JuteReader(body);
         op = op == OpCode.LinearizableRead ? WrappedRequest.Read(op, ref reader).Op : op;
         if (Operation.Of(op).Kind != OperationKind.Read

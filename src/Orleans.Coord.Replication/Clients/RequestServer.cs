@@ -259,7 +259,8 @@ internal sealed class RequestServer(
                 return;
             }
 
-            if (must && budget.HasGrownTooMuch(head.ReadWeight, core.Machine.WeightOfRead(head.Op, head.Body.Span)))
+            if (must && budget.HasGrownTooMuch(
+                head.ReadWeight, core.Machine.WeightOfRead(head.Op, head.Body.Span, session.Identities.Encoded.Length)))
             {
                 table.Close(session, TooManyReads, ClosingKind.Limit);
                 return;
@@ -434,7 +435,7 @@ internal sealed class RequestServer(
         else
         {
             budget.Spend(ReadBudget.CostOfWaiting);
-            request.ReadWeight = core.Machine.WeightOfRead(request.Op, reader.Rest);
+            request.ReadWeight = core.Machine.WeightOfRead(request.Op, reader.Rest, session.Identities.Encoded.Length);
             session.NextWrite.ReadsBefore.Count++;
             session.NextWrite.ReadsBefore.Weight += request.ReadWeight;
         }

@@ -84,7 +84,7 @@ internal sealed class ChangeHistory
 
     /// <summary>
     /// Estimates the largest answer for the changes after a zxid, in bytes. An answer never divides a write, however
-    /// large that is. The first block with such changes does not count, so a client that keeps up gets 0.
+    /// large that is. A client that keeps up gets next to nothing.
     /// </summary>
     public long BytesAfter(long since)
     {
@@ -107,6 +107,10 @@ internal sealed class ChangeHistory
             {
                 bytes += block.UsedBytes;
                 looks += block.Records.Length;
+            }
+            else
+            {
+                bytes += block.BytesAfter(since);
             }
 
             last = enough ? last : Math.Max(last, block.LastZxid);
@@ -286,6 +290,17 @@ internal sealed class ChangeHistory
         public bool HasRoom(long time, int pathLength, AclList acl) =>
             _count < _records.Length && _paths.Length - _used >= pathLength
             && _listBytes + Weight(acl) <= _paths.Length && time - _time is >= int.MinValue and <= int.MaxValue;
+
+        public int BytesAfter(long zxid)
+        {
+            int first = _count;
+            while (first > 0 && _records[first - 1].Zxid > zxid)
+            {
+                first--;
+            }
+
+            return first == _count ? 0 : _used - _records[first].Start + ((_count - first) * RecordBytes);
+        }
 
         public ReadOnlySpan<byte> PathOf(in Record record) => _paths.AsSpan(record.Start, record.Length);
 

@@ -96,17 +96,25 @@ internal sealed class TreeReads(TreeCore core, VirtualNodes virtualNodes)
     }
 
     /// <summary>See <see cref="CoordStateMachine.WeightOfRead"/>.</summary>
-    public int Weigh(OpCode op, ReadOnlySpan<byte> body)
+    public int Weigh(OpCode op, ReadOnlySpan<byte> body, int identityBytes)
     {
         const int BytesPerZnode = 4096;
         const int NamesPerZnode = 8;
+        const int OrdinaryIdentityBytes = 512;
         var reader = new JuteReader(body);
         op = op == OpCode.LinearizableRead ? WrappedRequest.Read(op, ref reader).Op : op;
         if (op == OpCode.GetChanges)
         {
             reader.ReadBuffer();
             reader.ReadInt();
-            return (int)(core.History.BytesAfter(reader.ReadLong()) / BytesPerZnode);
+            // Each change may compare all identities with another list.
+            long bytes = core.History.BytesAfter(reader.ReadLong()) * (1 + (identityBytes / OrdinaryIdentityBytes));
+            return (int)(bytes / BytesPerZnode);
+        }
+
+        if (op == OpCode.WhoAmI)
+        {
+            return identityBytes / BytesPerZnode;
         }
 
         bool mayBeLarge = op is OpCode.GetChildren or OpCode.GetChildren2 or OpCode.GetAcl or OpCode.GetTurn

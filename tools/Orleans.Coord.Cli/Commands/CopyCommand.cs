@@ -16,7 +16,7 @@ internal sealed class CopyCommand : CliCommand
 
     private readonly Option<bool> _overwrite = new("--overwrite")
     {
-        Description = "Overwrite the data of znodes that exist",
+        Description = "Replace the data and the access control lists of znodes that exist",
     };
     private readonly Option<bool> _skip = new("--skip") { Description = "Leave znodes that exist as they are" };
 
@@ -83,6 +83,7 @@ internal sealed class CopyCommand : CliCommand
             using ProgressLine progress = context.Progress("copying");
             await writer.WriteAsync(persistent, progress);
             progress.Dispose();
+            TreeExport.WarnOfCounters(context, to, persistent);
             Report(context, writer);
         }
         finally

@@ -14,7 +14,7 @@ internal sealed class LoadCommand : CliCommand
 
     private readonly Option<bool> _overwrite = new("--overwrite")
     {
-        Description = "Overwrite the data of znodes that exist",
+        Description = "Replace the data of znodes that exist, and their access control lists if the dump has some",
     };
     private readonly Option<bool> _skip = new("--skip") { Description = "Leave znodes that exist as they are" };
     private readonly Option<bool> _noAcl = new("--no-acl") { Description = "Without the dump's access control lists" };
@@ -76,6 +76,7 @@ internal sealed class LoadCommand : CliCommand
         using ProgressLine progress = context.Progress("loading");
         await writer.WriteAsync(znodes, progress);
         progress.Dispose();
+        TreeExport.WarnOfCounters(context, target, znodes);
         CopyCommand.Report(context, writer);
         return ExitCode.Ok;
     }

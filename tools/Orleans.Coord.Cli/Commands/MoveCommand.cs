@@ -49,6 +49,7 @@ internal sealed class MoveCommand : CliCommand
             await Build(client, to, read).CommitAsync(limit);
             return true;
         });
+        TreeExport.WarnOfCounters(context, to, read.Select(static pair => pair.Dumped));
         if (context.Json)
         {
             context.WriteJson(json =>

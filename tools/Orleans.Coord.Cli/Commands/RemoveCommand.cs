@@ -13,6 +13,7 @@ internal sealed class RemoveCommand : CliCommand
         Description = "Delete everything below it too; asks first",
     };
     private readonly Option<bool> _yes = new("--yes", "-y") { Description = "Do not ask" };
+    private readonly Option<bool> _wholeTree = new("--whole-tree") { Description = "Let --yes apply to / too" };
     private readonly Option<int?> _version = new("--version")
     {
         Description = "Delete only if this is still its version",
@@ -39,6 +40,7 @@ internal sealed class RemoveCommand : CliCommand
         command.Arguments.Add(_path);
         command.Options.Add(_recursive);
         command.Options.Add(_yes);
+        command.Options.Add(_wholeTree);
         command.Options.Add(_version);
     }
 
@@ -49,6 +51,12 @@ internal sealed class RemoveCommand : CliCommand
         if (context.Get(_recursive) && context.Get(_version) is not null)
         {
             throw CliException.Usage("--version applies to one znode, so you cannot use it with -r.");
+        }
+
+        // In a script, "/$NAME" is the root if the variable is not set.
+        if (path == "/" && context.Get(_recursive) && context.Get(_yes) && !context.Get(_wholeTree))
+        {
+            throw CliException.Usage("This would delete the whole tree. If you want that, add --whole-tree.");
         }
 
         long deleted = context.Get(_recursive)

@@ -47,7 +47,10 @@ internal sealed class CommandContext(
     public T? Get<T>(Argument<T> argument) => parsed.GetValue(argument);
 
     /// <summary>A path. If it does not begin with a slash, it is relative to the shell's folder.</summary>
-    public string Path(Argument<string> argument) => Znodes.Resolve(folder, parsed.GetValue(argument) ?? folder);
+    /// <exception cref="CliException">It is empty, as a script's unset variable is.</exception>
+    public string Path(Argument<string> argument) => parsed.GetValue(argument) is ""
+        ? throw CliException.Usage($"The argument <{argument.Name}> is empty. Write / for the root.")
+        : Znodes.Resolve(folder, parsed.GetValue(argument) ?? folder);
 
     /// <summary>Asks the servers, within the time limit.</summary>
     public Task<T> AskAsync<T>(Func<CoordClient, CancellationToken, Task<T>> ask) => link.AskAsync(ask, cancellation);

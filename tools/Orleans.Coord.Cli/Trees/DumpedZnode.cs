@@ -11,6 +11,9 @@ namespace Orleans.Coord.Cli;
 internal sealed record DumpedZnode(
     string Below, string Kind, ReadOnlyMemory<byte> Data, IReadOnlyList<Acl>? Acl, TimeSpan? TimeToLive)
 {
+    /// <summary>Whether it is only a folder of a plain tar. An existing znode then keeps its data.</summary>
+    public bool IsMereFolder { get; init; }
+
     /// <summary>How to create it again. Sessions do not move, so an ephemeral znode becomes persistent.</summary>
     public CreateMode Mode => Kind switch
     {

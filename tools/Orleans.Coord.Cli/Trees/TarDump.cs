@@ -77,7 +77,7 @@ internal static class TarDump
     {
         string root = "/";
         var found = new Dictionary<string, DumpedZnode>(StringComparer.Ordinal) { [""] = Plain("") };
-        var data = new List<(string Below, byte[] Data)>();
+        var data = new List<(string Below, byte[]? Data)>();
         try
         {
             await using Stream? zip = isCompressed ? new GZipStream(input, CompressionMode.Decompress) : null;
@@ -96,7 +96,8 @@ internal static class TarDump
                     or TarEntryType.V7RegularFile)
                 {
                     bool isOfFolder = Znodes.Name(name.Length == 0 ? "/" : name) == DataOfFolder;
-                    data.Add((isOfFolder ? name[..^(DataOfFolder.Length + 1)] : name, bytes));
+                    byte[]? content = entry.EntryType == TarEntryType.Directory ? null : bytes;
+                    data.Add((isOfFolder ? name[..^(DataOfFolder.Length + 1)] : name, content));
                 }
             }
         }
@@ -105,16 +106,18 @@ internal static class TarDump
             throw new CliException($"This is not a readable dump or tar file: {e.Message}");
         }
 
-        foreach ((string below, byte[] bytes) in data)
+        foreach ((string below, byte[]? bytes) in data)
         {
             AddParents(found, below);
-            found[below] = found.GetValueOrDefault(below, Plain(below)) with { Data = bytes };
+            DumpedZnode znode = found.GetValueOrDefault(below, Plain(below));
+            found[below] = bytes is null ? znode : znode with { Data = bytes, IsMereFolder = false };
         }
 
         return (root, [.. found.Values.OrderBy(static znode => znode.Below, Comparer<string>.Create(Znodes.Compare))]);
     }
 
-    private static DumpedZnode Plain(string below) => new(below, "persistent", default, null, null);
+    private static DumpedZnode Plain(string below) =>
+        new(below, "persistent", default, null, null) { IsMereFolder = true };
 
     private static void AddParents(Dictionary<string, DumpedZnode> found, string below)
     {

@@ -1,3 +1,5 @@
+using System.Globalization;
+
 namespace Orleans.Coord.Cli;
 
 /// <summary>Reads a complete subtree: data, kinds and access control lists.</summary>
@@ -37,6 +39,28 @@ internal static class TreeExport
         }
 
         return whole;
+    }
+
+    /// <summary>
+    /// Warns if a copy has sequential names that its parent has yet to give out. A new parent counts from its number of
+    /// children.
+    /// </summary>
+    public static void WarnOfCounters(CommandContext context, string root, IEnumerable<DumpedZnode> znodes)
+    {
+        const int Digits = 10;
+        IEnumerable<IGrouping<string, string>> families = znodes.Where(static znode => znode.Below.Length > 0)
+            .Select(znode => Znodes.Under(root, znode.Below)).GroupBy(Znodes.Parent);
+        foreach (IGrouping<string, string> children in families)
+        {
+            int count = children.Count();
+            if (children.Any(path => path.Length > Digits && path[^Digits] == '0'
+                && int.TryParse(path.AsSpan(^Digits), NumberStyles.None, null, out int number) && number >= count))
+            {
+                context.Note($"{children.Key} has sequential children, but its counter was not copied. New ones may "
+                    + "come before the old ones, or fail with NodeExists.");
+                return;
+            }
+        }
     }
 
     /// <summary>Whether a list has a hash that the server has hidden, so that it cannot be written back.</summary>

@@ -69,7 +69,7 @@ internal sealed class TreeReader(Link link, CancellationToken cancellation)
         foreach (string name in names)
         {
             string path = Znodes.Join(parent, name);
-            if (!SkipReserved || path != Reserved)
+            if (!SkipReserved || path != Reserved || link.Settings.Root.Length > 0)
             {
                 waiting.Enqueue(path);
             }

@@ -126,7 +126,7 @@ internal sealed class TreeWriter(Link link, string root, Existing existing, Canc
 
     private async Task<Written> KeepOrOverwriteAsync(string path, DumpedZnode znode)
     {
-        if (existing != Existing.Overwrite)
+        if (existing != Existing.Overwrite || znode.IsMereFolder)
         {
             return new Written(path, Outcome.Skipped);
         }

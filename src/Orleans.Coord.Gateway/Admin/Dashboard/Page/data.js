@@ -94,7 +94,8 @@ export function bytesOf(text, format, before) {
     }
     if (!(textOf(before) ?? '').trim().includes('\n')) return new TextEncoder().encode(layOut(text, ''));
   }
-  return new TextEncoder().encode(text);
+  // A text area turns CRLF into LF.
+  return new TextEncoder().encode(textOf(before)?.includes('\r\n') ? text.replace(/\r?\n/g, '\r\n') : text);
 }
 
 /** Bytes from base64, and back. */

@@ -92,7 +92,7 @@ public sealed class CoordFixedWindowLimiter : RateLimiter
         }
     }
 
-    // Compares no clocks of different machines, because one of them is wrong.
+    // One of the clocks is wrong, so the server's counts only beyond any likely error. That is for brief processes.
     private bool IsIdle(ZnodeData stored)
     {
         if (_seen is not { } seen || seen.Zxid != stored.Stat.Mzxid)
@@ -100,7 +100,8 @@ public sealed class CoordFixedWindowLimiter : RateLimiter
             _seen = seen = new Sighting(stored.Stat.Mzxid, _time.GetTimestamp());
         }
 
-        return _time.GetElapsedTime(seen.Timestamp) >= _window;
+        TimeSpan age = _time.GetUtcNow() - DateTimeOffset.FromUnixTimeMilliseconds(stored.Stat.Mtime);
+        return _time.GetElapsedTime(seen.Timestamp) >= _window || age - TimeSpan.FromHours(1) >= _window;
     }
 
     // If the znode contains anything else, no permit counts as used.

@@ -167,9 +167,11 @@ public sealed class AdapterTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(0, 1)]
-    [InlineData(365, 10)]
-    public async Task A_limiter_recovers_from_a_shorter_window_or_a_clock_far_ahead(int daysAhead, int seconds)
+    [InlineData(0, 1, false)]
+    [InlineData(365, 10, false)]
+    [InlineData(0, 1, true)]
+    public async Task A_limiter_recovers_from_a_shorter_window_or_a_clock_far_ahead(
+        int daysAhead, int seconds, bool isNewProcess)
     {
         var wrong = new FakeTimeProvider(DateTimeOffset.UtcNow.AddDays(daysAhead));
         var clock = new FakeTimeProvider(DateTimeOffset.UtcNow);
@@ -183,8 +185,9 @@ public sealed class AdapterTests : IAsyncLifetime
         Assert.True((await later.AcquireAsync()).TryGetMetadata(MetadataName.RetryAfter, out TimeSpan wait));
         Assert.Equal(window, wait);
 
-        clock.Advance(wait);
-        Assert.True((await later.AcquireAsync()).IsAcquired);
+        clock.Advance(isNewProcess ? TimeSpan.FromHours(2) : wait);
+        await using var fresh = new CoordFixedWindowLimiter(b, "/rate", 1, window);
+        Assert.True((await (isNewProcess ? fresh : later).AcquireAsync()).IsAcquired);
         Assert.False((await later.AcquireAsync()).IsAcquired);
     }
 }

@@ -130,9 +130,9 @@ public sealed class RequestNewsTests : IDisposable
     public void A_change_cannot_hide_behind_thousands_of_empty_ones(CoordErrorCode code)
     {
         var body = new Jute.JuteWriter();
-        foreach (string path in Enumerable.Repeat("/none", 30_000).Append("/db"))
+        foreach ((int number, string path) in Enumerable.Repeat("/none", 30_000).Append("/db").Index())
         {
-            Jute.MultiHeader.Write(body, Jute.OpCode.TryRemove, done: false);
+            Jute.MultiHeader.Write(body, number % 2 == 0 ? Jute.OpCode.TryRemove : Jute.OpCode.Delete, done: false);
             body.WriteString(path);
             body.WriteInt(-1);
         }
@@ -145,6 +145,7 @@ public sealed class RequestNewsTests : IDisposable
         });
         var text = new Jute.JuteWriter();
         lines.MoveTo(text);
+        Assert.InRange(text.Length, 1, body.Length);
         Assert.Contains("/db\t", Encoding.UTF8.GetString(text.Written), StringComparison.Ordinal);
     }
 

@@ -522,6 +522,26 @@ def test_missing_mount_of_founder():
 
 
 @suite.long_only
+def test_leftover():
+    """a member that is left over from a group that was emptied on purpose does not stop the new group"""
+    with Keyed(["Coord:ReconfigEnabled=true", f"Coord:SuperDigest={membership.SUPER_DIGEST}"]).begin() as group:
+        founders = list(group.silos.values())
+        members = "Coord:Members=" + ",".join(silo.member for silo in founders)
+        leftover = group.join(4)
+        group.wait(lambda: (leftover.data / "SHOWN").exists() and all(_shown(leftover, silo) for silo in founders),
+                   "it to remember the others")
+        for silo in group.silos.values():
+            silo.kill()
+        for silo in founders:
+            shutil.rmtree(silo.data)
+            silo.start(members)
+        leftover.start("Coord:Join=true")
+        group.wait(lambda: all(silo.says("it knows this member with another data") for silo in founders), "its refusal")
+        assert not any(silo.says("takes no part") or (silo.data / "REFUSED").exists() for silo in founders)
+        group.wait(lambda: any(silo.mode() == "leader" for silo in founders), "the new group to serve")
+
+
+@suite.long_only
 def test_other_loopbacks():
     """members link at other addresses of the loopback, with certificates of an intermediate authority"""
     with Keyed(key=False) as group:

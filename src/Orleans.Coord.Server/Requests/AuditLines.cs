@@ -18,7 +18,7 @@ internal sealed class AuditLines
     // Callers beyond these are described anew.
     private const int MostCallers = 4096;
 
-    // Of a multi that has failed. Any other is listed in full, so that no change can hide behind empty ones.
+    // So many operations of a multi are listed in their order. The others are left out only if it has failed.
     private const int MostOperations = 1000;
 
     // Each line repeats the users' names, which a client chooses.
@@ -136,29 +136,44 @@ internal sealed class AuditLines
     private void AddMulti(in AnsweredRequest request, ReadOnlySpan<byte> body)
     {
         CoordErrorCode code = request.Code == CoordErrorCode.Ok ? OutcomeOfMulti(request.Reply) : request.Code;
-        int left = code is CoordErrorCode.Ok or CoordErrorCode.ConnectionLoss ? int.MaxValue : MostOperations;
+        int left = MostOperations;
+        List<(OpCode Op, int Type, int Start)> rest = [];
         var reader = new JuteReader(body);
         while (MultiHeader.TryReadNext(ref reader, out OpCode op) && Operation.Of(op).MayStandInMulti)
         {
-            if (left == 0)
+            bool changes = Operation.Of(op).Name != "CHEC";
+            if (changes && left-- > 0)
+            {
+                Add(request, op, reader.Rest, code);
+            }
+            else if (changes && !MayHaveRun(code))
             {
                 // One line stands for the rest.
                 Add(request, OpCode.Multi, default, code);
                 return;
             }
-
-            if (Operation.Of(op).Name != "CHEC")
+            else if (changes && RequestText.BytesOfPath(op, reader.Rest) is [(byte)'/', ..])
             {
-                Add(request, op, reader.Rest, code);
-                left--;
+                var create = new JuteReader(reader.Rest);
+                int type = Operation.Of(op).Creates ? TypeOf(CreateRequest.Read(op, ref create)) : NoType;
+                rest.Add((op, type, body.Length - reader.Rest.Length));
             }
 
             if (!MultiHeader.Skip(op, ref reader))
             {
-                return;
+                break;
             }
         }
+
+        // Equal operations share their lines, so that the text is not much longer than the request.
+        rest.Sort();
+        foreach ((OpCode op, _, int start) in rest)
+        {
+            Add(request, op, body[start..], code);
+        }
     }
+
+    private static bool MayHaveRun(CoordErrorCode code) => code is CoordErrorCode.Ok or CoordErrorCode.ConnectionLoss;
 
     // The reply to a failed multi has an error for each operation. One of them says why the multi failed.
     private static CoordErrorCode OutcomeOfMulti(ReadOnlySpan<byte> reply)
@@ -191,8 +206,8 @@ internal sealed class AuditLines
         }
 
         // A text that is not a path could pass for a field.
-        bool mayShare = code == CoordErrorCode.Ok && path is [(byte)'/', ..];
-        if (mayShare && MayJoin(request, op, type))
+        bool mayShare = MayHaveRun(code) && path is [(byte)'/', ..];
+        if (mayShare && _open.Code == code && MayJoin(request, op, type))
         {
             Join(path);
             return;
@@ -216,7 +231,7 @@ internal sealed class AuditLines
 
         if (mayShare)
         {
-            _open = new OpenLine(start, request.Identities.Encoded, request.SessionId, op, type);
+            _open = new OpenLine(start, request.Identities.Encoded, request.SessionId, op, type, code);
         }
         else
         {
@@ -240,7 +255,7 @@ internal sealed class AuditLines
     {
         if (_open.Encoded is not null)
         {
-            End(_open.Type, CoordErrorCode.Ok);
+            End(_open.Type, _open.Code);
             _open = default;
         }
     }
@@ -325,7 +340,7 @@ internal sealed class AuditLines
     {
         OpCode.CreateContainer => ContainerType,
         OpCode.CreateTtl => TtlType,
-        _ => create.Flags,
+        _ => Math.Clamp(create.Flags, 0, TtlType + 1),
     };
 
     private static ReadOnlySpan<byte> FieldOf(int type) => type switch
@@ -361,5 +376,6 @@ internal sealed class AuditLines
     private sealed record Caller(byte[] Encoded, byte[] Fields);
 
     /// <summary>Where a line begins, and what further znodes must have in common with it.</summary>
-    private readonly record struct OpenLine(int Start, byte[]? Encoded, long SessionId, OpCode Op, int Type);
+    private readonly record struct OpenLine(
+        int Start, byte[]? Encoded, long SessionId, OpCode Op, int Type, CoordErrorCode Code);
 }

@@ -206,8 +206,10 @@ internal sealed class Handshake(
         // A low generation alone proves too little: the newest directory has one after a copy has run in its place.
         // Data cannot become an old copy while this process has them open. So a refusal after a welcome is a mistake.
         // An empty directory under a known id has lost all entries. Several would form a second group.
+        // But a guest may be left over from a group that was emptied on purpose, and must not stop the new one.
         bool hasLost = answer.Verdict == Verdict.LostEntries
-            || (answer.Verdict == Verdict.OtherIncarnation && options.IsFirstRun);
+            || (answer.Verdict == Verdict.OtherIncarnation && options.IsFirstRun
+                && (admissionOf(expected) == Admission.Peer || options.IsOnlyVoter()));
         if ((hasLost || answer.Verdict == Verdict.Welcome) && !_hasWelcomed[expected.Value])
         {
             WithRegistry(() => registry.NoteAnswer(expected, isRefused: hasLost));

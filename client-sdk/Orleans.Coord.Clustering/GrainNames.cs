@@ -20,7 +20,7 @@ internal static class GrainNames
     /// <summary>The name of a znode for one of several things that the grain has.</summary>
     public static string NameOf(GrainId grain, string thing) => PrefixOf(grain) + Uri.EscapeDataString(thing);
 
-    /// <summary>The name of the grain's own znode, for a name that either method has made.</summary>
+    /// <summary>The part of a znode's name that names the grain.</summary>
     public static string OwnerOf(string name) => name.Split(Separator)[0];
 
     /// <summary>The beginning of the names of everything that the grain has.</summary>

@@ -92,7 +92,8 @@ public sealed class CoordFixedWindowLimiter : RateLimiter
         }
     }
 
-    // One of the clocks is wrong, so the server's counts only beyond any likely error. That is for brief processes.
+    // Whether the znode has not changed for a window. A new process cannot have seen that, so it uses the server's time
+    // stamp. That gets an hour more, because the clocks may differ.
     private bool IsIdle(ZnodeData stored)
     {
         if (_seen is not { } seen || seen.Zxid != stored.Stat.Mzxid)

@@ -32,7 +32,7 @@ internal sealed class ManagementGuard(GrainRefusals refusals) : IIncomingGrainCa
     /// <summary>Finds the grains whose calls expired before they reached this filter.</summary>
     public void OnIdle(IActivationWorkingSetMember member) => EndIfUnusual(member as IGrainContext);
 
-    // Each key is a grain of its own, and no limit counts these. So is each hash that a caller sends with the key.
+    // Each key is a grain of its own, and no limit counts these. A forged hash of the usual key makes one too.
     private static void EndIfUnusual(IGrainContext? grain)
     {
         if (grain?.GrainInstance is IManagementGrain

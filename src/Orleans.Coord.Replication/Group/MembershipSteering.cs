@@ -279,8 +279,8 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
                 continue;
             }
 
-            // The others call a voter at its new address at once, and it may not be there. It is there if the
-            // operator has restarted the members with that address.
+            // Members dial a voter's new address at once, so a wrong one cuts that voter off. An address from the
+            // settings is safe, because the links use it already.
             bool moves = before is not null && AddressOf(before) != AddressOf(member) && now.Voters.Length > 1
                 && !new DnsEndPoint(member.Host, member.PeerPort).Equals(_given.GetValueOrDefault(member.Replica));
             kept++;

@@ -18,7 +18,7 @@ internal sealed class AuditLines
     // Callers beyond these are described anew.
     private const int MostCallers = 4096;
 
-    // So many operations of a multi are listed in their order. The others are left out only if it has failed.
+    // The log keeps the order of a multi's first operations. It leaves out the others only if the multi has failed.
     private const int MostOperations = 1000;
 
     // Each line repeats the users' names, which a client chooses.

@@ -103,14 +103,31 @@ public sealed class NativeDiskTests : IDisposable
         Assert.Equal((0, fails), (shell.ExitCode, Record.Exception(file.Sync) is DiskException));
     }
 
-    [Fact]
-    public void A_directory_that_was_deleted_is_named_by_whoever_asks_for_its_space()
+    [Theory]
+    [InlineData("rm -r data", "was deleted while")]
+    [InlineData("rm data/LOCK", "was deleted while")]
+    [InlineData("rm data/*", "was deleted while")]
+    [InlineData("mv data old", "was moved or replaced while")]
+    [InlineData("mv data old; mkdir data", "was moved or replaced while")]
+    public void Every_call_that_meets_a_lost_directory_says_what_happened_to_it(string mistake, string sentence)
     {
-        Directory.CreateDirectory(_folder["d"]);
-        Assert.True(_disk.FreeBytes(_folder["d"]) > 0);
-        Directory.Delete(_folder["d"]);
-        DiskException e = Assert.Throws<DiskException>(() => _disk.FreeBytes(_folder["d"]));
-        Assert.Contains("was deleted while this process wrote to it", e.Message, StringComparison.Ordinal);
+        Directory.CreateDirectory(_folder["data"]);
+        using IDisposable? owned = _disk.TryLock(_folder["data/LOCK"], out _);
+        using IDiskFile file = _disk.Create(_folder["data/a"]);
+        using var shell = Process.Start("/bin/sh", ["-ec", "cd \"$0\"; " + mistake, _folder["."]]);
+        shell.WaitForExit();
+        List<Action> uses =
+        [
+            file.Sync, () => _disk.FreeBytes(_folder["data"]), () => _disk.Open(_folder["data/b"]),
+            () => _disk.Rename(_folder["data/b"], _folder["data/c"]),
+        ];
+        if (!Directory.Exists(_folder["data"]))
+        {
+            uses.AddRange(() => _disk.List(_folder["data"]), () => _disk.SyncDirectory(_folder["data"]));
+        }
+
+        Assert.All(uses, use => Assert.Contains(
+            sentence, Assert.Throws<DiskException>(use).Message, StringComparison.Ordinal));
     }
 
     [Fact]

@@ -18,6 +18,7 @@ import os
 import re
 import select
 import shutil
+import signal
 import socket
 import struct
 import subprocess
@@ -1178,11 +1179,23 @@ def test_cleaned_directory():
         zkwire.Client(server.port).must(zkwire.put("/kept", b"still"))
 
 
+@contextlib.contextmanager
+def _paused(server):
+    """A running silo writes deleted files again, and `rmtree` would then fail."""
+    pid = server.pid
+    os.kill(pid, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        os.kill(pid, signal.SIGCONT)
+
+
 def _lose_directory(host, lose, sentence):
     with servers.Server("coord", [f"Coord:Host={host}"]) as server:
         client = zkwire.Client(server.port)
         client.must(zkwire.create("/kept"))
-        lose(server.data)
+        with _paused(server):
+            lose(server.data)
         try:
             reply = client.call(zkwire.put("/kept", b"lost"))
             raise AssertionError(f"a write into a removed directory was answered with {reply.error}")
@@ -1249,7 +1262,8 @@ def removed_directory_in_groups():
             group.neighbour.end()
             loser, other = group.members[1], group.members[2]
             client = zkwire.Client(other.port)
-            shutil.rmtree(loser.data)
+            with _paused(loser):
+                shutil.rmtree(loser.data)
             with contextlib.suppress(zkwire.Disconnected):
                 client.must(zkwire.create("/written"))
             suite.eventually(lambda: not loser.running, "the member to stop")

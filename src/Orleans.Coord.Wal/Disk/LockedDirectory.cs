@@ -22,10 +22,14 @@ internal sealed class LockedDirectory(string path, string lockPath, NativeFile l
         if (!_isReleased
             && (IsOther(lockPath, _lockIdentity, out uint names) || (names > 1 && IsOther(path, _identity, out _))))
         {
+            // A lock without any name was deleted, so nobody can put it back.
             throw new DiskException(
                 DiskError.NotFound, operation, path,
-                "the directory or its file LOCK was moved or replaced while this process wrote to it, so what it "
-                + "writes would be lost. Put it back, because it has the newest data");
+                lockFile.CountNames() == 0
+                    ? "the directory or its file LOCK was deleted while this process wrote to it, so what it writes "
+                        + "would be lost"
+                    : "the directory or its file LOCK was moved or replaced while this process wrote to it, so what "
+                        + "it writes would be lost. Put it back, because it has the newest data");
         }
     }
 

@@ -57,6 +57,7 @@ public sealed class NativeDisk : IDisk
         }
         catch (IOException e)
         {
+            LockOf(directory)?.RequireSame("list");
             throw new DiskException(DiskError.Io, "list", directory, e.Message);
         }
     }
@@ -66,7 +67,7 @@ public sealed class NativeDisk : IDisk
     {
         if (Libc.Rename(from, to) != 0)
         {
-            throw Failure("rename", from);
+            throw Explained(Failure("rename", from), "rename", Path.GetDirectoryName(from));
         }
     }
 
@@ -95,14 +96,10 @@ public sealed class NativeDisk : IDisk
         Span<ulong> words = stackalloc ulong[32];
         if (Libc.FileSystemStatus(directory, ref MemoryMarshal.GetReference(words)) != 0)
         {
-            throw Marshal.GetLastPInvokeError() == Libc.NoEntry
-                ? new DiskException(
-                    DiskError.NotFound, "statvfs", directory,
-                    "the directory was deleted while this process wrote to it, so what it writes would be lost")
-                : Failure("statvfs", directory);
+            throw Explained(Failure("statvfs", directory), "statvfs", directory);
         }
 
-        _locked.GetValueOrDefault(Path.TrimEndingDirectorySeparator(directory))?.RequireSame("statvfs");
+        LockOf(directory)?.RequireSame("statvfs");
         return (long)(words[1] * words[4]);
     }
 
@@ -151,7 +148,17 @@ public sealed class NativeDisk : IDisk
         while (descriptor < 0 && Marshal.GetLastPInvokeError() == Libc.Interrupted);
 
         return descriptor >= 0
-            ? new NativeFile(path, descriptor, _locked.GetValueOrDefault(Path.GetDirectoryName(path) ?? ""))
-            : throw Failure("open", path);
+            ? new NativeFile(path, descriptor, LockOf(Path.GetDirectoryName(path)))
+            : throw Explained(Failure("open", path), "open", LockOf(path) is null ? Path.GetDirectoryName(path) : path);
+    }
+
+    private LockedDirectory? LockOf(string? directory) =>
+        _locked.GetValueOrDefault(Path.TrimEndingDirectorySeparator(directory ?? ""));
+
+    // Any call may be the first to meet a directory that has gone. All of them tell the operator the same.
+    private DiskException Explained(DiskException failure, string operation, string? directory)
+    {
+        LockOf(directory)?.RequireSame(operation);
+        return failure;
     }
 }

@@ -158,8 +158,8 @@ internal sealed class NativeFile : IDiskFile
         _directory?.RequireSame("fdatasync");
     }
 
-    // Returns null if the kernel does not say.
-    private uint? CountNames()
+    /// <summary>Counts the file's hard links. Returns null if the kernel does not say.</summary>
+    internal uint? CountNames()
     {
         const int Words = 64;
         const int LinksWord = 4;

@@ -15,10 +15,8 @@ public class EndedSilosTests
         var store = new Store();
         var table = new StoredMembershipTable(store);
         using var running = new TcpListener(IPAddress.Loopback, 0);
-        using var ended = new TcpListener(IPAddress.Loopback, 0);
         running.Start();
-        ended.Start();
-        var free = (IPEndPoint)ended.LocalEndpoint;
+        var free = new IPEndPoint(IPAddress.Loopback, Server.FreePorts.Find());
         (IPEndPoint, string)[] silos =
         [
             ((IPEndPoint)running.LocalEndpoint, Dns.GetHostName()), (free, Dns.GetHostName()),
@@ -36,7 +34,6 @@ public class EndedSilosTests
             Assert.True(await table.InsertRow(silo, (await table.ReadAll()).Version.Next()));
         }
 
-        ended.Stop();
         // Another silo that starts at the same time changes the table first.
         store.Disturbances = 1;
         await EndedSilos.DeclareDeadAsync(table, IPAddress.Loopback, CancellationToken.None);

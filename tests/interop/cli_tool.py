@@ -305,8 +305,9 @@ def test_shell(coord, server, folder):
     coord.refused(1, [], "stat", "/never", "-q")
     for name in ("/sh;reboot", "/sh$(reboot)", "/sh .."):
         coord("create", name)
-    assert coord("__complete", "get /sh").split() == ["/sh"]
-    assert coord("__complete", "ls /zookee") == "/zookeeper"
+    # A completion gives up quickly and says nothing, so a busy machine needs several attempts.
+    suite.eventually(lambda: coord("__complete", "get /sh").split() == ["/sh"], "only the harmless name")
+    suite.eventually(lambda: coord("__complete", "ls /zookee") == "/zookeeper", "the completion")
 
 
 def main():

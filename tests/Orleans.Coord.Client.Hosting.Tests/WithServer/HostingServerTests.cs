@@ -50,6 +50,8 @@ public sealed class HostingServerTests : IAsyncLifetime
             await _client.SetAsync("/app/Name", Encoding.UTF8.GetBytes("two"));
             await _client.DeleteAsync("/app/Log/Level");
             await UntilAsync(live, () => live["Name"] == "two" && live["Log:Level"] is null);
+            await Eventually.TrueAsync(
+                () => File.ReadAllText(_cacheFile).Contains("two", StringComparison.Ordinal), "the file follows");
         }
 
         // Nothing listens at port 1.

@@ -12,7 +12,14 @@ public sealed class BackupTests : IDisposable
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("coord-backup-");
     private readonly List<string> _said = [];
 
-    public void Dispose() => _folder.Delete(recursive: true);
+    public void Dispose()
+    {
+        // A silo that stops does not wait for its last upload, so a file may still appear.
+        for (int tries = 0; tries < 5 && Directory.Exists(_folder.FullName); tries++)
+        {
+            _ = Record.Exception(() => _folder.Delete(recursive: true));
+        }
+    }
 
     [Fact]
     public async Task Any_write_of_a_silo_can_be_the_last_one_of_a_restore()

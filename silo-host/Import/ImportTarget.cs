@@ -54,6 +54,7 @@ internal sealed class ImportTarget : ILogStoreObserver
             throw new StorageException($"Reading {path} back gave different data than what was written.");
         }
 
+        FirstTree.Write(path, disk, machine.LastApplied, digest);
         // Otherwise a first start with wrong settings would decide this, and the others would refuse the member.
         FirstVoters.Settle(path, disk, [.. voters]);
     }

@@ -119,7 +119,7 @@ internal static partial class PeerLog
     [LoggerMessage(
         229, LogLevel.Error,
         "This member takes no part in the group, because member {Peer} has found its data directory to be an old copy, "
-        + "or an empty one. Stop it and put the newest directory back, or mount it. If there is none, give it an empty "
-        + "directory and a new id")]
+        + "or an empty one. Stop it and put the newest directory back, or mount it. After an import or a restore, give "
+        + "it the same data as the others. If there are none, give it an empty directory and a new id")]
     public static partial void StaysOut(ILogger logger, ReplicaId peer);
 }

@@ -33,6 +33,12 @@ public sealed record PeerTransportOptions
     /// </summary>
     public IReadOnlyList<ReplicaId> Founders { get; init; } = [];
 
+    /// <summary>
+    /// The mark of the imported or restored tree that this member began with; 0 if it began empty. Two of the
+    /// <see cref="Founders"/> that began with different trees never link.
+    /// </summary>
+    public ulong FirstTree { get; init; }
+
     /// <summary>Whether this member's data directory was empty when it started this time.</summary>
     public bool IsFirstRun { get; init; }
 

@@ -339,6 +339,33 @@ public sealed class HandshakeTests
         await second.Start().TalkToAsync(first.Start());
     }
 
+    [Theory]
+    [InlineData(0, "an empty directory")]
+    [InlineData(9, "the imported tree 0000000000000009")]
+    public async Task First_members_that_began_with_different_trees_never_link(ulong other, string name)
+    {
+        PeerTransportOptions[] options = [.. Member.Configure(2).Select(one => one with { Founders = Ids(1, 2) })];
+        await using Member first = new Member(options[0] with { FirstTree = 7 }).Start();
+        await using Member second = new Member(options[1] with { FirstTree = other, IsFirstRun = other == 0 }).Start();
+        await Eventually.TrueAsync(
+            () => first.Log.Has(220, $"member 2 began with {name}, but this member with the imported tree 0000"),
+            "the first one says so");
+        await Eventually.TrueAsync(
+            () => second.Log.Has(212, "All first members need the result of the same import"), "so does the second");
+        Assert.Equal((0, 0), (first.Registry.Calls, second.Registry.Calls));
+        Assert.Empty(first.Registry.RefusedBy);
+        Assert.Equal(other == 0 ? Ids(1) : [], second.Registry.RefusedBy);
+    }
+
+    [Fact]
+    public async Task A_member_that_joins_later_needs_no_imported_tree()
+    {
+        PeerTransportOptions[] options = Member.Configure(2);
+        await using Member first = new Member(options[0] with { Founders = Ids(1), FirstTree = 7 }).Start();
+        await using Member second = new Member(options[1] with { IsFirstRun = true }).Start();
+        await second.TalkToAsync(first);
+    }
+
     [Fact]
     public async Task A_greeting_waits_for_the_disk_on_a_thread_of_its_own()
     {
@@ -349,13 +376,15 @@ public sealed class HandshakeTests
         Assert.All([first, second], member => Assert.True(member.Registry is { Calls: > 0, HasBlockedOthers: false }));
     }
 
-    [Fact]
-    public async Task A_member_of_the_version_before_is_linked_both_ways()
+    [Theory]
+    [InlineData(2)]
+    [InlineData(3)]
+    public async Task A_member_of_an_older_version_is_linked_both_ways(ushort version)
     {
         PeerTransportOptions[] options = Member.Configure(2);
         using Socket listener = RawPeer.Listen(options[1].Listen);
-        await using Member member = new Member(options[0]).Start();
-        Hello older = RawPeer.HelloOf(2, 1, Incarnation) with { Version = Hello.OlderVersion };
+        await using Member member = new Member(options[0] with { Founders = Ids(1, 2), FirstTree = 7 }).Start();
+        Hello older = RawPeer.HelloOf(2, 1, Incarnation) with { Version = version, Founders = Founders.Of(Ids(1, 2)) };
 
         // It refuses the new version, as it did when it was written, and is greeted in its own.
         using (var refusing = new RawPeer(await listener.AcceptAsync().WaitAsync(Eventually.Patience)))
@@ -365,14 +394,14 @@ public sealed class HandshakeTests
         }
 
         using var again = new RawPeer(await listener.AcceptAsync().WaitAsync(Eventually.Patience));
-        Assert.Equal(Hello.OlderVersion, (await again.ReadHelloAsync()).Version);
+        Assert.Equal(version, (await again.ReadHelloAsync()).Version);
         await again.SendAsync(older.Encode());
         await member.LinkedToAsync(2);
 
         using RawPeer dialling = await RawPeer.DialAsync(member.Transport.EndPoint);
         await dialling.SendAsync(older.Encode());
         Hello answer = await dialling.ReadHelloAsync();
-        Assert.Equal((Hello.OlderVersion, Verdict.Welcome), (answer.Version, answer.Verdict));
+        Assert.Equal((version, Verdict.Welcome), (answer.Version, answer.Verdict));
         Assert.Equal(0, member.Registry.Last.Generation);
     }
 

@@ -192,6 +192,34 @@ def test_files(source):
     return check(source, target)
 
 
+def test_partial_ensemble(source):
+    """members that did not get the imported data serve no empty tree; with the data of a second import, they join"""
+    first, *others = members = servers.ensemble(3, super_digest=SUPER)
+
+    def fill(member):
+        run_import("--from-data", str(source.server.data), "--data", str(member.data), "--voters", "1,2,3")
+
+    try:
+        fill(first)
+        first.launch()
+        for member in others:
+            member.launch()
+            suite.eventually(lambda: "takes no part in the group" in member.log_tail(200), "the member to stay out")
+        suite.eventually(lambda: "began with an empty directory" in first.log_tail(200), "the reason")
+        for member in others:
+            member.kill()
+            shutil.rmtree(member.data)
+            fill(member)
+        for member in others:
+            member.launch()
+        for member in members:
+            member.wait_ready()
+        return compare(source, others[1])
+    finally:
+        for member in members:
+            member.destroy()
+
+
 def test_ensemble(source):
     """into three members that start as one ensemble, each from its own copy"""
     members = servers.ensemble(3, super_digest=SUPER)
@@ -562,8 +590,8 @@ def large_snapshot(folder, count=1_000_000):
 
 
 # Those of the source, which the first of them fills and the last one damages; then those with servers of their own.
-TESTS = [test_live, test_refused, test_files, test_ensemble, test_not_twice, test_way_back, test_damaged, test_fixtures,
-         test_crash_plain, test_old_files]
+TESTS = [test_live, test_refused, test_files, test_ensemble, test_partial_ensemble, test_not_twice, test_way_back,
+         test_damaged, test_fixtures, test_crash_plain, test_old_files]
 
 # In its default run snapshots in snappy come from the source, in gz from a fixture.
 LONG = [test_switch_over, test_subtree, test_follow, test_crash_gz, test_crash_snappy, test_observer, test_large,

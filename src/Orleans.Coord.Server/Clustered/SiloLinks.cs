@@ -55,6 +55,7 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
                 LastIndex = () => replica.Directory.Log.LastIndex.Value,
                 IsOnlyVoter = replica.Pump.IsOnlyVoter,
                 Founders = beginning.Founders,
+                FirstTree = beginning.FirstTree,
                 IsFirstRun = beginning.IsFirstRun,
                 Tls = security.Tls,
                 Key = security.Key,

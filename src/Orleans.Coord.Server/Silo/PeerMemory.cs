@@ -123,4 +123,5 @@ internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IDisposable
 /// <summary>How a member's data began.</summary>
 /// <param name="Founders">The first voters; empty for a member that joined later.</param>
 /// <param name="IsFirstRun">Whether the data were empty at this start.</param>
-internal sealed record Beginning(IReadOnlyList<ReplicaId> Founders, bool IsFirstRun);
+/// <param name="FirstTree">See <see cref="Wal.FirstTree.Read"/>.</param>
+internal sealed record Beginning(IReadOnlyList<ReplicaId> Founders, bool IsFirstRun, ulong FirstTree);

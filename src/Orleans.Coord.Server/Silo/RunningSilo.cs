@@ -103,7 +103,8 @@ internal sealed class RunningSilo : IAsyncDisposable
                 PeerMemory = memory,
             };
             options = host.Complete(options);
-            IPeerTransport? links = host.OpenLinks(replica, memory, new Beginning(voters, isFirstRun));
+            IPeerTransport? links = host.OpenLinks(
+                replica, memory, new Beginning(voters, isFirstRun, FirstTree.Read(storage.Path, storage.Disk)));
             host.Prepare();
             replica.Start(options, links);
             replica.Pump.Inspect(static replica => replica.Reachable(false));

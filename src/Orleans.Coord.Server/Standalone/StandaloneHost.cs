@@ -73,6 +73,7 @@ internal sealed class StandaloneHost : ISiloHost
                 LastIndex = () => replica.Directory.Log.LastIndex.Value,
                 IsOnlyVoter = replica.Pump.IsOnlyVoter,
                 Founders = beginning.Founders,
+                FirstTree = beginning.FirstTree,
                 IsFirstRun = beginning.IsFirstRun,
                 Listen = new IPEndPoint(address, own.Port),
                 OpenStream = replica.Sockets.Open,

@@ -29,7 +29,7 @@ internal sealed class Handshake(
     private readonly PeerTls? _tls = options.Tls is null ? null : new PeerTls(options.Tls);
     private readonly Founders _founders = Founders.Of(options.Founders);
     private readonly ulong _run = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))) | 1;
-    private readonly bool[] _speaksOlder = new bool[byte.MaxValue + 1];
+    private readonly ushort?[] _olderVersion = new ushort?[byte.MaxValue + 1];
     private readonly bool[] _hasWelcomed = new bool[byte.MaxValue + 1];
 
     // The run of each member that this one has welcomed last.
@@ -64,13 +64,13 @@ internal sealed class Handshake(
             : stream;
 
         // Tries the older version once each time the member refuses the current one: it may have been upgraded since.
-        ushort version = _speaksOlder[peer.Value] ? Hello.OlderVersion : Hello.CurrentVersion;
-        _speaksOlder[peer.Value] = false;
+        ushort version = _olderVersion[peer.Value] ?? Hello.CurrentVersion;
+        _olderVersion[peer.Value] = null;
         await stream.WriteAsync(Greeting(version, Verdict.Welcome, peer).Encode(), cancellationToken);
         Hello answer = await Hello.ReadAsync(stream, cancellationToken);
-        if (answer.Version < version && answer.Version == Hello.OlderVersion)
+        if (answer.Version < version && Hello.IsSpoken(answer.Version))
         {
-            _speaksOlder[peer.Value] = true;
+            _olderVersion[peer.Value] = answer.Version;
             throw new PeerRefusedException(Describe(Verdict.OtherVersion, answer));
         }
 
@@ -104,7 +104,7 @@ internal sealed class Handshake(
 
         Hello hello = await ReadGreetingAsync(stream, cancellationToken);
         Verdict verdict = await AsideAsync(() => JudgeGreeting(hello));
-        ushort version = hello.Version == Hello.OlderVersion ? Hello.OlderVersion : Hello.CurrentVersion;
+        ushort version = Hello.IsSpoken(hello.Version) ? hello.Version : Hello.CurrentVersion;
         await stream.WriteAsync(Greeting(version, verdict, hello.From).Encode(), cancellationToken);
         return verdict == Verdict.Welcome
             ? (stream, hello)
@@ -166,6 +166,7 @@ internal sealed class Handshake(
         new(version, verdict, options.Self, to, OwnData(to), options.Cluster, Port)
         {
             Founders = _founders,
+            FirstTree = options.FirstTree,
             IsFirstRun = options.IsFirstRun,
         };
 
@@ -205,10 +206,10 @@ internal sealed class Handshake(
 
         // A low generation alone proves too little: the newest directory has one after a copy has run in its place.
         // Data cannot become an old copy while this process has them open. So a refusal after a welcome is a mistake.
-        // An empty directory under a known id has lost all entries. Several would form a second group.
+        // An empty directory under a known id, or beside a restored one, lacks all entries. Several would form a group.
         // But a guest may be left over from a group that was emptied on purpose, and must not stop the new one.
         bool hasLost = answer.Verdict == Verdict.LostEntries
-            || (answer.Verdict == Verdict.OtherIncarnation && options.IsFirstRun
+            || (answer.Verdict is Verdict.OtherIncarnation or Verdict.OtherFirstTree && options.IsFirstRun
                 && (admissionOf(expected) == Admission.Peer || options.IsOnlyVoter()));
         if ((hasLost || answer.Verdict == Verdict.Welcome) && !_hasWelcomed[expected.Value])
         {
@@ -222,7 +223,7 @@ internal sealed class Handshake(
     }
 
     private Verdict JudgeEnsemble(Hello hello) =>
-        hello.Version is not (Hello.CurrentVersion or Hello.OlderVersion) ? Verdict.OtherVersion
+        !Hello.IsSpoken(hello.Version) ? Verdict.OtherVersion
         : hello.Cluster != options.Cluster ? Verdict.OtherCluster
         : Verdict.Welcome;
 
@@ -231,7 +232,10 @@ internal sealed class Handshake(
     {
         bool isNew = hello.IsFirstRun || options.IsFirstRun || !registry.Knows(hello.From);
         bool tells = isNew && !hello.Founders.IsEmpty && !_founders.IsEmpty;
-        return tells && hello.Founders != _founders ? Verdict.OtherFounders : Verdict.Welcome;
+        return !tells ? Verdict.Welcome
+            : hello.Founders != _founders ? Verdict.OtherFounders
+            : hello.TellsFirstTree && hello.FirstTree != options.FirstTree ? Verdict.OtherFirstTree
+            : Verdict.Welcome;
     }
 
     // A member that restarts may take a voter for a guest, until it has read its log.
@@ -251,8 +255,8 @@ internal sealed class Handshake(
         WithRegistry(() => verdict = AskRegistry(hello.From, hello.Data, isAnswer) switch
         {
             PeerJudgement.Welcome => Verdict.Welcome,
-            PeerJudgement.OldCopy when hello.Version != Hello.OlderVersion => Verdict.OldCopy,
-            PeerJudgement.LostEntries when hello.Version != Hello.OlderVersion => Verdict.LostEntries,
+            PeerJudgement.OldCopy when hello.Version != Hello.OldestVersion => Verdict.OldCopy,
+            PeerJudgement.LostEntries when hello.Version != Hello.OldestVersion => Verdict.LostEntries,
             _ => Verdict.OtherIncarnation,
         });
         return verdict;
@@ -301,8 +305,17 @@ internal sealed class Handshake(
             $"its ensemble began with the members {answer.Founders}, but this member's with {_founders}. Start all "
             + "members with the same list. To add this member to that ensemble, start it with an empty directory "
             + "and Coord:Join=true",
+        Verdict.OtherFirstTree => DescribeFirstTrees(answer),
         _ => $"it refuses this member ({answer.Verdict}); its log says more",
     };
+
+    private string DescribeFirstTrees(Hello other) =>
+        $"member {other.From} began with {NameOfTree(other.FirstTree)}, but this member with "
+        + $"{NameOfTree(options.FirstTree)}. All first members need the result of the same import or restore. Stop the "
+        + "member that lacks it, and replace its data directory with that result. If you no longer have it, remove "
+        + "that member and add it under a new id";
+
+    private static string NameOfTree(ulong mark) => mark == 0 ? "an empty directory" : $"the imported tree {mark:x16}";
 
     private string Describe(Verdict verdict, Hello hello) => verdict switch
     {
@@ -320,6 +333,7 @@ internal sealed class Handshake(
             $"the ensemble of member {hello.From} began with the members {hello.Founders}, but this member's with "
             + $"{_founders}. Start all members with the same list. To add that member to this ensemble, start it "
             + "with an empty directory and Coord:Join=true",
+        Verdict.OtherFirstTree => DescribeFirstTrees(hello),
         _ =>
             $"member {hello.From} was known with another data directory. If it was given the wrong directory, start "
             + "it with its own, and nothing is lost. Only if its data are lost for good, remove it and add it "

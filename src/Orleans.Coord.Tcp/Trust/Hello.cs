@@ -36,22 +36,25 @@ internal enum Verdict : byte
     /// malformed, which ends the link too.
     /// </summary>
     LostEntries,
+
+    /// <summary>The sender began with another imported or restored tree, or with none. From version 4 on.</summary>
+    OtherFirstTree,
 }
 
 /// <summary>
 /// The first bytes in both directions: magic, version, length, verdict, sender, receiver, length of the ensemble's
 /// name, incarnation, and the port where the sender listens for members. From version 3 on: generation, run, last
-/// index, flags and founders. Then the name and a CRC-32C. Magic, version, length and checksum are the same in all
-/// versions.
+/// index, flags and founders. From version 4 on: the first tree. Then the name and a CRC-32C. Magic, version, length
+/// and checksum are the same in all versions.
 /// </summary>
 internal sealed record Hello(
     ushort Version, Verdict Verdict, ReplicaId From, ReplicaId To, PeerIdentity Data, string Cluster, ushort Port = 0)
 {
     /// <summary>The version spoken here.</summary>
-    public const ushort CurrentVersion = 3;
+    public const ushort CurrentVersion = 4;
 
-    /// <summary>The previous version, which says less about the sender's data.</summary>
-    public const ushort OlderVersion = 2;
+    /// <summary>The oldest version that is still spoken. It says less about the sender's data.</summary>
+    public const ushort OldestVersion = 2;
 
     /// <summary>How each greeting begins.</summary>
     public const uint Magic = 0x4F43504C; // OCPL
@@ -60,15 +63,24 @@ internal sealed record Hello(
     public const int PrefixBytes = 8;
 
     private const int OlderFixedBytes = 22;
-    private const int FixedBytes = OlderFixedBytes + 25 + Founders.Bytes;
+    private const int FirstTreeOffset = OlderFixedBytes + 25 + Founders.Bytes;
     private const int MaxClusterBytes = 64;
     private const int MaxBytes = 256;
 
     /// <summary>The voters that the sender's ensemble began with.</summary>
     public Founders Founders { get; init; }
 
+    /// <summary>The sender's <see cref="PeerTransportOptions.FirstTree"/>.</summary>
+    public ulong FirstTree { get; init; }
+
+    /// <summary>Whether the version has <see cref="FirstTree"/>.</summary>
+    public bool TellsFirstTree => FixedBytesOf(Version) > FirstTreeOffset;
+
     /// <summary>Whether the sender's data directory was empty when it started this time.</summary>
     public bool IsFirstRun { get; init; }
+
+    /// <summary>Whether this release speaks a version.</summary>
+    public static bool IsSpoken(ushort version) => version is >= OldestVersion and <= CurrentVersion;
 
     /// <summary>Whether a text can be an ensemble's name. Text from outside is logged only if it can.</summary>
     public static bool IsClusterName(string name) =>
@@ -90,7 +102,7 @@ internal sealed record Hello(
         bytes[11] = (byte)Cluster.Length;
         BinaryPrimitives.WriteUInt64BigEndian(bytes.AsSpan(12), Data.Incarnation);
         BinaryPrimitives.WriteUInt16BigEndian(bytes.AsSpan(20), Port);
-        if (Version != OlderVersion)
+        if (Version != OldestVersion)
         {
             Span<byte> more = bytes.AsSpan(OlderFixedBytes);
             BinaryPrimitives.WriteInt64BigEndian(more, Data.Generation);
@@ -98,6 +110,11 @@ internal sealed record Hello(
             BinaryPrimitives.WriteInt64BigEndian(more[16..], Data.LastIndex);
             more[24] = IsFirstRun ? (byte)1 : (byte)0;
             Founders.Write(more[25..]);
+        }
+
+        if (TellsFirstTree)
+        {
+            BinaryPrimitives.WriteUInt64BigEndian(bytes.AsSpan(FirstTreeOffset), FirstTree);
         }
 
         Encoding.ASCII.GetBytes(Cluster, bytes.AsSpan(fixedBytes));
@@ -140,7 +157,7 @@ internal sealed record Hello(
         }
 
         ushort version = BinaryPrimitives.ReadUInt16BigEndian(bytes[4..]);
-        if (version is not (CurrentVersion or OlderVersion))
+        if (!IsSpoken(version))
         {
             // The rest of its layout is unknown.
             return new Hello(version, Verdict.OtherVersion, default, default, default, "");
@@ -164,6 +181,9 @@ internal sealed record Hello(
         {
             IsFirstRun = !more.IsEmpty && more[24] == 1,
             Founders = more.IsEmpty ? default : Founders.Read(more[25..]),
+            FirstTree = fixedBytes > FirstTreeOffset
+                ? BinaryPrimitives.ReadUInt64BigEndian(body[FirstTreeOffset..])
+                : 0,
         };
         bool isSound = Enum.IsDefined(hello.Verdict) && hello.Data.Incarnation != 0 && IsClusterName(hello.Cluster)
             && hello.Data is { Generation: >= 0, LastIndex: >= 0 } && (more.IsEmpty || more[24] <= 1);
@@ -181,7 +201,12 @@ internal sealed record Hello(
         }
     }
 
-    private static int FixedBytesOf(ushort version) => version == OlderVersion ? OlderFixedBytes : FixedBytes;
+    private static int FixedBytesOf(ushort version) => version switch
+    {
+        2 => OlderFixedBytes,
+        3 => FirstTreeOffset,
+        _ => FirstTreeOffset + sizeof(ulong),
+    };
 
     private static PeerIdentity ReadData(ulong incarnation, ReadOnlySpan<byte> more) => more.IsEmpty
         ? new PeerIdentity(incarnation, 0, 0, 0)

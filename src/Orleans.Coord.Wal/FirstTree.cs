@@ -1,0 +1,31 @@
+using System.Globalization;
+using Orleans.Coord.Replication;
+
+namespace Orleans.Coord.Wal;
+
+/// <summary>
+/// Remembers, durably, which imported or restored tree a data directory began with (file <c>IMPORTED</c>). No majority
+/// has agreed on that tree. So Raft's log matching (section 5.3) holds only among members that began with the same one.
+/// </summary>
+public static class FirstTree
+{
+    private const string Word = "tree ";
+
+    /// <summary>The mark of the tree; 0 if the directory began empty, or if an older release has filled it.</summary>
+    /// <exception cref="StorageException">The file is damaged, or cannot be read.</exception>
+    public static ulong Read(string directory, IDisk disk) =>
+        TextFile.Read(disk, directory, FileNames.Imported) is not { } text ? 0
+        : text.StartsWith(Word, StringComparison.Ordinal)
+            && ulong.TryParse(text.AsSpan(Word.Length), NumberStyles.HexNumber, null, out ulong mark) ? mark
+        : throw Refusal.Damaged(Path.Combine(directory, FileNames.Imported), "its content has changed");
+
+    /// <summary>Marks a directory that holds a tree as its first snapshot.</summary>
+    /// <param name="directory">An owned data directory.</param>
+    /// <param name="disk">The disk.</param>
+    /// <param name="index">The snapshot's index.</param>
+    /// <param name="digest">The digest of its state.</param>
+    /// <exception cref="StorageException">The file cannot be written.</exception>
+    public static void Write(string directory, IDisk disk, long index, ulong digest) => TextFile.Write(
+        disk, directory, FileNames.Imported,
+        string.Create(CultureInfo.InvariantCulture, $"{Word}{(unchecked(digest + (ulong)index) << 1) | 1:x16}\n"));
+}

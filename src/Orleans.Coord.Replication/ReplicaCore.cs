@@ -104,7 +104,7 @@ internal sealed class ReplicaCore
     public PeerDisks Disks => field ??= new PeerDisks(this);
 
     /// <summary>Whether the tree is so large that only writes that free space are accepted.</summary>
-    public bool IsTreeFull => Machine.MemoryBytes > Options.MaxTreeBytes;
+    public bool IsTreeFull => Machine.MemoryBytes > Disks.MaxTreeBytes;
 
     /// <summary>
     /// Whether another member cannot follow and has asked for a pause. Meanwhile, only clients without a write under

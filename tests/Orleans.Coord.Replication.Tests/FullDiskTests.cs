@@ -70,6 +70,28 @@ public sealed class FullDiskTests : IPeerMemory
     }
 
     [Fact]
+    public void No_member_accepts_writes_that_only_a_minority_has_memory_for()
+    {
+        TestMember[] others = [.. _group.Members.Where(member => member != _leader)];
+        Assert.Equal(CoordErrorCode.Ok, Answer(() => _writer.AddCreate("/large", new string('x', 30_000))));
+        Shrink(others[0], 10_000);
+        Assert.Equal(CoordErrorCode.Ok, Answer(() => _writer.AddCreate("/a")));
+
+        Shrink(others[1], 20_000);
+        Assert.Equal(CoordErrorCode.SystemError, Answer(() => _writer.AddCreate("/b")));
+        Assert.Equal(CoordErrorCode.Ok, Answer(() => _writer.AddDelete("/large")));
+        Assert.Equal(CoordErrorCode.Ok, Answer(() => _writer.AddCreate("/b")));
+
+        void Shrink(TestMember member, long bytes)
+        {
+            member.Crash();
+            member.MaxTreeBytes = bytes;
+            member.Start();
+            _group.Run(10_000);
+        }
+    }
+
+    [Fact]
     public void A_voter_that_is_away_has_no_room_to_offer_but_can_be_replaced()
     {
         TestMember away = _group.Members.Single(member => member != _leader && member != _follower);

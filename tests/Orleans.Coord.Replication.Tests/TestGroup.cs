@@ -228,6 +228,9 @@ internal sealed class TestMember(TestGroup group, ReplicaId id, ulong seed, bool
     /// <summary>What its wall clock shows; null while it goes as the group's time does.</summary>
     public long? WallMs { get; set; }
 
+    /// <summary>Its own limit from the next start on, if it has another one than the group.</summary>
+    public long? MaxTreeBytes { get; set; }
+
     public bool IsUp => _replica is not null;
 
     /// <summary>Whether its process does not get its turn: its clock and disk stand still.</summary>
@@ -249,6 +252,7 @@ internal sealed class TestMember(TestGroup group, ReplicaId id, ulong seed, bool
                 Voters = isWaiting ? [] : group.Options.Voters,
                 FeatureLevel = Level,
                 PeerMemory = Memory,
+                MaxTreeBytes = MaxTreeBytes ?? group.Options.MaxTreeBytes,
             },
             Store, Store, this,
             new SplitMix64(seed + _lives++), Now);

@@ -43,7 +43,7 @@ internal enum EnvelopeKind : byte
     /// <summary>An entry's index, and the touched sessions that end with it or before it.</summary>
     Ended = 11,
 
-    /// <summary>The sender's <see cref="DiskState"/>.</summary>
+    /// <summary>The sender's <see cref="DiskState"/>, and the limit of its tree if that is full.</summary>
     Disk = 12,
 
     /// <summary>The sender's <see cref="Tree.WatchCrowds"/>. See <see cref="WriteCredits"/>.</summary>

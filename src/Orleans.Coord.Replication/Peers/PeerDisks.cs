@@ -1,3 +1,5 @@
+using System.Buffers.Binary;
+
 namespace Orleans.Coord.Replication;
 
 /// <summary>How full a member's disk is.</summary>
@@ -15,36 +17,50 @@ internal enum DiskState : byte
 
 /// <summary>
 /// Members tell each other while their disks are low. Otherwise the clients of a member with a large disk could fill
-/// the disks of a majority. Then not even a delete could be committed.
+/// the disks of a majority. Then not even a delete could be committed. The same holds for their memory, so a member
+/// whose tree is full reports its limit.
 /// </summary>
 internal sealed class PeerDisks(ReplicaCore core)
 {
     private const int EveryMs = 500;
     private const int ValidMs = 5000;
 
-    private readonly Dictionary<ReplicaId, (DiskState State, long UntilMs)> _heard = [];
-    private (DiskState State, long AtMs) _told;
+    private readonly Dictionary<ReplicaId, Report> _heard = [];
+    private (DiskState State, bool IsTreeFull, long AtMs) _told;
     private long _lowUntilMs = long.MinValue;
     private DiskState _group;
+    private long _groupTreeBytes = long.MaxValue;
 
     /// <summary>This member's disk.</summary>
     /// <remarks>Deletes take room in the log too. They must leave room for the snapshot that frees it.</remarks>
     public DiskState Own => !core.IsDiskLow ? DiskState.Roomy
         : core.LowDiskBytes > core.Options.LowDiskLogBytes ? DiskState.Spent : DiskState.Low;
 
+    /// <summary>The largest tree that this member and a majority of the voters have memory for, in bytes.</summary>
+    public long MaxTreeBytes => Math.Min(core.Options.MaxTreeBytes, _groupTreeBytes);
+
     /// <summary>Whether this member's disk is at least so full, or every majority has a disk that is.</summary>
     public bool Reach(DiskState state) => Own >= state || _group >= state;
 
-    /// <summary>Judges the group, and reports a change. While any disk is low, all members keep reporting.</summary>
+    /// <summary>Judges the group, and reports a change. While any member is full, all keep reporting.</summary>
     public void EndTurn(PeerLinks links)
     {
-        bool isAnyLow = Own != DiskState.Roomy || core.Now.MonotonicMs < _lowUntilMs;
-        _group = !isAnyLow || !Blocks(DiskState.Low, links) ? DiskState.Roomy
-            : Blocks(DiskState.Spent, links) ? DiskState.Spent : DiskState.Low;
-        if (!core.IsAlone && (Own != _told.State || (isAnyLow && core.Now.MonotonicMs - _told.AtMs >= EveryMs)))
+        bool isTreeFull = core.Machine.MemoryBytes > core.Options.MaxTreeBytes;
+        bool isAnyLow = Own != DiskState.Roomy || isTreeFull || core.Now.MonotonicMs < _lowUntilMs;
+        _group = !isAnyLow || !Blocks(DiskState.Low, long.MinValue, links) ? DiskState.Roomy
+            : Blocks(DiskState.Spent, long.MinValue, links) ? DiskState.Spent : DiskState.Low;
+        _groupTreeBytes = isAnyLow ? TreeBytesOfGroup(links) : long.MaxValue;
+        bool isNews = Own != _told.State || isTreeFull != _told.IsTreeFull;
+        if (!core.IsAlone && (isNews || (isAnyLow && core.Now.MonotonicMs - _told.AtMs >= EveryMs)))
         {
-            _told = (Own, core.Now.MonotonicMs);
-            links.Begin(EnvelopeKind.Disk).Write([(byte)Own]);
+            _told = (Own, isTreeFull, core.Now.MonotonicMs);
+            Envelope report = links.Begin(EnvelopeKind.Disk).Write([(byte)Own]);
+            // Older versions take a longer report for a roomy disk. A low disk stops the same writes anyway.
+            if (isTreeFull && Own == DiskState.Roomy)
+            {
+                report.WriteLong(core.Options.MaxTreeBytes);
+            }
+
             links.SendToOthers(core.Raft.Configuration.Voters);
             links.SendToOthers(core.Raft.Configuration.Learners);
         }
@@ -53,10 +69,12 @@ internal sealed class PeerDisks(ReplicaCore core)
     /// <summary>Another member reports.</summary>
     public void Take(ReplicaId from, ReadOnlySpan<byte> body)
     {
-        if (body is [(byte)DiskState.Low or (byte)DiskState.Spent])
+        bool hasLimit = body is [(byte)DiskState.Roomy, ..] && body.Length == 1 + sizeof(long);
+        if (hasLimit || body is [(byte)DiskState.Low or (byte)DiskState.Spent])
         {
             _lowUntilMs = core.Now.MonotonicMs + ValidMs;
-            _heard[from] = ((DiskState)body[0], _lowUntilMs);
+            long limit = hasLimit ? Math.Max(0, BinaryPrimitives.ReadInt64BigEndian(body[1..])) : long.MaxValue;
+            _heard[from] = new Report((DiskState)body[0], limit, _lowUntilMs);
         }
         else
         {
@@ -64,21 +82,37 @@ internal sealed class PeerDisks(ReplicaCore core)
         }
     }
 
-    private bool Blocks(DiskState state, PeerLinks links) =>
-        Blocks(core.Raft.Configuration.Voters, state, links) || Blocks(core.Raft.Configuration.Outgoing, state, links);
+    // The members compare limits, not states. So a delete makes room at once, before the others have applied it.
+    private long TreeBytesOfGroup(PeerLinks links)
+    {
+        long least = long.MaxValue;
+        foreach (Report report in _heard.Values)
+        {
+            least = report.TreeBytes < least && Blocks(null, report.TreeBytes, links) ? report.TreeBytes : least;
+        }
+
+        return least;
+    }
+
+    // Whether every majority has a voter whose disk is so full, or which has no memory for a larger tree.
+    private bool Blocks(DiskState? state, long treeBytes, PeerLinks links) =>
+        Blocks(core.Raft.Configuration.Voters, state, treeBytes, links)
+        || Blocks(core.Raft.Configuration.Outgoing, state, treeBytes, links);
 
     // A voter that is away has no room to offer. But absence alone is not a full disk.
-    private bool Blocks(ReadOnlySpan<ReplicaId> voters, DiskState state, PeerLinks links)
+    private bool Blocks(ReadOnlySpan<ReplicaId> voters, DiskState? state, long treeBytes, PeerLinks links)
     {
         (int full, int away) = (0, 0);
         foreach (ReplicaId voter in voters)
         {
-            (DiskState heard, long untilMs) = _heard.GetValueOrDefault(voter);
-            bool isFull = heard >= state && core.Now.MonotonicMs < untilMs;
+            bool isFull = _heard.TryGetValue(voter, out Report heard) && core.Now.MonotonicMs < heard.UntilMs
+                && (heard.State >= state || heard.TreeBytes <= treeBytes);
             full += isFull ? 1 : 0;
             away += !isFull && voter != core.Options.Id && links.FeatureLevelOf(voter) == 0 ? 1 : 0;
         }
 
         return full > 0 && 2 * (full + away) >= voters.Length;
     }
+
+    private readonly record struct Report(DiskState State, long TreeBytes, long UntilMs);
 }

@@ -92,8 +92,9 @@ internal static partial class SiloLog
 
     [LoggerMessage(
         341, LogLevel.Warning,
-        "The tree takes {Mebibytes} MiB and fills its memory: this silo refuses its clients' writes, except deletes. "
-        + "Delete znodes, or give all members more memory (Coord:MaxTreeBytes)")]
+        "The tree takes {Mebibytes} MiB and fills its memory, here or on a majority of the voters. This silo refuses "
+        + "its clients' writes, except deletes. Delete znodes, or give all members more memory "
+        + "(Coord:MaxTreeBytes)")]
     public static partial void TreeFull(ILogger logger, long mebibytes);
 
     [LoggerMessage(342, LogLevel.Information, "The tree has room again, and this silo accepts writes")]

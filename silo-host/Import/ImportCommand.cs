@@ -99,6 +99,11 @@ internal static class ImportCommand
         var progress = new ProgressBar(Console.Error);
         string? spool = isCheck ? null : data.Beside(".import");
         ImportedTree tree = Read(parsed, spool, progress);
+        if (ForeignTree.FaultOf(tree.Machine) is { } fault)
+        {
+            throw new StartupException(fault);
+        }
+
         data.Write(tree.Machine, progress.Say);
         if (spool is not null)
         {

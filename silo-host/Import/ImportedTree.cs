@@ -40,6 +40,7 @@ internal sealed class ImportedTree
     public string Report(string verb) =>
         $"{verb} {Machine.ZnodeCount} znodes at zxid 0x{Machine.LastApplied:x}: "
         + $"{Machine.ApproximateDataSize} bytes of paths and data, {Machine.AclCount} access control lists; "
+        + $"{(Machine.MemoryBytes >> 20) + 1} MiB towards Coord:MaxTreeBytes; "
         + $"left behind {_ephemerals} ephemeral znodes of {_sessions} sessions; "
         + $"{Digest}; digest {Machine.Digest:x16}";
 }

@@ -14,6 +14,10 @@ public static partial class CoordLimits
     [Limit(LimitTopic.Writes, "", "`BADARGUMENTS`. Znodes that are there stay")]
     public const int MaxPathNames = 256;
 
+    /// <summary>Name and data of an imported or restored znode, or its access control list.</summary>
+    [Limit(LimitTopic.Writes, "bytes", "The import or the restore is refused, and names the znode")]
+    public const int MaxImportedZnodeBytes = 60 << 20;
+
     /// <summary>Entries of a new access control list, with the caller's identities in place of <c>auth</c>.</summary>
     [Limit(LimitTopic.Writes, "", "`INVALIDACL`")]
     public const int MaxAclEntries = 1024;

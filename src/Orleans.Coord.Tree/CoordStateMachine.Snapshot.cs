@@ -64,8 +64,7 @@ public sealed partial class CoordStateMachine
     }
 
     /// <summary>A state made of another system's znodes, without sessions.</summary>
-    internal static CoordStateMachine FromImport(
-        ZnodeTree tree, long zxid, long time, byte level = FeatureLevels.First)
+    internal static CoordStateMachine FromImport(ZnodeTree tree, long zxid, long time, byte level)
     {
         var machine = new CoordStateMachine(tree, new SessionTable(), zxid, level) { LastTime = time };
         machine._quotas.Recount();

@@ -147,9 +147,9 @@ public sealed class ZooKeeperReplayTests : IDisposable
             .Znode("/a/mine", 0x51, owner: 7));
         Import.ImportedTree tree = _folder.Read();
         Assert.Equal(
-            "checked 5 znodes at zxid 0x100: 51 bytes of paths and data, 3 access control lists; left behind 1 "
-            + "ephemeral znodes of 1 sessions; no digest of ZooKeeper's to compare; digest "
-            + $"{tree.Machine.Digest:x16}",
+            "checked 5 znodes at zxid 0x100: 51 bytes of paths and data, 3 access control lists; 1 MiB towards "
+            + "Coord:MaxTreeBytes; left behind 1 ephemeral znodes of 1 sessions; no digest of ZooKeeper's to compare; "
+            + $"digest {tree.Machine.Digest:x16}",
             tree.Report("checked"));
     }
 

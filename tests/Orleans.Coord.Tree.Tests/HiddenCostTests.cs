@@ -348,6 +348,15 @@ public sealed class HiddenCostTests
     }
 
     [Fact]
+    public void A_recursive_watch_costs_more_for_each_name_of_its_path()
+    {
+        const int Names = 100_000;
+        long before = _grid.Machine.ExtraWork;
+        Assert.Equal(Ok, _grid.AddWatch(string.Concat(Enumerable.Repeat("/a", Names)), Recursive, session: 1));
+        Assert.InRange(_grid.Machine.ExtraWork - before, Names * 50, Names * 500);
+    }
+
+    [Fact]
     public void The_history_costs_more_for_a_caller_with_a_long_identity()
     {
         const int Changes = 100;

@@ -33,6 +33,20 @@ public sealed class TreeImportTests
     }
 
     [Fact]
+    public void An_imported_tree_has_the_limits_of_the_newest_level_before_any_member_has_agreed() =>
+        Assert.Equal(FeatureLevels.Newest, _import.Finish(0).FeatureLevel);
+
+    [Theory]
+    [InlineData(CoordLimits.MaxImportedZnodeBytes - 1, 1L << 61, null)]
+    [InlineData(CoordLimits.MaxImportedZnodeBytes, 1, "The znode /a takes 62914561 bytes")]
+    [InlineData(0, 0x7000_0000_0000_0000, "The zxid 0x7000000000000000 leaves no room")]
+    public void A_tree_that_would_stop_its_group_later_is_refused(int bytes, long zxid, string? reason)
+    {
+        Assert.True(_import.Put("/a"u8, new ImportedZnode { Data = new byte[bytes] }));
+        Assert.Equal(reason, ForeignTree.FaultOf(_import.Finish(zxid))?[..(reason?.Length ?? 0)]);
+    }
+
+    [Fact]
     public void The_state_survives_a_snapshot_and_goes_on_like_any_other()
     {
         Put("/a");

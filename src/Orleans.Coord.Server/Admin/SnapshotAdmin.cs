@@ -106,6 +106,11 @@ internal sealed class SnapshotAdmin(ReplicaPump pump, DataDirectory directory, I
                 + "Give all members more memory, or raise Coord:MaxTreeBytes. Nothing was restored.");
         }
 
+        if (ForeignTree.FaultOf(machine) is { } fault)
+        {
+            return new RestoreResult(0, $"What was sent cannot be restored. {fault}");
+        }
+
         (bool leads, ReplicaId leader, bool fits) = await pump.AskAsync(replica => (
             replica.Raft.Role == RaftRole.Leader, replica.Raft.Leader, replica.Machine.MayTakeOver(machine)));
         string? refusal = !leads

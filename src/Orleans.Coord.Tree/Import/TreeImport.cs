@@ -152,7 +152,9 @@ public sealed class TreeImport
         }
 
         Tree.EndEntry();
-        return CoordStateMachine.FromImport(Tree, Math.Max(1, Math.Max(leastZxid, LastZxid)), _lastTime);
+        // A lower level has fewer limits, and it would rise only once all voters have started.
+        return CoordStateMachine.FromImport(
+            Tree, Math.Max(1, Math.Max(leastZxid, LastZxid)), _lastTime, FeatureLevels.Newest);
     }
 
     internal Znode[] OwnedBy(long session) => Tree.EphemeralsOf(session) is { } slots

@@ -42,7 +42,7 @@ public sealed partial class LongRead
     // Returns false if there is no room for one more watch.
     private bool TrySetAgain(int vector, ReadOnlySpan<byte> path, long lastSeen)
     {
-        Spend((long)ReadWork.Watch * WatchTable.CostOf(path));
+        Spend((long)ReadWork.Watch * WatchTable.CostOfChange(path));
         WatchEventType missed = WatchRequests.Missed(vector, _machine.Tree.Find(path), lastSeen);
         if (missed != WatchEventType.None && !(Plants.Built && _machine.Sessions.Has(TreeFaults.ForgetMissed)))
         {

@@ -77,7 +77,7 @@ internal sealed class WatchRequests(TreeCore core)
             return CoordErrorCode.ThrottledOp;
         }
 
-        core.ExtraWork += ReadWork.Watch;
+        core.ExtraWork += (long)ReadWork.Watch * WatchTable.CostOfChange(path);
         core.Watches.Add(sessionId, who, path, mode == 0 ? WatchKinds.Persistent : WatchKinds.PersistentRecursive);
         reply.WriteInt(0);
         return CoordErrorCode.Ok;
@@ -109,6 +109,7 @@ internal sealed class WatchRequests(TreeCore core)
         bool found = op == OpCode.RemoveWatches
             ? core.Watches.Remove(sessionId, path, kinds)
             : (core.Watches.KindsOf(sessionId, path) & kinds) != 0;
+        core.ExtraWork += found ? (long)ReadWork.Watch * (WatchTable.CostOfChange(path) - 1) : 0;
         return found ? CoordErrorCode.Ok : CoordErrorCode.NoWatcher;
     }
 }

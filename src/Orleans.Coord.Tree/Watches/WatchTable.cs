@@ -12,6 +12,7 @@ public sealed class WatchTable
     internal const WatchKinds ChildKinds = WatchKinds.Child | WatchKinds.Persistent;
 
     private const int BytesPerWatch = 256;
+    private const int NamesPerWatch = 32;
 
     // Thousands of connections may end in one turn. The watches beyond these wait for later turns.
     private const int MostRemovedAtOnce = 10_000;
@@ -129,6 +130,10 @@ public sealed class WatchTable
     /// <summary>The work of a watch or an event grows with its path. So one of a long path counts as several.</summary>
     public static int CostOf(ReadOnlySpan<byte> path) => 1 + (path.Length / BytesPerWatch);
 
+    /// <summary>The work of setting or removing a watch, in the same unit. A recursive one hashes each name.</summary>
+    internal static int CostOfChange(ReadOnlySpan<byte> path) =>
+        CostOf(path) + (path.Length < BytesPerWatch ? 0 : path.Count((byte)'/') / NamesPerWatch);
+
     private int CountAt(WatchedPath? path) => path is { } watched ? _paths.CountAt(watched) : 0;
 
     /// <summary>Whether a session may watch a path, which it may already do.</summary>
@@ -221,7 +226,7 @@ public sealed class WatchTable
                 break;
             }
 
-            removed += CostOf(_paths[watched]);
+            removed += CostOfChange(_paths[watched]);
             Update(watcher, watched, _paths.KindsOf(watcher, watched), WatchKinds.None);
         }
 

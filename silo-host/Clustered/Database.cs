@@ -140,8 +140,11 @@ internal static class Database
         }
     }
 
-    private static StartupException Malformed(Exception cause) =>
-        new($"Setting Coord:Database is not a PostgreSQL connection string: {cause.Message}", cause);
+    // Npgsql's message repeats what it takes for a keyword. In a URL, that includes the password.
+    private static StartupException Malformed(ArgumentException cause) =>
+        new("Setting Coord:Database is not a PostgreSQL connection string such as "
+            + "Host=db;Database=coord;Username=coord;Password=WORD. "
+            + (cause.Message.AsSpan().ContainsAny("@/") ? "A URL does not work." : cause.Message));
 
     private static StartupException NotInitialized(Exception? cause) =>
         new("The database of Coord:Database is not prepared for silos, or only for another version. Run ./coord "

@@ -57,6 +57,12 @@ internal static class SiloRunner
             SiloLog.Recovery(log, note);
         }
 
+        if (settings.AcceptTailLoss)
+        {
+            SiloLog.Recovery(
+                log, "Coord:AcceptTailLoss is on. Turn it off after this start, or later starts may drop writes too.");
+        }
+
         if (settings.UsableConnections < settings.MaxConnections)
         {
             SiloLog.FewFiles(log, settings.UsableConnections, settings.MaxConnections);

@@ -34,6 +34,24 @@ public sealed partial class SettingsTests
     }
 
     [Fact]
+    public void A_URL_in_the_place_of_a_connection_string_is_refused_and_not_shown()
+    {
+        string message = Assert.Throws<StartupException>(
+            () => Clustered.Database.NameOf("postgres://app:hunter2@db/coord?sslmode=require")).Message;
+        Assert.DoesNotContain("hunter2", message, StringComparison.Ordinal);
+        Assert.Contains("A URL does not work", message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(65_536, 20_480, 2_560)]
+    [InlineData(1_024, 20_480, 1_024)]
+    [InlineData(65_536, 100, 64)]
+    [InlineData(1, 100, 1)]
+    public void The_log_does_not_fill_the_disk_before_a_snapshot_is_due(long askedMiB, long freeMiB, long usedMiB) =>
+        Assert.Equal(
+            usedMiB << 20, new CoordSettings { SnapshotLogBytes = askedMiB << 20 }.SnapshotLogBytesFor(freeMiB << 20));
+
+    [Fact]
     public void A_password_in_the_place_of_a_digest_is_refused_and_not_shown()
     {
         string message = Assert.Throws<StartupException>(

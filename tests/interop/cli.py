@@ -49,6 +49,18 @@ def test_ready_and_stop(folder):
         assert not (server.data / "silo.pid").exists()
 
 
+def test_pid_without_group(folder):
+    """the pid file names a member that still waits for the others, and tail loss is not accepted in silence"""
+    member, *others = servers.ensemble(3, ["Coord:ReadOnlyMode=false", "Coord:AcceptTailLoss=true"])
+    try:
+        member.launch()
+        suite.eventually(lambda: member.pid is not None, "the pid file")
+        suite.eventually(lambda: "Turn it off after this start" in member.log.read_text(), "the warning")
+    finally:
+        for server in (member, *others):
+            server.destroy()
+
+
 def test_service(folder):
     """systemd is told that it serves, that it lives, and that it stops; SIGTERM ends it cleanly too"""
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:

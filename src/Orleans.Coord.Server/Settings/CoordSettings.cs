@@ -9,6 +9,8 @@ namespace Orleans.Coord.Server;
 /// </summary>
 internal sealed class CoordSettings
 {
+    private const long UsualSnapshotLogBytes = 64L << 20;
+
     [Setting("The port for clients. 0 means any free port", Min = 0, Max = 65535, ZooKeeper = "clientPort")]
     public int ClientPort { get; set; } = 2181;
 
@@ -345,9 +347,10 @@ internal sealed class CoordSettings
     [Setting(
         "The silo takes a snapshot when the log has grown by this much, or by two thirds of the last snapshot if "
         + "that is more. Without writes, half of this is enough after 5 s, and an eighth after 35 s. A short write "
-        + "that takes long counts as more",
+        + "that takes long counts as more. A value above 64 MiB counts for at most an eighth of the disk space that is "
+        + "free at the start",
         Min = 1 << 16, Max = 1L << 40, Unit = "bytes", ZooKeeper = "snapSizeLimitInKb")]
-    public long SnapshotLogBytes { get; set; } = 64L << 20;
+    public long SnapshotLogBytes { get; set; } = UsualSnapshotLogBytes;
 
     [Setting(
         "Minimum free disk space, on top of the size of one snapshot. Below it, the silo refuses writes, except "
@@ -360,7 +363,7 @@ internal sealed class CoordSettings
         "Memory for the tree: all paths, data and access control lists, and 200 bytes for each znode, or 400 if it "
         + "has children. Above it, the silo refuses writes, except deletes (`mntr`: `zk_coord_tree_full`). 0 means "
         + "two fifths of the memory that the process may use, because a member that is far behind needs twice the "
-        + "tree to catch up",
+        + "tree to catch up. Members with more memory refuse writes too, once the tree is too large for a majority",
         Min = 0, Max = 1L << 40, Unit = "bytes")]
     [Limit(LimitTopic.Disk, "bytes", "`SYSTEMERROR` for writes, except deletes, until there is room")]
     public long MaxTreeBytes { get; set; }
@@ -372,7 +375,7 @@ internal sealed class CoordSettings
 
     [Setting(
         "The silo starts even if the last batch of the log is damaged. This batch may have been acknowledged. Short "
-        + "form: `--accept-tail-loss`")]
+        + "form: `--accept-tail-loss`. Set it for one start only")]
     public bool AcceptTailLoss { get; set; }
 
     /// <summary>Backups on schedule.</summary>
@@ -457,6 +460,10 @@ internal sealed class CoordSettings
 
     internal long UsableTreeBytes =>
         MaxTreeBytes > 0 ? MaxTreeBytes : GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 5 * 2;
+
+    // Only a snapshot makes the log shorter. If the log filled the disk first, no snapshot would ever fit.
+    internal long SnapshotLogBytesFor(long freeBytes) =>
+        Math.Min(SnapshotLogBytes, Math.Max(UsualSnapshotLogBytes, freeBytes / 8));
 
     internal int UsableConnections => Gateway.DescriptorLimits.MaxConnections(MaxConnections);
 

@@ -101,6 +101,7 @@ internal sealed class RunningSilo : IAsyncDisposable
             ReplicaOptions options = ReplicaHost.OptionsOf(settings, settings.Replica, voters) with
             {
                 PeerMemory = memory,
+                SnapshotLogBytes = settings.SnapshotLogBytesFor(storage.Disk.FreeBytes(storage.Path)),
             };
             options = host.Complete(options);
             IPeerTransport? links = host.OpenLinks(
@@ -192,14 +193,19 @@ internal sealed class RunningSilo : IAsyncDisposable
         await _host.StopAsync();
         _memory.Dispose();
         await _replica.DisposeAsync();
-        if (File.Exists(_pidFile))
+        // The next silo may have the directory already.
+        if (File.Exists(_pidFile) && await File.ReadAllTextAsync(_pidFile) == PidText)
         {
             File.Delete(_pidFile);
         }
     }
 
+    private static string PidText => Environment.ProcessId + "\n";
+
     private async Task OpenPortsAsync(CancellationToken cancelled)
     {
+        // A silo may wait for its group for long. Meanwhile the file must not name the process before a crash.
+        await WritePidAsync(cancelled);
         await BindAsync(_gateway?.StartAdminAsync(cancelled) ?? Task.CompletedTask);
         await _host.StartAsync(_replica);
         await UnlessFailedAsync(_replica.Pump.Answering, cancelled);
@@ -211,13 +217,24 @@ internal sealed class RunningSilo : IAsyncDisposable
         {
             // Recovery leaves as much garbage as data. Collect it before anybody waits for an answer.
             GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
-            await File.WriteAllTextAsync(_pidFile!, Environment.ProcessId + "\n", cancelled);
         }
 
         await BindAsync(_gateway?.StartAsync(cancelled) ?? Task.CompletedTask);
 
         // No session ages while Orleans clients cannot connect. The wait is limited, so dead clients lose their locks.
         await UnlessFailedAsync(hostStart, cancelled);
+    }
+
+    private async Task WritePidAsync(CancellationToken cancelled)
+    {
+        try
+        {
+            await (_pidFile is null ? Task.CompletedTask : File.WriteAllTextAsync(_pidFile, PidText, cancelled));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // A silo with a full disk must start, so that clients can delete znodes. LOCK has the pid too.
+        }
     }
 
     private async Task UnlessFailedAsync(Task reached, CancellationToken cancelled)

@@ -95,6 +95,7 @@ internal sealed partial class SupportCommand : CliCommand
 
         text = PrivateKey().Replace(text, Removed);
         text = Bearer().Replace(text, "$1" + Removed);
+        text = UrlPassword().Replace(text, "$1" + Removed);
         return Secret().Replace(text, "$1" + Removed);
     }
 
@@ -187,8 +188,12 @@ internal sealed partial class SupportCommand : CliCommand
     [GeneratedRegex(@"(?i)(authorization:?\s*\S+\s+)\S+")]
     private static partial Regex Bearer();
 
-    // KEY=value, "key": "value", key: value; a connection string's Password=value;
+    [GeneratedRegex(@"(://[^\s/:@]*:)[^\s/]+(?=@)")]
+    private static partial Regex UrlPassword();
+
+    // KEY=value, "key": "two words", key: value; a connection string's Password='value';
     [GeneratedRegex(
-        """(?i)([\w.:]*(?:password|passwd|secret|token|credential|superdigest|ensemblekey)"?\s*[=:]\s*"?)[^\s"',;]+""")]
+        """(?i)((?:password|passwd|pwd|secret|token|credential|superdigest|ensemblekey|secret_access_key"""
+        + """|sasl(?:__|:)users(?:__|:)\w+)"?\s*[=:]\s*["']?)(?:(?<=")[^"\n]+|(?<=')[^'\n]+|[^\s"',;]+)""")]
     private static partial Regex Secret();
 }

@@ -69,12 +69,15 @@ public sealed class FullDiskTests : IPeerMemory
         Assert.Equal(CoordErrorCode.Ok, Answer(() => _writer.AddCreate("/b")));
     }
 
-    [Fact]
-    public void No_member_accepts_writes_that_only_a_minority_has_memory_for()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void No_member_accepts_writes_that_only_a_minority_has_memory_for(bool isOneDiskLow)
     {
         TestMember[] others = [.. _group.Members.Where(member => member != _leader)];
         Assert.Equal(CoordErrorCode.Ok, Answer(() => _writer.AddCreate("/large", new string('x', 30_000))));
         Shrink(others[0], 10_000);
+        others[0].Turn(replica => replica.DiskLow(isOneDiskLow));
         Assert.Equal(CoordErrorCode.Ok, Answer(() => _writer.AddCreate("/a")));
 
         Shrink(others[1], 20_000);

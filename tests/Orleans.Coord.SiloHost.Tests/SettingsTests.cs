@@ -43,8 +43,8 @@ public sealed partial class SettingsTests
     }
 
     [Theory]
-    [InlineData(65_536, 20_480, 2_560)]
-    [InlineData(1_024, 20_480, 1_024)]
+    [InlineData(65_536, 20_480, 640)]
+    [InlineData(512, 20_480, 512)]
     [InlineData(65_536, 100, 64)]
     [InlineData(1, 100, 1)]
     public void The_log_does_not_fill_the_disk_before_a_snapshot_is_due(long askedMiB, long freeMiB, long usedMiB) =>

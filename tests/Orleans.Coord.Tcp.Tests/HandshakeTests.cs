@@ -351,10 +351,21 @@ public sealed class HandshakeTests
             () => first.Log.Has(220, $"member 2 began with {name}, but this member with the imported tree 0000"),
             "the first one says so");
         await Eventually.TrueAsync(
-            () => second.Log.Has(212, "All first members need the result of the same import"), "so does the second");
+            () => second.Log.Has(212, "give all first members the result of the same import"), "so does the second");
         Assert.Equal((0, 0), (first.Registry.Calls, second.Registry.Calls));
         Assert.Empty(first.Registry.RefusedBy);
         Assert.Equal(other == 0 ? Ids(1) : [], second.Registry.RefusedBy);
+    }
+
+    [Fact]
+    public async Task A_known_member_of_an_imported_group_that_starts_empty_is_told_to_use_its_own_directory()
+    {
+        PeerTransportOptions[] options = [.. Member.Configure(2).Select(one => one with { Founders = Ids(1, 2) })];
+        await using var first = new Member(options[0] with { FirstTree = 7 });
+        first.Registry.Judge(options[1].Self, new PeerIdentity(options[1].Incarnation + 1, 0, 0, 0));
+        first.Start();
+        await using Member second = new Member(options[1] with { IsFirstRun = true }).Start();
+        await Eventually.TrueAsync(() => second.Log.Has(212, "start it with its own"), "the advice");
     }
 
     [Fact]

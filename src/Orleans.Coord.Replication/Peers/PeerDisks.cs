@@ -55,7 +55,7 @@ internal sealed class PeerDisks(ReplicaCore core)
         {
             _told = (Own, isTreeFull, core.Now.MonotonicMs);
             Envelope report = links.Begin(EnvelopeKind.Disk).Write([(byte)Own]);
-            // Older versions take a longer report for a roomy disk. A low disk stops the same writes anyway.
+            // Older versions take a longer report for a roomy disk. A low disk counts as a full tree anyway.
             if (isTreeFull && Own == DiskState.Roomy)
             {
                 report.WriteLong(core.Options.MaxTreeBytes);
@@ -88,19 +88,20 @@ internal sealed class PeerDisks(ReplicaCore core)
         long least = long.MaxValue;
         foreach (Report report in _heard.Values)
         {
-            least = report.TreeBytes < least && Blocks(null, report.TreeBytes, links) ? report.TreeBytes : least;
+            bool isLower = report.TreeBytes < least && Blocks(DiskState.Low, report.TreeBytes, links);
+            least = isLower ? report.TreeBytes : least;
         }
 
         return least;
     }
 
     // Whether every majority has a voter whose disk is so full, or which has no memory for a larger tree.
-    private bool Blocks(DiskState? state, long treeBytes, PeerLinks links) =>
+    private bool Blocks(DiskState state, long treeBytes, PeerLinks links) =>
         Blocks(core.Raft.Configuration.Voters, state, treeBytes, links)
         || Blocks(core.Raft.Configuration.Outgoing, state, treeBytes, links);
 
     // A voter that is away has no room to offer. But absence alone is not a full disk.
-    private bool Blocks(ReadOnlySpan<ReplicaId> voters, DiskState? state, long treeBytes, PeerLinks links)
+    private bool Blocks(ReadOnlySpan<ReplicaId> voters, DiskState state, long treeBytes, PeerLinks links)
     {
         (int full, int away) = (0, 0);
         foreach (ReplicaId voter in voters)

@@ -347,7 +347,7 @@ internal sealed class CoordSettings
     [Setting(
         "The silo takes a snapshot when the log has grown by this much, or by two thirds of the last snapshot if "
         + "that is more. Without writes, half of this is enough after 5 s, and an eighth after 35 s. A short write "
-        + "that takes long counts as more. A value above 64 MiB counts for at most an eighth of the disk space that is "
+        + "that takes long counts as more. A value above 64 MiB counts for at most 1/32 of the disk space that is "
         + "free at the start",
         Min = 1 << 16, Max = 1L << 40, Unit = "bytes", ZooKeeper = "snapSizeLimitInKb")]
     public long SnapshotLogBytes { get; set; } = UsualSnapshotLogBytes;
@@ -462,8 +462,9 @@ internal sealed class CoordSettings
         MaxTreeBytes > 0 ? MaxTreeBytes : GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 5 * 2;
 
     // Only a snapshot makes the log shorter. If the log filled the disk first, no snapshot would ever fit.
+    // While a member catches up, the log may grow to eight times this.
     internal long SnapshotLogBytesFor(long freeBytes) =>
-        Math.Min(SnapshotLogBytes, Math.Max(UsualSnapshotLogBytes, freeBytes / 8));
+        Math.Min(SnapshotLogBytes, Math.Max(UsualSnapshotLogBytes, freeBytes / 32));
 
     internal int UsableConnections => Gateway.DescriptorLimits.MaxConnections(MaxConnections);
 

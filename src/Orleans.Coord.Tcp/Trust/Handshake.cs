@@ -232,9 +232,11 @@ internal sealed class Handshake(
     {
         bool isNew = hello.IsFirstRun || options.IsFirstRun || !registry.Knows(hello.From);
         bool tells = isNew && !hello.Founders.IsEmpty && !_founders.IsEmpty;
+        // A known member with another tree has lost its directory, and the registry says so.
+        bool tellsTree = hello.TellsFirstTree && !registry.Knows(hello.From);
         return !tells ? Verdict.Welcome
             : hello.Founders != _founders ? Verdict.OtherFounders
-            : hello.TellsFirstTree && hello.FirstTree != options.FirstTree ? Verdict.OtherFirstTree
+            : tellsTree && hello.FirstTree != options.FirstTree ? Verdict.OtherFirstTree
             : Verdict.Welcome;
     }
 
@@ -311,9 +313,9 @@ internal sealed class Handshake(
 
     private string DescribeFirstTrees(Hello other) =>
         $"member {other.From} began with {NameOfTree(other.FirstTree)}, but this member with "
-        + $"{NameOfTree(options.FirstTree)}. All first members need the result of the same import or restore. Stop the "
-        + "member that lacks it, and replace its data directory with that result. If you no longer have it, remove "
-        + "that member and add it under a new id";
+        + $"{NameOfTree(options.FirstTree)}. If both have run in this group before, mount or put back the missing "
+        + "directory. If the group is new, give all first members the result of the same import or restore. If you "
+        + "have neither, remove the member that lacks the data, and add it under a new id";
 
     private static string NameOfTree(ulong mark) => mark == 0 ? "an empty directory" : $"the imported tree {mark:x16}";
 

@@ -22,12 +22,12 @@ internal sealed class LockedDirectory(string path, string lockPath, NativeFile l
         if (!_isReleased
             && (IsOther(lockPath, _lockIdentity, out uint names) || (names > 1 && IsOther(path, _identity, out _))))
         {
-            // A lock without any name was deleted, so nobody can put it back.
+            // A lock without any name was deleted. A move to another disk does that too.
             throw new DiskException(
                 DiskError.NotFound, operation, path,
                 lockFile.CountNames() == 0
                     ? "the directory or its file LOCK was deleted while this process wrote to it, so what it writes "
-                        + "would be lost"
+                        + "would be lost. If you moved it to another disk, put it back, because it has the newest data"
                     : "the directory or its file LOCK was moved or replaced while this process wrote to it, so what "
                         + "it writes would be lost. Put it back, because it has the newest data");
         }

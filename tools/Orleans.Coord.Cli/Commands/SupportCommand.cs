@@ -188,12 +188,12 @@ internal sealed partial class SupportCommand : CliCommand
     [GeneratedRegex(@"(?i)(authorization:?\s*\S+\s+)\S+")]
     private static partial Regex Bearer();
 
-    [GeneratedRegex(@"(://[^\s/:@]*:)[^\s/]+(?=@)")]
+    [GeneratedRegex(@"(://[^\s/:@]*:)\S{1,256}(?=@)")]
     private static partial Regex UrlPassword();
 
     // KEY=value, "key": "two words", key: value; a connection string's Password='value';
     [GeneratedRegex(
         """(?i)((?:password|passwd|pwd|secret|token|credential|superdigest|ensemblekey|secret_access_key"""
-        + """|sasl(?:__|:)users(?:__|:)\w+)"?\s*[=:]\s*["']?)(?:(?<=")[^"\n]+|(?<=')[^'\n]+|[^\s"',;]+)""")]
+        + """|sasl(?:__|:)users(?:__|:)[^\s=:"]+)"?\s*[=:]\s*["']?)(?:(?<=")[^"\n]+|(?<=')[^'\n]+|[^\s"',;]+)""")]
     private static partial Regex Secret();
 }

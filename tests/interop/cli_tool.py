@@ -204,6 +204,25 @@ def test_slips(coord, server, folder):
     coord("rm", "-r", "/", "--yes", "--whole-tree", "--servers", f"{server.address}/slip")
 
 
+def test_unlistable(coord, server, folder):
+    """rm -r deletes a znode whose children's names fit into no reply"""
+    with servers.Server("coord", ["Coord:Host=standalone", "Coord:MaxReplyBytes=5000000"]) as small:
+        client = zkwire.Client(small.port)
+        client.must(zkwire.create("/kept"))
+        for parent in ("/kept/long", ""):
+            if parent:
+                client.must(zkwire.create(parent))
+            for number in range(400):
+                path = f"{parent}/{number:x>15000}"
+                client.must(zkwire.create(path))
+                if number % 100 == 0:
+                    client.must(zkwire.create(path + "/below"))
+        assert client.call(zkwire.children("/kept/long")).error == -8
+        assert Coord(small).json("rm", "-r", "/kept", "--yes")["deleted"] == 406
+        assert Coord(small).json("rm", "-r", "/", "--yes", "--whole-tree")["deleted"] == 404
+        assert Coord(small)("ls", "/") == "zookeeper"
+
+
 def test_lists_travel(coord, server, folder):
     """cp and load refuse a list with a hidden hash; a subject with commas survives a dump"""
     coord("create", "/lt", "--acl", "world:anyone:r,digest:ann:aGFzaA==:cdrwa")

@@ -71,7 +71,7 @@ internal sealed class SubtreeCalls(Calls calls, CoordClient client)
         {
             string[] parents = [.. found.Skip(done).Take(Batch)];
             ZnodeChildren?[] lists = await Task.WhenAll(
-                parents.Select(parent => client.TryGetChildrenAsync(parent, cancellationToken))).ConfigureAwait(false);
+                parents.Select(parent => ListOrEmptyAsync(parent, cancellationToken))).ConfigureAwait(false);
             foreach ((string parent, ZnodeChildren? children) in parents.Zip(lists))
             {
                 string prefix = parent == "/" ? "/" : parent + "/";
@@ -83,6 +83,49 @@ internal sealed class SubtreeCalls(Calls calls, CoordClient client)
 
         found.RemoveAll(static p => p == "/");
         return found;
+    }
+
+    private async Task<ZnodeChildren?> ListOrEmptyAsync(string parent, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await client.TryGetChildrenAsync(parent, cancellationToken).ConfigureAwait(false);
+        }
+        catch (CoordException e) when (e.Code == CoordErrorCode.BadArguments)
+        {
+            // No reply can hold the names of its children.
+            return await TryEmptyAsync(parent, cancellationToken).ConfigureAwait(false)
+                ? null
+                : throw CoordException.For(CoordErrorCode.NoAuth, parent);
+        }
+    }
+
+    // Returns false if it finds nothing. The server leaves out the znodes that this client may not read.
+    private async Task<bool> TryEmptyAsync(string parent, CancellationToken cancellationToken)
+    {
+        var first = new FirstPathsOperation(calls.Root.ToServer(parent), Batch);
+        for (bool hasFound = false; ; hasFound = true)
+        {
+            CoordResult<string[]> result =
+                await calls.SendAsync<FirstPathsOperation, string[]>(first, cancellationToken).ConfigureAwait(false);
+            Calls.ThrowUnless(result.Code, parent, CoordErrorCode.NoNode);
+            List<string> paths =
+            [
+                .. (result.Value ?? [])
+                    .Where(path => first.Path != "/" || !$"{path}/".StartsWith("/zookeeper/", StringComparison.Ordinal))
+                    .Select(calls.Root.ToClient),
+            ];
+            if (paths.Count == 0)
+            {
+                return hasFound || !result.Succeeded;
+            }
+
+            if (!await DeleteAllAsync(paths, 0, paths.Count, cancellationToken).ConfigureAwait(false))
+            {
+                await Task.WhenAll(paths.Select(path => DeleteRecursiveAsync(path, cancellationToken)))
+                    .ConfigureAwait(false);
+            }
+        }
     }
 
     private bool IsReserved(string path) => calls.Root.ToServer(path) == "/zookeeper";

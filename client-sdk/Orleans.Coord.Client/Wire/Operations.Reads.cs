@@ -38,6 +38,18 @@ internal readonly record struct ChildrenOperation(string Path) : IOperation<Znod
     public ZnodeChildren Read(ref JuteReader reader) => new(reader.ReadTexts(), reader.ReadStat());
 }
 
+/// <summary>ClickHouse Keeper's listRecursive: the first paths below a znode, level by level.</summary>
+internal readonly record struct FirstPathsOperation(string Path, int Limit) : IOperation<string[]>
+{
+    public OpCode Code => OpCode.ListRecursive;
+
+    public OnLoss OnLoss => OnLoss.Repeat;
+
+    public void Write(JuteWriter writer, bool watch) => NumberedPathRequest.Write(writer, Path, Limit);
+
+    public string[] Read(ref JuteReader reader) => [.. reader.ReadTexts()];
+}
+
 internal readonly record struct GetAclOperation(string Path) : IOperation<ZnodeAcl>
 {
     public OpCode Code => OpCode.GetAcl;

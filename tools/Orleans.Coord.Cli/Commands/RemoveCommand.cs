@@ -92,13 +92,18 @@ internal sealed class RemoveCommand : CliCommand
     private async Task<long> DeleteTreeAsync(CommandContext context, string path)
     {
         List<TreeNode> doomed;
-        using (ProgressLine counting = context.Progress("counting znodes"))
+        try
         {
+            using ProgressLine counting = context.Progress("counting znodes");
             doomed = await new TreeReader(context.Link, context.Cancellation)
             {
                 SkipReserved = true,
                 Progress = counting,
             }.ReadAsync(path);
+        }
+        catch (CoordException e) when (e.Code == CoordErrorCode.BadArguments)
+        {
+            return await DeleteUnlistedAsync(context, path);
         }
 
         doomed.RemoveAll(static node => node.Path == "/");
@@ -127,6 +132,22 @@ internal sealed class RemoveCommand : CliCommand
         CoordClient client = await context.Link.OpenAsync(context.Cancellation);
         await client.DeleteRecursiveAsync(path, context.Cancellation);
         return deleted;
+    }
+
+    // A znode has so many children that no reply can hold their names. The client library deletes them in portions.
+    private async Task<long> DeleteUnlistedAsync(CommandContext context, string path)
+    {
+        int below = await context.AskAsync((client, limit) => client.CountDescendantsAsync(path, limit));
+        if (!context.Get(_yes))
+        {
+            context.Confirm($"Delete {path} and {Units.Count(below, "znode")} below it?");
+        }
+
+        CoordClient client = await context.Link.OpenAsync(context.Cancellation);
+        await client.DeleteRecursiveAsync(path, context.Cancellation);
+        return path == "/"
+            ? below - await context.AskAsync((client, limit) => client.CountDescendantsAsync(path, limit))
+            : below + 1;
     }
 
     private static void ThrowIfRefused(TreeNode[] nodes, CoordResult[] results, long deleted)

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """The command line for operators: the output of `./coord up`, also if it cannot start."""
 
+import http.client
 import os
 import shutil
 import signal
@@ -100,7 +101,8 @@ def test_localhost_v6(folder):
 def test_disk_nearly_full(folder):
     """a disk that is nearly full is told in the log and in mntr; writes are refused, reads are not"""
     reserve = shutil.disk_usage(folder).free + (1 << 30)
-    with servers.Server("coord", [f"Coord:DiskReserveBytes={reserve}"]) as server:
+    admin = servers.free_port()
+    with servers.Server("coord", [f"Coord:DiskReserveBytes={reserve}", f"Coord:AdminPort={admin}"]) as server:
         suite.eventually(
             lambda: "zk_coord_disk_low\t1\n" in servers.four_letter_word(server.port, "mntr"), "the disk to be low")
         client = zkwire.Client(server.port)
@@ -108,6 +110,12 @@ def test_disk_nearly_full(folder):
         client.must(zkwire.children("/"))
         client.close()
         assert f"The disk of {server.data} is nearly full" in server.log.read_text()
+        # A load balancer must still bring clients, or nobody could delete anything.
+        for query, status in (("", 503), ("?exclude=space", 200)):
+            probe = http.client.HTTPConnection("127.0.0.1", admin, timeout=LIMIT)
+            probe.request("GET", "/readyz" + query)
+            assert probe.getresponse().status == status, query
+            probe.close()
 
 
 def test_busy_port(folder):

@@ -59,12 +59,15 @@ internal sealed class AdminCommands(ReportSource source)
             : "the replica has not taken a turn for 5 seconds: restart the silo if that lasts";
 
     /// <summary>Why clients should use another member; null while this one serves and writes succeed.</summary>
-    public async Task<string?> WhyNotReadyAsync() => await source.Replica.TryReadAsync(ReportParts.None) switch
-    {
-        null => "not serving: there is no leader, or this member has not caught up with it",
-        { Mode: "read-only" } => "read-only: this member has no leader",
-        { } server => server.WhyNotReady,
-    };
+    /// <param name="excludesSpace">Whether it is enough that reads and deletes succeed.</param>
+    public async Task<string?> WhyNotReadyAsync(bool excludesSpace) =>
+        await source.Replica.TryReadAsync(ReportParts.None) switch
+        {
+            null => "not serving: there is no leader, or this member has not caught up with it",
+            { Mode: "read-only" } => "read-only: this member has no leader",
+            { LacksOnlySpace: true } when excludesSpace => null,
+            { } server => server.WhyNotReady,
+        };
 
     /// <summary>The figures of <c>mntr</c> and more, in Prometheus' format, with or without a leader.</summary>
     public async Task<string> MetricsAsync()

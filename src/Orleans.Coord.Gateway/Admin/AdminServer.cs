@@ -206,7 +206,8 @@ internal sealed class AdminServer : IHttpApplication<HttpContext>, IAsyncDisposa
                 await WriteHealthAsync(context, await _commands.WhyNotLiveAsync());
                 break;
             case "/readyz":
-                await WriteHealthAsync(context, await _commands.WhyNotReadyAsync());
+                bool excludesSpace = context.Request.Query["exclude"] == "space";
+                await WriteHealthAsync(context, await _commands.WhyNotReadyAsync(excludesSpace));
                 break;
             case CommandsPath:
                 await WriteAsync(context, "text/html; charset=utf-8", string.Concat(AdminCommands.Names.Select(

@@ -57,11 +57,13 @@ internal sealed class ReplicaReport(ReplicaHost host, CoordSettings settings, Si
 
         // Reads sizes on disk here, because the replica's turn must not touch files.
         SnapshotReport? snapshot = LastSnapshot();
+        bool isStorageSilent = surroundings.IsStorageAnswering() == false;
         return server with
         {
             Configuration = Configuration(server),
             LastSnapshot = snapshot,
-            WhyNotReady = surroundings.IsStorageAnswering() == false
+            LacksOnlySpace = server.LacksOnlySpace && !isStorageSilent,
+            WhyNotReady = isStorageSilent
                 ? "the database that has the replicas does not answer: writes wait for it" : server.WhyNotReady,
             Figures =
             [
@@ -82,7 +84,8 @@ internal sealed class ReplicaReport(ReplicaHost host, CoordSettings settings, Si
         return new ServerStatistics
         {
             IsServing = isServing,
-            WhyNotReady = WhyNotReady(replica),
+            WhyNotReady = WhyStopped(replica) ?? WhyFull(replica),
+            LacksOnlySpace = WhyFull(replica) is not null && WhyStopped(replica) is null,
             Mode = replica.IsReadOnly ? "read-only"
                 : !isServing ? "looking"
                 : replica.IsAlone ? "standalone"
@@ -125,12 +128,15 @@ internal sealed class ReplicaReport(ReplicaHost host, CoordSettings settings, Si
         };
     }
 
-    private string? WhyNotReady(Replica replica)
+    private static string? WhyFull(Replica replica) =>
+        replica.IsDiskLow ? "the disk is nearly full: writes other than deletes are refused"
+        : replica.IsTreeFull ? "the tree fills its memory: writes other than deletes are refused"
+        : null;
+
+    private string? WhyStopped(Replica replica)
     {
         long stuckMs = (long)host.Watch.CommitStuck(Stopwatch.GetTimestamp()).TotalMilliseconds;
         return replica.WritesStopped is { } why ? $"writes are stopped: {why}"
-            : replica.IsDiskLow ? "the disk is nearly full: writes other than deletes are refused"
-            : replica.IsTreeFull ? "the tree fills its memory: writes other than deletes are refused"
             : stuckMs >= StuckMs ? $"writes do not go through: nothing was committed for {stuckMs / 1000} s"
             : null;
     }

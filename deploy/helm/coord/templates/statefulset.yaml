@@ -141,7 +141,8 @@ spec:
             failureThreshold: 6
           # The service skips this silo while it has no leader.
           readinessProbe:
-            httpGet: {path: /readyz, port: admin, scheme: {{ include "coord.adminScheme" . }}}
+            # All silos are full at the same time, and clients must still reach them to delete znodes.
+            httpGet: {path: "/readyz?exclude=space", port: admin, scheme: {{ include "coord.adminScheme" . }}}
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 2

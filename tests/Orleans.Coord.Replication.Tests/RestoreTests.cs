@@ -26,6 +26,18 @@ public sealed class RestoreTests
     }
 
     [Fact]
+    public void A_small_snapshot_can_replace_the_tree_that_fills_the_disks()
+    {
+        TestMember leader = _group.StartAll();
+        Save(_group.Join(leader));
+        Array.ForEach(_group.Members, static member => member.Turn(static replica => replica.DiskLow(true)));
+        _group.Run(1_000);
+        Restore(leader);
+        _group.RunUntil(() => leader.Replica.LastRestore is not null, "the restore");
+        Assert.Equal((1, CoordErrorCode.Ok), leader.Replica.LastRestore);
+    }
+
+    [Fact]
     public void A_member_that_restarts_amid_the_parts_or_was_away_follows()
     {
         TestMember leader = _group.StartAll();

@@ -34,6 +34,9 @@ internal sealed class SessionWrites(
     // Each session may keep a result of this size, however many all keep.
     private const int SmallResultBytes = 4096;
 
+    // An administrator's remedy for a full disk may have this size. The longest path fits.
+    private const int OperatorBytes = 2 * CoordLimits.MaxPathBytes;
+
     // Sessions whose next write counts as several znodes. Heavy writes have a line of their own, so nobody else waits
     // in it.
     private readonly WriteLine _line = new();
@@ -193,6 +196,15 @@ internal sealed class SessionWrites(
             return Refuse(session, ref request, CoordErrorCode.BadArguments);
         }
 
+        // Entries of older levels have no such limit, and each member would run out of memory, also at each restart.
+        if (core.Machine.FeatureLevel < FeatureLevels.Lists
+            && WriteShape.ListBytes(request.Op, body, session.Identities.Encoded.Length) > CoordLimits.MaxWriteAclBytes)
+        {
+            core.Counters.RefusedCommands++;
+            session.Connection.Refused("its write has too many bytes of access control lists (MaxWriteAclBytes)");
+            return Refuse(session, ref request, CoordErrorCode.BadArguments);
+        }
+
         if (request.Op == OpCode.Reconfig && core.IsAlone && !core.Machine.Ensemble.IsEmpty)
         {
             // Its data has a list of members from earlier, but it has no links.
@@ -300,10 +312,20 @@ internal sealed class SessionWrites(
         && WriteShape.Measure(OpCode.Numbered, body).AnswerBytes > SmallResultBytes
         && !core.Machine.HasRun(session.Id, body, out _);
 
-    // Deletes and the ends of sessions free space, and a reconfig can replace a full member. A write that has already
-    // run must not be reported as refused.
-    private bool MayPassFull(ClientSession session, OpCode op, ReadOnlySpan<byte> body) =>
-        ((WriteShape.FreesRoom(op, body) || op == OpCode.Reconfig)
-            && (op == OpCode.CloseSession || !core.Disks.Reach(DiskState.Spent)))
-        || (op == OpCode.Numbered && core.Machine.HasRun(session.Id, body, out _));
+    // Deletes and the ends of sessions free space, and a reconfig can replace a full member. Another list can allow a
+    // delete, or keep a client out. A write that has already run must not be reported as refused.
+    private bool MayPassFull(ClientSession session, OpCode op, ReadOnlySpan<byte> body)
+    {
+        if (op == OpCode.CloseSession || (op == OpCode.Numbered && core.Machine.HasRun(session.Id, body, out _)))
+        {
+            return true;
+        }
+
+        // Other clients must not be able to use up the room that the operator needs.
+        bool isOperator = body.Length <= OperatorBytes && core.IsAdministrator(session.Identities);
+        bool helps = WriteShape.FreesRoom(op, body) || op == OpCode.Reconfig
+            || (WriteShape.SetsList(op, body, out bool isOpen) && (isOpen || isOperator));
+        bool hasRoom = !core.Disks.Reach(DiskState.Spent) && (op != OpCode.Numbered || core.Disks.HasRoomForResults);
+        return helps && (hasRoom || isOperator);
+    }
 }

@@ -30,6 +30,7 @@ internal sealed class PeerDisks(ReplicaCore core)
     private long _lowUntilMs = long.MinValue;
     private DiskState _group;
     private long _groupTreeBytes = long.MaxValue;
+    private long _roomyResultBytes;
 
     /// <summary>This member's disk.</summary>
     /// <remarks>Deletes take room in the log too. They must leave room for the snapshot that frees it.</remarks>
@@ -38,6 +39,10 @@ internal sealed class PeerDisks(ReplicaCore core)
 
     /// <summary>The largest tree that this member and a majority of the voters have memory for, in bytes.</summary>
     public long MaxTreeBytes => Math.Min(core.Options.MaxTreeBytes, _groupTreeBytes);
+
+    /// <summary>Whether sessions may keep more results. On a low disk, the next snapshot must still fit.</summary>
+    public bool HasRoomForResults => !Reach(DiskState.Low)
+        || core.Machine.Sessions.ResultBytes - _roomyResultBytes <= core.Options.LowDiskLogBytes;
 
     /// <summary>Whether this member's disk is at least so full, or every majority has a disk that is.</summary>
     public bool Reach(DiskState state) => Own >= state || _group >= state;
@@ -50,6 +55,7 @@ internal sealed class PeerDisks(ReplicaCore core)
         _group = !isAnyLow || !Blocks(DiskState.Low, long.MinValue, links) ? DiskState.Roomy
             : Blocks(DiskState.Spent, long.MinValue, links) ? DiskState.Spent : DiskState.Low;
         _groupTreeBytes = isAnyLow ? TreeBytesOfGroup(links) : long.MaxValue;
+        _roomyResultBytes = Reach(DiskState.Low) ? _roomyResultBytes : core.Machine.Sessions.ResultBytes;
         bool isNews = Own != _told.State || isTreeFull != _told.IsTreeFull;
         if (!core.IsAlone && (isNews || (isAnyLow && core.Now.MonotonicMs - _told.AtMs >= EveryMs)))
         {

@@ -50,7 +50,8 @@ internal sealed class RestoreDuty(
 
         core.Command.Clear();
         CommandCodec.WriteRestorePart(core.Command, core.StampMs, id, part, parts, bytes);
-        bool hasRoom = !core.Disks.Reach(DiskState.Low);
+        // A small snapshot may be what frees a low disk. Its parts share the room that deletes have.
+        bool hasRoom = !core.Disks.Reach(DiskState.Spent);
         return hasRoom && proposals.TrySubmit(core.Command.Written) ? PartVerdict.Taken : PartVerdict.NoRoom;
     }
 

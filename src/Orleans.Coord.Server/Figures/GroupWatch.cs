@@ -16,6 +16,7 @@ internal sealed class GroupWatch(ILogger logger, SiloMeters meters)
 {
     private const int FirstReminderMs = 5_000;
     private const int LongestReminderMs = 300_000;
+    private const int OldLevelMs = 60_000;
 
     private readonly CommitMeter _commits = new(meters.Commit);
     private bool _hasLooked;
@@ -26,6 +27,7 @@ internal sealed class GroupWatch(ILogger logger, SiloMeters meters)
     private RaftRole _role;
     private bool _toldStopped;
     private bool _toldFull;
+    private bool _toldLevel;
     private long _leaderSinceMs;
     private long _leaderlessSinceMs;
     private long _nextReminderMs;
@@ -127,6 +129,13 @@ internal sealed class GroupWatch(ILogger logger, SiloMeters meters)
         {
             _toldFull = !_toldFull;
             LogTreeSize(replica.Machine);
+        }
+
+        if (!_toldLevel && LeaderForMs(nowMs) > OldLevelMs && replica.CanServe
+            && replica.Machine is { FeatureLevel: < FeatureLevels.Lists, LastTime: > 0 } old)
+        {
+            _toldLevel = true;
+            SiloLog.OldLevel(logger, old.FeatureLevel);
         }
 
         Expiries.AfterTurn(replica.Counters.Expiries, nowMs);

@@ -101,6 +101,13 @@ internal static partial class SiloLog
     public static partial void TreeHasRoom(ILogger logger);
 
     [LoggerMessage(
+        343, LogLevel.Warning,
+        "The group is still at feature level {Level}, which lacks some limits on writes. A hostile client can stall "
+        + "it. Upgrade or remove old and absent members, and remove Coord:FeatureLevel. The next write then raises "
+        + "the level")]
+    public static partial void OldLevel(ILogger logger, byte level);
+
+    [LoggerMessage(
         350, LogLevel.Warning,
         "A sync of the log has taken {Milliseconds} ms and is still running. Writes may wait until it ends. "
         + "The disk of {Path} is busy, slow or broken: check its load and the kernel's messages")]

@@ -5,6 +5,8 @@ namespace Orleans.Coord.Tree;
 /// <summary>What a write is going to do, read from its bytes alone, for the code that orders writes.</summary>
 public static class WriteShape
 {
+    private static ReadOnlySpan<byte> AuthScheme => "\0\0\0\u0004auth"u8;
+
     /// <summary>Whether a write frees room and takes none. A multi may contain only deletes and checks.</summary>
     /// <param name="op">The operation on the wire.</param>
     /// <param name="body">Its body.</param>
@@ -102,6 +104,50 @@ public static class WriteShape
         return (names, names > CoordLimits.MaxWriteNames ? long.MaxValue : bytes);
     }
 
+    /// <summary>
+    /// Estimates the bytes of a write's access control lists, with the caller's identities in place of each
+    /// <c>auth</c>. A list that equals the one before counts once.
+    /// </summary>
+    /// <param name="op">The operation on the wire.</param>
+    /// <param name="body">Its body.</param>
+    /// <param name="identityBytes">The size of the caller's identities.</param>
+    public static long ListBytes(OpCode op, ReadOnlySpan<byte> body, int identityBytes)
+    {
+        var reader = new JuteReader(body);
+        op = op == OpCode.Numbered ? WrappedRequest.Read(op, ref reader).Op : op;
+        if (op != OpCode.Multi)
+        {
+            return Expanded(ListOf(op, reader), identityBytes);
+        }
+
+        long bytes = 0;
+        ReadOnlySpan<byte> previous = default;
+        while (MultiHeader.TryReadNext(ref reader, out OpCode part) && Operation.Of(part).MayStandInMulti)
+        {
+            ReadOnlySpan<byte> list = ListOf(part, reader);
+            bytes += list.SequenceEqual(previous) ? 0 : Expanded(list, identityBytes);
+            previous = list.IsEmpty || list.SequenceEqual(AclRules.OpenEncoded) ? previous : list;
+            if (!MultiHeader.Skip(part, ref reader))
+            {
+                break;
+            }
+        }
+
+        return bytes;
+    }
+
+    /// <summary>Whether a write is a setACL.</summary>
+    /// <param name="op">The operation on the wire.</param>
+    /// <param name="body">Its body.</param>
+    /// <param name="isOpen">Whether its list gives everybody all rights. That list takes no room.</param>
+    public static bool SetsList(OpCode op, ReadOnlySpan<byte> body, out bool isOpen)
+    {
+        var reader = new JuteReader(body);
+        op = op == OpCode.Numbered ? WrappedRequest.Read(op, ref reader).Op : op;
+        isOpen = op == OpCode.SetAcl && ListOf(op, reader).SequenceEqual(AclRules.OpenEncoded);
+        return op == OpCode.SetAcl;
+    }
+
     /// <summary>See <see cref="CoordStateMachine.WeightOf"/>.</summary>
     internal static int Weigh(
         ZnodeTree tree, WatchTable watches, OpCode op, ReadOnlySpan<byte> body, int identityBytes)
@@ -168,9 +214,29 @@ public static class WriteShape
     private static long NamesOfList(OpCode op, JuteReader reader)
     {
         const int NamesPerEntry = 4;
+        return TryReachList(op, ref reader)
+            ? (long)NamesPerEntry * Math.Max(0, reader.ReadCount(AclRules.MinEntryBytes))
+            : 0;
+    }
+
+    // Empty if the operation has no list. The reader is a copy.
+    private static ReadOnlySpan<byte> ListOf(OpCode op, JuteReader reader)
+    {
+        if (!TryReachList(op, ref reader))
+        {
+            return default;
+        }
+
+        ReadOnlySpan<byte> rest = reader.Rest;
+        reader.SkipAcl();
+        return reader.Failed ? default : rest[..^reader.Rest.Length];
+    }
+
+    private static bool TryReachList(OpCode op, ref JuteReader reader)
+    {
         if (op != OpCode.SetAcl && !Operation.Of(op).Creates)
         {
-            return 0;
+            return false;
         }
 
         reader.ReadString();
@@ -180,8 +246,11 @@ public static class WriteShape
             reader.ReadBuffer();
         }
 
-        return (long)NamesPerEntry * Math.Max(0, reader.ReadCount(AclRules.MinEntryBytes));
+        return true;
     }
+
+    private static long Expanded(ReadOnlySpan<byte> list, int identityBytes) =>
+        list.Length + ((long)list.Count(AuthScheme) * identityBytes);
 
     // A header, mostly a stat, and for a create its path with a sequence number.
     private static long AnswerBytes(OpCode op, ReadOnlySpan<byte> path)
@@ -216,7 +285,7 @@ public static class WriteShape
     private static long WeighAuth(ReadOnlySpan<byte> body, int identityBytes)
     {
         const int ListBytesPerZnode = 128;
-        return (long)body.Count("\0\0\0\u0004auth"u8) * identityBytes / ListBytesPerZnode;
+        return (long)body.Count(AuthScheme) * identityBytes / ListBytesPerZnode;
     }
 
     // Each name of a path is looked up.

@@ -1,0 +1,111 @@
+using Orleans.Coord.Jute;
+
+namespace Orleans.Coord.Replication.Tests;
+
+/// <summary>Which writes enter the log when there is no room for them on the disk or in memory.</summary>
+public sealed class NoRoomTests
+{
+    private static ReplicaOptions WithSuperUser => TestSilo.DefaultOptions with
+    {
+        Authentication = new() { SuperDigest = Tree.CallerIdentities.DigestId(TestGroup.SuperUser) },
+    };
+
+    [Fact]
+    public void An_administrator_can_delete_when_others_have_used_up_the_room_for_deletes()
+    {
+        var silo = new TestSilo(WithSuperUser with { LowDiskLogBytes = 1_000 });
+        (TestClient client, TestClient admin) = (silo.Join(), silo.Join());
+        Assert.Equal(CoordErrorCode.Ok, Answer(admin, () => admin.AddAuth("digest", TestGroup.SuperUser)));
+        Assert.Equal(CoordErrorCode.Ok, Answer(client, () => client.AddCreate("/a")));
+        silo.Turn(static replica => replica.DiskLow(true));
+        silo.Pass(1_000);
+        Assert.Equal(CoordErrorCode.NoNode, Answer(client, () => client.AddDelete("/" + new string('x', 2_000))));
+        Assert.Equal(CoordErrorCode.SystemError, Answer(client, () => client.AddDelete("/a")));
+        Assert.Equal(CoordErrorCode.SystemError, Answer(admin, () => admin.AddCreate("/b")));
+        Assert.Equal(CoordErrorCode.Ok, Answer(admin, () => admin.AddDelete("/a")));
+    }
+
+    [Fact]
+    public void A_full_tree_lets_an_owner_open_a_list_and_an_administrator_close_one()
+    {
+        var silo = new TestSilo(WithSuperUser with { MaxTreeBytes = 10_000 });
+        (TestClient client, TestClient admin) = (silo.Join(), silo.Join());
+        Assert.Equal(CoordErrorCode.Ok, Answer(admin, () => admin.AddAuth("digest", TestGroup.SuperUser)));
+        Assert.Equal(CoordErrorCode.Ok, Answer(client, () => client.AddCreate("/a", new string('x', 10_000))));
+        Assert.Equal(CoordErrorCode.SystemError, SetRights(client, Permissions.Admin));
+        Assert.Equal(CoordErrorCode.Ok, SetRights(admin, Permissions.Admin));
+        Assert.Equal(CoordErrorCode.NoAuth, Answer(client, () => client.AddDelete("/a")));
+        Assert.Equal(CoordErrorCode.Ok, SetRights(client, Permissions.All));
+        Assert.Equal(CoordErrorCode.Ok, Answer(client, () => client.AddDelete("/a")));
+
+        static CoordErrorCode SetRights(TestClient who, Permissions rights) => Answer(who, () => who.Add(
+            OpCode.SetAcl, w => WriteSetAcl(w, [new Acl(rights, "world", "anyone")])));
+    }
+
+    [Fact]
+    public void Results_of_failed_deletes_do_not_outgrow_the_room_for_a_snapshot()
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { LowDiskLogBytes = 100_000 });
+        silo.Join();
+        silo.Turn(static replica => replica.DiskLow(true));
+        for (int i = 0; i < 20; i++)
+        {
+            silo.Pass(11_000);
+            TestClient client = silo.Join(timeoutMs: 40_000);
+            CoordErrorCode code = Answer(client, () => client.Add(OpCode.Numbered, WriteFailingDeletes));
+            if (code != CoordErrorCode.Ok)
+            {
+                Assert.Equal(CoordErrorCode.SystemError, code);
+                Assert.InRange(silo.Replica.Machine.Sessions.ResultBytes, 100_000, 160_000);
+                Assert.Equal(CoordErrorCode.NoNode, Answer(client, () => client.AddDelete("/none")));
+                return;
+            }
+        }
+
+        Assert.Fail("No write was refused.");
+
+        static void WriteFailingDeletes(JuteWriter w)
+        {
+            w.WriteLong(1);
+            w.WriteLong(1);
+            w.WriteInt((int)OpCode.Multi);
+            for (int i = 0; i < 4_000; i++)
+            {
+                MultiHeader.Write(w, OpCode.Delete, done: false);
+                NumberedPathRequest.Write(w, "/x", -1);
+            }
+
+            MultiHeader.Write(w, OpCode.Error, done: true);
+        }
+    }
+
+    [Theory]
+    [InlineData(3, 1_000, CoordErrorCode.BadArguments)]
+    [InlineData(3, 4, CoordErrorCode.Ok)]
+    [InlineData(8, 1_000, CoordErrorCode.BadArguments)]
+    public void A_list_that_would_grow_to_megabytes_never_enters_the_log_of_an_old_level(
+        byte level, int entries, CoordErrorCode expected)
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { FeatureLevel = level });
+        TestClient client = silo.Join();
+        Assert.Equal(CoordErrorCode.Ok, Answer(client, () => client.AddAuth("digest", new string('u', 15_000) + ":x")));
+        long before = silo.Store.LastIndex.Value;
+        Acl[] list = [.. Enumerable.Range(1, entries).Select(static bits => new Acl((Permissions)bits, "auth", ""))];
+        Assert.Equal(expected, Answer(client, () => client.Add(OpCode.SetAcl, w => WriteSetAcl(w, list))));
+        Assert.Equal(expected == CoordErrorCode.Ok, silo.Store.LastIndex.Value > before);
+    }
+
+    private static CoordErrorCode Answer(TestClient client, Action add)
+    {
+        add();
+        client.Send();
+        return client.Next().Code;
+    }
+
+    private static void WriteSetAcl(JuteWriter w, Acl[] list)
+    {
+        w.WriteString("/");
+        w.WriteAcl(list);
+        w.WriteInt(-1);
+    }
+}

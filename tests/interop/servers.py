@@ -328,6 +328,10 @@ class Server:
         return command
 
     def _zookeeper_command(self):
+        # If ZooKeeper is killed right after it has created a log, it refuses to start with that empty file.
+        for log in self.data.glob("version-2/log.*"):
+            if log.stat().st_size == 0:
+                log.unlink()
         lines = [f"dataDir={self.data}", f"clientPort={self.port}", f"clientPortAddress={HOST}",
                  "maxClientCnxns=0", "admin.enableServer=false", "4lw.commands.whitelist=*"]
         lines += self._ensemble

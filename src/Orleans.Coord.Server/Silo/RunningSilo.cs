@@ -205,7 +205,7 @@ internal sealed class RunningSilo : IAsyncDisposable
     private async Task OpenPortsAsync(CancellationToken cancelled)
     {
         // A silo may wait for its group for long. Meanwhile the file must not name the process before a crash.
-        await WritePidAsync(cancelled);
+        WritePid();
         await BindAsync(_gateway?.StartAdminAsync(cancelled) ?? Task.CompletedTask);
         await _host.StartAsync(_replica);
         await UnlessFailedAsync(_replica.Pump.Answering, cancelled);
@@ -225,11 +225,14 @@ internal sealed class RunningSilo : IAsyncDisposable
         await UnlessFailedAsync(hostStart, cancelled);
     }
 
-    private async Task WritePidAsync(CancellationToken cancelled)
+    private void WritePid()
     {
         try
         {
-            await (_pidFile is null ? Task.CompletedTask : File.WriteAllTextAsync(_pidFile, PidText, cancelled));
+            if (_pidFile is not null)
+            {
+                File.WriteAllText(_pidFile, PidText);
+            }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

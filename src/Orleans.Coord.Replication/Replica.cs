@@ -135,6 +135,9 @@ public sealed class Replica
     /// <summary>Whether the tree is so large that only writes that free space are accepted.</summary>
     public bool IsTreeFull => _core.IsTreeFull;
 
+    /// <summary>Whether no majority has room on its disks and in memory, so that all members refuse writes.</summary>
+    public bool IsGroupFull => _core.Disks.IsGroupFull;
+
     /// <summary>
     /// Why writes are refused: after some entry, no majority of the voters agrees on the state. Null while all is well.
     /// </summary>

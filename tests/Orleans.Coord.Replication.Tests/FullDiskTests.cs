@@ -58,9 +58,11 @@ public sealed class FullDiskTests : IPeerMemory
         others[0].Turn(static replica => replica.DiskLow(true));
         _group.Run(100);
         Assert.Equal(CoordErrorCode.Ok, Answer(() => _writer.AddCreate("/a")));
+        Assert.DoesNotContain(_group.Members, static member => member.Replica.IsGroupFull);
 
         others[1].Turn(static replica => replica.DiskLow(true));
         _group.Run(10_000);
+        Assert.All(_group.Members, static member => Assert.True(member.Replica.IsGroupFull));
         Assert.Equal(CoordErrorCode.SystemError, Answer(() => _writer.AddCreate("/b")));
         Assert.Equal(CoordErrorCode.Ok, Answer(() => _writer.AddDelete("/a")));
 

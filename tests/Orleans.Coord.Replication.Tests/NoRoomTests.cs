@@ -23,6 +23,8 @@ public sealed class NoRoomTests
         Assert.Equal(CoordErrorCode.SystemError, Answer(client, () => client.AddDelete("/a")));
         Assert.Equal(CoordErrorCode.SystemError, Answer(admin, () => admin.AddCreate("/b")));
         Assert.Equal(CoordErrorCode.Ok, Answer(admin, () => admin.AddDelete("/a")));
+        Answer(admin, () => admin.AddDelete("/" + new string('x', 2_000)));
+        Assert.Equal(CoordErrorCode.SystemError, Answer(admin, () => admin.AddDelete("/a")));
     }
 
     [Fact]

@@ -206,7 +206,7 @@ def test_slips(coord, server, folder):
 
 def test_unlistable(coord, server, folder):
     """rm -r deletes a znode whose children's names fit into no reply"""
-    with servers.Server("coord", ["Coord:Host=standalone", "Coord:MaxReplyBytes=5000000"]) as small:
+    with servers.Server("coord", ["Coord:Host=standalone", "Coord:MaxReplyBytes=2000000"]) as small:
         client = zkwire.Client(small.port)
         client.must(zkwire.create("/kept"))
         for parent in ("/kept/long", ""):

@@ -95,7 +95,7 @@ internal sealed class SubtreeCalls(Calls calls, CoordClient client)
         {
             // No reply can hold the names of its children.
             return await TryEmptyAsync(parent, cancellationToken).ConfigureAwait(false)
-                ? null
+                ? await ListOrEmptyAsync(parent, cancellationToken).ConfigureAwait(false)
                 : throw CoordException.For(CoordErrorCode.NoAuth, parent);
         }
     }
@@ -104,10 +104,17 @@ internal sealed class SubtreeCalls(Calls calls, CoordClient client)
     private async Task<bool> TryEmptyAsync(string parent, CancellationToken cancellationToken)
     {
         var first = new FirstPathsOperation(calls.Root.ToServer(parent), Batch);
-        for (bool hasFound = false; ; hasFound = true)
+        bool hasFound = false;
+        while (true)
         {
             CoordResult<string[]> result =
                 await calls.SendAsync<FirstPathsOperation, string[]>(first, cancellationToken).ConfigureAwait(false);
+            if (result.Code == CoordErrorCode.BadArguments && first.Limit > 1)
+            {
+                first = first with { Limit = first.Limit / 2 };
+                continue;
+            }
+
             Calls.ThrowUnless(result.Code, parent, CoordErrorCode.NoNode);
             List<string> paths =
             [
@@ -120,6 +127,7 @@ internal sealed class SubtreeCalls(Calls calls, CoordClient client)
                 return hasFound || !result.Succeeded;
             }
 
+            hasFound = true;
             if (!await DeleteAllAsync(paths, 0, paths.Count, cancellationToken).ConfigureAwait(false))
             {
                 await Task.WhenAll(paths.Select(path => DeleteRecursiveAsync(path, cancellationToken)))

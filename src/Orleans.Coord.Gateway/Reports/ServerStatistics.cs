@@ -48,7 +48,7 @@ public sealed record ServerStatistics
     /// <summary>Why clients should use another member although this one serves; null while writes succeed.</summary>
     public string? WhyNotReady { get; init; }
 
-    /// <summary>Whether the only reason is a full disk or a full tree. Reads and deletes then work.</summary>
+    /// <summary>Whether the only reason is that the whole group lacks space. Reads and deletes then work.</summary>
     public bool LacksOnlySpace { get; init; }
 
     /// <summary>ZooKeeper's state of a member of a group, <c>leading - broadcast</c>; null for a silo alone.</summary>

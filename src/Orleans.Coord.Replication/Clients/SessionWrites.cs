@@ -198,7 +198,8 @@ internal sealed class SessionWrites(
 
         // Entries of older levels have no such limit, and each member would run out of memory, also at each restart.
         if (core.Machine.FeatureLevel < FeatureLevels.Lists
-            && WriteShape.ListBytes(request.Op, body, session.Identities.Encoded.Length) > CoordLimits.MaxWriteAclBytes)
+            && WriteShape.ListBytes(request.Op, body, session.Identities.Encoded.Length) > CoordLimits.MaxWriteAclBytes
+            && !(request.Op == OpCode.Numbered && core.Machine.HasRun(session.Id, body, out _)))
         {
             core.Counters.RefusedCommands++;
             session.Connection.Refused("its write has too many bytes of access control lists (MaxWriteAclBytes)");
@@ -326,6 +327,6 @@ internal sealed class SessionWrites(
         bool helps = WriteShape.FreesRoom(op, body) || op == OpCode.Reconfig
             || (WriteShape.SetsList(op, body, out bool isOpen) && (isOpen || isOperator));
         bool hasRoom = !core.Disks.Reach(DiskState.Spent) && (op != OpCode.Numbered || core.Disks.HasRoomForResults);
-        return helps && (hasRoom || isOperator);
+        return helps && (hasRoom || (isOperator && core.Disks.TryTakeOperatorRoom(BytesOf(session, body))));
     }
 }

@@ -31,6 +31,7 @@ internal sealed class PeerDisks(ReplicaCore core)
     private DiskState _group;
     private long _groupTreeBytes = long.MaxValue;
     private long _roomyResultBytes;
+    private long _operatorBytes;
 
     /// <summary>This member's disk.</summary>
     /// <remarks>Deletes take room in the log too. They must leave room for the snapshot that frees it.</remarks>
@@ -40,6 +41,9 @@ internal sealed class PeerDisks(ReplicaCore core)
     /// <summary>The largest tree that this member and a majority of the voters have memory for, in bytes.</summary>
     public long MaxTreeBytes => Math.Min(core.Options.MaxTreeBytes, _groupTreeBytes);
 
+    /// <summary>Whether no majority has room on its disks and in memory, so that all members refuse writes.</summary>
+    public bool IsGroupFull => _group >= DiskState.Low || core.Machine.MemoryBytes > _groupTreeBytes;
+
     /// <summary>Whether sessions may keep more results. On a low disk, the next snapshot must still fit.</summary>
     public bool HasRoomForResults => !Reach(DiskState.Low)
         || core.Machine.Sessions.ResultBytes - _roomyResultBytes <= core.Options.LowDiskLogBytes;
@@ -47,15 +51,33 @@ internal sealed class PeerDisks(ReplicaCore core)
     /// <summary>Whether this member's disk is at least so full, or every majority has a disk that is.</summary>
     public bool Reach(DiskState state) => Own >= state || _group >= state;
 
+    /// <summary>Takes room for an administrator's write, when that for deletes is used up. It is limited too.</summary>
+    public bool TryTakeOperatorRoom(int bytes)
+    {
+        const int Part = 4;
+        bool hasRoom = _operatorBytes <= core.Options.LowDiskLogBytes / Part;
+        _operatorBytes += hasRoom ? bytes : 0;
+        return hasRoom;
+    }
+
     /// <summary>Judges the group, and reports a change. While any member is full, all keep reporting.</summary>
     public void EndTurn(PeerLinks links)
     {
         bool isTreeFull = core.Machine.MemoryBytes > core.Options.MaxTreeBytes;
         bool isAnyLow = Own != DiskState.Roomy || isTreeFull || core.Now.MonotonicMs < _lowUntilMs;
+        if (isAnyLow)
+        {
+            _heard[core.Options.Id] =
+                new Report(Own, isTreeFull ? core.Options.MaxTreeBytes : long.MaxValue, long.MaxValue);
+        }
+
         _group = !isAnyLow || !Blocks(DiskState.Low, long.MinValue, links) ? DiskState.Roomy
             : Blocks(DiskState.Spent, long.MinValue, links) ? DiskState.Spent : DiskState.Low;
         _groupTreeBytes = isAnyLow ? TreeBytesOfGroup(links) : long.MaxValue;
-        _roomyResultBytes = Reach(DiskState.Low) ? _roomyResultBytes : core.Machine.Sessions.ResultBytes;
+        // Results that a start reads from the log are no growth.
+        _roomyResultBytes =
+            Reach(DiskState.Low) && core.CanServe ? _roomyResultBytes : core.Machine.Sessions.ResultBytes;
+        _operatorBytes = Reach(DiskState.Spent) || !HasRoomForResults ? _operatorBytes : 0;
         bool isNews = Own != _told.State || isTreeFull != _told.IsTreeFull;
         if (!core.IsAlone && (isNews || (isAnyLow && core.Now.MonotonicMs - _told.AtMs >= EveryMs)))
         {

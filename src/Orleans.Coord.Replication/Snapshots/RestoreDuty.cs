@@ -51,7 +51,8 @@ internal sealed class RestoreDuty(
         core.Command.Clear();
         CommandCodec.WriteRestorePart(core.Command, core.StampMs, id, part, parts, bytes);
         // A small snapshot may be what frees a low disk. Its parts share the room that deletes have.
-        bool hasRoom = !core.Disks.Reach(DiskState.Spent);
+        bool isSmall = (long)parts * bytes.Length <= core.Options.LowDiskLogBytes / 2;
+        bool hasRoom = !core.Disks.Reach(isSmall ? DiskState.Spent : DiskState.Low);
         return hasRoom && proposals.TrySubmit(core.Command.Written) ? PartVerdict.Taken : PartVerdict.NoRoom;
     }
 

@@ -85,7 +85,7 @@ internal sealed class ReplicaReport(ReplicaHost host, CoordSettings settings, Si
         {
             IsServing = isServing,
             WhyNotReady = WhyStopped(replica) ?? WhyFull(replica),
-            LacksOnlySpace = WhyFull(replica) is not null && WhyStopped(replica) is null,
+            LacksOnlySpace = replica.IsGroupFull && WhyStopped(replica) is null,
             Mode = replica.IsReadOnly ? "read-only"
                 : !isServing ? "looking"
                 : replica.IsAlone ? "standalone"

@@ -141,7 +141,7 @@ spec:
             failureThreshold: 6
           # The service skips this silo while it has no leader.
           readinessProbe:
-            # All silos are full at the same time, and clients must still reach them to delete znodes.
+            # If the whole group is full, clients must still reach it to delete znodes.
             httpGet: {path: "/readyz?exclude=space", port: admin, scheme: {{ include "coord.adminScheme" . }}}
             periodSeconds: 2
             timeoutSeconds: 2

@@ -128,6 +128,21 @@ public sealed class PartsTests
         Assert.Equal(2, table.Count);
     }
 
+    [Fact]
+    public void Two_addresses_leave_the_last_connections_to_others()
+    {
+        var table = new ConnectionTable(maxConnections: 640, maxPerAddress: 320);
+        string refusal = "";
+        for (int i = 0; table.TryAdmit(new IPAddress(1 + (i % 2)), static () => { }, out refusal) is { } place; i++)
+        {
+            table.Spoke(place);
+        }
+
+        Assert.Equal(630, table.Count);
+        Assert.Contains("its address has many", refusal, StringComparison.Ordinal);
+        Assert.NotNull(table.TryAdmit(new IPAddress(3), static () => { }, out _));
+    }
+
     [Theory]
     [InlineData(20_000, 1_048_576, 100, 20_000)]
     [InlineData(0, 1_048_576, 100, 1_031_770)]

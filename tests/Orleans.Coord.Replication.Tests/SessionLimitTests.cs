@@ -137,6 +137,23 @@ public sealed class SessionLimitTests
     }
 
     [Fact]
+    public void Sessions_that_move_to_a_second_address_still_count_for_the_first()
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { MaxSessions = 32 });
+        var second = new IPEndPoint(IPAddress.Parse("192.0.2.1"), 1);
+        TestClient client;
+        while ((client = new TestClient(silo).Hello(timeoutMs: 40_000)).Closed is null)
+        {
+            Assert.True(client.Welcomed());
+            var keeper = new TestClient(silo) { RemoteEndPoint = second };
+            Assert.True(keeper.Hello(client.SessionId, client.Password, timeoutMs: 40_000).Welcomed());
+            silo.Pass(silo.Replica.Machine.Sessions.Count >= 28 ? 1_100 : 0);
+        }
+
+        Assert.Equal(28, silo.Replica.Machine.Sessions.Count);
+    }
+
+    [Fact]
     public void A_client_whose_sessions_own_ephemerals_leaves_room_for_other_addresses()
     {
         var silo = new TestSilo(TestSilo.DefaultOptions with { MaxSessions = 32 });

@@ -157,6 +157,36 @@ def probe(server, path):
     return response.status, response.read().decode()
 
 
+def test_largest_owner(folder):
+    """the list of sessions has the one whose ephemerals fill it"""
+    with servers.Server("coord", ["Coord:Host=standalone"]) as server:
+        client = zkwire.Client(server.port)
+        ephemeral = zkwire.create("/" + "o" * 16_000, flags=zkwire.EPHEMERAL | zkwire.SEQUENTIAL)
+        for _ in range(25):
+            client.must(zkwire.multi(*[ephemeral] * 50))
+        report = json.loads(ask(server, "GET", "dump", authorization=None)[2])
+        assert [len(paths) > 1000 for paths in report["session_id_to_ephemeral_paths"].values()] == [True]
+
+
+def test_locked_root(folder):
+    """one member that restarts with a super user can open a root that a client has locked"""
+    def give(rights):
+        entry = zkwire.integer(rights) + zkwire.text("world") + zkwire.text("anyone")
+        return zkwire.set_acl("/", zkwire.integer(1) + entry)
+
+    with running(servers.ensemble(3)) as members:
+        client = zkwire.Client(members[0].port)
+        client.must(give(0))
+        assert client.call(zkwire.create("/a")).error == -102
+        members[1].stop()
+        members[1]._extra = [*members[1]._extra, f"Coord:SuperDigest={DIGEST}"]
+        members[1].start()
+        operator = zkwire.Client(members[1].port)
+        operator.must((zkwire.AUTH, zkwire.integer(0) + zkwire.text("digest") + zkwire.text(SUPER)))
+        operator.must(give(31))
+        zkwire.Client(members[1].port).must(zkwire.create("/a"))
+
+
 def test_probes(folder):
     """three silos: all live and are ready, and one without a quorum lives on, not ready, until there is one again"""
     with running(servers.ensemble(3)) as members:

@@ -205,7 +205,7 @@ def test_slips(coord, server, folder):
 
 
 def test_unlistable(coord, server, folder):
-    """rm -r deletes a znode whose children's names fit into no reply"""
+    """rm -r deletes a znode whose children's names fit into no reply, and junk beside the server's own znodes"""
     with servers.Server("coord", ["Coord:Host=standalone", "Coord:MaxReplyBytes=2000000"]) as small:
         client = zkwire.Client(small.port)
         client.must(zkwire.create("/kept"))
@@ -221,6 +221,11 @@ def test_unlistable(coord, server, folder):
         assert Coord(small).json("rm", "-r", "/kept", "--yes")["deleted"] == 406
         assert Coord(small).json("rm", "-r", "/", "--yes", "--whole-tree")["deleted"] == 404
         assert Coord(small)("ls", "/") == "zookeeper"
+        for width in (10, 15000):
+            for number in range(400):
+                client.must(zkwire.create(f"/zookeeper/{number:a>{width}}"))
+            Coord(small)("rm", "-r", "/zookeeper", "--yes")
+            assert Coord(small)("ls", "/zookeeper").split() == ["config", "quota"]
 
 
 def test_lists_travel(coord, server, folder):

@@ -124,7 +124,7 @@ public interface ICoordClient : IAsyncDisposable, IDisposable
     /// Deletes a znode and everything below it, children before parents. This is not atomic. Succeeds if the znode does
     /// not exist.
     /// </summary>
-    /// <param name="path">The znode. The root itself is never deleted, only what is below it.</param>
+    /// <param name="path">The znode. The root and the server's own znodes stay, but not what is below them.</param>
     /// <param name="cancellationToken">Stops the deletion. Part of the subtree may be gone by then.</param>
     /// <exception cref="CoordException">The caller may not delete it.</exception>
     Task DeleteRecursiveAsync(string path, CancellationToken cancellationToken = default);

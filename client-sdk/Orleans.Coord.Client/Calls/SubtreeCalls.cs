@@ -81,7 +81,7 @@ internal sealed class SubtreeCalls(Calls calls, CoordClient client)
             done += parents.Length;
         }
 
-        found.RemoveAll(static p => p == "/");
+        found.RemoveAll(p => p == "/" || IsSystem(calls.Root.ToServer(p)));
         return found;
     }
 
@@ -120,6 +120,7 @@ internal sealed class SubtreeCalls(Calls calls, CoordClient client)
             [
                 .. (result.Value ?? [])
                     .Where(path => first.Path != "/" || !$"{path}/".StartsWith("/zookeeper/", StringComparison.Ordinal))
+                    .Where(static path => !IsSystem(path))
                     .Select(calls.Root.ToClient),
             ];
             if (paths.Count == 0)
@@ -135,6 +136,10 @@ internal sealed class SubtreeCalls(Calls calls, CoordClient client)
             }
         }
     }
+
+    // Nobody can delete these, but clients can create znodes below them.
+    private static bool IsSystem(string serverPath) =>
+        serverPath is "/zookeeper" or "/zookeeper/quota" or "/zookeeper/config";
 
     private bool IsReserved(string path) => calls.Root.ToServer(path) == "/zookeeper";
 

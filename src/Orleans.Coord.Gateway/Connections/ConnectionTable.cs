@@ -9,6 +9,10 @@ namespace Orleans.Coord.Gateway;
 /// </summary>
 internal sealed class ConnectionTable(int maxConnections, int maxPerAddress)
 {
+    // The last part of the connections is for addresses that have few. So an operator gets in during a flood.
+    private const int SparePart = 64;
+    private const int Few = 16;
+
     private readonly ConcurrentDictionary<ClientConnection, byte> _connections = new();
     private readonly Dictionary<IPAddress, AddressCount> _perAddress = [];
     private readonly LinkedList<Admission> _silent = [];
@@ -53,7 +57,8 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerAddress)
                 _perAddress.Add(address, own);
             }
 
-            bool isFull = maxConnections > 0 && _count >= maxConnections;
+            int spare = own.Count < Few ? 0 : maxConnections / SparePart;
+            bool isFull = maxConnections > 0 && _count >= maxConnections - spare;
             bool isOwnFull = maxPerAddress > 0 && own.Count >= maxPerAddress;
             Admission? evicted = isOwnFull ? own.Silent.First?.Value : isFull ? _silent.First?.Value : null;
             if (evicted is null && (isFull || isOwnFull))
@@ -61,6 +66,9 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerAddress)
                 refusal = isOwnFull
                     ? $"the limit of {maxPerAddress} connections from one address is reached "
                         + "(Coord:MaxClientConnections)"
+                    : _count < maxConnections
+                    ? $"nearly all {maxConnections} connections are taken (Coord:MaxConnections), and its address has "
+                        + "many of them"
                     : $"the limit of {maxConnections} connections is reached (Coord:MaxConnections)";
                 ForgetIfUnused(address, own);
                 return null;

@@ -59,12 +59,13 @@ internal sealed class ClientTable(ReplicaCore core)
     /// <summary>Starts serving a session's connection.</summary>
     public void Add(ClientSession session) => _live[session.Id] = session;
 
-    /// <summary>A session in the log counts for its client's origin; see <see cref="TryCountIn"/>.</summary>
+    /// <summary>A session in the log counts for its client's first origin; see <see cref="TryCountIn"/>.</summary>
     public void NoteOrigin(ClientSession session)
     {
         if (core.Machine.Sessions.TryGet(session.Id, out Tree.Session? known))
         {
-            known.Origin = session.Origin;
+            // If it moved on, one address could create all sessions, and a second one could keep them.
+            known.Origin ??= session.Origin;
         }
     }
 

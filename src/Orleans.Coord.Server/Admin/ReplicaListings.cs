@@ -36,11 +36,18 @@ internal sealed class ReplicaListings(ReplicaPump pump)
             {
                 paths.AddRange(found.Paths);
                 bytes += found.Paths.Sum(SizeOf);
-                if (found.IsWhole && bytes < CoordLimits.MaxReportBytes)
+                // The session that fills the report is listed too. It is likely the one that the operator looks for.
+                bool isFull = bytes >= CoordLimits.MaxReportBytes;
+                if (found.IsWhole || isFull)
                 {
                     next++;
                     reports.Add(new SessionReport(found.Id, found.TimeoutMs, found.ExpiresAt, Sorted(paths)));
                     paths.Clear();
+                }
+
+                if (isFull)
+                {
+                    break;
                 }
             }
         }

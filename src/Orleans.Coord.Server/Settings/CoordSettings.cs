@@ -256,7 +256,8 @@ internal sealed class CoordSettings
 
     [Setting(
         "Client connections. 0 means as many as the limit on open files allows, less a reserve. A higher value has no "
-        + "effect. At the limit, a new connection replaces one that has not sent anything yet",
+        + "effect. At the limit, a new connection replaces one that has not sent anything yet. The last 1/64 is for "
+        + "addresses with fewer than 16 connections",
         Min = 0, Max = int.MaxValue, ZooKeeper = "maxCnxns")]
     [Limit(LimitTopic.Clients, "", "The connection is closed at once")]
     public int MaxConnections { get; set; } = 20_000;

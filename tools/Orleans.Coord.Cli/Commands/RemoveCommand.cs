@@ -106,7 +106,9 @@ internal sealed class RemoveCommand : CliCommand
             return await DeleteUnlistedAsync(context, path);
         }
 
-        doomed.RemoveAll(static node => node.Path == "/");
+        // Nobody can delete the server's own znodes, but clients can create others below them.
+        doomed.RemoveAll(node => node.Path == "/" || context.Link.Settings.Root + node.Path
+            is TreeReader.Reserved or TreeReader.Reserved + "/quota" or TreeReader.Reserved + "/config");
         if (!context.Get(_yes))
         {
             context.Confirm(path == "/"

@@ -140,7 +140,8 @@ public sealed class PartsTests
 
         Assert.Equal(630, table.Count);
         Assert.Contains("its address has many", refusal, StringComparison.Ordinal);
-        Assert.NotNull(table.TryAdmit(new IPAddress(3), static () => { }, out _));
+        Assert.NotNull(table.TryAdmit(new IPAddress(3), static () => Assert.Fail("replaced"), out _));
+        Assert.Null(table.TryAdmit(new IPAddress(1), static () => { }, out _));
     }
 
     [Theory]

@@ -161,11 +161,12 @@ def test_largest_owner(folder):
     """the list of sessions has the one whose ephemerals fill it"""
     with servers.Server("coord", ["Coord:Host=standalone"]) as server:
         client = zkwire.Client(server.port)
-        ephemeral = zkwire.create("/" + "o" * 16_000, flags=zkwire.EPHEMERAL | zkwire.SEQUENTIAL)
+        ephemeral = zkwire.create("/" + "<" * 16_000, flags=zkwire.EPHEMERAL | zkwire.SEQUENTIAL)
         for _ in range(25):
             client.must(zkwire.multi(*[ephemeral] * 50))
-        report = json.loads(ask(server, "GET", "dump", authorization=None)[2])
-        assert [len(paths) > 1000 for paths in report["session_id_to_ephemeral_paths"].values()] == [True]
+        report = ask(server, "GET", "dump", authorization=None)[2]
+        assert len(report) < 17 << 20
+        assert [len(paths) > 100 for paths in json.loads(report)["session_id_to_ephemeral_paths"].values()] == [True]
 
 
 def test_locked_root(folder):

@@ -224,7 +224,7 @@ def test_unlistable(coord, server, folder):
         for width in (10, 15000):
             for number in range(400):
                 client.must(zkwire.create(f"/zookeeper/{number:a>{width}}"))
-            Coord(small)("rm", "-r", "/zookeeper", "--yes")
+            assert Coord(small)("rm", "-r", "/zookeeper", "--yes") == "400 znodes deleted"
             assert Coord(small)("ls", "/zookeeper").split() == ["config", "quota"]
 
 

@@ -124,7 +124,9 @@ public interface ICoordClient : IAsyncDisposable, IDisposable
     /// Deletes a znode and everything below it, children before parents. This is not atomic. Succeeds if the znode does
     /// not exist.
     /// </summary>
-    /// <param name="path">The znode. The root and the server's own znodes stay, but not what is below them.</param>
+    /// <param name="path">
+    /// The znode. The root and the server's own znodes stay. The root's subtree does not include <c>/zookeeper</c>.
+    /// </param>
     /// <param name="cancellationToken">Stops the deletion. Part of the subtree may be gone by then.</param>
     /// <exception cref="CoordException">The caller may not delete it.</exception>
     Task DeleteRecursiveAsync(string path, CancellationToken cancellationToken = default);

@@ -60,7 +60,9 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerAddress)
             int spare = own.Count < Few ? 0 : maxConnections / SparePart;
             bool isFull = maxConnections > 0 && _count >= maxConnections - spare;
             bool isOwnFull = maxPerAddress > 0 && own.Count >= maxPerAddress;
-            Admission? evicted = isOwnFull ? own.Silent.First?.Value : isFull ? _silent.First?.Value : null;
+            // An address with many connections must not replace those that came in through the spare part.
+            bool replacesOwn = isOwnFull || (spare > 0 && _count > maxConnections - spare);
+            Admission? evicted = replacesOwn ? own.Silent.First?.Value : isFull ? _silent.First?.Value : null;
             if (evicted is null && (isFull || isOwnFull))
             {
                 refusal = isOwnFull

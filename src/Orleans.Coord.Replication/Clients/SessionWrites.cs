@@ -326,7 +326,7 @@ internal sealed class SessionWrites(
         bool isOperator = body.Length <= OperatorBytes && core.IsAdministrator(session.Identities);
         bool helps = WriteShape.FreesRoom(op, body) || op == OpCode.Reconfig
             || (WriteShape.SetsList(op, body, out bool isOpen) && (isOpen || isOperator));
-        bool hasRoom = !core.Disks.Reach(DiskState.Spent) && (op != OpCode.Numbered || core.Disks.HasRoomForResults);
-        return helps && (hasRoom || (isOperator && core.Disks.TryTakeOperatorRoom(BytesOf(session, body))));
+        return helps && core.Disks.HasRoomForDelete(isOperator)
+            && (op != OpCode.Numbered || core.Disks.HasRoomForResult(isOperator));
     }
 }

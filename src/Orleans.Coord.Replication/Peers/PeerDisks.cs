@@ -31,7 +31,8 @@ internal sealed class PeerDisks(ReplicaCore core)
     private DiskState _group;
     private long _groupTreeBytes = long.MaxValue;
     private long _roomyResultBytes;
-    private long _operatorBytes;
+    private long _spentBytes;
+    private bool _hasServed;
 
     /// <summary>This member's disk.</summary>
     /// <remarks>Deletes take room in the log too. They must leave room for the snapshot that frees it.</remarks>
@@ -44,21 +45,20 @@ internal sealed class PeerDisks(ReplicaCore core)
     /// <summary>Whether no majority has room on its disks and in memory, so that all members refuse writes.</summary>
     public bool IsGroupFull => _group >= DiskState.Low || core.Machine.MemoryBytes > _groupTreeBytes;
 
-    /// <summary>Whether sessions may keep more results. On a low disk, the next snapshot must still fit.</summary>
-    public bool HasRoomForResults => !Reach(DiskState.Low)
-        || core.Machine.Sessions.ResultBytes - _roomyResultBytes <= core.Options.LowDiskLogBytes;
-
     /// <summary>Whether this member's disk is at least so full, or every majority has a disk that is.</summary>
     public bool Reach(DiskState state) => Own >= state || _group >= state;
 
-    /// <summary>Takes room for an administrator's write, when that for deletes is used up. It is limited too.</summary>
-    public bool TryTakeOperatorRoom(int bytes)
-    {
-        const int Part = 4;
-        bool hasRoom = _operatorBytes <= core.Options.LowDiskLogBytes / Part;
-        _operatorBytes += hasRoom ? bytes : 0;
-        return hasRoom;
-    }
+    /// <summary>Whether the log has room for a delete. An administrator has half as much again.</summary>
+    public bool HasRoomForDelete(bool isAdministrator) =>
+        !Reach(DiskState.Spent) || (isAdministrator && _spentBytes <= core.Options.LowDiskLogBytes / 2);
+
+    /// <summary>Whether sessions may keep more results. On a low disk, the next snapshot must still fit.</summary>
+    public bool HasRoomForResult(bool isAdministrator) => !Reach(DiskState.Low)
+        || core.Machine.Sessions.ResultBytes - _roomyResultBytes
+            <= core.Options.LowDiskLogBytes / 2 * (isAdministrator ? 3 : 2);
+
+    /// <summary>An entry of this size was applied.</summary>
+    public void Applied(int bytes) => _spentBytes = Reach(DiskState.Spent) ? _spentBytes + bytes : 0;
 
     /// <summary>Judges the group, and reports a change. While any member is full, all keep reporting.</summary>
     public void EndTurn(PeerLinks links)
@@ -75,9 +75,8 @@ internal sealed class PeerDisks(ReplicaCore core)
             : Blocks(DiskState.Spent, long.MinValue, links) ? DiskState.Spent : DiskState.Low;
         _groupTreeBytes = isAnyLow ? TreeBytesOfGroup(links) : long.MaxValue;
         // Results that a start reads from the log are no growth.
-        _roomyResultBytes =
-            Reach(DiskState.Low) && core.CanServe ? _roomyResultBytes : core.Machine.Sessions.ResultBytes;
-        _operatorBytes = Reach(DiskState.Spent) || !HasRoomForResults ? _operatorBytes : 0;
+        _roomyResultBytes = Reach(DiskState.Low) && _hasServed ? _roomyResultBytes : core.Machine.Sessions.ResultBytes;
+        _hasServed |= core.CanServe;
         bool isNews = Own != _told.State || isTreeFull != _told.IsTreeFull;
         if (!core.IsAlone && (isNews || (isAnyLow && core.Now.MonotonicMs - _told.AtMs >= EveryMs)))
         {

@@ -132,6 +132,7 @@ internal sealed class SnapshotDuty(
     public void Applied(int bytes, long work)
     {
         _bytesSinceSnapshot += Math.Max(bytes, work / WorkPerByte);
+        core.Disks.Applied(bytes);
         core.LowDiskBytes = core.IsDiskLow ? core.LowDiskBytes + bytes : 0;
         _appliedMs = core.Now.MonotonicMs;
     }

@@ -34,8 +34,8 @@ internal sealed class ReplicaListings(ReplicaPump pump)
             List<Found> some = await AskAsync(replica => Find(replica, ids.AsSpan(next), paths.Count), patience);
             foreach (Found found in some)
             {
-                paths.AddRange(found.Paths);
-                bytes += found.Paths.Sum(SizeOf);
+                paths.AddRange(found.Paths.TakeWhile(path => (bytes += SizeOf(path)) < CoordLimits.MaxReportBytes));
+
                 // The session that fills the report is listed too. It is likely the one that the operator looks for.
                 bool isFull = bytes >= CoordLimits.MaxReportBytes;
                 if (found.IsWhole || isFull)

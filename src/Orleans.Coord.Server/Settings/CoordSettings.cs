@@ -348,8 +348,8 @@ internal sealed class CoordSettings
     [Setting(
         "The silo takes a snapshot when the log has grown by this much, or by two thirds of the last snapshot if "
         + "that is more. Without writes, half of this is enough after 5 s, and an eighth after 35 s. A short write "
-        + "that takes long counts as more. A value above 64 MiB counts for at most 1/32 of the disk space that is "
-        + "free at the start",
+        + "that takes long counts as more. The silo lowers a larger value to 1/32 of the disk space that is "
+        + "free at the start, but not below 64 MiB",
         Min = 1 << 16, Max = 1L << 40, Unit = "bytes", ZooKeeper = "snapSizeLimitInKb")]
     public long SnapshotLogBytes { get; set; } = UsualSnapshotLogBytes;
 

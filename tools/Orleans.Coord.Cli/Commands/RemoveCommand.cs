@@ -74,7 +74,8 @@ internal sealed class RemoveCommand : CliCommand
         }
         else if (!context.Quiet)
         {
-            context.Out.WriteLine(deleted == 1 ? $"{path} deleted" : $"{Units.Count(deleted, "znode")} deleted");
+            context.Out.WriteLine(
+                deleted == 1 && !Stays(context, path) ? $"{path} deleted" : $"{Units.Count(deleted, "znode")} deleted");
         }
 
         return ExitCode.Ok;
@@ -106,17 +107,8 @@ internal sealed class RemoveCommand : CliCommand
             return await DeleteUnlistedAsync(context, path);
         }
 
-        // Nobody can delete the server's own znodes, but clients can create others below them.
-        doomed.RemoveAll(node => node.Path == "/" || context.Link.Settings.Root + node.Path
-            is TreeReader.Reserved or TreeReader.Reserved + "/quota" or TreeReader.Reserved + "/config");
-        if (!context.Get(_yes))
-        {
-            context.Confirm(path == "/"
-                ? $"Delete the whole tree, {Units.Count(doomed.Count, "znode")}?"
-                : doomed.Count == 1 ? $"Delete {path}?"
-                : $"Delete {path} and {Units.Count(doomed.Count - 1, "znode")} below it?");
-        }
-
+        doomed.RemoveAll(node => Stays(context, node.Path));
+        Confirm(context, path, below: doomed.Count(node => node.Path != path));
         using ProgressLine progress = context.Progress("deleting");
         progress.Total = doomed.Count;
         long deleted = 0;
@@ -140,17 +132,30 @@ internal sealed class RemoveCommand : CliCommand
     private async Task<long> DeleteUnlistedAsync(CommandContext context, string path)
     {
         int below = await context.AskAsync((client, limit) => client.CountDescendantsAsync(path, limit));
-        if (!context.Get(_yes))
-        {
-            context.Confirm($"Delete {path} and {Units.Count(below, "znode")} below it?");
-        }
-
+        Confirm(context, path, below);
         CoordClient client = await context.Link.OpenAsync(context.Cancellation);
         await client.DeleteRecursiveAsync(path, context.Cancellation);
-        return path == "/"
+        return Stays(context, path)
             ? below - await context.AskAsync((client, limit) => client.CountDescendantsAsync(path, limit))
             : below + 1;
     }
+
+    private void Confirm(CommandContext context, string path, int below)
+    {
+        if (!context.Get(_yes))
+        {
+            string znodes = Units.Count(below, "znode");
+            context.Confirm(path == "/" ? $"Delete the whole tree, {znodes}?"
+                : Stays(context, path) ? $"Delete {znodes} below {path}, including any quotas there?"
+                : below == 0 ? $"Delete {path}?"
+                : $"Delete {path} and {znodes} below it?");
+        }
+    }
+
+    // Nobody can delete the server's own znodes, but clients can create others below them.
+    private static bool Stays(CommandContext context, string path) => path == "/"
+        || context.Link.Settings.Root + path
+            is TreeReader.Reserved or TreeReader.Reserved + "/quota" or TreeReader.Reserved + "/config";
 
     private static void ThrowIfRefused(TreeNode[] nodes, CoordResult[] results, long deleted)
     {

@@ -133,8 +133,8 @@ internal sealed class Link(ConnectionSettings settings) : IAsyncDisposable
             ? "Start a silo there (`coord up` in the repository), or pass the right servers with --servers or "
                 + "COORD_SERVERS."
             : settings.Tls is null
-                ? "It may have no quorum, or require TLS (--ca, --cert). `coord status` shows more. If it is at a limit "
-                    + "on connections or sessions, its log says so."
+                ? "It may have no quorum, or require TLS (--ca, --cert). `coord status` shows more. If it is at a "
+                    + "limit on connections or sessions, its log says so."
                 : "It may have no quorum, no TLS on that port, or a certificate that --ca does not trust. `coord "
                     + "status` shows more.";
         return $"No server answers: {string.Join("; ", each)}. {advice}";

@@ -14,7 +14,7 @@ public static partial class CoordLimits
     [Limit(LimitTopic.Writes, "", "`BADARGUMENTS`. Znodes that are there stay")]
     public const int MaxPathNames = 256;
 
-    /// <summary>Name and data of an imported or restored znode, or its access control list.</summary>
+    /// <summary>Name and data of a znode, or its access control list, in an import or a live restore.</summary>
     [Limit(LimitTopic.Writes, "bytes", "The import or the restore is refused, and names the znode")]
     public const int MaxImportedZnodeBytes = 60 << 20;
 

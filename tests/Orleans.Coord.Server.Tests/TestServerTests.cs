@@ -157,12 +157,7 @@ public sealed class TestServerTests
         await client.CreateAsync("/old", mode: CreateMode.PersistentWithTtl, ttl: TimeSpan.FromSeconds(5));
         await server.AdvanceAsync(TimeSpan.FromSeconds(5));
         Assert.NotNull(await watcher.ExistsAsync("/mine"));
-        // On a busy machine, a real ping or a real pause can renew the session meanwhile.
-        for (int tries = 0; tries < 5 && await watcher.ExistsAsync("/mine") is not null; tries++)
-        {
-            await server.AdvanceAsync(TimeSpan.FromSeconds(20));
-        }
-
+        await server.AdvanceAsync(TimeSpan.FromSeconds(20));
         Assert.Null(await watcher.ExistsAsync("/mine"));
         Assert.Equal(SessionState.Expired, await client.WaitForStateAsync(SessionState.Expired));
         for (int checks = 0; checks < 2; checks++)

@@ -108,14 +108,9 @@ class Group:
     def longest_turn(self):
         return max(self.figure("coord_longest_turn_ms", number) for number in range(len(self.members)))
 
-    def word(self, word, number):
-        """A member's answer. It says that it does not serve if the machine stalls for seconds, so this asks again."""
-        answer = servers.four_letter_word(self.port(number), word)
-        return servers.four_letter_word(self.port(number), word) if "not currently serving" in answer else answer
-
     def figure(self, key, number=0):
         """One of `mntr`'s figures."""
-        lines = self.word("mntr", number).splitlines()
+        lines = servers.four_letter_word(self.port(number), "mntr").splitlines()
         return int(next(line.split("\t")[1] for line in lines if line.startswith(f"zk_{key}\t")))
 
 
@@ -701,7 +696,7 @@ def attack_quota_figures(group):
         client.must(zkwire.create(folder + "/zookeeper_limits", b"count=%d" % (2 ** 63 - 1)))
     fill(client, "/zookeeper/quota/crowded", 50_000 if group.long else 2000)
     with ThreadPoolExecutor(50) as askers:
-        answers = list(askers.map(lambda number: group.word("srvr", number), range(300)))
+        answers = list(askers.map(lambda number: servers.four_letter_word(group.port(number), "srvr"), range(300)))
     assert all("Node count" in answer for answer in answers), answers
     client.close()
 
@@ -1176,7 +1171,7 @@ def test_cleaned_directory():
         for times, files in enumerate(("*.wal", "*.snap"), 1):
             for file in list(server.data.glob(files)):
                 file.unlink()
-            suite.eventually(lambda: server.log.read_text().count("A restart is safe now") >= times, "new files")
+            suite.eventually(lambda: server.log.read_text().count("A restart is safe now") == times, "new files")
         assert "was deleted, moved or overwritten" in server.log.read_text(), server.log_tail()
         assert not any(file.stat().st_mode & 0o007 for file in server.data.glob("*.snap"))
         server.kill()

@@ -15,9 +15,9 @@ public sealed class BackupTests : IDisposable
     public void Dispose()
     {
         // A silo that stops does not wait for its last upload, so a file may still appear.
-        for (int tries = 0; tries < 5 && Directory.Exists(_folder.FullName); tries++)
+        if (Record.Exception(() => _folder.Delete(recursive: true)) is not null)
         {
-            _ = Record.Exception(() => _folder.Delete(recursive: true));
+            _folder.Delete(recursive: true);
         }
     }
 

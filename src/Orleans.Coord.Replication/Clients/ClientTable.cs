@@ -64,7 +64,7 @@ internal sealed class ClientTable(ReplicaCore core)
     {
         if (core.Machine.Sessions.TryGet(session.Id, out Tree.Session? known))
         {
-            // If it moved on, one address could create all sessions, and a second one could keep them.
+            // Otherwise one address could create all sessions, and hand them to a second one.
             known.Origin ??= session.Origin;
         }
     }

@@ -196,7 +196,7 @@ internal sealed class SessionWrites(
             return Refuse(session, ref request, CoordErrorCode.BadArguments);
         }
 
-        // Entries of older levels have no such limit, and each member would run out of memory, also at each restart.
+        // Older levels apply lists of any size. Each member would run out of memory, and again at each restart.
         if (core.Machine.FeatureLevel < FeatureLevels.Lists
             && WriteShape.ListBytes(request.Op, body, session.Identities.Encoded.Length) > CoordLimits.MaxWriteAclBytes
             && !(request.Op == OpCode.Numbered && core.Machine.HasRun(session.Id, body, out _)))
@@ -313,7 +313,7 @@ internal sealed class SessionWrites(
         && WriteShape.Measure(OpCode.Numbered, body).AnswerBytes > SmallResultBytes
         && !core.Machine.HasRun(session.Id, body, out _);
 
-    // Deletes and the ends of sessions free space, and a reconfig can replace a full member. Another list can allow a
+    // Deletes and the ends of sessions free space, and a reconfig can replace a full member. A setACL can allow a
     // delete, or keep a client out. A write that has already run must not be reported as refused.
     private bool MayPassFull(ClientSession session, OpCode op, ReadOnlySpan<byte> body)
     {

@@ -48,7 +48,7 @@ internal sealed class PeerDisks(ReplicaCore core)
     /// <summary>Whether this member's disk is at least so full, or every majority has a disk that is.</summary>
     public bool Reach(DiskState state) => Own >= state || _group >= state;
 
-    /// <summary>Whether the log has room for a delete. An administrator has half as much again.</summary>
+    /// <summary>Whether the log has room for a delete. An administrator has 50 % more.</summary>
     public bool HasRoomForDelete(bool isAdministrator) =>
         !Reach(DiskState.Spent) || (isAdministrator && _spentBytes <= core.Options.LowDiskLogBytes / 2);
 
@@ -74,7 +74,7 @@ internal sealed class PeerDisks(ReplicaCore core)
         _group = !isAnyLow || !Blocks(DiskState.Low, long.MinValue, links) ? DiskState.Roomy
             : Blocks(DiskState.Spent, long.MinValue, links) ? DiskState.Spent : DiskState.Low;
         _groupTreeBytes = isAnyLow ? TreeBytesOfGroup(links) : long.MaxValue;
-        // Results that a start reads from the log are no growth.
+        // Results from the replay of the log do not count as growth.
         _roomyResultBytes = Reach(DiskState.Low) && _hasServed ? _roomyResultBytes : core.Machine.Sessions.ResultBytes;
         _hasServed |= core.CanServe;
         bool isNews = Own != _told.State || isTreeFull != _told.IsTreeFull;
@@ -82,7 +82,7 @@ internal sealed class PeerDisks(ReplicaCore core)
         {
             _told = (Own, isTreeFull, core.Now.MonotonicMs);
             Envelope report = links.Begin(EnvelopeKind.Disk).Write([(byte)Own]);
-            // Older versions take a longer report for a roomy disk. A low disk counts as a full tree anyway.
+            // Older versions read a report with a limit as a roomy disk. So a low disk goes without one.
             if (isTreeFull && Own == DiskState.Roomy)
             {
                 report.WriteLong(core.Options.MaxTreeBytes);

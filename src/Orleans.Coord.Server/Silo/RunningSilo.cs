@@ -204,7 +204,7 @@ internal sealed class RunningSilo : IAsyncDisposable
 
     private async Task OpenPortsAsync(CancellationToken cancelled)
     {
-        // A silo may wait for its group for long. Meanwhile the file must not name the process before a crash.
+        // This comes first, because the wait for the group may be long, and the file may name a crashed process.
         WritePid();
         await BindAsync(_gateway?.StartAdminAsync(cancelled) ?? Task.CompletedTask);
         await _host.StartAsync(_replica);

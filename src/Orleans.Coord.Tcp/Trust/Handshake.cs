@@ -206,7 +206,7 @@ internal sealed class Handshake(
 
         // A low generation alone proves too little: the newest directory has one after a copy has run in its place.
         // Data cannot become an old copy while this process has them open. So a refusal after a welcome is a mistake.
-        // An empty directory under a known id, or beside a restored one, lacks all entries. Several would form a group.
+        // An empty directory lacks the entries that a known id or a restore implies. Several would form a second group.
         // But a guest may be left over from a group that was emptied on purpose, and must not stop the new one.
         bool hasLost = answer.Verdict == Verdict.LostEntries
             || (answer.Verdict is Verdict.OtherIncarnation or Verdict.OtherFirstTree && options.IsFirstRun

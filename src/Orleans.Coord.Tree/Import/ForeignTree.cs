@@ -17,7 +17,7 @@ public static class ForeignTree
         if (machine.LastApplied > MaxZxid)
         {
             return $"The zxid 0x{machine.LastApplied:x} leaves no room for further writes. It must be at most "
-                + $"0x{MaxZxid:x}.";
+                + $"0x{MaxZxid:x}. If you passed --above-zxid, pass a lower one.";
         }
 
         foreach (Znode node in machine.Tree.Root.SelfAndBelow())

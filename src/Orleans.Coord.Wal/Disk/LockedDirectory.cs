@@ -22,7 +22,7 @@ internal sealed class LockedDirectory(string path, string lockPath, NativeFile l
         if (!_isReleased
             && (IsOther(lockPath, _lockIdentity, out uint names) || (names > 1 && IsOther(path, _identity, out _))))
         {
-            // A lock without any name was deleted. A move to another disk does that too.
+            // A lock without links was deleted. A move to another disk deletes it too.
             throw new DiskException(
                 DiskError.NotFound, operation, path,
                 lockFile.CountNames() == 0

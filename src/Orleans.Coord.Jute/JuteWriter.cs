@@ -179,7 +179,7 @@ public sealed class JuteWriter(int capacity = 256)
         int needed = checked(_length + count);
         if (needed > _bytes.Length)
         {
-            Grow(Math.Max(needed, (int)Math.Min(Array.MaxLength, _bytes.Length * 2L)));
+            Grow(needed);
         }
 
         Span<byte> span = _bytes.AsSpan(_length, count);
@@ -187,8 +187,11 @@ public sealed class JuteWriter(int capacity = 256)
         return span;
     }
 
-    private void Grow(int capacity)
+    private void Grow(int needed)
     {
+        // Writers with a pool grow through the same sizes, so that they can use each other's buffers.
+        long next = LargeBuffers is null ? 2L * _bytes.Length : 2L << int.Log2(_bytes.Length);
+        int capacity = Math.Max(needed, (int)Math.Min(Array.MaxLength, next));
         if (LargeBuffers is null || capacity < LargeBytes)
         {
             Array.Resize(ref _bytes, capacity);

@@ -1,4 +1,4 @@
-using System.Buffers;
+using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 
 namespace Orleans.Coord.Gateway.Tests;
@@ -28,7 +28,7 @@ public sealed class InputBufferTests
             byte[] first = _input.Take(count);
             Assert.True(first.AsSpan(0, count).SequenceEqual(all.AsSpan(taken, count)));
             Array.Clear(first);
-            ArrayPool<byte>.Shared.Return(first);
+            InputBuffer.PoolOf(first.Length).Return(first);
             taken += count;
 
             _input.Shrink();
@@ -46,6 +46,18 @@ public sealed class InputBufferTests
         Assert.Same(Buffer(), _input.Take(900_000));
         Assert.Equal([1, 2, 3], _input.Bytes.ToArray());
         Assert.Same(own, Buffer());
+    }
+
+    [Theory]
+    [InlineData(66_000)]
+    [InlineData(140_000)]
+    [InlineData(530_000)]
+    public void A_large_request_takes_at_most_a_quarter_more_than_its_size(int size)
+    {
+        byte[] frame = new byte[size];
+        BinaryPrimitives.WriteInt32BigEndian(frame, size - sizeof(int));
+        Add(frame);
+        Assert.InRange(_input.Take(size).Length, size, size + (size / 4));
     }
 
     private byte[] Buffer()

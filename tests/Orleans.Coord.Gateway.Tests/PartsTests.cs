@@ -69,6 +69,16 @@ public sealed class PartsTests
     }
 
     [Fact]
+    public void Spare_writers_keep_a_few_megabytes_in_all()
+    {
+        var pools = new BufferPools();
+        JuteWriter[] used = [.. Enumerable.Range(0, 250).Select(_ => pools.RentWriter())];
+        Array.ForEach(used, static writer => writer.Reserve(128 << 10));
+        Array.ForEach(used, pools.Return);
+        Assert.InRange(used.Sum(_ => pools.RentWriter().Capacity), 4 << 20, 9 << 20);
+    }
+
+    [Fact]
     public async Task All_outputs_of_a_turn_are_sent_however_many_there_are()
     {
         const int Many = 1_000;

@@ -14,20 +14,34 @@ internal sealed class BufferPools
 
     // The writers here live for ever, so none of them keeps a large buffer.
     private const int LargestPooledWriterBytes = 128 * 1024;
+    private const int MostPooledBytes = 8 << 20;
 
     private readonly BoundedPool<JuteWriter> _writers = new(PooledObjects);
     private readonly BoundedPool<FrameBatch> _batches = new(PooledObjects);
+    private int _pooledBytes;
 
     /// <summary>An empty writer.</summary>
-    public JuteWriter RentWriter() => _writers.TryTake(out JuteWriter? writer)
-        ? writer
-        : new(FirstWriterBytes) { LargeBuffers = LargeBuffers.Shared };
+    public JuteWriter RentWriter()
+    {
+        if (!_writers.TryTake(out JuteWriter? writer))
+        {
+            return new(FirstWriterBytes) { LargeBuffers = LargeBuffers.Shared };
+        }
+
+        Interlocked.Add(ref _pooledBytes, -writer.Capacity);
+        return writer;
+    }
 
     /// <summary>Takes a writer back.</summary>
     public void Return(JuteWriter writer)
     {
-        writer.Clear(writer.Capacity <= LargestPooledWriterBytes ? writer.Capacity : FirstWriterBytes);
-        _writers.TryPut(writer);
+        int most = Math.Min(LargestPooledWriterBytes, MostPooledBytes - Volatile.Read(ref _pooledBytes));
+        writer.Clear(writer.Capacity <= most ? writer.Capacity : FirstWriterBytes);
+        int bytes = writer.Capacity;
+        if (_writers.TryPut(writer))
+        {
+            Interlocked.Add(ref _pooledBytes, bytes);
+        }
     }
 
     /// <summary>A batch without frames.</summary>

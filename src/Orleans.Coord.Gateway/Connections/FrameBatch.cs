@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Diagnostics;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Replication;
@@ -51,7 +50,7 @@ internal sealed class FrameBatch(BufferPools pools) : ClientFrames
     /// <summary>Returns the buffer and the object, whether the frames were posted or not.</summary>
     public void Recycle()
     {
-        ArrayPool<byte>.Shared.Return(_buffer);
+        InputBuffer.PoolOf(_buffer.Length).Return(_buffer);
         _buffer = [];
         _scan = default;
         HasWrites = false;

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Buffers.Binary;
 
 namespace Orleans.Coord.Gateway;
 
@@ -28,13 +29,19 @@ internal sealed class InputBuffer
     /// <summary>Whether <see cref="Room"/> has to copy them.</summary>
     public bool IsFull => _end == _buffer.Length;
 
+    /// <summary>The pool for buffers of a size. .NET's pool would keep many megabytes of large ones.</summary>
+    public static ArrayPool<byte> PoolOf(int bytes) =>
+        bytes > LargeBuffers.LeastBytes ? LargeBuffers.Shared : ArrayPool<byte>.Shared;
+
     /// <summary>Where to put the next bytes. <see cref="Add"/> must hear how many have come.</summary>
     /// <param name="least">How many must fit; at most <see cref="MaxReadBytes"/>.</param>
     public Memory<byte> Room(int least = 1)
     {
         if (_buffer.Length - _end < least)
         {
-            Return(MoveTo(Length + least));
+            // The buffer doubles as a large request arrives, but not beyond the request's end.
+            long frame = Length < MaxReadBytes ? 0 : sizeof(int) + (long)BinaryPrimitives.ReadInt32BigEndian(Bytes);
+            Return(MoveTo((int)Math.Max(Length + least, Math.Min(frame, 2L * Length))));
         }
 
         return _buffer.AsMemory(_end, Math.Min(_buffer.Length - _end, MaxReadBytes));
@@ -47,7 +54,7 @@ internal sealed class InputBuffer
     public void Skip(int count) => _start += count;
 
     /// <summary>Takes the first bytes out. A large request keeps its buffer, so nobody waits for a copy.</summary>
-    /// <returns>An array of <see cref="ArrayPool{T}.Shared"/> that begins with them.</returns>
+    /// <returns>An array of <see cref="PoolOf"/> that begins with them.</returns>
     public byte[] Take(int count)
     {
         if (_start == 0 && count > MaxReadBytes)
@@ -56,7 +63,7 @@ internal sealed class InputBuffer
             return MoveTo(Length + 1);
         }
 
-        byte[] copy = ArrayPool<byte>.Shared.Rent(count);
+        byte[] copy = PoolOf(count).Rent(count);
         Bytes[..count].CopyTo(copy);
         Skip(count);
         return copy;
@@ -71,11 +78,11 @@ internal sealed class InputBuffer
         }
     }
 
-    // Returns the buffer that had the bytes before. The pool rounds up to a power of two.
+    // Returns the buffer that had the bytes before. The pool rounds a small capacity up to a power of two.
     private byte[] MoveTo(int capacity)
     {
         byte[] before = _buffer;
-        byte[] next = capacity <= _own.Length ? _own : ArrayPool<byte>.Shared.Rent(capacity);
+        byte[] next = capacity <= _own.Length ? _own : PoolOf(capacity).Rent(capacity);
         Bytes.CopyTo(next);
         (_buffer, _start, _end) = (next, 0, Length);
         return before;
@@ -85,7 +92,7 @@ internal sealed class InputBuffer
     {
         if (buffer != _own)
         {
-            ArrayPool<byte>.Shared.Return(buffer);
+            PoolOf(buffer.Length).Return(buffer);
         }
     }
 }

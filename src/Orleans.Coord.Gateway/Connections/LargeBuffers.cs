@@ -1,21 +1,27 @@
 using System.Buffers;
 using System.Numerics;
+using System.Runtime.InteropServices;
 
 namespace Orleans.Coord.Gateway;
 
 /// <summary>
-/// Buffers for large replies, for reuse. New ones would cause full garbage collections, and all clients would wait for
-/// those. The pool does not keep the buffers alive: a full collection may take those that are not in use, so a single
-/// large reply does not occupy memory for ever.
+/// Buffers for large requests and replies, for reuse. New ones would cause full garbage collections, and all clients
+/// would wait for those. No limit counts spare buffers, so the pool does not keep them alive: a full collection may
+/// take them. A buffer is at most a quarter larger than what was asked for.
 /// </summary>
 public sealed class LargeBuffers : ArrayPool<byte>
 {
-    private const int LeastBits = 16;
+    /// <summary>The smallest buffer.</summary>
+    internal const int LeastBytes = 1 << 16;
+
+    private const int MostBytes = 1 << 30;
+
+    // There are four sizes for each doubling.
+    private const int StepBits = 2;
     private const int MostOfSize = 256;
 
     private readonly Lock _lock = new();
-    private readonly Stack<WeakReference<byte[]>>[] _spare =
-        [.. Enumerable.Range(LeastBits, 31 - LeastBits).Select(_ => new Stack<WeakReference<byte[]>>())];
+    private readonly Dictionary<int, Stack<WeakReference<byte[]>>> _spare = [];
 
     internal LargeBuffers()
     {
@@ -27,15 +33,15 @@ public sealed class LargeBuffers : ArrayPool<byte>
     /// <inheritdoc/>
     public override byte[] Rent(int minimumLength)
     {
-        int bits = Math.Max(LeastBits, BitOperations.Log2((uint)Math.Max(1, minimumLength - 1)) + 1);
-        if (bits - LeastBits >= _spare.Length)
+        if (minimumLength > MostBytes)
         {
             return GC.AllocateUninitializedArray<byte>(minimumLength);
         }
 
+        int size = SizeFor(minimumLength);
         lock (_lock)
         {
-            while (_spare[bits - LeastBits].TryPop(out WeakReference<byte[]>? spare))
+            while (SpareOf(size).TryPop(out WeakReference<byte[]>? spare))
             {
                 if (spare.TryGetTarget(out byte[]? buffer))
                 {
@@ -44,15 +50,14 @@ public sealed class LargeBuffers : ArrayPool<byte>
             }
         }
 
-        return GC.AllocateUninitializedArray<byte>(1 << bits);
+        return GC.AllocateUninitializedArray<byte>(size);
     }
 
     /// <inheritdoc/>
     public override void Return(byte[] array, bool clearArray = false)
     {
         ArgumentNullException.ThrowIfNull(array);
-        int bits = BitOperations.Log2((uint)array.Length);
-        if (array.Length != 1 << bits || bits < LeastBits || bits - LeastBits >= _spare.Length)
+        if (array.Length > MostBytes || array.Length != SizeFor(array.Length))
         {
             return;
         }
@@ -64,10 +69,20 @@ public sealed class LargeBuffers : ArrayPool<byte>
 
         lock (_lock)
         {
-            if (_spare[bits - LeastBits].Count < MostOfSize)
+            if (SpareOf(array.Length) is { Count: < MostOfSize } spare)
             {
-                _spare[bits - LeastBits].Push(new WeakReference<byte[]>(array));
+                spare.Push(new WeakReference<byte[]>(array));
             }
         }
     }
+
+    private static int SizeFor(int length)
+    {
+        int last = Math.Max(LeastBytes, length) - 1;
+        int step = 1 << (BitOperations.Log2((uint)last) - StepBits);
+        return (last | (step - 1)) + 1;
+    }
+
+    private Stack<WeakReference<byte[]>> SpareOf(int size) =>
+        CollectionsMarshal.GetValueRefOrAddDefault(_spare, size, out _) ??= [];
 }

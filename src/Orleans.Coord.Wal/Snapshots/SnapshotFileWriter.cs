@@ -14,6 +14,8 @@ internal sealed class SnapshotFileWriter(SnapshotStore store, SnapshotMetadata m
     private const long SyncEveryBytes = 512 << 10;
     private const int MostAtOnce = 1 << 20;
 
+    // A pool of its own, so that the buffers go with the writer. Rare chunks are larger than these buffers.
+    private readonly ArrayPool<byte> _buffers = ArrayPool<byte>.Create(2 * MostAtOnce, maxArraysPerBucket: 64);
     private readonly ConcurrentQueue<Chunk> _queue = new();
     private IDiskFile? _file;
     private long _pendingBytes;
@@ -47,7 +49,7 @@ internal sealed class SnapshotFileWriter(SnapshotStore store, SnapshotMetadata m
 
         // The chunk's header goes in front, so that both need only one write.
         int length = SnapshotFileFormat.ChunkHeaderBytes + chunk.Length;
-        byte[] bytes = ArrayPool<byte>.Shared.Rent(length);
+        byte[] bytes = _buffers.Rent(length);
         chunk.CopyTo(bytes.AsSpan(SnapshotFileFormat.ChunkHeaderBytes));
         Interlocked.Add(ref _pendingBytes, length + rest.Length);
         _queue.Enqueue(new Chunk(bytes, length, rest));
@@ -120,7 +122,7 @@ internal sealed class SnapshotFileWriter(SnapshotStore store, SnapshotMetadata m
     private void Done(in Chunk chunk)
     {
         Interlocked.Add(ref _pendingBytes, -chunk.Length - chunk.Rest.Length);
-        ArrayPool<byte>.Shared.Return(chunk.Bytes);
+        _buffers.Return(chunk.Bytes);
     }
 
     private void WriteChunk(Span<byte> chunk, ReadOnlySpan<byte> rest)

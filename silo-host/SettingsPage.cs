@@ -16,6 +16,8 @@ internal static class SettingsPage
         A silo does not start if a setting is unknown, out of range, or not for the chosen host. It says which setting
         is wrong, and what to write instead.
 
+        Some defaults are lower in a [silo with little memory](LIMITS.md#silos-with-little-memory).
+
         `./coord settings` generates this page from `src/Orleans.Coord.Server/Settings/CoordSettings.cs`.
 
         | Setting | Default | Takes | Meaning |

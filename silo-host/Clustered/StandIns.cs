@@ -174,8 +174,7 @@ internal sealed partial class StandIns : IAsyncDisposable
             tree = Math.Max(tree, size.IsCompletedSuccessfully ? await size : 0);
         }
 
-        return Math.Min(tree, _settings.UsableTreeBytes) * (1 + standIns)
-            <= GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 5 * 4;
+        return Math.Min(tree, _settings.UsableTreeBytes) * (1 + standIns) <= _settings.Memory.Bytes / 5 * 4;
     }
 
     // The voters that this silo must run for others, by the membership of group and cluster.

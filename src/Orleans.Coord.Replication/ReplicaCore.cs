@@ -97,9 +97,6 @@ internal sealed class ReplicaCore
     /// <summary>Whether the disk is so full that only writes that free space are accepted.</summary>
     public bool IsDiskLow { get; set; }
 
-    /// <summary>Bytes of the entries since the disk became low, or since the last attempt at a snapshot.</summary>
-    public long LowDiskBytes { get; set; }
-
     /// <summary>How full the disks of all members are.</summary>
     public PeerDisks Disks => field ??= new PeerDisks(this);
 

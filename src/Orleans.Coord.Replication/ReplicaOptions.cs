@@ -137,6 +137,9 @@ public sealed record ReplicaOptions
     /// </summary>
     public long MaxTreeBytes { get; init; } = long.MaxValue;
 
+    /// <summary>Lowers the fixed limits on this member's output and on kept results.</summary>
+    public MemoryScale Memory { get; init; } = MemoryScale.Ample;
+
     /// <summary>What a client may be sent in a turn besides its largest reply. For tests.</summary>
     internal int OutputSlackBytes { get; init; } = 16 << 20;
 

@@ -27,6 +27,30 @@ public sealed class NoRoomTests
         Assert.Equal(CoordErrorCode.SystemError, Answer(admin, () => admin.AddDelete("/a")));
     }
 
+    [Theory]
+    [InlineData(false, 4)]
+    [InlineData(true, 12)]
+    public void While_no_snapshot_fits_only_deletes_that_shrink_the_tree_get_new_room(bool shrinks, int logged)
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { LowDiskLogBytes = 35_000 });
+        TestClient client = silo.Join(timeoutMs: 40_000);
+        string[] paths = [.. Enumerable.Range(0, 12).Select(static i => $"/{i}{new string('x', 10_000)}")];
+        Array.ForEach(shrinks ? paths : [], path => Answer(client, () => client.AddCreate(path)));
+        silo.Store.IsFull = true;
+        silo.Turn(static replica => replica.DiskLow(true));
+        Assert.Equal(logged, paths.Count(path => DeleteLater(path) != CoordErrorCode.SystemError));
+
+        silo.Store.IsFull = false;
+        silo.Join();
+        Assert.Equal(CoordErrorCode.NoNode, DeleteLater("/none"));
+
+        CoordErrorCode DeleteLater(string path)
+        {
+            silo.Pass(11_000);
+            return Answer(client, () => client.AddDelete(path));
+        }
+    }
+
     [Fact]
     public void A_full_tree_lets_an_owner_open_a_list_and_an_administrator_close_one()
     {
@@ -42,6 +66,33 @@ public sealed class NoRoomTests
 
         static CoordErrorCode SetRights(TestClient who, Permissions rights) => Answer(who, () => who.Add(
             OpCode.SetAcl, w => WriteSetAcl(w, [new Acl(rights, "world", "anyone")])));
+    }
+
+    [Fact]
+    public void A_silo_with_little_memory_keeps_fewer_results_and_accepts_their_confirmation()
+    {
+        const int Limit = 20_000;
+        var silo = new TestSilo(TestSilo.DefaultOptions with
+        {
+            Memory = new MemoryScale(MemoryScale.AmpleBytes / 16),
+            EntryLimits = new() { ResultBytes = 16 * Limit },
+        });
+        (TestClient hoarder, TestClient other) = (silo.Join(), silo.Join());
+        int kept = Enumerable.Range(1, 100).Count(number => Write(hoarder, number, lowest: 1) == CoordErrorCode.Ok);
+        Assert.InRange(silo.Replica.Machine.Sessions.ResultBytes, Limit, Limit + 2_000);
+        Assert.Equal(CoordErrorCode.ThrottledOp, Write(hoarder, 101, lowest: 1));
+        Assert.Equal(CoordErrorCode.Ok, Write(hoarder, kept, lowest: 1));
+        Assert.Equal(CoordErrorCode.Ok, Write(other, 1, lowest: 1));
+        Assert.Equal(CoordErrorCode.Ok, Write(hoarder, 102, lowest: 102));
+
+        static CoordErrorCode Write(TestClient who, int number, int lowest) => Answer(who, () => who.Add(
+            OpCode.Numbered, w =>
+            {
+                w.WriteLong(number);
+                w.WriteLong(lowest);
+                w.WriteInt((int)OpCode.Create);
+                TestClient.WriteCreate(w, $"/{who.SessionId}-{number}{new string('x', 1_000)}", "");
+            }));
     }
 
     [Fact]

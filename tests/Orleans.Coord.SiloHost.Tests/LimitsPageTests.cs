@@ -16,10 +16,32 @@ public sealed partial class LimitsPageTests
         # Limits
 
         Everything has a limit. Names such as `Coord:MaxFrameBytes` are [settings](SETTINGS.md), which you can change.
-        All other limits are fixed.
+        All other limits are fixed. The tables show them for a silo with 8 GiB of memory or more. With less, [some
+        shrink](#silos-with-little-memory).
 
         This page is generated from the code (`LimitAttribute`). To update it, run
         `COORD_UPDATE_LIMITS=1 dotnet test tests/Orleans.Coord.SiloHost.Tests --filter LimitsPageTests`.
+
+        """;
+
+    private const string SmallIntro = """
+
+        ## Silos with little memory
+
+        If a silo has less than 6 GiB for its objects (`Coord:MemoryBytes`), its defaults shrink in proportion. It logs
+        them at the start (event 424). A setting that you give keeps its value. A larger `MaxFrameBytes` raises the
+        limits that such a request must pass.
+
+        `MaxTurnOutputBytes`, `MaxReportBytes` and `MaxResultBytes` shrink too. So do `MaxUnfinishedReplies`, down to 2,
+        and `MaxUnsyncedBytes`, down to 32 MiB. A member enforces its limits on sessions and results for its own clients
+        only, so give all members the same memory.
+
+        `tests/interop/memory.py` uses up these limits together, beside a nearly full tree, with the heaps of containers
+        of 512 MiB and 2 GiB. This is a test and no proof: the sum of all worst cases is still above the memory. It
+        covers neither TLS, nor Orleans clients, nor the kernel's buffers.
+
+        | In a container of | 512 MiB | 2 GiB | 8 GiB |
+        |---|---:|---:|---:|
 
         """;
 
@@ -30,8 +52,8 @@ public sealed partial class LimitsPageTests
         This bound does not hold for a hostile Orleans client ([SECURITY](SECURITY.md#what-a-client-can-do)). Nor does
         it hold for a hostile leader, which can fill the log and the tree of every member.
         Whatever other clients and members do, a silo with default settings needs at most this much memory besides its
-        tree. It needs all of it only if all limits are reached at the same time. If a machine has less memory, lower
-        the settings. With TLS for clients, add 200 KiB for each of `MaxConnections`. While a snapshot is written, the
+        tree. It needs all of it only if all limits are reached at the same time. The table is for the full
+        limits. With TLS for clients, add 200 KiB for each of `MaxConnections`. While a snapshot is written, the
         silo also keeps the old data of the znodes that change meanwhile. Unfinished lists may keep an eighth of
         `MaxTreeBytes` (`DepartedPart`).
 
@@ -99,8 +121,33 @@ public sealed partial class LimitsPageTests
             }
         }
 
+        AppendSmall(page);
         AppendMemory(page, new CoordSettings());
         return page.ToString();
+    }
+
+    private static void AppendSmall(StringBuilder page)
+    {
+        CoordSettings[] silos = [.. ((int[])[512, 2048, 8192]).Select(size => MemoryDefaultsTests.With(size * 3 / 4))];
+        page.Append(SmallIntro.ReplaceLineEndings("\n"));
+        Append(nameof(CoordSettings.MemoryBytes), static silo => silo.MemoryBytes);
+        Append(nameof(CoordSettings.MaxTreeBytes), static silo => silo.UsableTreeBytes);
+        foreach (Setting setting in MemoryDefaults.Settings)
+        {
+            Append(setting.Path, silo => Convert.ToInt64(setting.In(silo), CultureInfo.InvariantCulture));
+        }
+
+        void Append(string name, Func<CoordSettings, long> valueOf)
+        {
+            (int bits, string unit) = name.EndsWith("Bytes", StringComparison.Ordinal) ? (20, " MiB") : (0, "");
+            page.Append("| `").Append(name).Append("` |");
+            foreach (CoordSettings silo in silos)
+            {
+                page.Append(CultureInfo.InvariantCulture, $" {valueOf(silo) >> bits:N0}{unit} |");
+            }
+
+            page.Append('\n');
+        }
     }
 
     private static void AppendMemory(StringBuilder page, CoordSettings settings)
@@ -120,8 +167,8 @@ public sealed partial class LimitsPageTests
             ("`MaxConnections`, 8 KiB each", settings.MaxConnections * (8L << 10)),
             ("their requests that were read while others wait, 96 KiB each", settings.MaxConnections * (96L << 10)),
             (
-                "their identities: 3 times `MaxIdentitiesBytes` each",
-                3L * settings.MaxConnections * CoordLimits.MaxIdentitiesBytes),
+                "their identities: `MaxIdentitiesBytes` each",
+                (long)settings.MaxConnections * CoordLimits.MaxIdentitiesBytes),
             ("`MaxSessions`, 3 KiB each", settings.MaxSessions * (3L << 10)),
             ("three kinds of grains: `MaxGrains`, 4 KiB each", 3 * CoordLimits.MaxGrains * (4L << 10)),
             (

@@ -65,10 +65,11 @@ SETTINGS = [
 class Group:
     """The members of one ensemble, and the acknowledged writes of a normal client."""
 
-    def __init__(self, name, members, long, errands=()):
+    def __init__(self, name, members, long, errands=(), most_mib=MAX_RESIDENT_MIB):
         self.name = name
         self.members = members
         self.long = long
+        self.most_mib = most_mib
         self.neighbour = None
         self._errands = errands
 
@@ -887,7 +888,7 @@ def _titled(attack, group):
 def _survived(group):
     """after all of this, memory is bounded, and a restart finds all acknowledged writes"""
     peak, resident = group.peak_mib(), group.resident_mib()
-    assert resident < MAX_RESIDENT_MIB, f"{resident} MiB"
+    assert resident < group.most_mib, f"{resident} MiB"
     path, value = group.neighbour.end()
     group.neighbour = Neighbour(group.port())
     group.neighbour.end()
@@ -1180,7 +1181,7 @@ def test_cleaned_directory():
 
 
 @contextlib.contextmanager
-def _paused(server):
+def paused(server):
     """A running silo writes deleted files again, and `rmtree` would then fail."""
     pid = server.pid
     os.kill(pid, signal.SIGSTOP)
@@ -1195,7 +1196,7 @@ def _lose_directory(host, lose, sentence):
     with servers.Server("coord", [f"Coord:Host={host}"]) as server:
         client = zkwire.Client(server.port)
         client.must(zkwire.create("/kept"))
-        with _paused(server):
+        with paused(server):
             lose(server.data)
         try:
             reply = client.call(zkwire.put("/kept", b"lost"))
@@ -1263,16 +1264,16 @@ def removed_directory_in_groups():
             group.neighbour.end()
             loser, other = group.members[1], group.members[2]
             client = zkwire.Client(other.port)
-            with _paused(loser):
+            with paused(loser):
                 shutil.rmtree(loser.data)
             with contextlib.suppress(zkwire.Disconnected):
                 client.must(zkwire.create("/written"))
             suite.eventually(lambda: not loser.running, "the member to stop")
             assert "was deleted while this process wrote to it" in loser.log.read_text(), loser.log_tail()
-            suite.eventually(lambda: _takes_a_write(other), "the others to go on")
+            suite.eventually(lambda: takes_a_write(other), "the others to go on")
 
 
-def _takes_a_write(member):
+def takes_a_write(member):
     try:
         return zkwire.Client(member.port).call(zkwire.create("/after", flags=zkwire.SEQUENTIAL)).error == 0
     except (zkwire.Disconnected, OSError):

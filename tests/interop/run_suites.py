@@ -32,6 +32,7 @@ SUITES = {
     "ensemble": ("ensemble.py", 20),
     "dotnet-orleans": ("dotnet_client.py", 20, "--orleans"),
     "chaos": ("chaos.py", 90),
+    "memory": ("memory.py", 40),
     "grid": ("grid.py", 20),
     "postgres": ("postgres.py", 20),
     "conformance-orleans": ("conformance", 20, "--orleans", "--sample", "6"),
@@ -73,7 +74,7 @@ AT_ONCE = 4
 LONG_AT_ONCE = 3
 # With `--long` these have the machine to themselves. They measure, or they build and so change the others' programs.
 ALONE = {"hostile", "crowds", "floods", "neighbours", "import", "packages", "shipping", "production", "kubernetes",
-         "site", "bursts"}
+         "site", "bursts", "memory"}
 # Only with `--long`, or when named.
 LONG_ONLY = {"others", "applications", "upgrade", "shipping", "kubernetes", "production", "site", "packages", "samples",
              "dashboard", "operating", "recovery", "backup", "chaos", "diskless", "dotnet-orleans", "kazoo-orleans",
@@ -86,6 +87,7 @@ LONGER = {
     "hostile-peers": ["--long"],
     "ensemble": ["--long"],
     "grid": ["--long"],
+    "memory": ["--long"],
     "membership": ["--long"],
     "conformance-orleans": ["--sample", "1"],
     "chaos": ["--seconds", "460", "--links", "namespaces", "--links", "proxies"],

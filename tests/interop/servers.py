@@ -165,7 +165,7 @@ def ensemble(count, extra=(), **settings):
 class Server:
     """One server with its own data folder and a fixed port."""
 
-    def __init__(self, kind, extra=(), sasl_users=(), descriptors=None, heap_mib=512, **settings):
+    def __init__(self, kind, extra=(), sasl_users=(), descriptors=None, heap_mib=512, container_mib=None, **settings):
         self.kind = kind
         self.port = free_port()
         self.admin_port = free_port()
@@ -177,6 +177,8 @@ class Server:
         self._extra = list(extra)
         self._descriptors = descriptors
         self._heap_mib = heap_mib
+        # In a container, .NET limits its heap to three quarters of the memory.
+        self.heap_limit = container_mib and (container_mib << 20) * 3 // 4
         # A real ZooKeeper's line for each member of its ensemble, and its own number in it.
         self._ensemble, self._number = [], None
         self._sasl_users = dict(sasl_users)
@@ -245,9 +247,10 @@ class Server:
         command = self._zookeeper_command() if self.kind == "zookeeper" else self._coord_command()
         self._log_start = self.log.stat().st_size if self.log.exists() else 0
         self._launched = time.monotonic()
+        limit = {"DOTNET_GCHeapHardLimit": f"{self.heap_limit:x}"} if self.heap_limit else {}
         with open(self.log, "ab") as log:
             self._process = subprocess.Popen(
-                command, cwd=REPOSITORY, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                command, cwd=REPOSITORY, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=os.environ | limit,
                 preexec_fn=self._limit if self._descriptors else None)
 
     def _limit(self):

@@ -28,18 +28,15 @@ certificates:
 clientCertificates:
   secret: ""
 
-# Other settings, with the names from docs/SETTINGS.md: `TickTimeMs: 1000`, `ClientTls:Port: 2281`. These three
-# are a quarter of their defaults, because of the memory below. Raise them together.
-settings:
-  MaxUnsentBytes: 134217728
-  MaxWatchBytes: 134217728
-  MaxLargeRequestsBytes: 67108864
+# Other settings, with the names from docs/SETTINGS.md: `TickTimeMs: 1000`, `ClientTls:Port: 2281`.
+settings: {}
 
 storage:
   size: 10Gi
   # By default the cluster's storage class. The log needs a disk with fast syncs.
   className: ""
 
+# The default limits follow the limit on memory (docs/LIMITS.md). 2Gi allow 5,000 connections to each silo.
 resources:
   requests: {cpu: 500m, memory: 512Mi}
   limits: {memory: 2Gi}

@@ -70,10 +70,6 @@ spec:
             - {name: Coord__PeerTls__CertificateFile, value: /certificates/tls.crt}
             - {name: Coord__PeerTls__KeyFile, value: /certificates/tls.key}
             - {name: Coord__PeerTls__CaFile, value: /certificates/ca.crt}
-            # A quarter of the defaults, because of the memory below.
-            - {name: Coord__MaxUnsentBytes, value: "134217728"}
-            - {name: Coord__MaxWatchBytes, value: "134217728"}
-            - {name: Coord__MaxLargeRequestsBytes, value: "67108864"}
           ports:
             - {name: client, containerPort: 2181}
             - {name: admin, containerPort: 8080}

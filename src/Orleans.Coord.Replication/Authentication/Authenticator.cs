@@ -64,7 +64,7 @@ internal sealed class Authenticator
     public bool Refuses(ClientSession session, OpCode op) =>
         _options.RequiredSchemes.Count > 0
         && op is not (OpCode.Auth or OpCode.Sasl)
-        && !session.Identities.All.Any(identity => _options.RequiredSchemes.Contains(identity.Scheme));
+        && !session.Identities.Schemes.Any(_options.RequiredSchemes.Contains);
 
     /// <summary>Judges an <c>auth</c> request's body.</summary>
     /// <param name="session">The session that sent it.</param>
@@ -94,7 +94,7 @@ internal sealed class Authenticator
             "digest" => !none && AddDigest(session.Identities, credentials, out tooMany),
             // The address is an identity from the start, and so is a certificate. Asking for it again does no harm.
             "ip" => true,
-            "x509" => session.Identities.All.Any(identity => identity.Scheme == "x509"),
+            "x509" => session.Identities.Schemes.Contains("x509"),
             _ => AddByProvider(session, scheme, credentials, out tooMany),
         };
         return known ? CoordErrorCode.Ok : CoordErrorCode.AuthFailed;

@@ -23,6 +23,12 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
 
     private readonly LateEvents _late = new(core.Options.MaxLateEvents);
 
+    private readonly long _maxTurnBytes =
+        core.Options.Memory.Fit(CoordLimits.MaxTurnOutputBytes, least: 2L * core.Options.MaxReplyBytes);
+
+    private readonly long _maxUnfinishedBytes =
+        core.Options.Memory.Fit(CoordLimits.MaxUnfinishedReplies, least: 2) * core.Options.MaxReplyBytes;
+
     // The frames of an entry's shared events, and where each begins.
     private readonly JuteWriter _frames = new();
     private readonly List<int> _starts = [];
@@ -179,8 +185,7 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
     {
         table.UnfinishedBytes += bytes - session.UnfinishedBytes;
         session.UnfinishedBytes = bytes;
-        long most = (long)CoordLimits.MaxUnfinishedReplies * core.Options.MaxReplyBytes;
-        if (table.UnfinishedBytes <= most)
+        if (table.UnfinishedBytes <= _maxUnfinishedBytes)
         {
             return true;
         }
@@ -211,8 +216,7 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
     {
         _turnBytes += bytes + WireFrames.ReplyHeaderBytes;
         int own = session.Connection.Output.Length;
-        const long Most = CoordLimits.MaxTurnOutputBytes;
-        if (own > MaxOutputBytes || (_turnBytes > Most && own > Most / Math.Max(1, table.Count)))
+        if (own > MaxOutputBytes || (_turnBytes > _maxTurnBytes && own > _maxTurnBytes / Math.Max(1, table.Count)))
         {
             table.Close(session, $"it has {own} bytes of events and answers in one turn", ClosingKind.Limit);
         }

@@ -295,7 +295,7 @@ internal sealed class SessionWrites(
         else if (request.Op == OpCode.Numbered && HasNoRoomForResult(session, body))
         {
             core.Counters.RefusedWrites++;
-            session.Connection.Refused("the kept results take twice their limit (MaxResultBytes)");
+            session.Connection.Refused("the kept results of numbered writes take too much memory (MaxResultBytes)");
             request.Code = CoordErrorCode.ThrottledOp;
         }
         else
@@ -308,10 +308,22 @@ internal sealed class SessionWrites(
     }
 
     // The log keeps a session's first result whatever its size, and a client can open thousands of sessions.
-    private bool HasNoRoomForResult(ClientSession session, ReadOnlySpan<byte> body) =>
-        core.Machine.Sessions.ResultBytes / 2 >= (core.Options.EntryLimits?.ResultBytes ?? CoordLimits.MaxResultBytes)
-        && WriteShape.Measure(OpCode.Numbered, body).AnswerBytes > SmallResultBytes
-        && !core.Machine.HasRun(session.Id, body, out _);
+    // The log also enforces equal shares, but only at the full limit. A member with little memory must do so sooner.
+    private bool HasNoRoomForResult(ClientSession session, ReadOnlySpan<byte> body)
+    {
+        SessionTable sessions = core.Machine.Sessions;
+        long most = core.Options.Memory.Fit(core.Options.EntryLimits?.ResultBytes ?? CoordLimits.MaxResultBytes);
+        if (sessions.ResultBytes < most || core.Machine.HasRun(session.Id, body, out _))
+        {
+            return false;
+        }
+
+        var reader = new JuteReader(body);
+        long lowest = WrappedRequest.Read(OpCode.Numbered, ref reader).LowestUnanswered;
+        return (core.Options.Memory.IsSmall && sessions.ResultBytesOf(session.Id, lowest) * sessions.Count > most)
+            || (sessions.ResultBytes / 2 >= most
+                && WriteShape.Measure(OpCode.Numbered, body).AnswerBytes > SmallResultBytes);
+    }
 
     // Deletes and the ends of sessions free space, and a reconfig can replace a full member. A setACL can allow a
     // delete, or keep a client out. A write that has already run must not be reported as refused.

@@ -34,10 +34,19 @@ internal sealed class PeerDisks(ReplicaCore core)
     private long _spentBytes;
     private bool _hasServed;
 
+    // What entries have taken of the room for deletes.
+    private long _lowBytes;
+
+    // The size of the tree when the last snapshot did not fit; null if it fitted.
+    private long? _unsavedTreeBytes;
+
     /// <summary>This member's disk.</summary>
     /// <remarks>Deletes take room in the log too. They must leave room for the snapshot that frees it.</remarks>
     public DiskState Own => !core.IsDiskLow ? DiskState.Roomy
-        : core.LowDiskBytes > core.Options.LowDiskLogBytes ? DiskState.Spent : DiskState.Low;
+        : _lowBytes > core.Options.LowDiskLogBytes ? DiskState.Spent : DiskState.Low;
+
+    /// <summary>Whether entries have taken half of the room that this member's low disk has for deletes.</summary>
+    public bool IsHalfSpent => _lowBytes > core.Options.LowDiskLogBytes / 2;
 
     /// <summary>The largest tree that this member and a majority of the voters have memory for, in bytes.</summary>
     public long MaxTreeBytes => Math.Min(core.Options.MaxTreeBytes, _groupTreeBytes);
@@ -58,7 +67,28 @@ internal sealed class PeerDisks(ReplicaCore core)
             <= core.Options.LowDiskLogBytes / 2 * (isAdministrator ? 3 : 2);
 
     /// <summary>An entry of this size was applied.</summary>
-    public void Applied(int bytes) => _spentBytes = Reach(DiskState.Spent) ? _spentBytes + bytes : 0;
+    public void Applied(int bytes)
+    {
+        _spentBytes = Reach(DiskState.Spent) ? _spentBytes + bytes : 0;
+        (_lowBytes, _unsavedTreeBytes) = core.IsDiskLow ? (_lowBytes + bytes, _unsavedTreeBytes) : (0, null);
+    }
+
+    /// <summary>A snapshot has replaced the log, so deletes get new room.</summary>
+    public void SnapshotDone() => (_lowBytes, _unsavedTreeBytes) = (0, null);
+
+    /// <summary>
+    /// A snapshot did not fit. Deletes get new room once. After that, they get only as much as they have freed in the
+    /// tree. Otherwise deletes that fail could fill the disk.
+    /// </summary>
+    public void SnapshotFailed()
+    {
+        long tree = core.Machine.MemoryBytes;
+        long earned = _unsavedTreeBytes - tree ?? _lowBytes;
+        _lowBytes -= Math.Clamp(earned, 0, _lowBytes);
+        _spentBytes -= Math.Clamp(earned, 0, _spentBytes);
+        // The replay of the log after a start must not use up that room.
+        _unsavedTreeBytes = _hasServed ? tree : null;
+    }
 
     /// <summary>Judges the group, and reports a change. While any member is full, all keep reporting.</summary>
     public void EndTurn(PeerLinks links)

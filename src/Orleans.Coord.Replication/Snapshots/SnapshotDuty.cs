@@ -11,6 +11,7 @@ internal sealed class SnapshotDuty(
     ReplicaCore core, PeerLinks links, ILogStore log, ISnapshotStore snapshots, ServiceGate gate)
 {
     private const long SnapshotMaxPendingBytes = 8 << 20;
+    private const int ChunkBytes = 64 << 10;
 
     // A snapshot of a large tree takes its time: five seconds for a million znodes, and never much more than a minute.
     // At full speed it would take processor time from the clients, and the disk from the log.
@@ -39,7 +40,7 @@ internal sealed class SnapshotDuty(
     // The longest wait for the next piece of a leader's snapshot. One piece may have a znode of 32 MiB.
     private const int LongestSilenceMs = 600_000;
 
-    private readonly JuteWriter _chunk = new(64 << 10);
+    private readonly JuteWriter _chunk = new(ChunkBytes);
     private readonly Dictionary<ReplicaId, SnapshotFeed> _feeds = [];
     private SnapshotMetadata? _own;
     private TreeSnapshot? _snapshot;
@@ -133,7 +134,6 @@ internal sealed class SnapshotDuty(
     {
         _bytesSinceSnapshot += Math.Max(bytes, work / WorkPerByte);
         core.Disks.Applied(bytes);
-        core.LowDiskBytes = core.IsDiskLow ? core.LowDiskBytes + bytes : 0;
         _appliedMs = core.Now.MonotonicMs;
     }
 
@@ -159,7 +159,7 @@ internal sealed class SnapshotDuty(
         }
 
         _own = null;
-        core.LowDiskBytes = 0;
+        core.Disks.SnapshotDone();
         core.Raft.SnapshotTaken(metadata);
         // Members that are a little behind are better served from the log, so it reaches back to the snapshot before.
         TrimTo(core.IsAlone ? metadata.Index : _previousSnapshot);
@@ -182,8 +182,8 @@ internal sealed class SnapshotDuty(
         {
             AbandonOwnSnapshot();
             _own = null;
+            core.Disks.SnapshotFailed();
             // Only further deletes can make the next one fit. The disk that this one has filled must not ask for it.
-            core.LowDiskBytes = 0;
             _snapshotAsked &= !core.IsDiskLow;
         }
     }
@@ -207,7 +207,7 @@ internal sealed class SnapshotDuty(
         var index = new LogIndex(core.Machine.LastApplied);
         if (snapshots.Latest?.Index == index)
         {
-            core.LowDiskBytes = 0;
+            core.Disks.SnapshotDone();
             return;
         }
 
@@ -251,6 +251,7 @@ internal sealed class SnapshotDuty(
 
         if (!more)
         {
+            _chunk.Clear(ChunkBytes);
             _snapshotWriter!.Commit();
             _snapshot = null;
             _snapshotWriter = null;
@@ -345,9 +346,9 @@ internal sealed class SnapshotDuty(
     {
         long nowMs = core.Now.MonotonicMs;
         long usual = Math.Max(core.Options.SnapshotLogBytes, _lastSnapshotBytes / 3 * 2);
-        bool isUrgent = core.LowDiskBytes > core.Options.LowDiskLogBytes / 2 && nowMs - _begunMs >= LowDiskSoonestMs;
+        int lowDiskMs = core.Disks.IsHalfSpent ? LowDiskSoonestMs : LowDiskEveryMs;
         if (_bytesSinceSnapshot / MostLogGrowth >= usual
-            || (core.IsDiskLow && (isUrgent || (_bytesSinceSnapshot > 0 && nowMs - _begunMs >= LowDiskEveryMs))))
+            || (core.IsDiskLow && _bytesSinceSnapshot > 0 && nowMs - _begunMs >= lowDiskMs))
         {
             return true;
         }
@@ -426,7 +427,8 @@ internal sealed class SnapshotDuty(
         core.Machine = received?.LastApplied == metadata.Index.Value
             ? received
             : TreeLoader.Load(core.Options, snapshots, metadata);
-        _bytesSinceSnapshot = core.LowDiskBytes = 0;
+        _bytesSinceSnapshot = 0;
+        core.Disks.SnapshotDone();
         _previousSnapshot = _lastUnreadable = metadata.Index;
         // Events for watches, and moves of sessions, were skipped. Clients arm their watches again when they reconnect.
         if (Plants.Built && core.Has(ReplicaFaults.KeepClients))

@@ -10,13 +10,15 @@ namespace Orleans.Coord.Server.Admin;
 /// Lists the sessions and the watches for operators. There may be a million of them, so a list takes many turns. It may
 /// lack those that come or go in the meantime.
 /// </summary>
-internal sealed class ReplicaListings(ReplicaPump pump)
+internal sealed class ReplicaListings(ReplicaPump pump, MemoryScale memory)
 {
     private const int MostInTurn = 2_000;
     private const int MostBytesInTurn = 256 << 10;
 
     // What a report has for each watch besides its path.
     private const int WatchBytes = 64;
+
+    private readonly long _maxBytes = memory.Fit(CoordLimits.MaxReportBytes);
 
     /// <summary>Whether a list has ended early, at <see cref="CoordLimits.MaxReportBytes"/>.</summary>
     public bool IsCutShort { get; private set; }
@@ -29,15 +31,15 @@ internal sealed class ReplicaListings(ReplicaPump pump)
         var reports = new List<SessionReport>();
         var paths = new List<byte[]>();
         long bytes = 0;
-        for (int next = 0; next < ids.Length && bytes < CoordLimits.MaxReportBytes;)
+        for (int next = 0; next < ids.Length && bytes < _maxBytes;)
         {
             List<Found> some = await AskAsync(replica => Find(replica, ids.AsSpan(next), paths.Count), patience);
             foreach (Found found in some)
             {
-                paths.AddRange(found.Paths.TakeWhile(path => (bytes += SizeOf(path)) < CoordLimits.MaxReportBytes));
+                paths.AddRange(found.Paths.TakeWhile(path => (bytes += SizeOf(path)) < _maxBytes));
 
                 // The session that fills the report is listed too. It is likely the one that the operator looks for.
-                bool isFull = bytes >= CoordLimits.MaxReportBytes;
+                bool isFull = bytes >= _maxBytes;
                 if (found.IsWhole || isFull)
                 {
                     next++;
@@ -52,7 +54,7 @@ internal sealed class ReplicaListings(ReplicaPump pump)
             }
         }
 
-        IsCutShort |= bytes >= CoordLimits.MaxReportBytes;
+        IsCutShort |= bytes >= _maxBytes;
         return reports;
     }
 
@@ -62,19 +64,19 @@ internal sealed class ReplicaListings(ReplicaPump pump)
         IEnumerator<(long, byte[])> watches = await AskAsync(WatchesOf, patience);
         var reports = new List<WatchReport>();
         long bytes = 0;
-        while (bytes < CoordLimits.MaxReportBytes && await AskAsync(_ => Next(watches), patience) is [_, ..] some)
+        while (bytes < _maxBytes && await AskAsync(_ => Next(watches), patience) is [_, ..] some)
         {
             foreach ((long id, byte[] path) in some)
             {
                 bytes += WatchBytes + SizeOf(path);
-                if (bytes < CoordLimits.MaxReportBytes)
+                if (bytes < _maxBytes)
                 {
                     reports.Add(new WatchReport(Encoding.UTF8.GetString(path), id));
                 }
             }
         }
 
-        IsCutShort |= bytes >= CoordLimits.MaxReportBytes;
+        IsCutShort |= bytes >= _maxBytes;
         return reports;
     }
 

@@ -29,7 +29,7 @@ internal sealed class ReplicaReport(ReplicaHost host, CoordSettings settings, Si
     public async ValueTask<ServerStatistics?> ReadAsync(ReportParts parts, CancellationToken cancellationToken)
     {
         ServerStatistics server = await DescribeAsync(parts).WaitAsync(cancellationToken);
-        var listings = new ReplicaListings(_pump);
+        var listings = new ReplicaListings(_pump, settings.Memory);
         return server with
         {
             Sessions = parts.HasFlag(ReportParts.Sessions) ? await listings.SessionsAsync(cancellationToken) : [],

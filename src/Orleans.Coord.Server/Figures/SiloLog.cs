@@ -161,6 +161,12 @@ internal static partial class SiloLog
     public static partial void FewFiles(ILogger logger, int usable, int wanted);
 
     [LoggerMessage(
+        424, LogLevel.Information,
+        "This silo has {Mebibytes} MiB of memory (Coord:MemoryBytes), so some limits have lower defaults. It uses "
+        + "{Limits}")]
+    public static partial void LittleMemory(ILogger logger, long mebibytes, string limits);
+
+    [LoggerMessage(
         404, LogLevel.Information,
         "This silo is new and joins as an observer. Its client port opens once the leader has added it")]
     public static partial void JoinsByItself(ILogger logger);

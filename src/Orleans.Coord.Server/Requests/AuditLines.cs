@@ -315,8 +315,9 @@ internal sealed class AuditLines
         byte[] encoded = request.Identities.Encoded;
         if (!_callers.TryGetValue(request.SessionId, out Caller? caller) || caller.Encoded != encoded)
         {
-            string address = request.Identities.All[0].Id;
-            string users = string.Join(',', request.Identities.All.Skip(1)
+            IReadOnlyList<(string Scheme, string Id)> all = request.Identities.All;
+            string address = all[0].Id;
+            string users = string.Join(',', all.Skip(1)
                 .Select(static one => one.Scheme == "digest" ? one.Id.Split(':')[0] : one.Id)
                 .Where(static name => name.Length > 0));
             users = users.Length == 0 ? address : users;

@@ -10,6 +10,10 @@ namespace Orleans.Coord.Server;
 internal sealed class CoordSettings
 {
     private const long UsualSnapshotLogBytes = 64L << 20;
+    private const long LeastMemoryBytes = 2 * BufferBytes;
+
+    // What the log, the snapshots and the links need in a silo of any size.
+    private const long BufferBytes = 64L << 20;
 
     [Setting("The port for clients. 0 means any free port", Min = 0, Max = 65535, ZooKeeper = "clientPort")]
     public int ClientPort { get; set; } = 2181;
@@ -361,9 +365,16 @@ internal sealed class CoordSettings
     public long DiskReserveBytes { get; set; } = 64L << 20;
 
     [Setting(
+        "The memory that the silo plans with. The default of `MaxTreeBytes` follows it, and below 6 GiB [other "
+        + "limits](LIMITS.md#silos-with-little-memory) do too. 0 means all that .NET may use: three quarters of a "
+        + "container's limit, or the machine's memory. Set it if the silo shares that memory with other programs",
+        Min = 0, Max = 1L << 44, Unit = "bytes")]
+    public long MemoryBytes { get; set; }
+
+    [Setting(
         "Memory for the tree: all paths, data and access control lists, and 200 bytes for each znode, or 400 if it "
         + "has children. Above it, the silo refuses writes, except deletes (`mntr`: `zk_coord_tree_full`). 0 means "
-        + "two fifths of the memory that the process may use, because a member that is far behind needs twice the "
+        + "two fifths of the `MemoryBytes` above 64 MiB, because a member that is far behind needs twice the "
         + "tree to catch up. Members with more memory refuse writes too, once the tree is too large for a majority",
         Min = 0, Max = 1L << 40, Unit = "bytes")]
     [Limit(LimitTopic.Disk, "bytes", "`SYSTEMERROR` for writes, except deletes, until there is room")]
@@ -419,9 +430,6 @@ internal sealed class CoordSettings
             !Dashboard || AdminPort > 0, nameof(Dashboard), "true",
             "false unless AdminPort is set: the admin server shows it");
         Require(
-            MaxReplyBytes >= MaxFrameBytes, nameof(MaxReplyBytes), MaxReplyBytes.ToString(),
-            $"at least MaxFrameBytes, which is {MaxFrameBytes}: what was written must be readable");
-        Require(
             !string.IsNullOrWhiteSpace(DataDirectory), nameof(DataDirectory), DataDirectory, "the path of a folder");
         Require(
             string.IsNullOrEmpty(SuperDigest) || SuperDigest.Contains(':', StringComparison.Ordinal),
@@ -452,6 +460,17 @@ internal sealed class CoordSettings
         Require(
             MinTimeout <= MaxTimeout, nameof(MinSessionTimeoutMs), MinTimeout.ToString(),
             $"at most MaxSessionTimeoutMs, which is {MaxTimeout}");
+        ValidateSizes();
+    }
+
+    private void ValidateSizes()
+    {
+        Require(
+            MemoryBytes is 0 or >= LeastMemoryBytes, nameof(MemoryBytes), MemoryBytes.ToString(),
+            $"0, or at least {LeastMemoryBytes} bytes");
+        Require(
+            MaxReplyBytes >= MaxFrameBytes, nameof(MaxReplyBytes), MaxReplyBytes.ToString(),
+            $"at least MaxFrameBytes, which is {MaxFrameBytes}: what was written must be readable");
         Require(
             MaxFrameBytes < SegmentBytes || !IsInGrainStorage, nameof(MaxFrameBytes), MaxFrameBytes.ToString(),
             $"less than SegmentBytes, which is {SegmentBytes}, with Storage=GrainStorage");
@@ -459,8 +478,10 @@ internal sealed class CoordSettings
 
     internal ReplicaId Replica => new((byte)ReplicaId);
 
+    internal MemoryScale Memory => new(MemoryBytes > 0 ? MemoryBytes : GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
+
     internal long UsableTreeBytes =>
-        MaxTreeBytes > 0 ? MaxTreeBytes : GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 5 * 2;
+        MaxTreeBytes > 0 ? MaxTreeBytes : Math.Max(Memory.Bytes - BufferBytes, Memory.Bytes / 2) / 5 * 2;
 
     // Only a snapshot makes the log shorter. If the log filled the disk first, no snapshot would ever fit.
     // While a member catches up, the log may grow to eight times this.
@@ -568,25 +589,4 @@ internal sealed class PeerTlsSettings
 
     [Setting("The PEM file with the authorities that issue the members' certificates")]
     public string CaFile { get; set; } = "";
-}
-
-/// <summary>The silo cannot start. The message tells the operator why and what to do.</summary>
-internal class StartupException : Exception
-{
-    /// <summary>Creates an exception without a text.</summary>
-    public StartupException()
-    {
-    }
-
-    /// <summary>Creates an exception with the sentence to print.</summary>
-    public StartupException(string message)
-        : base(message)
-    {
-    }
-
-    /// <summary>Creates an exception with the sentence to print and its cause.</summary>
-    public StartupException(string message, Exception innerException)
-        : base(message, innerException)
-    {
-    }
 }

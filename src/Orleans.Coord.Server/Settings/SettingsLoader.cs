@@ -51,8 +51,10 @@ internal static class SettingsLoader
     public static CoordSettings Bind(IConfiguration configuration)
     {
         var settings = new CoordSettings();
-        Bind(configuration.GetSection("Coord"), settings);
+        IConfigurationSection section = configuration.GetSection("Coord");
+        Bind(section, settings);
         settings.Validate();
+        MemoryDefaults.Apply(settings, name => section[name] is not null);
         return settings;
     }
 

@@ -30,6 +30,7 @@ internal sealed class ReplicaHost : IAsyncDisposable
     private const int LongestSleep = 10;
     private const int LongestSleepAlone = 25;
     private const int SecretBytes = 32;
+    private const int LeastUnsyncedBytes = 32 << 20;
 
     // A database takes long for a megabyte. Small writes pass what is larger than this.
     private const int StoredEntryBytes = 320 << 10;
@@ -210,13 +211,8 @@ internal sealed class ReplicaHost : IAsyncDisposable
         Voters = firstVoters,
         ReconfigEnabled = settings.ReconfigEnabled,
         TickMs = TickMsOf(settings),
-        Raft = new RaftOptions
-        {
-            ElectionTicks = settings.ElectionTimeoutMs / TickMsOf(settings),
-            HeartbeatTicks = TicksPerHeartbeat,
-            // Another owner may take over the records at any time.
-            ConfirmReadsByWrite = settings.IsInGrainStorage,
-        },
+        Raft = RaftOptionsOf(settings),
+        Memory = settings.Memory,
         PasswordSecret = RandomNumberGenerator.GetBytes(SecretBytes),
         TickTimeMs = settings.TickTimeMs,
         MinSessionTimeoutMs = settings.MinTimeout,
@@ -254,6 +250,22 @@ internal sealed class ReplicaHost : IAsyncDisposable
         : Task.Factory.StartNew(
             () => Replica.ReadTree(directory.Snapshots), CancellationToken.None, TaskCreationOptions.LongRunning,
             TaskScheduler.Default);
+
+    private static RaftOptions RaftOptionsOf(CoordSettings settings)
+    {
+        // A leader must not hand over because of one large write.
+        long leastUnsynced = Math.Max(LeastUnsyncedBytes, 4L * settings.MaxFrameBytes);
+        var full = new RaftOptions();
+        return full with
+        {
+            ElectionTicks = settings.ElectionTimeoutMs / TickMsOf(settings),
+            HeartbeatTicks = TicksPerHeartbeat,
+            // Another owner may take over the records at any time.
+            ConfirmReadsByWrite = settings.IsInGrainStorage,
+            MaxUnsyncedBytes = settings.Memory.Fit(full.MaxUnsyncedBytes, leastUnsynced),
+            MaxUnappliedBytes = settings.Memory.Fit(full.MaxUnappliedBytes, full.MaxInflightBytes),
+        };
+    }
 
     private static int TickMsOf(CoordSettings settings) => settings.HeartbeatIntervalMs / TicksPerHeartbeat;
 

@@ -74,6 +74,7 @@ internal sealed class RunningSilo : IAsyncDisposable
         IBackupStore? backups = settings.Backup.To.Length > 0 && storage.Disk is NativeDisk
             ? environment.OpenBackups(settings.Backup)
             : null;
+        MemoryDefaults.Log(settings, loggers.CreateLogger("Orleans.Coord.Silo"));
         ReplicaHost replica = ReplicaHost.Open(settings, storage, loggers, environment.Time);
         if (folder is not null)
         {

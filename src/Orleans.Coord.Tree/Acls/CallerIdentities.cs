@@ -15,7 +15,8 @@ public sealed class CallerIdentities
     /// </summary>
     internal const string ProviderScheme = "provider";
 
-    private readonly List<(string Scheme, string Id)> _all = new(1);
+    // The scheme of each identity. The ids are kept only in encoded form, because texts would triple the memory.
+    private readonly List<string> _own = new(1);
     private readonly IReadOnlyList<string> _schemes;
 
     /// <summary>Creates the identities of a new connection.</summary>
@@ -32,8 +33,26 @@ public sealed class CallerIdentities
     /// <summary>The identities as a jute vector of scheme and id, for <see cref="CommandCodec"/>.</summary>
     public byte[] Encoded { get; private set; }
 
-    /// <summary>The identities, the address first.</summary>
-    public IReadOnlyList<(string Scheme, string Id)> All => _all;
+    /// <summary>The identities, the address first. Each call decodes them.</summary>
+    public IReadOnlyList<(string Scheme, string Id)> All
+    {
+        get
+        {
+            var all = new (string Scheme, string Id)[_own.Count];
+            var reader = new JuteReader(Encoded);
+            reader.ReadInt();
+            for (int i = 0; i < all.Length; i++)
+            {
+                reader.ReadBuffer();
+                all[i] = (_own[i], Encoding.UTF8.GetString(reader.ReadBuffer()));
+            }
+
+            return all;
+        }
+    }
+
+    /// <summary>The scheme of each identity.</summary>
+    public IReadOnlyList<string> Schemes => _own;
 
     /// <summary>
     /// Adds an identity that a client has proven, unless the connection has too many. Each later write carries all of
@@ -47,13 +66,13 @@ public sealed class CallerIdentities
     {
         ArgumentNullException.ThrowIfNull(scheme);
         ArgumentNullException.ThrowIfNull(id);
-        if (_all.Contains((scheme, id)))
+        if (Has(scheme, id))
         {
             return true;
         }
 
         // Each character takes at least one byte.
-        bool mayFit = _all.Count < CoordLimits.MaxIdentities && id.Length <= CoordLimits.MaxIdentitiesBytes;
+        bool mayFit = _own.Count < CoordLimits.MaxIdentities && id.Length <= CoordLimits.MaxIdentitiesBytes;
         if (!mayFit || Encoded.Length + (2 * sizeof(int)) + Encoding.UTF8.GetByteCount(scheme)
             + Encoding.UTF8.GetByteCount(id) > CoordLimits.MaxIdentitiesBytes)
         {
@@ -71,15 +90,16 @@ public sealed class CallerIdentities
     {
         ArgumentNullException.ThrowIfNull(scheme);
         ArgumentNullException.ThrowIfNull(id);
-        if (_all.Contains((scheme, id)))
+        if (Has(scheme, id))
         {
             return;
         }
 
-        _all.Add((scheme, id));
+        IEnumerable<(string, string)> all = All.Append((scheme, id));
+        _own.Add(scheme);
         var writer = new JuteWriter();
-        writer.WriteInt(_all.Count + _schemes.Count);
-        foreach ((string s, string i) in _all.Concat(_schemes.Select(own => (ProviderScheme, own))))
+        writer.WriteInt(_own.Count + _schemes.Count);
+        foreach ((string s, string i) in all.Concat(_schemes.Select(own => (ProviderScheme, own))))
         {
             writer.WriteString(s);
             writer.WriteString(i);
@@ -104,12 +124,32 @@ public sealed class CallerIdentities
     /// <summary>Appends the answer to whoAmI: each scheme with its user, without the passwords' digests.</summary>
     internal void WriteClientInfos(JuteWriter output)
     {
-        output.WriteInt(_all.Count);
-        foreach ((string scheme, string id) in _all)
+        output.WriteInt(_own.Count);
+        var reader = new JuteReader(Encoded);
+        reader.ReadInt();
+        foreach (string scheme in _own)
         {
-            int colon = scheme == "digest" ? id.IndexOf(':', StringComparison.Ordinal) : -1;
-            output.WriteString(scheme);
-            output.WriteString(colon < 0 ? id : id[..colon]);
+            output.WriteBuffer(reader.ReadBuffer());
+            ReadOnlySpan<byte> id = reader.ReadBuffer();
+            int colon = scheme == "digest" ? id.IndexOf((byte)':') : -1;
+            output.WriteBuffer(colon < 0 ? id : id[..colon]);
         }
+    }
+
+    private bool Has(string scheme, string id)
+    {
+        byte[] wanted = Encoding.UTF8.GetBytes(id);
+        var reader = new JuteReader(Encoded);
+        reader.ReadInt();
+        foreach (string own in _own)
+        {
+            reader.ReadBuffer();
+            if (reader.ReadBuffer().SequenceEqual(wanted) && own == scheme)
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 }

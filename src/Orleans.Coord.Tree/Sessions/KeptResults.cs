@@ -58,6 +58,23 @@ internal sealed class KeptResults
 
     public ulong Digest => TreeHash.Step(_sum, (ulong)Lowest, (ulong)Last);
 
+    /// <summary>Their weight once the client has seen the answers to all lower numbers.</summary>
+    public long WeightFrom(long lowest)
+    {
+        long weight = Weight;
+        foreach ((KeptResult result, _) in _results)
+        {
+            if (result.Number >= lowest)
+            {
+                break;
+            }
+
+            weight -= result.Body.Length + BytesPerResult;
+        }
+
+        return weight;
+    }
+
     /// <summary>Drops what the client has seen.</summary>
     public void Forget(long lowest)
     {

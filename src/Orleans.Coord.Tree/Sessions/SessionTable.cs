@@ -33,6 +33,10 @@ public sealed class SessionTable
     /// <summary>Bytes that the kept results of all sessions take.</summary>
     public long ResultBytes { get; private set; }
 
+    /// <summary>Bytes that a session's kept results take, from the write with the given number on.</summary>
+    public long ResultBytesOf(long id, long lowest) =>
+        TryGet(id, out Session? session) ? session.Results?.WeightFrom(lowest) ?? 0 : 0;
+
     /// <summary>Finds a session that has not ended.</summary>
     public bool TryGet(long id, [NotNullWhen(true)] out Session? session) =>
         _byId.TryGetValue(id, out session) && !session.IsEnding;

@@ -1,0 +1,54 @@
+namespace Orleans.Coord.SiloHost.Tests;
+
+/// <summary>The default limits follow the silo's memory.</summary>
+public sealed class MemoryDefaultsTests
+{
+    internal static CoordSettings With(long mebibytes, params (string Name, long Value)[] given) => SettingsLoader.Bind(
+        given.Append((Name: "MemoryBytes", Value: mebibytes << 20))
+            .Select(static one => KeyValuePair.Create(one.Name, (string?)$"{one.Value}")));
+
+    [Theory]
+    [InlineData(6 << 10)]
+    [InlineData(1 << 24)]
+    public void Ample_memory_changes_no_default(long mebibytes) =>
+        Assert.DoesNotContain(MemoryDefaults.Settings, setting => setting.IsChanged(With(mebibytes)));
+
+    [Fact]
+    public void A_quarter_of_the_memory_gives_a_quarter_of_the_limits()
+    {
+        CoordSettings settings = With(1536);
+        Assert.Equal(
+            (5_000, 30_000, 128L << 20, 128L << 20, 64L << 20),
+            (settings.MaxConnections, settings.MaxSessions, settings.MaxUnsentBytes, settings.MaxWatchBytes,
+                settings.MaxLargeRequestsBytes));
+    }
+
+    [Fact]
+    public void A_given_value_stays_even_if_it_is_the_usual_default()
+    {
+        CoordSettings settings = With(384, ("maxconnections", 20_000), ("MaxUnsentBytes", 0));
+        Assert.Equal((20_000, 0L), (settings.MaxConnections, settings.MaxUnsentBytes));
+    }
+
+    [Theory]
+    [InlineData(10_000, 60_000)]
+    [InlineData(0, 120_000)]
+    public void More_connections_get_more_sessions(int connections, int sessions) =>
+        Assert.Equal(sessions, With(384, ("MaxConnections", connections)).MaxSessions);
+
+    [Theory]
+    [InlineData(1 << 20)]
+    [InlineData(CoordLimits.LargestMaxFrameBytes)]
+    public void The_largest_request_and_its_reply_pass_with_the_least_memory(int frame)
+    {
+        CoordSettings settings = With(128, ("MaxFrameBytes", frame));
+        Assert.True(settings.MaxLargeRequestsBytes > frame);
+        Assert.InRange(settings.MaxReplyBytes, frame + 1024, settings.MaxUnsentBytes / 2);
+    }
+
+    [Fact]
+    public void Mebibytes_in_the_place_of_bytes_are_refused() => Assert.Contains(
+        "at least 134217728 bytes",
+        Assert.Throws<StartupException>(() => SettingsLoader.Bind([new("MemoryBytes", "2048")])).Message,
+        StringComparison.Ordinal);
+}

@@ -37,7 +37,10 @@ public static partial class CoordLimits
     [Limit(LimitTopic.Clients, "bytes", "Connections with more than an equal share are closed")]
     public const long MaxTurnOutputBytes = 256 << 20;
 
-    /// <summary>Memory for all replies that take several turns, as a multiple of <c>MaxReplyBytes</c>.</summary>
+    /// <summary>
+    /// Memory for all replies that take several turns, as a multiple of <c>MaxReplyBytes</c>. Above a quarter of it,
+    /// long replies to getChildren are made one after the other.
+    /// </summary>
     [Limit(LimitTopic.Clients, "", "The connection with the largest one is closed")]
     public const int MaxUnfinishedReplies = 8;
 

@@ -525,6 +525,7 @@ public sealed class Replica
 
         Machine.Apply(zxid, command, _core.Result);
         _committed.Applied();
+        _core.Disks.Applied(entry.Payload.Length, command);
         _snapshots.Applied(entry.Payload.Length, _core.Result.Work);
         bool isRestored = Machine.Successor is not null;
         if (isRestored)

@@ -22,6 +22,11 @@ public sealed class NoRoomTests
         Assert.Equal(CoordErrorCode.NoNode, Answer(client, () => client.AddDelete("/" + new string('x', 2_000))));
         Assert.Equal(CoordErrorCode.SystemError, Answer(client, () => client.AddDelete("/a")));
         Assert.Equal(CoordErrorCode.SystemError, Answer(admin, () => admin.AddCreate("/b")));
+        for (int i = 0; i < 20; i++)
+        {
+            silo.Join();
+        }
+
         Assert.Equal(CoordErrorCode.Ok, Answer(admin, () => admin.AddDelete("/a")));
         Answer(admin, () => admin.AddDelete("/" + new string('x', 2_000)));
         Assert.Equal(CoordErrorCode.SystemError, Answer(admin, () => admin.AddDelete("/a")));

@@ -30,7 +30,7 @@ public sealed partial class LimitsPageTests
 
         If a silo has less than 6 GiB for its objects (`Coord:MemoryBytes`), its defaults shrink in proportion. It logs
         them at the start (event 424). A setting that you give keeps its value. A larger `MaxFrameBytes` raises the
-        limits that such a request must pass.
+        limits that such a request and its reply must pass. So raise it if you have imported very large znodes.
 
         `MaxTurnOutputBytes`, `MaxReportBytes` and `MaxResultBytes` shrink too. So do `MaxUnfinishedReplies`, down to 2,
         and `MaxUnsyncedBytes`, down to 32 MiB. A member enforces its limits on sessions and results for its own clients

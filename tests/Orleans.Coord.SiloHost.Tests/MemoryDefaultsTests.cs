@@ -30,6 +30,13 @@ public sealed class MemoryDefaultsTests
         Assert.Equal((20_000, 0L), (settings.MaxConnections, settings.MaxUnsentBytes));
     }
 
+    [Fact]
+    public void A_lower_default_leaves_room_for_the_given_limits()
+    {
+        CoordSettings settings = With(384, ("MaxClientConnections", 5_000), ("MaxWatches", 500_000));
+        Assert.Equal((6_667, 200_000_000), (settings.MaxConnections, settings.MaxWatchBytes));
+    }
+
     [Theory]
     [InlineData(10_000, 60_000)]
     [InlineData(0, 120_000)]

@@ -46,8 +46,8 @@ def test_rendered():
             assert said.count("(server dry run)") == len(said.splitlines()) == 5, f"{name}: {said}"
         said = server.helm("install", "coord", CHART, "--set", "host=standalone,replicas=5", code=1)
         assert "every silo votes" in said, said
-        for name in ("helm", "kustomize", "kustomize, standalone"):
-            assert '"134217728"' in rendered[name], rendered[name]
+        said = server.helm("template", "coord", CHART, "--values=-", text="settings: {MaxUnsentBytes: 134217728}")
+        assert '"134217728"' in said, said
         server.helm("install", "coord", CHART, "--set", "voters=1,replicas=1")
         server.helm("upgrade", "coord", CHART, "--set", "voters=1,replicas=3")
         for change in ("voters=3,replicas=3", "voters=1,replicas=1,host=standalone"):

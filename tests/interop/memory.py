@@ -122,6 +122,36 @@ def rewritten_tree(crowd):
     crowd.each(2, rewrite)
 
 
+def growing_lists(group):
+    """clients send short access control lists at the same moment, which their identities make long"""
+    def prepare(client, number):
+        for user in b"abcdefghijk":
+            client.send(hostile.auth(bytes([user]) + b":secret"))
+            client.receive_reply()
+        creates = (hostile.create_with(zkwire.CREATE, f"/lists/{index}", [(index * 93 + entry, "auth", "")
+                                                                          for entry in range(93)])
+                   for index in range(number * 35, number * 35 + 35))
+        client.send_bytes(client.encode(zkwire.multi(*creates))[:-1])
+
+    # The tree becomes full, so the neighbour could not write.
+    group.neighbour.end()
+    owner = group.client()
+    owner.must(zkwire.create("/lists"))
+    with Crowd(group) as crowd:
+        clients = crowd.each(60, prepare)
+        with hostile.paused(group.members[0]):
+            for client in clients:
+                client.send_bytes(b"\xff")
+        passed = [client.receive_reply().error for client in clients].count(0)
+    for name in zkwire.read_children(owner.must(zkwire.children("/lists")))[0]:
+        owner.must(zkwire.delete(f"/lists/{name}"))
+    owner.close()
+    group.neighbour = hostile.Neighbour(group.port(-1))
+    check_memory(group)
+    # Each takes 8 MB, and the tree had room for a fiftieth of the heap.
+    assert 0 < passed <= crowd.heap // 50 // 8_000_000 + 3, passed
+
+
 def sessions(crowd):
     """clients leave sessions behind, each with an ephemeral and a result"""
     write = zkwire.multi(zkwire.create("/owned-", flags=zkwire.EPHEMERAL | zkwire.SEQUENTIAL),
@@ -242,7 +272,7 @@ def main():
         if options.match.lower() in name.lower():
             members = make(count, [servers.LONG_SESSIONS, *options.set], container_mib=mib)
             group = hostile.Group(name, members, options.long, most_mib=mib + CODE_MIB)
-            hostile.run_group(report, "", group, [everyday, full_tree, *attacks])
+            hostile.run_group(report, "", group, [everyday, full_tree, growing_lists, *attacks])
     sys.exit(report.finish())
 
 

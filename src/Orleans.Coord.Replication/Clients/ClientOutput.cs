@@ -38,6 +38,9 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
     /// <summary>What one client may be sent in one turn: any single reply, and a little more.</summary>
     public int MaxOutputBytes => core.Options.MaxReplyBytes + core.Options.OutputSlackBytes;
 
+    /// <summary>Whether unfinished replies take more than a quarter of their limit.</summary>
+    public bool HasMuchUnfinished => table.UnfinishedBytes > _maxUnfinishedBytes / 4;
+
     /// <summary>Slows down writes that have many events at other members.</summary>
     public WriteCredits Credits { get; } = new(core, table, links);
 

@@ -19,17 +19,22 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
 
     // Thousands of sessions that were idle may begin a flood at the same moment. So short requests pass long ones.
     private readonly FairQueue<ClientSession> _modest = new();
+
+    // Sessions whose long lists wait for memory, and the one that may finish its list meanwhile.
+    private readonly FairQueue<ClientSession> _listers = new();
+    private (ClientSession? Session, long Weight) _lister;
     private bool _servesOthers;
     private bool _wasLong;
 
     /// <summary>Whether sessions continue in the next turn.</summary>
-    public bool AnyReady => _ready.Count > 0 || _modest.Count > 0;
+    public bool AnyReady => _ready.Count > 0 || _modest.Count > 0 || _listers.Count > 0;
 
     /// <summary>Lets as many sessions go on as this turn allows.</summary>
     public void Serve(Action<ClientSession> serve)
     {
         _ready.Sweep(ClientSession.IsDead);
         _modest.Sweep(ClientSession.IsDead);
+        ChooseLister();
 
         // A short turn follows a long one. So no client waits for two long turns in a row.
         int others = _wasLong ? 0 : _ready.Count;
@@ -80,6 +85,40 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
         return true;
     }
 
+    /// <summary>
+    /// Lets long lists of children run one after the other while memory is short. Otherwise all of them would grow
+    /// together until most lose their connections. Lists that are much shorter than the running one pass.
+    /// </summary>
+    /// <returns>Whether the read has to wait.</returns>
+    public bool WaitsForMemory(ClientSession session, in PendingRequest read, bool isMemoryShort)
+    {
+        // A list is long from about 1/256 of the largest reply on.
+        const int ReplyBytesPerWeight = 64 << 10;
+        if (!isMemoryShort && _listers.Count == 0)
+        {
+            return false;
+        }
+
+        long weight = core.Machine.WeightOfRead(read.Op, read.Body.Span, identityBytes: 0);
+        if (session == _lister.Session)
+        {
+            _lister.Weight = weight;
+            return false;
+        }
+
+        if (weight <= Math.Max(core.Options.MaxReplyBytes / ReplyBytesPerWeight, _lister.Weight / 2))
+        {
+            return false;
+        }
+
+        session.Pause = SessionPause.Turn;
+        _listers.Enqueue(session, weight, maySkip: session.Backlog.IsEmpty);
+        return true;
+    }
+
+    /// <summary>A session's long read is answered. Its next one must queue again.</summary>
+    public void EndRead(ClientSession session) => _lister = session == _lister.Session ? default : _lister;
+
     /// <summary>Pauses a session if the replies of earlier turns fill its output. Returns whether they do.</summary>
     public bool WaitsForClient(ClientSession session)
     {
@@ -125,6 +164,23 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
         {
             // A pipeline that has just had its turn in this line waits for all others.
             _ready.Enqueue(session, session.SliceWork, maySkip: !_servesOthers || session.Backlog.IsEmpty);
+        }
+    }
+
+    // Nobody waits for a client that is gone, or does not read.
+    private void ChooseLister()
+    {
+        if (_lister.Session is { State: SessionState.Live, Pause: SessionPause.Turn })
+        {
+            return;
+        }
+
+        _lister = default;
+        _listers.Sweep(ClientSession.IsDead);
+        if (_listers.Count > 0)
+        {
+            _lister.Session = _listers.Dequeue();
+            MakeReady(_lister.Session);
         }
     }
 }

@@ -274,7 +274,7 @@ internal sealed class RequestServer(
             }
 
             (long before, int written) = (budget.Spent, session.Connection.Output.Length);
-            if (session.Pending.Head.IsLong && !answers.ContinueLong(session, session.Pending.Head, mustEnd: must))
+            if (session.Pending.Head.IsLong && !ContinueLong(session, session.Pending.Head, mustEnd: must))
             {
                 _paused.Pause(session);
                 return;
@@ -303,6 +303,18 @@ internal sealed class RequestServer(
                     session, budget.Spent - before, budget.Spent - start, session.Connection.Output.Length - written);
             }
         }
+    }
+
+    private bool ContinueLong(ClientSession session, in PendingRequest read, bool mustEnd)
+    {
+        bool isDone = (mustEnd || !_paused.WaitsForMemory(session, read, output.HasMuchUnfinished))
+            && answers.ContinueLong(session, read, mustEnd);
+        if (isDone)
+        {
+            _paused.EndRead(session);
+        }
+
+        return isDone;
     }
 
     private void ServeFrames(ClientSession session, ClientFrames frames, int offset)
@@ -415,7 +427,7 @@ internal sealed class RequestServer(
                 return true;
             }
 
-            if (answers.ContinueLong(session, request, mustEnd: false))
+            if (ContinueLong(session, request, mustEnd: false))
             {
                 return true;
             }

@@ -1,4 +1,6 @@
 using System.Buffers.Binary;
+using Orleans.Coord.Jute;
+using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Replication;
 
@@ -67,9 +69,11 @@ internal sealed class PeerDisks(ReplicaCore core)
             <= core.Options.LowDiskLogBytes / 2 * (isAdministrator ? 3 : 2);
 
     /// <summary>An entry of this size was applied.</summary>
-    public void Applied(int bytes)
+    public void Applied(int bytes, in Command command)
     {
-        _spentBytes = Reach(DiskState.Spent) ? _spentBytes + bytes : 0;
+        // Sessions come and go even without room. They must not use up that of the administrator.
+        bool isWrite = command is { Kind: CommandKind.Request, Op: not OpCode.CloseSession };
+        _spentBytes = Reach(DiskState.Spent) ? _spentBytes + (isWrite ? bytes : 0) : 0;
         (_lowBytes, _unsavedTreeBytes) = core.IsDiskLow ? (_lowBytes + bytes, _unsavedTreeBytes) : (0, null);
     }
 

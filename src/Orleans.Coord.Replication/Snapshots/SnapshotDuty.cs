@@ -133,7 +133,6 @@ internal sealed class SnapshotDuty(
     public void Applied(int bytes, long work)
     {
         _bytesSinceSnapshot += Math.Max(bytes, work / WorkPerByte);
-        core.Disks.Applied(bytes);
         _appliedMs = core.Now.MonotonicMs;
     }
 

@@ -7,6 +7,9 @@ namespace Orleans.Coord.Server;
 /// <summary>The settings whose defaults follow the silo's memory. A value that the operator gives stays.</summary>
 internal static class MemoryDefaults
 {
+    // What a watch with an ordinary path counts for.
+    private const long WatchBytes = 400;
+
     // Each with its lowest default, which may depend on the settings before it. The largest request must still pass,
     // and so must its reply.
     private static readonly (string Name, Func<CoordSettings, long> Least)[] _all =
@@ -35,7 +38,8 @@ internal static class MemoryDefaults
                 Setting setting = Named(name);
                 long full = Convert.ToInt64(setting.In(settings), CultureInfo.InvariantCulture);
                 setting.Property.SetValue(settings, Convert.ChangeType(
-                    memory.Fit(full, least(settings)), setting.Property.PropertyType, CultureInfo.InvariantCulture));
+                    memory.Fit(full, Math.Max(least(settings), Implied(name, settings, isGiven))),
+                    setting.Property.PropertyType, CultureInfo.InvariantCulture));
             }
         }
     }
@@ -50,6 +54,15 @@ internal static class MemoryDefaults
             SiloLog.LittleMemory(logger, mebibytes, limits);
         }
     }
+
+    // A lower default must not undercut another limit that the operator has chosen.
+    private static long Implied(string name, CoordSettings settings, Func<string, bool> isGiven) => name switch
+    {
+        nameof(settings.MaxConnections) when isGiven(nameof(settings.MaxClientConnections)) =>
+            ((4L * settings.MaxClientConnections) + 2) / 3,
+        nameof(settings.MaxWatchBytes) when isGiven(nameof(settings.MaxWatches)) => WatchBytes * settings.MaxWatches,
+        _ => 0,
+    };
 
     // Each member counts the sessions of the whole group.
     private static long LeastSessions(CoordSettings settings) =>

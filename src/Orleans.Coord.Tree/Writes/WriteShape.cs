@@ -5,6 +5,8 @@ namespace Orleans.Coord.Tree;
 /// <summary>What a write is going to do, read from its bytes alone, for the code that orders writes.</summary>
 public static class WriteShape
 {
+    private const int OrdinaryIdentityBytes = 512;
+
     private static ReadOnlySpan<byte> AuthScheme => "\0\0\0\u0004auth"u8;
 
     /// <summary>Whether a write frees room and takes none. A multi may contain only deletes and checks.</summary>
@@ -155,7 +157,6 @@ public static class WriteShape
         // Bytes that go to the disks of all members take longer than the changes in the tree.
         const int OrdinaryBytes = 4096;
         const int BytesPerZnode = 512;
-        const int OrdinaryIdentityBytes = 512;
 
         // A subtree may have grown when its removal runs, because other writes are under way. A removal that fails
         // leaves the subtree to the next one. That takes longest in a multi, which deletes it and puts it back.
@@ -192,7 +193,7 @@ public static class WriteShape
         const int PairsPerZnode = 8;
         weight = Math.Max(weight, mayRemove);
         weight += op == OpCode.Reconfig ? ReconfigRequest.PairsOf(body) / PairsPerZnode : 0;
-        weight += identityBytes > OrdinaryIdentityBytes ? WeighAuth(body, identityBytes) : 0;
+        weight += WeighAuth(body, identityBytes);
 
         // Small writes of one znode are counted by their size alone.
         weight += weight > 1 || bytes > OrdinaryBytes ? bytes / BytesPerZnode : 0;
@@ -281,11 +282,12 @@ public static class WriteShape
     private static long LimitOf(OpCode op, JuteReader reader) =>
         op == OpCode.RemoveRecursive ? (uint)NumberedPathRequest.Read(ref reader).Number : 0;
 
-    // Each `auth` in an access control list becomes the caller's identities.
+    // Each `auth` in an access control list becomes the caller's identities. So a short write may take much memory.
     private static long WeighAuth(ReadOnlySpan<byte> body, int identityBytes)
     {
         const int ListBytesPerZnode = 128;
-        return (long)body.Count(AuthScheme) * identityBytes / ListBytesPerZnode;
+        long bytes = (long)body.Count(AuthScheme) * identityBytes;
+        return bytes > OrdinaryIdentityBytes ? bytes / ListBytesPerZnode : 0;
     }
 
     // Each name of a path is looked up.

@@ -36,9 +36,13 @@ public sealed partial class LimitsPageTests
         and `MaxUnsyncedBytes`, down to 32 MiB. A member enforces its limits on sessions and results for its own clients
         only, so give all members the same memory.
 
-        `tests/interop/memory.py` uses up these limits together, beside a nearly full tree, with the heaps of containers
-        of 512 MiB and 2 GiB. This is a test and no proof: the sum of all worst cases is still above the memory. It
-        covers neither TLS, nor Orleans clients, nor the kernel's buffers.
+        In a container of 512 MiB, about 16 clients can write a megabyte at the same moment. Further ones lose their
+        connections. If you need more, raise the memory or `MaxLargeRequestsBytes`.
+
+        `tests/interop/memory.py` uses up these limits together, beside a nearly full tree. Its silos have the heaps of
+        containers of 512 MiB and 2 GiB. This is a test, not a proof: the sum of all worst cases still exceeds the
+        memory. The test does not cover TLS, Orleans clients or the kernel's buffers. With a full heap in 2 GiB, another
+        client waited for up to 440 ms.
 
         | In a container of | 512 MiB | 2 GiB | 8 GiB |
         |---|---:|---:|---:|

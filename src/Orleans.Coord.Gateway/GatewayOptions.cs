@@ -81,6 +81,9 @@ public sealed record GatewayOptions
     /// <summary>Bytes of all large requests under way. If there is no room for one, its connection is closed.</summary>
     public long MaxLargeRequestsBytes { get; init; } = 100 * 1024 * 1024;
 
+    /// <summary>Whether to free the spare buffers of large requests soon. Large writes are slower then.</summary>
+    public bool SavesMemory { get; init; }
+
     /// <summary>Clients that may connect in a second, or all at once after a quiet second; 0 for no limit.</summary>
     public int MaxConnectsPerSecond { get; init; }
 

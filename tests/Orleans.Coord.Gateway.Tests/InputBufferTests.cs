@@ -7,14 +7,16 @@ public sealed class InputBufferTests
 {
     private const int OwnBytes = 256;
 
-    private readonly InputBuffer _input = new(OwnBytes);
+    private InputBuffer _input = new(OwnBytes);
 
     [Theory]
     [InlineData(10)]
     [InlineData(600)]
     [InlineData(200_000)]
-    public void Bytes_leave_in_their_order_and_take_at_most_twice_their_size(int step)
+    [InlineData(200_000, true)]
+    public void Bytes_leave_in_their_order_and_take_at_most_twice_their_size(int step, bool savesMemory = false)
     {
+        _input = new(OwnBytes) { SavesMemory = savesMemory };
         var random = new Random(step);
         byte[] all = new byte[step * 200];
         random.NextBytes(all);
@@ -28,7 +30,7 @@ public sealed class InputBufferTests
             byte[] first = _input.Take(count);
             Assert.True(first.AsSpan(0, count).SequenceEqual(all.AsSpan(taken, count)));
             Array.Clear(first);
-            InputBuffer.PoolOf(first.Length).Return(first);
+            _input.PoolOf(first.Length).Return(first);
             taken += count;
 
             _input.Shrink();
@@ -52,8 +54,9 @@ public sealed class InputBufferTests
     [InlineData(66_000)]
     [InlineData(140_000)]
     [InlineData(530_000)]
-    public void A_large_request_takes_at_most_a_quarter_more_than_its_size(int size)
+    public void With_little_memory_a_large_request_takes_at_most_a_quarter_more_than_its_size(int size)
     {
+        _input = new(OwnBytes) { SavesMemory = true };
         byte[] frame = new byte[size];
         BinaryPrimitives.WriteInt32BigEndian(frame, size - sizeof(int));
         Add(frame);

@@ -28,7 +28,7 @@ internal sealed class BufferPools
             return new(FirstWriterBytes) { LargeBuffers = LargeBuffers.Shared };
         }
 
-        Interlocked.Add(ref _pooledBytes, -writer.Capacity);
+        Count(-writer.Capacity);
         return writer;
     }
 
@@ -40,7 +40,7 @@ internal sealed class BufferPools
         int bytes = writer.Capacity;
         if (_writers.TryPut(writer))
         {
-            Interlocked.Add(ref _pooledBytes, bytes);
+            Count(bytes);
         }
     }
 
@@ -49,4 +49,14 @@ internal sealed class BufferPools
 
     /// <summary>Takes a batch back.</summary>
     public void Return(FrameBatch batch) => _batches.TryPut(batch);
+
+    // Small writers add up to little, and most requests use one. So threads do not share a counter for them.
+    private void Count(int bytes)
+    {
+        const int SmallBytes = 8 << 10;
+        if (Math.Abs(bytes) > SmallBytes)
+        {
+            Interlocked.Add(ref _pooledBytes, bytes);
+        }
+    }
 }

@@ -50,7 +50,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
         _gateway = gateway;
         _admission = admission;
         _wire = wire;
-        _input = new InputBuffer(IsSecure ? IdleTlsBytes : IdleBytes);
+        _input = new InputBuffer(IsSecure ? IdleTlsBytes : IdleBytes) { SavesMemory = gateway.Options.SavesMemory };
         RemoteEndPoint = client;
         _gate = new IntakeGate(
             gateway.Options.MaxOutstandingBytes, gateway.Options.MaxOutstandingRequestsOfConnection, gateway.Intake);

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Diagnostics;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Replication;
@@ -8,6 +9,7 @@ namespace Orleans.Coord.Gateway;
 internal sealed class FrameBatch(BufferPools pools) : ClientFrames
 {
     private byte[] _buffer = [];
+    private ArrayPool<byte> _pool = ArrayPool<byte>.Shared;
     private FrameScan _scan;
     private ClientConnection? _connection;
     private long _receivedAt;
@@ -26,7 +28,11 @@ internal sealed class FrameBatch(BufferPools pools) : ClientFrames
         _buffer.AsSpan((position + FrameDecoder.PrefixBytes).._scan.Bytes);
 
     /// <summary>Takes the frames that <paramref name="scan"/> has found at the start of the input.</summary>
-    public void Load(InputBuffer input, FrameScan scan) => (_buffer, _scan) = (input.Take(scan.Bytes), scan);
+    public void Load(InputBuffer input, FrameScan scan)
+    {
+        (_buffer, _scan) = (input.Take(scan.Bytes), scan);
+        _pool = input.PoolOf(_buffer.Length);
+    }
 
     /// <summary>Marks the frames as being on their way through the replica.</summary>
     public void Post(ClientConnection connection)
@@ -50,7 +56,7 @@ internal sealed class FrameBatch(BufferPools pools) : ClientFrames
     /// <summary>Returns the buffer and the object, whether the frames were posted or not.</summary>
     public void Recycle()
     {
-        InputBuffer.PoolOf(_buffer.Length).Return(_buffer);
+        _pool.Return(_buffer);
         _buffer = [];
         _scan = default;
         HasWrites = false;

@@ -29,9 +29,12 @@ internal sealed class InputBuffer
     /// <summary>Whether <see cref="Room"/> has to copy them.</summary>
     public bool IsFull => _end == _buffer.Length;
 
-    /// <summary>The pool for buffers of a size. .NET's pool would keep many megabytes of large ones.</summary>
-    public static ArrayPool<byte> PoolOf(int bytes) =>
-        bytes > LargeBuffers.LeastBytes ? LargeBuffers.Shared : ArrayPool<byte>.Shared;
+    /// <summary>Whether large buffers avoid .NET's pool. That pool is faster, but keeps many megabytes.</summary>
+    public bool SavesMemory { get; init; }
+
+    /// <summary>The pool for buffers of a size.</summary>
+    public ArrayPool<byte> PoolOf(int bytes) =>
+        SavesMemory && bytes > LargeBuffers.LeastBytes ? LargeBuffers.Shared : ArrayPool<byte>.Shared;
 
     /// <summary>Where to put the next bytes. <see cref="Add"/> must hear how many have come.</summary>
     /// <param name="least">How many must fit; at most <see cref="MaxReadBytes"/>.</param>

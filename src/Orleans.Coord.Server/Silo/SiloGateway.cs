@@ -56,6 +56,7 @@ internal static class SiloGateway
         MaxOutstandingRequestsOfAll = settings.MaxOutstandingRequests,
         LargeRequestBytes = settings.LargeRequestBytes,
         MaxLargeRequestsBytes = settings.MaxLargeRequestsBytes,
+        SavesMemory = settings.Memory.IsSmall,
         MaxConnectsPerSecond = settings.MaxConnectsPerSecond,
         MaxConnectionsPerAddress = PerAddress(settings),
         FourLetterWords = FourLetterWordsOf(settings, listenOn),

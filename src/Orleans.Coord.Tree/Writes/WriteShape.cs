@@ -193,7 +193,7 @@ public static class WriteShape
         const int PairsPerZnode = 8;
         weight = Math.Max(weight, mayRemove);
         weight += op == OpCode.Reconfig ? ReconfigRequest.PairsOf(body) / PairsPerZnode : 0;
-        weight += WeighAuth(body, identityBytes);
+        weight += WeighAuth(op == OpCode.Multi ? body : ListOf(op, reader), identityBytes);
 
         // Small writes of one znode are counted by their size alone.
         weight += weight > 1 || bytes > OrdinaryBytes ? bytes / BytesPerZnode : 0;
@@ -283,10 +283,10 @@ public static class WriteShape
         op == OpCode.RemoveRecursive ? (uint)NumberedPathRequest.Read(ref reader).Number : 0;
 
     // Each `auth` in an access control list becomes the caller's identities. So a short write may take much memory.
-    private static long WeighAuth(ReadOnlySpan<byte> body, int identityBytes)
+    private static long WeighAuth(ReadOnlySpan<byte> lists, int identityBytes)
     {
         const int ListBytesPerZnode = 128;
-        long bytes = (long)body.Count(AuthScheme) * identityBytes;
+        long bytes = (long)lists.Count(AuthScheme) * identityBytes;
         return bytes > OrdinaryIdentityBytes ? bytes / ListBytesPerZnode : 0;
     }
 

@@ -325,37 +325,6 @@ public sealed class FairnessTests
         Assert.NotEqual(readers, closed.Length);
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void A_crowd_that_lists_many_children_waits_for_memory_and_keeps_its_connections(bool someStopReading)
-    {
-        var silo = new TestSilo(Small with { MaxReplyBytes = 200_000 });
-        Fill(silo.Join(), 3_000);
-        TestClient[] clients = [.. Enumerable.Range(0, 40).Select(_ => silo.Join())];
-        silo.AutoSync = false;
-        foreach (TestClient client in clients)
-        {
-            client.Add(OpCode.GetChildren, static w =>
-            {
-                w.WriteString("/a");
-                w.WriteBool(false);
-            });
-            client.Send();
-        }
-
-        for (int turn = 0; turn < 100_000 && !clients.Any(static client => client.HasFrame); turn++)
-        {
-            silo.Turn(static _ => { });
-        }
-
-        int stopped = someStopReading ? 20 : 0;
-        Array.ForEach(clients[..stopped], static client => client.IsOutputFull = true);
-        silo.Sync();
-        Assert.All(clients, static client => Assert.Null(client.Closed));
-        Assert.All(clients[stopped..], client => Assert.Equal(3_000, new JuteReader(client.Next().Body).ReadInt()));
-    }
-
     [Fact]
     public void A_change_during_a_watched_list_is_told_right_after_it()
     {

@@ -2,7 +2,7 @@ using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Replication.Tests;
 
-/// <summary>Which writes enter the log when there is no room for them on the disk or in memory.</summary>
+/// <summary>What happens to requests when there is no room for them on the disk or in memory.</summary>
 public sealed class NoRoomTests
 {
     private static ReplicaOptions WithSuperUser => TestSilo.DefaultOptions with
@@ -98,6 +98,44 @@ public sealed class NoRoomTests
                 w.WriteInt((int)OpCode.Create);
                 TestClient.WriteCreate(w, $"/{who.SessionId}-{number}{new string('x', 1_000)}", "");
             }));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_crowd_that_lists_many_children_waits_for_memory_and_keeps_its_connections(bool someStopReading)
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 10_000, MaxReplyBytes = 200_000 });
+        TestClient owner = silo.Join();
+        owner.AddCreate("/a");
+        for (int i = 0; i < 3_000; i++)
+        {
+            owner.AddCreate($"/a/{i:D45}");
+        }
+
+        owner.Send();
+        TestClient[] clients = [.. Enumerable.Range(0, 40).Select(_ => silo.Join())];
+        silo.AutoSync = false;
+        foreach (TestClient client in clients)
+        {
+            client.Add(OpCode.GetChildren, static w =>
+            {
+                w.WriteString("/a");
+                w.WriteBool(false);
+            });
+            client.Send();
+        }
+
+        for (int turn = 0; turn < 100_000 && !clients.Any(static client => client.HasFrame); turn++)
+        {
+            silo.Turn(static _ => { });
+        }
+
+        int stopped = someStopReading ? 20 : 0;
+        Array.ForEach(clients[..stopped], static client => client.IsOutputFull = true);
+        silo.Sync();
+        Assert.All(clients, static client => Assert.Null(client.Closed));
+        Assert.All(clients[stopped..], client => Assert.Equal(3_000, new JuteReader(client.Next().Body).ReadInt()));
     }
 
     [Fact]

@@ -251,7 +251,7 @@ def catching_up(group):
 
 def main():
     parser = suite.arguments(__doc__.splitlines()[0])
-    parser.add_argument("--long", action="store_true", help="also each attack alone, three members, and 2 GiB")
+    parser.add_argument("--long", action="store_true", help="all attacks, also together, on three members, and with 2 GiB")
     options = parser.parse_args()
     report = suite.Report("memory")
     if options.server != "coord":
@@ -261,7 +261,8 @@ def main():
     _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
     together = [attack_of(*HOARDS)]
-    cases = [("one silo", servers.silos, 1, 512, together)]
+    cases = [("one silo", servers.silos, 1, 512,
+              together if options.long else map(attack_of, (watches, kept_results, long_replies)))]
     if options.long:
         cases += [("three members", servers.ensemble, 3, 512,
                    [*map(attack_of, HOARDS), catching_up, *together, attack_of(sessions)]),

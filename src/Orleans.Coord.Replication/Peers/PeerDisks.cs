@@ -71,7 +71,7 @@ internal sealed class PeerDisks(ReplicaCore core)
     /// <summary>An entry of this size was applied.</summary>
     public void Applied(int bytes, in Command command)
     {
-        // Sessions come and go even without room. They must not use up that of the administrator.
+        // Sessions come and go even without room. They must not use up the administrator's share.
         bool isWrite = command is { Kind: CommandKind.Request, Op: not OpCode.CloseSession };
         _spentBytes = Reach(DiskState.Spent) ? _spentBytes + (isWrite ? bytes : 0) : 0;
         (_lowBytes, _unsavedTreeBytes) = core.IsDiskLow ? (_lowBytes + bytes, _unsavedTreeBytes) : (0, null);
@@ -87,7 +87,7 @@ internal sealed class PeerDisks(ReplicaCore core)
     public void SnapshotFailed()
     {
         long tree = core.Machine.MemoryBytes;
-        long earned = _unsavedTreeBytes - tree ?? _lowBytes;
+        long earned = _unsavedTreeBytes is { } before ? before - tree : _lowBytes;
         _lowBytes -= Math.Clamp(earned, 0, _lowBytes);
         _spentBytes -= Math.Clamp(earned, 0, _spentBytes);
         // The replay of the log after a start must not use up that room.

@@ -10,7 +10,7 @@ namespace Orleans.Coord;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MemoryScale(long bytes)
 {
-    /// <summary>The memory for the full limits. .NET allows so much in a container of 8 GiB.</summary>
+    /// <summary>The memory for the full limits. .NET allows this much in a container of 8 GiB.</summary>
     public const long AmpleBytes = 6L << 30;
 
     private const int Steps = 1024;

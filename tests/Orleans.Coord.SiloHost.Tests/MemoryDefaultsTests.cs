@@ -54,6 +54,10 @@ public sealed class MemoryDefaultsTests
     }
 
     [Fact]
+    public void A_silo_never_plans_with_more_memory_than_it_has() =>
+        Assert.Equal(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes, With(1 << 24).Memory.Bytes);
+
+    [Fact]
     public void Mebibytes_in_the_place_of_bytes_are_refused() => Assert.Contains(
         "at least 134217728 bytes",
         Assert.Throws<StartupException>(() => SettingsLoader.Bind([new("MemoryBytes", "2048")])).Message,

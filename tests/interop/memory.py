@@ -123,7 +123,7 @@ def rewritten_tree(crowd):
 
 
 def growing_lists(group):
-    """clients send short access control lists at the same moment, which their identities make long"""
+    """many writes with `auth` entries at once take the tree only a little beyond its limit"""
     def prepare(client, number):
         for user in b"abcdefghijk":
             client.send(hostile.auth(bytes([user]) + b":secret"))
@@ -251,7 +251,7 @@ def catching_up(group):
 
 def main():
     parser = suite.arguments(__doc__.splitlines()[0])
-    parser.add_argument("--long", action="store_true", help="all attacks, also together, on three members, and with 2 GiB")
+    parser.add_argument("--long", action="store_true", help="all attacks, three members, and 2 GiB")
     options = parser.parse_args()
     report = suite.Report("memory")
     if options.server != "coord":

@@ -367,7 +367,8 @@ internal sealed class CoordSettings
     [Setting(
         "The memory that the silo plans with. The default of `MaxTreeBytes` follows it, and below 6 GiB [other "
         + "limits](LIMITS.md#silos-with-little-memory) do too. 0 means all that .NET may use: three quarters of a "
-        + "container's limit, or the machine's memory. Set it if the silo shares that memory with other programs",
+        + "container's limit, or the machine's memory. A higher value has no effect. Set it if the silo shares that "
+        + "memory with other programs",
         Min = 0, Max = 1L << 44, Unit = "bytes")]
     public long MemoryBytes { get; set; }
 
@@ -478,7 +479,8 @@ internal sealed class CoordSettings
 
     internal ReplicaId Replica => new((byte)ReplicaId);
 
-    internal MemoryScale Memory => new(MemoryBytes > 0 ? MemoryBytes : GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
+    internal MemoryScale Memory =>
+        new(Math.Min(MemoryBytes > 0 ? MemoryBytes : long.MaxValue, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes));
 
     internal long UsableTreeBytes =>
         MaxTreeBytes > 0 ? MaxTreeBytes : Math.Max(Memory.Bytes - BufferBytes, Memory.Bytes / 2) / 5 * 2;

@@ -60,6 +60,12 @@ internal sealed class ArchiveReader(IBackupStore store, ArchiveLine line, string
                 }
 
                 _machine = SavedState.OfSnapshot(scratch);
+                if (_machine.LastApplied != snapshot.Last)
+                {
+                    say($"{snapshot.Name} has the state of zxid 0x{_machine.LastApplied:x}, so an older one is used");
+                    continue;
+                }
+
                 _lastTime = snapshot.Time;
                 say($"read {snapshot.Name}, {_machine.ZnodeCount} znodes");
                 return;
@@ -89,6 +95,10 @@ internal sealed class ArchiveReader(IBackupStore store, ArchiveLine line, string
         {
             await using Stream content = await store.OpenAsync(file.Name, cancellationToken);
             piece = await LogPiece.DecodeAsync(content, cancellationToken);
+            if (piece.First != file.First || piece.Entries.Count != file.Last - file.First + 1)
+            {
+                throw new InvalidDataException("its entries do not match its name");
+            }
         }
         catch (InvalidDataException e)
         {
@@ -97,7 +107,7 @@ internal sealed class ArchiveReader(IBackupStore store, ArchiveLine line, string
                 + $"--to-zxid 0x{_machine.LastApplied:x}.", e);
         }
 
-        var digests = piece.Digests.ToDictionary();
+        ILookup<long, ulong> digests = piece.Digests.ToLookup(static one => one.Key, static one => one.Value);
         foreach (Entry entry in piece.Entries.Where(entry => entry.Index.Value > _machine.LastApplied))
         {
             if (IsBeyond(entry, point))
@@ -106,7 +116,7 @@ internal sealed class ArchiveReader(IBackupStore store, ArchiveLine line, string
             }
 
             Apply(entry);
-            if (digests.TryGetValue(entry.Index.Value, out ulong digest))
+            foreach (ulong digest in digests[entry.Index.Value])
             {
                 Compared++;
                 Compare(file, entry.Index.Value, digest);
@@ -121,7 +131,7 @@ internal sealed class ArchiveReader(IBackupStore store, ArchiveLine line, string
             return entry.Index.Value > point.Zxid;
         }
 
-        var time = DateTimeOffset.FromUnixTimeMilliseconds(command.Time);
+        DateTimeOffset time = LogMark.TimeOf(command.Time);
         if (entry.Index.Value > point.Zxid || time > point.Time)
         {
             _leftOut = (entry.Index.Value, time);

@@ -34,12 +34,13 @@ internal sealed partial record ArchiveFile(string Line, long First, long Last, D
     public static ArchiveFile? TryParse(string name)
     {
         Match match = Form().Match(name);
-        return match.Success && DateTimeOffset.TryParseExact(
+        ArchiveFile? file = match.Success && DateTimeOffset.TryParseExact(
             match.Groups["time"].Value, TimeForm, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal,
             out DateTimeOffset time)
             ? new ArchiveFile(
                 match.Groups["line"].Value, Number("first"), Number("last"), time, (uint)Number("mark"))
             : null;
+        return file?.Name == name ? file : null;
 
         long Number(string group) => match.Groups[group].Success
             ? long.Parse(match.Groups[group].Value, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture)

@@ -1,11 +1,23 @@
 using System.Buffers.Binary;
 using Orleans.Coord.SiloHost.Import;
+using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.SiloHost.Tests;
 
 /// <summary>Files that others wrote, see ZooKeeperFiles/README.md.</summary>
 public sealed class ImportFixtureTests
 {
+    [Fact]
+    public void The_children_of_a_znode_that_looks_ephemeral_are_not_lost_in_silence()
+    {
+        const long OldTtl = long.MinValue | 60_000;
+        var tree = new TreeImport();
+        Assert.True(tree.Put("/ttl"u8, new() { Owner = ZooKeeperOwner.Of(OldTtl) }));
+        Assert.True(tree.Put("/ttl/kept"u8, new()));
+        var refusal = Assert.Throws<StartupException>(() => new ImportedTree(tree, leastZxid: 1, digest: ""));
+        Assert.Contains("/ttl looks ephemeral", refusal.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_compressed_snapshot_is_read_and_the_log_after_it()
     {

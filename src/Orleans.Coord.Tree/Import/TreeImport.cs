@@ -62,6 +62,10 @@ public sealed class TreeImport
     /// <summary>Paths of the znodes whose access control list is missing.</summary>
     public IEnumerable<byte[]> WithoutAcl => _withoutAcl.Select(static node => node.FullPath());
 
+    /// <summary>Paths of the ephemeral znodes that have children. <see cref="Finish"/> would drop those too.</summary>
+    public IEnumerable<byte[]> EphemeralParents =>
+        Tree.Owners.SelectMany(OwnedBy).Where(static node => node.ChildCount > 0).Select(node => node.FullPath());
+
     internal ZnodeTree Tree { get; } = new();
 
     /// <summary>Records a zxid and a time that the other system has used.</summary>

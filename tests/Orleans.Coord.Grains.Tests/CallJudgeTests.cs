@@ -126,15 +126,25 @@ public sealed class CallJudgeTests : IDisposable
     [Theory]
     [InlineData("1", "hosted-cluster", null)]
     [InlineData("hosted-127.0.0.1:1@2", "coord", "it poses as a silo or a grain")]
-    public void A_client_cannot_greet_as_a_silo(string key, string cluster, string? fault)
+    public void A_client_cannot_greet_as_a_silo(string key, string cluster, string? fault) =>
+        Assert.Equal(fault, FaultOf([], Greeting(key, cluster)));
+
+    [Fact]
+    public void Damaged_greetings_and_lengths_are_judged_without_an_exception()
     {
-        Type type = Internal("Messaging.ConnectionPreamble");
-        object preamble = Activator.CreateInstance(type)!;
-        type.GetProperty("NodeIdentity")!.SetValue(preamble, GrainId.Create("sys.client", key));
-        type.GetProperty("ClusterId")!.SetValue(preamble, cluster);
-        object codec = _client.Services.GetRequiredService(typeof(Serialization.Serializer<>).MakeGenericType(type));
-        byte[] bytes = (byte[])codec.GetType().GetMethod("SerializeToArray")!.Invoke(codec, [preamble])!;
-        Assert.Equal(fault, FaultOf([], greeting: [.. BitConverter.GetBytes(bytes.Length), .. bytes]));
+        const int Rounds = 5_000;
+        var random = new SplitMix64(14);
+        byte[] greeting = Greeting("1", "coord");
+        byte[] whole = [.. greeting, .. CallWith(), .. CallWith()];
+        int refused = 0;
+        for (int round = 0; round < Rounds; round++)
+        {
+            byte[] bytes = [.. whole];
+            Corpus.Damage(random, bytes.AsSpan(0, greeting.Length + (2 * sizeof(int))));
+            refused += FaultOf([], bytes) is null ? 0 : 1;
+        }
+
+        Assert.InRange(refused, Rounds / 10, Rounds * 9 / 10);
     }
 
     [Fact]
@@ -320,6 +330,17 @@ public sealed class CallJudgeTests : IDisposable
         object call = Call(nameof(IZnodeBatchGrain), nameof(IZnodeBatchGrain.WriteAsync));
         call.GetType().GetField("arg0")!.SetValue(call, writes);
         return call;
+    }
+
+    private byte[] Greeting(string key, string cluster)
+    {
+        Type type = Internal("Messaging.ConnectionPreamble");
+        object preamble = Activator.CreateInstance(type)!;
+        type.GetProperty("NodeIdentity")!.SetValue(preamble, GrainId.Create("sys.client", key));
+        type.GetProperty("ClusterId")!.SetValue(preamble, cluster);
+        object codec = _client.Services.GetRequiredService(typeof(Serialization.Serializer<>).MakeGenericType(type));
+        byte[] bytes = (byte[])codec.GetType().GetMethod("SerializeToArray")!.Invoke(codec, [preamble])!;
+        return [.. BitConverter.GetBytes(bytes.Length), .. bytes];
     }
 
     private byte[] WithContext(byte[] value) => Frame(Header(value), [.. Start(Batch([]).GetType()), End]);

@@ -17,14 +17,25 @@ public sealed class FrameFuzzTests
     public void Frames_of_the_corpus_are_whole() => Assert.All(_corpus, frame => Assert.Equal(
         frame.Length - sizeof(int), BinaryPrimitives.ReadInt32BigEndian(frame)));
 
+    [Fact]
+    public void The_corpus_has_every_operation() => Assert.Empty(Enum.GetValues<OpCode>().Except(
+        _corpus.Select(static frame => (OpCode)BinaryPrimitives.ReadInt32BigEndian(frame.AsSpan(2 * sizeof(int))))));
+
     [Theory]
-    [InlineData(71)]
-    [InlineData(72)]
-    [InlineData(73)]
-    public void Damaged_frames_end_their_connection_at_most(ulong seed)
+    [InlineData(71, false)]
+    [InlineData(72, false)]
+    [InlineData(73, false)]
+    [InlineData(75, true)]
+    public void Damaged_frames_end_their_connection_at_most(ulong seed, bool isAdministrator)
     {
         var random = new SplitMix64(seed);
-        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 20_000, MaxReplyBytes = 10_000 }, seed);
+        ReplicaOptions options = TestSilo.DefaultOptions with
+        {
+            TurnWork = 20_000,
+            MaxReplyBytes = 10_000,
+            Authentication = new() { SuperDigest = Tree.CallerIdentities.DigestId(TestGroup.SuperUser) },
+        };
+        var silo = new TestSilo(options, seed);
         TestClient neighbour = silo.Join();
         TestClient client = silo.Join();
         for (int i = 0; i < 3_000; i++)
@@ -34,6 +45,11 @@ public sealed class FrameFuzzTests
                 silo.Turn(replica => replica.Disconnected(client));
                 Assert.Equal(0, client.Unreleased);
                 client = silo.Join();
+                if (isAdministrator)
+                {
+                    client.AddAuth("digest", TestGroup.SuperUser);
+                    client.Send();
+                }
             }
 
             client.SendRaw(Batch(random));

@@ -33,6 +33,35 @@ public sealed class CorpusTests
     }
 
     [Theory]
+    [InlineData("entry")]
+    [InlineData("snapshot")]
+    public void Damaged_parts_of_a_command_or_a_restore_never_throw(string kind)
+    {
+        const int Rounds = 1_000;
+        var random = new SplitMix64(96);
+        var machine = new CoordStateMachine();
+        var result = new ApplyResult();
+        byte[][] wholes = Corpus.Of(kind);
+        int effects = 0;
+        for (int i = 0; i < Rounds; i++)
+        {
+            (CoordStateMachine, ulong) before = (machine, machine.Digest);
+            foreach (byte[] part in PartsOf(wholes[i % wholes.Length], isRestore: kind == "snapshot"))
+            {
+                // Most damage hits the header, which is a small share of a part.
+                Corpus.Damage(random, part.AsSpan(0, random.Below(12) switch { < 2 => 26, 2 => part.Length, _ => 0 }));
+                machine.Apply(machine.LastApplied + 1, part, result);
+                machine = machine.Successor ?? machine;
+            }
+
+            effects += before == (machine, machine.Digest) ? 0 : 1;
+        }
+
+        Assert.InRange(effects, 10, Rounds - 10);
+        WorkWith(machine, 97);
+    }
+
+    [Theory]
     [InlineData(93)]
     [InlineData(94)]
     public void Snapshots_that_are_taken_for_good_make_a_state_to_work_with(ulong seed)
@@ -70,6 +99,25 @@ public sealed class CorpusTests
         (string, byte[])[] lines = [.. MakeHealthy()];
         Corpus.Update(lines);
         Assert.True(lines.Length > 100);
+    }
+
+    private static IEnumerable<byte[]> PartsOf(byte[] whole, bool isRestore)
+    {
+        byte[][] pieces = [.. whole.Chunk(1 + (whole.Length / 3))];
+        for (int i = 0; i < pieces.Length; i++)
+        {
+            var part = new JuteWriter();
+            if (isRestore)
+            {
+                CommandCodec.WriteRestorePart(part, 1_000, restoreId: 1, i + 1, pieces.Length, pieces[i]);
+            }
+            else
+            {
+                CommandCodec.WritePart(part, 1_000, i + 1, pieces.Length, pieces[i]);
+            }
+
+            yield return part.Written.ToArray();
+        }
     }
 
     // Everything that a member does with a state: as the restored one of a group, and by itself.

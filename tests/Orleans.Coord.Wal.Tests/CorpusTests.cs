@@ -1,4 +1,5 @@
 using System.Text;
+using Orleans.Coord.Consensus;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Simulation;
 
@@ -35,8 +36,11 @@ public sealed class CorpusTests
         {
             (string Name, byte[] Bytes)[] files = [.. whole];
             ref (string Name, byte[] Bytes) file = ref files[random.Below(files.Length)];
-            file.Bytes = FileNames.IsSegment(file.Name, out long number) && random.Below(4) > 0
-                ? Forge(random, file.Bytes, Sector.Seed(incarnation, number))
+            file.Bytes = random.Below(4) == 0 ? Corpus.Damage(random, file.Bytes)
+                : FileNames.IsSegment(file.Name, out long number)
+                    ? Forge(random, file.Bytes, Sector.Seed(incarnation, number))
+                : FileNames.IsSnapshot(file.Name, out _, out _) ? ForgeSnapshot(random, file.Bytes)
+                : file.Name == FileNames.Manifest ? ForgeManifest(random, file.Bytes)
                 : Corpus.Damage(random, file.Bytes);
             Rig rig = Fill(files);
             rig.Options = rig.Options with { AcceptTailLoss = random.Below(2) == 0 };
@@ -60,6 +64,7 @@ public sealed class CorpusTests
     [InlineData(FileNames.Shown, "2 7 00000000000000b2 900\n3 1 0000000000000000 0\n")]
     [InlineData(FileNames.Member, "member 1\nensemble coord\n")]
     [InlineData(FileNames.Voters, "voters 1 2 255\n")]
+    [InlineData(FileNames.Links, "source a\n2 127.0.0.1:1\n3 [::1]:65535\n")]
     [InlineData(FileNames.Imported, "tree 00000000000000a3\n")]
     public void A_damaged_text_file_can_be_used_or_is_refused_with_a_sentence(string name, string healthy)
     {
@@ -81,7 +86,7 @@ public sealed class CorpusTests
                 DirectoryOwner.Settle(Rig.Folder, disk, new ReplicaId(1), "coord");
                 FirstVoters.Settle(Rig.Folder, disk, []);
                 FirstTree.Read(Rig.Folder, disk);
-                return true;
+                return name != FileNames.Links || LinkAddresses.Read(Rig.Folder, disk, "a").Count > 0;
             }
             catch (StorageException e)
             {
@@ -137,6 +142,31 @@ public sealed class CorpusTests
         Corpus.Damage(random, sector[..(random.Below(4) > 0 ? HeaderBytes : Sector.DataBytes)]);
         Sector.Seal(sector, seed, offset, tag);
         return copy;
+    }
+
+    private static byte[] ForgeSnapshot(SplitMix64 random, byte[] file)
+    {
+        int end = SnapshotFileFormat.HeaderBytes + SnapshotFileFormat.ConfigurationBytes(file);
+        SnapshotMetadata real = SnapshotFileFormat.Decode(file.AsSpan(0, end))!;
+        var forged = new SnapshotMetadata(
+            new LogIndex(Forge(random, real.Index.Value)), new Term(Forge(random, real.Term.Value)),
+            Corpus.Damage(random, real.Configuration.ToArray()));
+        return [.. SnapshotFileFormat.Header(forged), .. file[end..]];
+    }
+
+    private static byte[] ForgeManifest(SplitMix64 random, byte[] file)
+    {
+        SimDisk disk = Fill([(FileNames.Manifest, file)]).Disk;
+        (ulong incarnation, long generation, long newest, int format) = Manifest.Read(disk, Rig.Folder)!;
+        new Manifest(incarnation, Forge(random, generation), Forge(random, newest), (int)Forge(random, format))
+            .Write(disk, Rig.Folder);
+        return Read(disk, Path.Combine(Rig.Folder, FileNames.Manifest));
+    }
+
+    private static long Forge(SplitMix64 random, long real)
+    {
+        long[] wrong = [real - 1, real + 1, 0, -1, long.MinValue, long.MaxValue];
+        return random.Below(2) == 0 ? real : wrong[random.Below(wrong.Length)];
     }
 
     private static Rig Fill((string Name, byte[] Bytes)[] files)

@@ -1,4 +1,5 @@
 using System.Formats.Asn1;
+using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 
@@ -26,10 +27,22 @@ internal static class DistinguishedName
     };
 
     /// <summary>The name as text, with its last part first.</summary>
+    /// <exception cref="AuthenticationException">The name is malformed.</exception>
     public static string Format(X500DistinguishedName name)
     {
+        try
+        {
+            return Format(new AsnReader(name.RawData, AsnEncodingRules.DER).ReadSequence());
+        }
+        catch (AsnContentException e)
+        {
+            throw new AuthenticationException("its certificate's subject is not valid DER", e);
+        }
+    }
+
+    private static string Format(AsnReader reader)
+    {
         var parts = new List<string>();
-        AsnReader reader = new AsnReader(name.RawData, AsnEncodingRules.DER).ReadSequence();
         while (reader.HasData)
         {
             AsnReader set = reader.ReadSetOf(skipSortOrderValidation: true);

@@ -53,7 +53,8 @@ internal sealed record ZnodeChange(ZnodeAction Action, string Path, int Version)
     {
         try
         {
-            JsonNode? wish = await JsonNode.ParseAsync(body, cancellationToken: cancellationToken);
+            JsonNode? wish = await JsonNode.ParseAsync(
+                body, nodeOptions: null, new() { AllowDuplicateProperties = false }, cancellationToken);
             if (wish is null || !Enum.TryParse((string?)wish["action"], true, out ZnodeAction action)
                 || !Enum.IsDefined(action) || AclOf(wish) is not { } acl
                 || ModeOf((string?)wish["kind"], (bool?)wish["sequential"] ?? false) is not { } mode)

@@ -169,6 +169,7 @@ internal sealed class KeeperWrites(TreeCore core, ZnodeCreation creation, ZnodeW
         bytes = 0;
         CoordErrorCode code = CoordErrorCode.Ok;
         var waiting = new Stack<(Znode Node, int PathLength, int Names)>();
+        List<int> slots = [];
         waiting.Push((root, rootPath.Length, rootPath.Count((byte)'/')));
         while (waiting.TryPop(out (Znode Node, int PathLength, int Names) next))
         {
@@ -183,12 +184,26 @@ internal sealed class KeeperWrites(TreeCore core, ZnodeCreation creation, ZnodeW
             // There may be more lists than one entry may judge. Then that is the answer, whichever came first.
             CoordErrorCode right = core.Judge(next.Node.Acl, Permissions.Delete, identities);
             code = right == CoordErrorCode.Ok || code == CoordErrorCode.BadArguments ? code : right;
-            foreach (Znode child in next.Node.Children)
+            SortChildren(next.Node, slots);
+            for (int i = slots.Count - 1; i >= 0; i--)
             {
+                var child = new Znode(root.Store, slots[i]);
                 waiting.Push((child, next.PathLength + 1 + child.Name.Length, next.Names + 1));
             }
         }
 
         return code;
+    }
+
+    // Neighbouring slots mostly lie together in memory. In the table's order, each child would miss the cache.
+    private static void SortChildren(Znode parent, List<int> slots)
+    {
+        slots.Clear();
+        foreach (Znode child in parent.Children)
+        {
+            slots.Add(child.Slot);
+        }
+
+        slots.Sort();
     }
 }

@@ -72,9 +72,11 @@ ORLEANS = [name for name, (_, _, *options) in SUITES.items() if "--orleans" in o
 # As many run at a time: most of them wait more than they work.
 AT_ONCE = 4
 LONG_AT_ONCE = 3
+# With `--long` these report waits. So silos must run as they do for users, without the shortcuts of `tests/run`.
+MEASURING = {"hostile", "crowds", "floods", "neighbours", "bursts", "memory"}
+SHORTCUTS = {"DOTNET_TieredPGO", "DOTNET_EnableWriteXorExecute", "Coord__WarmUp"}
 # With `--long` these have the machine to themselves. They measure, or they build and so change the others' programs.
-ALONE = {"hostile", "crowds", "floods", "neighbours", "import", "packages", "shipping", "production", "kubernetes",
-         "site", "bursts", "memory"}
+ALONE = MEASURING | {"import", "packages", "shipping", "production", "kubernetes", "site"}
 # Only with `--long`, or when named.
 LONG_ONLY = {"others", "applications", "upgrade", "shipping", "kubernetes", "production", "site", "packages", "samples",
              "dashboard", "operating", "recovery", "backup", "chaos", "diskless", "dotnet-orleans", "kazoo-orleans",
@@ -107,7 +109,8 @@ class Lanes:
     With one lane a suite's lines are shown as they come, with more when it has ended, so that they are not mixed.
     """
 
-    def __init__(self, count):
+    def __init__(self, count, measuring=()):
+        self._measuring = measuring
         self._live = count == 1
         self._pool = futures.ThreadPoolExecutor(count)
         self._running = set()
@@ -127,8 +130,10 @@ class Lanes:
             self._pool.shutdown()
 
     def _run(self, name, minutes, program, *options):
+        left_out = SHORTCUTS if name in self._measuring else ()
+        environment = {key: value for key, value in os.environ.items() if key not in left_out}
         process = subprocess.Popen([HERE / program, *options], stdout=subprocess.PIPE, text=True, errors="replace",
-                                   start_new_session=True)
+                                   start_new_session=True, env=environment)
         self._running.add(process)
         began = time.monotonic()
         hung = threading.Timer(minutes * 60, _end, [process])
@@ -194,7 +199,7 @@ def run_all(commands, long):
     together = [command for command in commands if command not in alone]
     if long:
         together.sort(key=lambda command: -command[1])
-    shared, single = Lanes(1 if len(together) <= 1 else LONG_AT_ONCE if long else AT_ONCE), Lanes(1)
+    shared, single = Lanes(1 if len(together) <= 1 else LONG_AT_ONCE if long else AT_ONCE), Lanes(1, MEASURING)
     counts = [sum(both) for both in zip(shared.run(together), single.run(alone))]
     return counts, shared.took | single.took
 

@@ -111,6 +111,9 @@ internal sealed class CoordSettings
         + "nor TLS listens for members only on the loopback")]
     public bool TrustNetwork { get; set; }
 
+    [Setting("After its start, the silo program prepares its code for elections and large writes")]
+    public bool WarmUp { get; set; } = true;
+
     [Setting("Allows changes of the members while the ensemble runs", ZooKeeper = "reconfigEnabled")]
     public bool ReconfigEnabled { get; set; }
 

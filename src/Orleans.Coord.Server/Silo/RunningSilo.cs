@@ -56,6 +56,8 @@ internal sealed class RunningSilo : IAsyncDisposable
     /// <summary>Completes when this member was removed from its ensemble and therefore serves nobody.</summary>
     public Task Removed => _replica.Pump.Removed;
 
+    private bool WarmsUp { get; init; }
+
     /// <summary>Takes ownership of the replica's data and recovers it from them.</summary>
     /// <param name="settings">Checked settings.</param>
     /// <param name="host">Links it to the other members. Dispose it after the silo.</param>
@@ -114,7 +116,10 @@ internal sealed class RunningSilo : IAsyncDisposable
                 replica, snapshots!, backups, settings.Backup, loggers.CreateLogger("Orleans.Coord.Backup"));
             return new RunningSilo(
                 host, replica, gateway, memory, Watch(settings, replica, storage, loggers, environment.IsEmbedded),
-                environment, folder);
+                environment, folder)
+            {
+                WarmsUp = settings.WarmUp && !environment.IsEmbedded,
+            };
         }
         catch
         {
@@ -175,9 +180,9 @@ internal sealed class RunningSilo : IAsyncDisposable
             _replica.Pump.Inspect(static replica => replica.Reachable(true));
         }
 
-        if (!_environment.IsEmbedded && _replica.IsLinked)
+        if (WarmsUp)
         {
-            WarmUp.Start();
+            WarmUp.Start(_replica.IsLinked);
         }
 
         await UnlessFailedAsync(_replica.Pump.Serving, cancelled);

@@ -9,18 +9,59 @@ namespace Orleans.Coord.Server.Silo;
 
 /// <summary>
 /// Compiles the code that only a leader runs, before this member leads. Otherwise writers would wait for the compiler
-/// in the first moments of a term.
+/// in the first moments of a term. Then it runs the <see cref="Rehearsal"/>.
 /// </summary>
 internal static class WarmUp
 {
+    private const int Rounds = 24;
+
+    // The compiler works on another thread, and needs time between the rounds.
+    private const int RestMs = 60;
+
     private static readonly Assembly[] _assemblies =
     [
         typeof(RaftNode).Assembly, typeof(Replica).Assembly, typeof(DataDirectory).Assembly,
         typeof(TcpPeerTransport).Assembly,
     ];
 
-    /// <summary>Starts on a thread of its own. It takes a fraction of a second of one processor.</summary>
-    public static void Start() => new Thread(Compile) { IsBackground = true, Name = "Warm-up" }.Start();
+    private static int _starts;
+
+    /// <summary>Starts on a thread of its own, once in each process. It takes about a second of one core.</summary>
+    /// <param name="isInGroup">Whether it has other members. A silo alone already leads.</param>
+    public static void Start(bool isInGroup)
+    {
+        if (Interlocked.Increment(ref _starts) == 1)
+        {
+            new Thread(() => Run(isInGroup)) { IsBackground = true, Name = "Warm-up" }.Start();
+        }
+    }
+
+    private static void Run(bool isInGroup)
+    {
+        try
+        {
+            if (isInGroup)
+            {
+                Compile();
+            }
+
+            Rehearse();
+        }
+        catch (OutOfMemoryException)
+        {
+            // The silo works without a warm-up, so this must not end it.
+        }
+    }
+
+    private static void Rehearse()
+    {
+        var rehearsal = new Rehearsal();
+        for (int round = 0; round < Rounds; round++)
+        {
+            Thread.Sleep(RestMs);
+            rehearsal.RunRound();
+        }
+    }
 
     private static void Compile()
     {

@@ -1134,18 +1134,33 @@ def test_words_for_strangers():
     """a silo on all addresses tells anonymous clients no more than ZooKeeper does"""
     with servers.Server("coord", ["Coord:ClientAddress=*"]) as server:
         assert "Mode: standalone" in servers.four_letter_word(server.port, "srvr")
-        for word in ("cons", "dump", "mntr", "conf", "envi", "wchs"):
-            assert "not in the whitelist" in servers.four_letter_word(server.port, word), word
+        _check_words_are_refused(server)
+
+
+@suite.long_only
+def test_words_for_strangers_in_groups():
+    """three members and three silos on all addresses tell anonymous clients no more than ZooKeeper does"""
+    for make in (servers.ensemble, servers.silos):
+        with Group("three", make(3, ["Coord:ClientAddress=*"]), long=False).running() as group:
+            group.neighbour.end()
+            for member in group.members:
+                _check_words_are_refused(member)
+
+
+def _check_words_are_refused(server):
+    for word in ("cons", "dump", "mntr", "conf", "envi", "wchs"):
+        assert "not in the whitelist" in servers.four_letter_word(server.port, word), word
 
 
 @suite.long_only
 def test_secrets():
     """secrets given to ./coord up --nodes are on no member's command line"""
-    with ensemble.Ensemble(["Coord:Sasl:Users:bob=a-secret-word", "Coord:TickTimeMs=1500"]) as group:
-        for number in (1, 2, 3):
-            line = Path(f"/proc/{group.pid(number)}/cmdline").read_text()
-            assert str(group.data) in line and "a-secret-word" not in line, line
-        assert "tickTime=1500" in servers.four_letter_word(group.ports[1], "conf")
+    for host in ("standalone", "orleans"):
+        with ensemble.Ensemble(["Coord:Sasl:Users:bob=a-secret-word", "Coord:TickTimeMs=1500"], host=host) as group:
+            for number in (1, 2, 3):
+                line = Path(f"/proc/{group.pid(number)}/cmdline").read_text()
+                assert str(group.data) in line and "a-secret-word" not in line, line
+            assert "tickTime=1500" in servers.four_letter_word(group.ports[1], "conf")
 
 
 def test_removed_directory(host="orleans"):
@@ -1256,6 +1271,34 @@ def leaving_with_many_watches():
     return "; ".join(waits)
 
 
+def first_heavy_writes():
+    """soon after a start, the largest multi is undone, and seven watchers hear 18,000 znodes come and go"""
+    paths = [f"/t/{number:x}" for number in range(18_000)]
+    creates = [zkwire.create(path, flags=zkwire.EPHEMERAL) for path in paths]
+    waits = []
+    for name, members in groups([servers.LONG_SESSIONS]):
+        with Group(name, members, long=True).running() as group:
+            # The silos warm up meanwhile. Only the reported wait depends on that.
+            time.sleep(3)
+            client, *watchers = [group.client(-1) for _ in range(8)]
+            client.must(zkwire.create("/t"))
+            client.must(zkwire.multi(*creates, zkwire.delete("/none")))
+            assert client.call(zkwire.exists(paths[0])).error != 0
+            for watcher in watchers:
+                watcher.must(set_watches(paths))
+            client.must(zkwire.multi(*creates))
+            for watcher in watchers:
+                assert [zkwire.read_event(watcher.receive().body)[-1] for _ in paths] == paths
+                watcher.must((ADD_WATCH, zkwire.text("/t") + zkwire.integer(1)))
+            client.must((REMOVE_RECURSIVE, zkwire.text("/t") + zkwire.integer(-1)))
+            for watcher in watchers:
+                assert {zkwire.read_event(watcher.receive().body)[-1] for _ in paths} == set(paths)
+            group.check_alive()
+            group.neighbour.end()
+            waits.append(f"{name}: {group.neighbour.take_worst()}")
+    return "; ".join(waits)
+
+
 def removed_directory_in_groups():
     """one of three members or silos loses its data directory: it stops and says why, and the others go on"""
     for make in (servers.ensemble, servers.silos):
@@ -1345,7 +1388,7 @@ def main():
                                                 large_writes_on_one_silo, large_writes, large_writes_on_silos,
                                                 without_orleans, few_descriptors_in_groups, leaving_with_many_watches,
                                                 removed_directory_in_groups, memory_after_a_burst, orleans_leaks,
-                                                orleans_calls_that_expire])
+                                                orleans_calls_that_expire, first_heavy_writes])
     suite.run_tests(report, options.match, suite.tests_of(sys.modules[__name__], options.long))
     sys.exit(report.finish())
 

@@ -28,7 +28,7 @@ import zkwire
 
 DEADLINE = membership.DEADLINE
 RAFT, FORWARD = 1, 2
-HEARTBEAT = 7
+APPEND, HEARTBEAT = 5, 7
 LEVEL = 3
 WELCOME = 0
 MAX_GUESTS = 16
@@ -149,6 +149,13 @@ def frame(envelope):
 
 def heartbeat(sender, receiver, term):
     return bytes([RAFT, LEVEL, 1, HEARTBEAT, sender, receiver]) + struct.pack("<qqq", term, 0, 0)
+
+
+def unreadable_append(sender, receiver, term):
+    """One entry that claims to be a command of this level."""
+    payload = bytes([LEVEL << 4 | 1]) * 5
+    return (bytes([RAFT, LEVEL, 1, APPEND, sender, receiver])
+            + struct.pack("<qqqqiqBi", term, 0, 0, 0, 1, term, 1, len(payload)) + payload)
 
 
 def forged_delete(path):
@@ -303,6 +310,7 @@ def _forge(members):
                 say(silo, number, incarnations[number],
                     heartbeat(number, silo.number, 2 ** 62 - 2), b"\x01", bytes(40), os.urandom(200),
                     bytes([FORWARD, LEVEL]) + struct.pack(">i", 60) + b"\x3f" * 60,
+                    unreadable_append(number, silo.number, term),
                     *[heartbeat(number, silo.number, t) for t in range(term, term + 4)])
             say(silo, 9, 77, forged_delete("/kept"), heartbeat(9, silo.number, 2 ** 61), port=1)
             say(silo, others[0], incarnations[others[0]], forged_delete("/kept"))
@@ -312,6 +320,7 @@ def _forge(members):
             assert read(silo, "/kept") == b"x"
         write(follower, "/after")
         assert any(silo.says("That is impossible") for silo in group.silos.values())
+        assert any(silo.says("entry 1, which is not a command") for silo in group.silos.values())
         for silo in group.silos.values():
             silo.kill()
         for silo in group.silos.values():
@@ -685,7 +694,17 @@ def test_wrong_addresses_of_silos():
 @suite.long_only
 def test_guests_of_silos():
     """a silo dials only few of those who greet it and never join the cluster, and forgets them after a minute"""
-    with Silos().begin() as group, socket.create_server((servers.HOST, 0)) as guests:
+    _guests(Silos())
+
+
+@suite.long_only
+def test_guests_of_members():
+    """a standalone member dials only few guests too, and forgets them after a minute"""
+    _guests(Keyed(key=False))
+
+
+def _guests(members):
+    with members.begin() as group, socket.create_server((servers.HOST, 0)) as guests:
         def dialled():
             """The guests that the silo dials within a few seconds."""
             found, end = set(), time.monotonic() + 5
@@ -707,6 +726,43 @@ def test_guests_of_silos():
         for connection in silent:
             connection.close()
         write(silo, "/after")
+
+
+@suite.long_only
+def test_announced_frames_and_floods():
+    """on both hosts, guests that announce frames of 64 MiB or flood a member with messages take little memory"""
+    # The announced frames add up to 1 GiB, and so does the flood.
+    most_mib, announced, floods = 500, struct.pack(">II", (64 << 20) - 1024, 0) + bytes(100), 1024
+    growths = []
+    for members in (Keyed(key=False), Silos()):
+        with members.begin() as group, contextlib.ExitStack() as links:
+            silo = group.follower()
+            before = _writable_mib(silo)
+            for guest in range(10, 9 + MAX_GUESTS):
+                links.enter_context(_link_as_guest(silo, guest)).sendall(announced)
+            # A member reads the forwarded writes of a guest, and ignores them.
+            megabyte = frame(forged_delete("/" + "x" * 16_000)) * 64
+            with _link_as_guest(silo, 9) as link:
+                for _ in range(floods):
+                    link.sendall(megabyte)
+            growths.append(_writable_mib(silo) - before)
+            assert growths[-1] < most_mib, growths
+            write(silo, "/after")
+            assert all(each.process.poll() is None for each in group.silos.values())
+    return f"{max(growths)} MiB more"
+
+
+def _link_as_guest(silo, guest):
+    link = _knock(silo)
+    link.sendall(greeting(guest, silo.number, 77, port=1))
+    assert link.recv(4096)[8] == WELCOME
+    return link
+
+
+def _writable_mib(silo):
+    """Unlike resident memory, this includes buffers that nothing has touched yet."""
+    status = Path(f"/proc/{int((silo.data / 'silo.pid').read_text())}/status").read_text()
+    return int(re.search(r"VmData:\s+(\d+)", status)[1]) >> 10
 
 
 def test_orleans_key():

@@ -138,6 +138,8 @@ internal sealed partial class OrleansHost : ISiloHost
 
     public PeerCounters? LinkCounters => _siloLinks?.Counters;
 
+    public long? GrainLinkDrops => _grainLinks?.Drops;
+
     public long GrainRefusals => _replicas.Refusals.Count;
 
     public bool? IsLinkedTo(ReplicaId member) => _siloLinks?.IsLinkedTo(member);

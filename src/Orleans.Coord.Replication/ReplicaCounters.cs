@@ -30,7 +30,7 @@ public sealed class ReplicaCounters
     /// <summary>How many writes were too large for the log and the links.</summary>
     public long RefusedCommands { get; internal set; }
 
-    /// <summary>How many writes of this member's clients reached a limit when they were applied.</summary>
+    /// <summary>How many writes of this member's clients reached a limit, a full tree or a low disk.</summary>
     public long RefusedWrites { get; internal set; }
 
     /// <summary>Bytes of the last entry that this member proposed as a leader; −1 before the first.</summary>

@@ -99,6 +99,12 @@ internal static partial class PeerLog
     public static partial void TooLarge(ILogger logger, int bytes, ReplicaId peer, int limit);
 
     [LoggerMessage(
+        230, LogLevel.Warning,
+        "Dropped a large message to or from member {Peer}: {Reason}. The sender tries again. If this lasts, check "
+        + "that member's disk, its load and the network")]
+    public static partial void NoRoom(ILogger logger, ReplicaId peer, string reason);
+
+    [LoggerMessage(
         227, LogLevel.Information,
         "The certificates for links between members were read again: {Subject}, valid until {End:u}. New links use "
         + "them")]

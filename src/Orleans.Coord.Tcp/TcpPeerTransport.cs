@@ -103,6 +103,13 @@ public sealed partial class TcpPeerTransport : IPeerTransport, IAsyncDisposable
     public void Blame(ReplicaId peer, string reason) => _incoming?.Blame(peer, reason);
 
     /// <inheritdoc/>
+    public void Dropped(ReplicaId peer, string reason)
+    {
+        _context.Counters.AddDropped(1);
+        PeerLog.NoRoom(_context.Logger, peer, reason);
+    }
+
+    /// <inheritdoc/>
     public void Flush()
     {
         foreach (OutgoingLink link in _outgoing)

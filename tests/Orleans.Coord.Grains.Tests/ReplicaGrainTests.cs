@@ -1,5 +1,7 @@
 using System.Text;
+using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Coord.Client;
+using Orleans.Coord.Grains.Links;
 using Orleans.Runtime;
 
 namespace Orleans.Coord.Grains.Tests;
@@ -112,8 +114,33 @@ public sealed class ReplicaGrainTests(TestGrid grid)
         }
 
         Assert.InRange(await UntrueAsync() - before, batches.Length, sent);
+    }
 
-        Task<long> UntrueAsync() => grid.Members[0].Replica.AskAsync(static replica => replica.UntrueMessages);
+    [Fact]
+    public async Task Random_damage_to_a_batch_of_envelopes_fails_no_call_and_stops_no_replica()
+    {
+        var random = new SplitMix64(13);
+        byte[] whole = [0, 0, 0, 3, 1, 3, 1, 0, 0, 0, 2, 2, 3, 0, 0, 0, 1, 1];
+        long before = await UntrueAsync();
+        for (int round = 0; round < 300; round++)
+        {
+            byte[] batch = Corpus.Damage(random, whole);
+            await AnsweredAsync(() => Grains.GetGrain<IReplicaGrain>(1).ReceiveAsync(204, 9, 1, batch));
+        }
+
+        Assert.True(await UntrueAsync() > before);
+    }
+
+    [Fact]
+    public void A_link_counts_each_envelope_that_it_has_no_room_for()
+    {
+        var links = new GrainPeerTransport(new ReplicaId(205), NullLoggerFactory.Instance);
+        links.Start(grid.Silo(1), new(1, 1, 1, 0), grid.Members[0].Replica.Pump);
+        byte[] envelope = GC.AllocateUninitializedArray<byte>(CoordLimits.MaxGrainQueueBytes + 1);
+        links.Send(new ReplicaId(206), envelope);
+        links.Send(new ReplicaId(206), envelope);
+        links.Stop();
+        Assert.Equal(2, links.Drops);
     }
 
     [Fact]
@@ -164,6 +191,8 @@ public sealed class ReplicaGrainTests(TestGrid grid)
             }
         },
         "an answer");
+
+    private Task<long> UntrueAsync() => grid.Members[0].Replica.AskAsync(static replica => replica.UntrueMessages);
 
     private Task GreetAsync(long key, byte from, ulong incarnation) =>
         AnsweredAsync(() => Grains.GetGrain<IReplicaGrain>(key).ReceiveAsync(from, incarnation, 1, []));

@@ -170,6 +170,7 @@ public sealed class LocalSessionTests
         Assert.InRange(silo.Replica.Machine.Sessions.Count, Most / 2, Most);
         Assert.Equal(CoordErrorCode.ThrottledOp, clients[^1].Next().Code);
         Assert.Equal(CoordErrorCode.Ok, clients[^1].Next().Code);
+        Assert.Contains("MaxSessions", Assert.Single(clients[^1].Refusals));
     }
 
     [Fact]

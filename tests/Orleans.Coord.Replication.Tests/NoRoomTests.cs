@@ -64,6 +64,7 @@ public sealed class NoRoomTests
         Assert.Equal(CoordErrorCode.Ok, Answer(admin, () => admin.AddAuth("digest", TestGroup.SuperUser)));
         Assert.Equal(CoordErrorCode.Ok, Answer(client, () => client.AddCreate("/a", new string('x', 10_000))));
         Assert.Equal(CoordErrorCode.SystemError, SetRights(client, Permissions.Admin));
+        Assert.Equal(1, silo.Replica.Counters.RefusedWrites);
         Assert.Equal(CoordErrorCode.Ok, SetRights(admin, Permissions.Admin));
         Assert.Equal(CoordErrorCode.NoAuth, Answer(client, () => client.AddDelete("/a")));
         Assert.Equal(CoordErrorCode.Ok, SetRights(client, Permissions.All));

@@ -144,7 +144,8 @@ public sealed class UntrueMessageTests
     public void Guests_share_room_for_one_large_envelope_and_take_none_from_members()
     {
         var acknowledged = new Dictionary<ReplicaId, int>();
-        var lanes = new PeerLanes(new Acknowledgements(acknowledged), FeatureLevels.Newest, static () => 1);
+        var links = new Acknowledgements(acknowledged);
+        var lanes = new PeerLanes(links, FeatureLevels.Newest, static () => 1);
         var piece = new JuteWriter();
         piece.WriteInt(1);
         piece.WriteInt(0);
@@ -156,6 +157,23 @@ public sealed class UntrueMessageTests
         }
 
         Assert.Equal([250, 5, 4, 3], acknowledged.Where(one => one.Value > 0).Select(one => (int)one.Key.Value));
+        Assert.Equal(246, links.Drops.Count);
+    }
+
+    [Theory]
+    [InlineData(73, 1, nameof(CoordLimits.MaxPeerMessageBytes))]
+    [InlineData(50, 3, nameof(CoordLimits.MaxPieceQueueBytes))]
+    public void A_lane_without_room_names_its_limit(int mebibytes, int envelopes, string limit)
+    {
+        var links = new Acknowledgements([]);
+        var lanes = new PeerLanes(links, FeatureLevels.Newest, static () => 1);
+        ReadOnlyMemory<byte> part = new byte[1 << 20];
+        for (int i = 0; i < envelopes; i++)
+        {
+            lanes.SendInPieces(_follower.Id, new LargeBytes([.. Enumerable.Repeat(part, mebibytes)]), nowMs: 0);
+        }
+
+        Assert.Contains(limit, Assert.Single(links.Drops));
     }
 
     [Theory]
@@ -334,6 +352,10 @@ public sealed class UntrueMessageTests
     // Notes how many bytes of its envelope each sender is told to have arrived.
     private sealed class Acknowledgements(Dictionary<ReplicaId, int> received) : IPeerTransport
     {
+        public List<string> Drops { get; } = [];
+
+        public void Dropped(ReplicaId peer, string reason) => Drops.Add(reason);
+
         public void Send(ReplicaId to, ReadOnlySpan<byte> envelope) =>
             received[to] = new JuteReader(envelope[^sizeof(int)..]).ReadInt();
 

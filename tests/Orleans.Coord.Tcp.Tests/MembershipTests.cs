@@ -184,6 +184,16 @@ public sealed class MembershipTests
         }
 
         await Eventually.TrueAsync(() => member.Log.Has(226, "has to wait"), "one of them is not dialled");
+        Assert.Equal(1, member.Counters.ConnectionsRefused);
+    }
+
+    [Fact]
+    public async Task A_message_that_the_replica_drops_is_counted_and_logged()
+    {
+        await using Member member = new Member(Member.Configure(2)[0]).Start();
+        member.Transport.Dropped(new ReplicaId(2), "no room");
+        Assert.Equal(1, member.Counters.EnvelopesDropped);
+        Assert.True(member.Log.Has(230, "member 2: no room"));
     }
 
     [Fact]

@@ -119,6 +119,10 @@ public sealed class NumberedWriteTests
         }
 
         Assert.Equal(CoordLimits.MaxSessionResults, _grid.Stat("/a").Version);
+        Assert.Equal(
+            CoordErrorCode.BadArguments,
+            Send(CoordLimits.MaxSessionResults + 1, 1, OpCode.SetData, Body.SetData("/a", [1], -1)));
+        Assert.Contains(nameof(CoordLimits.MaxSessionResults), _grid.Result.Refusal);
     }
 
     [Fact]
@@ -135,6 +139,7 @@ public sealed class NumberedWriteTests
         }
         while (code == CoordErrorCode.Ok && number < 300);
         Assert.Equal((CoordErrorCode.ThrottledOp, 264), (code, number));
+        Assert.Contains(nameof(CoordLimits.MaxSessionResultBytes), _grid.Result.Refusal);
         Assert.Equal(CoordErrorCode.Ok, Send(number, number, OpCode.Create, Body.Create(path + number, null, 0)));
     }
 

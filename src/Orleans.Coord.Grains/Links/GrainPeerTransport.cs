@@ -23,6 +23,10 @@ public sealed class GrainPeerTransport(ReplicaId self, ILoggerFactory loggers) :
     private volatile IReadOnlySet<ReplicaId> _refused = new HashSet<ReplicaId>();
     private volatile Func<ReplicaId, PeerLink>? _connect;
     private SiloConnections? _connections;
+    private long _drops;
+
+    /// <summary>How often there was no room for messages to or from another member.</summary>
+    public long Drops => Volatile.Read(ref _drops);
 
     /// <summary>
     /// The ids of the voters that this member began with, ascending and separated by commas. Empty if it joined later.
@@ -40,7 +44,7 @@ public sealed class GrainPeerTransport(ReplicaId self, ILoggerFactory loggers) :
         var silos = silo.GetRequiredService<ReplicaSilos>();
         _connections = silo.GetRequiredService<SiloConnections>();
         _connections.Closed += ConnectionClosed;
-        _connect = peer => new PeerLink((self, data, Founders), peer, grains, silos, observer, _logger);
+        _connect = peer => new PeerLink((self, data, Founders), peer, grains, silos, observer, Dropped, _logger);
     }
 
     /// <summary>Whether the group has removed a member. Nothing is sent to it or taken from it.</summary>
@@ -63,6 +67,13 @@ public sealed class GrainPeerTransport(ReplicaId self, ILoggerFactory loggers) :
         {
             _blamed.Clear();
         }
+    }
+
+    /// <inheritdoc/>
+    public void Dropped(ReplicaId peer, string reason)
+    {
+        Interlocked.Increment(ref _drops);
+        LinkLog.NoRoom(_logger, peer, reason);
     }
 
     /// <inheritdoc/>

@@ -16,9 +16,9 @@ internal static partial class LinkLog
 
     [LoggerMessage(
         242, LogLevel.Warning,
-        "Dropped {Bytes} bytes for replica {Peer}, because more than {Limit} bytes would wait for it. That replica is "
-        + "too slow: check its disk, its load and the network")]
-    public static partial void Full(ILogger logger, ReplicaId peer, int bytes, int limit);
+        "Dropped messages to or from replica {Peer}: {Reason}. The sender tries again. If this lasts, check that "
+        + "replica's disk, its load and the network")]
+    public static partial void NoRoom(ILogger logger, ReplicaId peer, string reason);
 
     [LoggerMessage(
         243, LogLevel.Error,

@@ -15,6 +15,7 @@ internal sealed class PeerLink(
     IGrainFactory grains,
     ReplicaSilos silos,
     IPeerObserver observer,
+    Action<ReplicaId, string> dropped,
     ILogger logger)
     : IThreadPoolWorkItem
 {
@@ -43,12 +44,7 @@ internal sealed class PeerLink(
             return;
         }
 
-        if (!_broken)
-        {
-            _broken = true;
-            LinkLog.Full(logger, peer, envelope.Length, CoordLimits.MaxGrainQueueBytes);
-            observer.Unreachable(peer);
-        }
+        Overflow();
     }
 
     /// <summary>Sends what the turn queued. Call it after the turn.</summary>
@@ -66,11 +62,9 @@ internal sealed class PeerLink(
             {
                 _pending.WriteRaw(_turn.Written);
             }
-            else if (!fits && !_broken)
+            else if (!fits)
             {
-                _broken = true;
-                LinkLog.Full(logger, peer, _turn.Length, CoordLimits.MaxGrainQueueBytes);
-                observer.Unreachable(peer);
+                Overflow();
             }
 
             _turn.Clear(KeptBufferBytes);
@@ -176,6 +170,16 @@ internal sealed class PeerLink(
             byte[] batch = _pending.Written.ToArray();
             _pending.Clear(KeptBufferBytes);
             return batch;
+        }
+    }
+
+    private void Overflow()
+    {
+        dropped(peer, $"too many bytes wait for it ({nameof(CoordLimits.MaxGrainQueueBytes)})");
+        if (!_broken)
+        {
+            _broken = true;
+            observer.Unreachable(peer);
         }
     }
 

@@ -86,8 +86,16 @@ internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposa
     }
 
     /// <summary>Whether the log has no room for another session, so that this one cannot write.</summary>
-    public bool IsRefused(ClientSession session) =>
-        !table.Upgrading.Contains(session.Id) && limit.Refuse(session.Connection) is not null;
+    public bool IsRefused(ClientSession session)
+    {
+        if (table.Upgrading.Contains(session.Id) || limit.Refuse(session.Connection) is not { } reason)
+        {
+            return false;
+        }
+
+        session.Connection.Refused(reason);
+        return true;
+    }
 
     /// <summary>
     /// Makes a local session known to all members. Its first write needs that, because the log orders and counts a

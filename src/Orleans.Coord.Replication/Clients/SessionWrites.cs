@@ -290,6 +290,7 @@ internal sealed class SessionWrites(
         bool isFull = core.Disks.Reach(DiskState.Low) || core.IsTreeFull;
         if (divergence.WritesStopped is not null || (isFull && !MayPassFull(session, request.Op, body)))
         {
+            core.Counters.RefusedWrites += isFull ? 1 : 0;
             request.Code = CoordErrorCode.SystemError;
         }
         else if (request.Op == OpCode.Numbered && HasNoRoomForResult(session, body))

@@ -53,6 +53,9 @@ internal sealed class PeerLanes(IPeerTransport transport, byte level, Func<int> 
 
         if (!sender.Enqueue(envelope, nowMs))
         {
+            transport.Dropped(to, envelope.Length > CoordLimits.MaxPeerMessageBytes
+                ? $"the message is too large ({nameof(CoordLimits.MaxPeerMessageBytes)})"
+                : $"too many bytes wait for it ({nameof(CoordLimits.MaxPieceQueueBytes)})");
             _lost.Add(to);
         }
     }
@@ -73,6 +76,11 @@ internal sealed class PeerLanes(IPeerTransport transport, byte level, Func<int> 
         if (receiver.Take(body, RoomFor(receiver), out whole) is not { } taken)
         {
             return false;
+        }
+
+        if (receiver.LackedRoom)
+        {
+            transport.Dropped(from, "the incomplete messages of other members take all the room");
         }
 
         _ack[0] = (byte)EnvelopeKind.PieceAck;
@@ -114,6 +122,7 @@ internal sealed class PeerLanes(IPeerTransport transport, byte level, Func<int> 
         {
             if (!sender.Tick(nowMs))
             {
+                transport.Dropped(peer, "it has stopped confirming the pieces");
                 _lost.Add(peer);
             }
         }

@@ -30,6 +30,9 @@ internal sealed class PieceReceiver
     /// <summary>Whether the group knows the sender.</summary>
     public bool IsOfMember { get; set; }
 
+    /// <summary>Whether the last piece began an envelope that did not fit.</summary>
+    public bool LackedRoom { get; private set; }
+
     private bool IsIncomplete => _received < _total;
 
     /// <summary>Takes a piece, and says how much of which message has arrived.</summary>
@@ -39,7 +42,7 @@ internal sealed class PieceReceiver
     /// <returns>Message and bytes to acknowledge; null if the piece is not valid.</returns>
     public (int Message, int Received)? Take(ReadOnlyMemory<byte> body, long room, out LargeBytes? whole)
     {
-        whole = null;
+        (whole, LackedRoom) = (null, false);
         if (body.Length <= HeadBytes)
         {
             return null;
@@ -64,6 +67,7 @@ internal sealed class PieceReceiver
             bool isLate = IsIncomplete && unchecked(message - _message) < 0;
             if (isLate || total > room)
             {
+                LackedRoom = !isLate && offset == 0;
                 return (message, 0);
             }
 

@@ -32,6 +32,13 @@ public interface IPeerTransport
     {
     }
 
+    /// <summary>The replica has dropped a large message. Counts and logs that. The sender tries again.</summary>
+    /// <param name="peer">The member that the message was for, or came from.</param>
+    /// <param name="reason">Why, for the operator.</param>
+    void Dropped(ReplicaId peer, string reason)
+    {
+    }
+
     /// <summary>The turn is over: sends what was queued, in one write for each link.</summary>
     void Flush();
 }

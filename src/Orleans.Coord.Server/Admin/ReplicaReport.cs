@@ -68,7 +68,8 @@ internal sealed class ReplicaReport(ReplicaHost host, CoordSettings settings, Si
             Figures =
             [
                 .. server.Figures,
-                .. surroundings.LinkCounters() is { } links ? ReplicaFigures.OfLinks(links) : [],
+                .. surroundings.LinkCounters() is { } links ? ReplicaFigures.OfLinks(links)
+                    : surroundings.GrainLinkDrops() is { } drops ? [ReplicaFigures.Dropped(drops)] : [],
                 ReplicaFigures.OfGrains(surroundings.GrainRefusals()),
                 .. ReplicaFigures.OfCluster(surroundings.IsInCluster()),
                 .. host.Archiver?.Figures ?? [],

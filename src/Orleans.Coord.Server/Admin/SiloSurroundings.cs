@@ -12,6 +12,9 @@ internal sealed record SiloSurroundings
     /// <summary>The counters of the links to other members; null without links.</summary>
     public Func<PeerCounters?> LinkCounters { get; init; } = () => null;
 
+    /// <inheritdoc cref="ISiloHost.GrainLinkDrops"/>
+    public Func<long?> GrainLinkDrops { get; init; } = () => null;
+
     /// <summary>How often a limit has refused an Orleans client.</summary>
     public Func<long> GrainRefusals { get; init; } = () => 0;
 

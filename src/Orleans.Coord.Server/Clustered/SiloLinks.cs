@@ -118,6 +118,9 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
 
     public void Blame(ReplicaId peer, string reason) => _sockets.Blame(peer, reason);
 
+    /// <inheritdoc/>
+    public void Dropped(ReplicaId peer, string reason) => _sockets.Dropped(peer, reason);
+
     public void Send(ReplicaId to, ReadOnlySpan<byte> envelope) => _sockets.Send(to, envelope);
 
     public void Flush() => _sockets.Flush();

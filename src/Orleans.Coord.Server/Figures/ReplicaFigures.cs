@@ -110,7 +110,7 @@ internal static class ReplicaFigures
                 "attaches", "Connect requests with an unknown session or a wrong password.",
                 counters.RefusedAttaches),
             Refusal("commands", "Writes refused because they were too large for the log.", counters.RefusedCommands),
-            Refusal("writes", "Writes refused by a limit when they were applied.", counters.RefusedWrites),
+            Refusal("writes", "Writes refused because of a limit, a full tree or a low disk.", counters.RefusedWrites),
             new("coord_request_pauses", Counter, "Requests that continued in a later turn.", counters.Pauses),
             new(
                 "coord_request_faults", Counter, "Requests that failed because of a bug or a forged write.",
@@ -150,6 +150,11 @@ internal static class ReplicaFigures
     public static IEnumerable<Figure> OfCluster(bool? isJoined) => isJoined is null ? []
         : [new("coord_orleans_joined", Gauge, "1 if the silo is in its Orleans cluster.", isJoined.Value ? 1 : 0)];
 
+    /// <summary>The only counter that links through grains have too.</summary>
+    public static Figure Dropped(long envelopes) => new(
+        "coord_peer_messages_dropped", Counter, "Messages or batches dropped for lack of room or of a socket.",
+        envelopes);
+
     /// <summary>The counters of the links to the other members.</summary>
     public static IEnumerable<Figure> OfLinks(PeerCounters counters) =>
     [
@@ -157,9 +162,7 @@ internal static class ReplicaFigures
         new(
             "coord_peer_messages_received", Counter, "Messages received from other members.",
             counters.EnvelopesReceived),
-        new(
-            "coord_peer_messages_dropped", Counter, "Messages not sent, because there was no link or too many waited.",
-            counters.EnvelopesDropped),
+        Dropped(counters.EnvelopesDropped),
         new("coord_peer_sent_bytes", Counter, "Bytes written to links.", counters.BytesSent),
         new("coord_peer_received_bytes", Counter, "Bytes read from links.", counters.BytesReceived),
         new("coord_peer_writes", Counter, "Socket writes on links.", counters.SocketWrites),

@@ -25,6 +25,9 @@ internal interface ISiloHost : IAsyncDisposable
     /// <summary>The counters of the links to the other members; null without links.</summary>
     PeerCounters? LinkCounters { get; }
 
+    /// <summary>How often links through grains had no room for messages; null without such links.</summary>
+    long? GrainLinkDrops => null;
+
     /// <summary>How often a limit has refused an Orleans client.</summary>
     long GrainRefusals => 0;
 

@@ -22,6 +22,8 @@ internal sealed class RepliesFirst(IPeerTransport links, TurnOutputs outputs) : 
 
     public void Blame(ReplicaId peer, string reason) => links.Blame(peer, reason);
 
+    public void Dropped(ReplicaId peer, string reason) => links.Dropped(peer, reason);
+
     public void Flush()
     {
         if (outputs.Count <= Few)

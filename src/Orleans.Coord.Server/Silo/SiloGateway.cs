@@ -27,6 +27,7 @@ internal static class SiloGateway
         {
             Storage = storage,
             LinkCounters = () => host.LinkCounters,
+            GrainLinkDrops = () => host.GrainLinkDrops,
             GrainRefusals = () => host.GrainRefusals,
             IsInCluster = () => host.IsInCluster,
             IsStorageAnswering = () => host.IsStorageAnswering,

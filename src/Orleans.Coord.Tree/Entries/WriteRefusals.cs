@@ -29,6 +29,12 @@ internal static class WriteRefusals
     public const string Ephemerals =
         $"its session owns too many ephemeral znodes ({nameof(CoordLimits.MaxSessionEphemerals)})";
 
+    public const string Unanswered =
+        $"it has too many numbered writes under way ({nameof(CoordLimits.MaxSessionResults)})";
+
+    public const string SessionResults =
+        $"it has not confirmed the answers to earlier numbered writes ({nameof(CoordLimits.MaxSessionResultBytes)})";
+
     public const string Results =
         $"it has not confirmed the answers to earlier numbered writes ({nameof(CoordLimits.MaxResultBytes)})";
 }

@@ -35,10 +35,15 @@ internal sealed class NumberedWrites(TreeCore core, WriteRequests requests)
             return CoordErrorCode.MarshallingError;
         }
 
-        bool isValid = lowest >= 1 && lowest <= number && number - lowest < CoordLimits.MaxSessionResults
-            && Operation.Of(op).MayBeNumbered;
+        bool isValid = lowest >= 1 && lowest <= number && Operation.Of(op).MayBeNumbered;
         if (!isValid || !core.Sessions.TryGet(command.SessionId, out Session? session))
         {
+            return CoordErrorCode.BadArguments;
+        }
+
+        if (number - lowest >= CoordLimits.MaxSessionResults)
+        {
+            core.Budget.Refusal = WriteRefusals.Unanswered;
             return CoordErrorCode.BadArguments;
         }
 
@@ -51,7 +56,7 @@ internal sealed class NumberedWrites(TreeCore core, WriteRequests requests)
 
         if (results.IsFull || core.Sessions.HasTooManyResults(results, core.Budget.Limits.ResultBytes))
         {
-            core.Budget.Refusal = WriteRefusals.Results;
+            core.Budget.Refusal = results.IsFull ? WriteRefusals.SessionResults : WriteRefusals.Results;
             return CoordErrorCode.ThrottledOp;
         }
 

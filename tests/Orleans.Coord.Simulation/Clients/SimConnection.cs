@@ -77,6 +77,12 @@ internal sealed class SimConnection(SimWorld world, ISimClient client, SimProces
 
     public void Refused(string reason)
     {
+        // Normal clients probe this limit on purpose, and the model checks each answer.
+        if (reason == Tree.WriteRefusals.Unanswered)
+        {
+            return;
+        }
+
         SimViolationException.Unless(
             client is SimHostile, "hostile clients", $"a limit hits client {client.Id}, who did no harm: {reason}");
         world.Harm!.OnLimit(reason);

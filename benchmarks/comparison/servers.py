@@ -1,5 +1,6 @@
 """The servers that are compared: how each is started, found, loaded, killed and cleaned up."""
 
+import contextlib
 import os
 import re
 import shlex
@@ -82,6 +83,13 @@ class Server:
     def cpu_seconds(self):
         """User and system time of all processes that serve, so far."""
         return sum(_cpu_ticks(pid) for pid in self.pids()) / os.sysconf("SC_CLK_TCK")
+
+    def pin(self, core):
+        """Moves all its threads to one core."""
+        for pid in self.pids():
+            for thread in os.listdir(f"/proc/{pid}/task"):
+                with contextlib.suppress(ProcessLookupError):
+                    os.sched_setaffinity(int(thread), [core])
 
     def spawn(self):
         """Starts the process without waiting for it to serve."""

@@ -90,6 +90,14 @@ def of_commits(loads, results):
                    "before p50/p99 us", "now p50/p99 us"], rows)
 
 
+def of_costs(ratios):
+    """One row per load, from each round's ratio of the CPU for one operation."""
+    return render(["load", "CPU, now / before", "lowest round", "highest round", "moved"], [
+        [load.name, *(f"{pick(rounds):.2f}" for pick in (statistics.median, min, max)),
+         _movement([1 / ratio for ratio in rounds])]
+        for load, rounds in ratios.items()])
+
+
 def _movement(ratios):
     """A sign test: a row has moved if the chance of winning so many rounds by luck is below 5 %."""
     for name, wins in ("faster", sum(ratio > 1 for ratio in ratios)), ("slower", sum(ratio < 1 for ratio in ratios)):

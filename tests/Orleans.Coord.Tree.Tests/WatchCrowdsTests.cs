@@ -26,6 +26,30 @@ public sealed class WatchCrowdsTests
         Assert.Equal(events, Read(Written()).EventsOf(_machine, op, Body.Path(path), int.MaxValue));
     }
 
+    [Theory]
+    [InlineData(8, 1, WatchKinds.PersistentRecursive, 0)]
+    [InlineData(9, 1, WatchKinds.PersistentRecursive, 3)]
+    [InlineData(9, 1, WatchKinds.Persistent, 0)]
+    [InlineData(1, 5_000, WatchKinds.Data, 60)]
+    public void A_few_watchers_count_in_a_deep_folder_or_at_a_long_path(
+        int names, int nameBytes, WatchKinds kinds, int events)
+    {
+        string path = string.Concat(Enumerable.Repeat("/" + new string('a', nameBytes), names));
+        Watch(path, kinds, sessions: 3);
+        Assert.Equal(events, Read(Written()).EventsOf(_machine, OpCode.SetData, Body.Path(path), int.MaxValue));
+        Array.ForEach([.. _table.SessionIds], _table.Forget);
+        _table.RemoveSome(int.MaxValue);
+        Assert.Equal(0, _table.Crowds.Count);
+    }
+
+    [Fact]
+    public void A_few_watchers_of_a_long_path_count_at_their_own_member_too()
+    {
+        string path = "/" + new string('a', 5_000);
+        Watch(path, WatchKinds.Persistent, sessions: 3);
+        Assert.Equal(3, _table.WatchersOf(Encoding.UTF8.GetBytes(path)));
+    }
+
     [Fact]
     public void The_parts_of_a_multi_add_up_and_the_largest_crowd_of_any_member_counts()
     {

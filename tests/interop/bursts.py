@@ -51,12 +51,15 @@ def folder(group, path, count):
 
 
 @contextlib.contextmanager
-def watched(group, watches, changed, count=WATCHERS):
-    """A crowd sets watches. At the end, each watcher must get one event for each changed path."""
+def watched(group, watches, changed, count=WATCHERS, split=False):
+    """A crowd sets watches. At the end, each watcher must get one event for each changed path.
+
+    With `split`, each watcher sets only one of the watches.
+    """
     with clients(group, count, -1) as watchers, selectors.DefaultSelector() as selector:
         watchers[0].must(zkwire.sync("/"))
-        for watcher in watchers:
-            pipeline(watcher, watches)
+        for number, watcher in enumerate(watchers):
+            pipeline(watcher, [watches[number % len(watches)]] if split else watches)
             selector.register(watcher.socket, selectors.EVENT_READ)
         yield
         left = dict.fromkeys(selector.get_map(), sum(EVENT_BYTES + len(path) for path in changed))
@@ -78,6 +81,15 @@ def writers(group):
     with clients(group, 32) as writing, watched(group, [recursive("/hot")], ["/hot"] * 32 * 30):
         for writer in writing:
             writer.send(*[zkwire.put("/hot", b"")] * 30)
+
+
+def nested(group):
+    """a client writes below 100 nested folders, and each of them has 15 watchers"""
+    paths = ["/n" * depth for depth in range(1, 101)]
+    with clients(group, 1) as (writer,):
+        pipeline(writer, [zkwire.create(path) for path in paths])
+        with watched(group, list(map(recursive, paths)), paths[-1:] * 600, count=15 * len(paths), split=True):
+            writer.send(*[zkwire.put(paths[-1], b"")] * 600)
 
 
 def configuration(group):
@@ -133,7 +145,7 @@ def main():
     report = suite.Report("bursts")
     _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
-    bursts = [writers, configuration, goodbyes, registrar, expiries, reaping]
+    bursts = [writers, nested, configuration, goodbyes, registrar, expiries, reaping]
     for name, members in hostile.groups([*SETTINGS, *options.set]):
         hostile.run_group(report, options.match, hostile.Group(name, members, long=True), bursts)
     sys.exit(report.finish())

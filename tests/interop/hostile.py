@@ -416,14 +416,16 @@ def attack_watched_folders(group):
     for watcher in watchers:
         watcher.send(*((ADD_WATCH, zkwire.text(folder) + zkwire.integer(1)) for folder in folders))
         assert {watcher.receive_reply().error for _ in folders} == {0}
-    # Each event counts as about 310. With 120 writes, the watchers would exceed MaxLateEvents and be disconnected.
+    # Each event counts as about 310, so these stay below MaxLateEvents even if the member falls behind.
     writes = 100
-    client.send(*[zkwire.put(folders[-1], b"")] * writes)
-    assert {client.receive_reply().error for _ in range(writes)} == {0}
+    for writer in (client, group.client(0)):
+        writer.send(*[zkwire.put(folders[-1], b"")] * writes)
+        assert {writer.receive_reply().error for _ in range(writes)} == {0}
+        for watcher in watchers:
+            assert all(watcher.receive().xid == -1 for _ in range(writes))
+        writer.close()
     for watcher in watchers:
-        assert all(watcher.receive().xid == -1 for _ in range(writes))
         watcher.close()
-    client.close()
 
 
 def attack_watched_multis(group):

@@ -6,13 +6,15 @@ namespace Orleans.Coord.Tree;
 
 /// <summary>
 /// The paths that many sessions watch, by their hashes. Members exchange these, so that each knows in advance what a
-/// write costs the others. Counts are rounded down to a multiple of 16.
+/// write costs the others. Counts are rounded down to a multiple of 16. Each watcher of a long path costs more, so
+/// fewer of them make a crowd. In a deep folder every recursive watcher counts, because those of nested folders add up.
 /// </summary>
 public sealed class WatchCrowds
 {
     internal const int MostWritten = 4096;
 
     private const int Step = 16;
+    private const int ShallowNames = 8;
     private const int CrowdBytes = sizeof(long) + sizeof(int);
 
     // An estimate reads at most this much of a write's paths. Each operation counts as PartBytes more.
@@ -144,25 +146,28 @@ public sealed class WatchCrowds
     internal void Note(WatchIndex paths, WatchedPath watched, WatchKinds before, WatchKinds after)
     {
         int all = paths.CountAt(watched);
-        if (all + 1 < Step)
+        ReadOnlySpan<byte> path = paths[watched];
+        int step = Math.Max(1, Step / WatchTable.CostOf(path));
+        int moreRecursive = Has(after & WatchKinds.PersistentRecursive) - Has(before & WatchKinds.PersistentRecursive);
+        int recursiveStep = moreRecursive != 0 && path.Count((byte)'/') > ShallowNames ? 1 : step;
+        if (all + 1 < recursiveStep)
         {
             return;
         }
 
         int recursive = paths.CountRecursiveAt(watched);
-        int moreRecursive = Has(after & WatchKinds.PersistentRecursive) - Has(before & WatchKinds.PersistentRecursive);
-        if (Growth(recursive, moreRecursive) is not 0 and int ofRecursive)
+        if (Growth(recursive, moreRecursive, recursiveStep) is not 0 and int ofRecursive)
         {
-            Add(RecursiveKey(paths[watched]), ofRecursive);
+            Add(RecursiveKey(path), ofRecursive);
         }
 
-        if (Growth(all - recursive, Has(after) - Has(before) - moreRecursive) is not 0 and int ofOthers)
+        if (Growth(all - recursive, Has(after) - Has(before) - moreRecursive, step) is not 0 and int ofOthers)
         {
-            Add(Key(paths[watched]), ofOthers);
+            Add(Key(path), ofOthers);
         }
 
         static int Has(WatchKinds kinds) => kinds == WatchKinds.None ? 0 : 1;
-        static int Growth(int count, int more) => Step * (((count + more) / Step) - (count / Step));
+        static int Growth(int count, int more, int step) => step * (((count + more) / step) - (count / step));
     }
 
     private void Add(ulong key, int watchers)

@@ -107,9 +107,9 @@ public sealed class WatchTable
     /// </summary>
     internal int WatchersOf(ReadOnlySpan<byte> path)
     {
-        // Two look-ups for each write pay off only if there are many watches.
+        // Two look-ups for each write pay off only if many sessions watch, or if each of them costs much.
         const int Few = 16;
-        if (SessionCount < Few || path.IsEmpty)
+        if (SessionCount < (CostOf(path) > 1 ? 1 : Few) || path.IsEmpty)
         {
             return 0;
         }

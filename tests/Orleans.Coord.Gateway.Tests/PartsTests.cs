@@ -11,6 +11,22 @@ public sealed class PartsTests
     private static readonly IPEndPoint _client = new(IPAddress.Loopback, 1234);
 
     [Fact]
+    public void A_buffer_that_finds_no_memory_is_tried_again_after_a_full_collection()
+    {
+        List<int> collections = [];
+        var buffers = new LargeBuffers
+        {
+            Allocate = size =>
+            {
+                collections.Add(GC.CollectionCount(GC.MaxGeneration));
+                return collections.Count == 1 ? throw new InsufficientMemoryException() : new byte[size];
+            },
+        };
+        Assert.Equal(1 << 20, buffers.Rent(1 << 20).Length);
+        Assert.True(collections[1] > collections[0]);
+    }
+
+    [Fact]
     public void A_pool_keeps_so_many_and_no_more()
     {
         var pool = new BoundedPool<string>(2);

@@ -30,12 +30,15 @@ public sealed class LargeBuffers : ArrayPool<byte>
     /// <summary>The buffers of this process.</summary>
     public static new LargeBuffers Shared { get; } = new();
 
+    /// <summary>Gets an array from .NET. Tests replace it.</summary>
+    internal Func<int, byte[]> Allocate { get; init; } = static size => GC.AllocateUninitializedArray<byte>(size);
+
     /// <inheritdoc/>
     public override byte[] Rent(int minimumLength)
     {
         if (minimumLength > MostBytes)
         {
-            return GC.AllocateUninitializedArray<byte>(minimumLength);
+            return Create(minimumLength);
         }
 
         int size = SizeFor(minimumLength);
@@ -50,7 +53,7 @@ public sealed class LargeBuffers : ArrayPool<byte>
             }
         }
 
-        return GC.AllocateUninitializedArray<byte>(size);
+        return Create(size);
     }
 
     /// <inheritdoc/>
@@ -73,6 +76,21 @@ public sealed class LargeBuffers : ArrayPool<byte>
             {
                 spare.Push(new WeakReference<byte[]>(array));
             }
+        }
+    }
+
+    private byte[] Create(int size)
+    {
+        try
+        {
+            return Allocate(size);
+        }
+        catch (OutOfMemoryException)
+        {
+            // In a container, the free memory that .NET keeps counts towards the heap's limit. So a large array can
+            // fail although a quarter of the heap is free. This kind of collection gives that memory back.
+            GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+            return Allocate(size);
         }
     }
 

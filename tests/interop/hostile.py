@@ -1011,7 +1011,8 @@ def test_floods_of_connections():
     ports = {name: servers.free_port() for name in ("AdminPort", "SiloPort", "GrainClientPort")}
     with servers.Server("coord", [f"Coord:{name}={port}" for name, port in ports.items()], descriptors=1024) as server:
         for name, port in ports.items():
-            with multiprocessing.Pool(2) as pool:
+            # The pool ends its workers with SIGTERM. With the suite's handler, each would print a stack trace.
+            with multiprocessing.Pool(2, signal.signal, (signal.SIGTERM, signal.SIG_DFL)) as pool:
                 flood = pool.map_async(_connect_without_waiting, [port] * 2)
                 while not flood.ready():
                     descriptors = len(os.listdir(f"/proc/{server.pid}/fd"))

@@ -13,7 +13,7 @@ namespace Orleans.Coord.SiloHost.Tests;
 /// <summary>Backups with mistakes that no checksum shows. A restore gives the right state, or names the file.</summary>
 public sealed class ArchiveReaderTests : IDisposable
 {
-    private const int Rounds = 1_000;
+    private const int Rounds = 3_000;
 
     private static readonly ArchiveFile _snapshot = new("line", 0, 6, DateTimeOffset.UnixEpoch, 0);
     private static readonly ArchiveFile _piece = _snapshot with { First = 7, Last = 9 };

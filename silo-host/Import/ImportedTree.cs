@@ -13,14 +13,14 @@ internal sealed class ImportedTree
     /// <param name="tree">The tree.</param>
     /// <param name="leastZxid">The lowest zxid that it may have.</param>
     /// <param name="digest">The result of comparing ZooKeeper's digest, for the operator.</param>
-    /// <exception cref="StartupException">That would drop other znodes too.</exception>
+    /// <exception cref="StartupException">An ephemeral znode has children.</exception>
     public ImportedTree(TreeImport tree, long leastZxid, string digest)
     {
         if (tree.EphemeralParents.FirstOrDefault() is { } path)
         {
             throw new StartupException(
                 $"The znode {Encoding.UTF8.GetString(path)} looks ephemeral, but has children. The import would drop "
-                + "it and them. ZooKeeper 3.5.3 stored TTL znodes in this way. Replace all such znodes with "
+                + "them all. ZooKeeper 3.5.3 stored TTL znodes in this way. Replace all such znodes with "
                 + "persistent ones, and import again.");
         }
 

@@ -150,7 +150,7 @@ internal static class ReplicaFigures
     public static IEnumerable<Figure> OfCluster(bool? isJoined) => isJoined is null ? []
         : [new("coord_orleans_joined", Gauge, "1 if the silo is in its Orleans cluster.", isJoined.Value ? 1 : 0)];
 
-    /// <summary>The only counter that links through grains have too.</summary>
+    /// <summary>Counts dropped messages, both on sockets and between grains.</summary>
     public static Figure Dropped(long envelopes) => new(
         "coord_peer_messages_dropped", Counter, "Messages or batches dropped for lack of room or of a socket.",
         envelopes);

@@ -5,7 +5,7 @@ namespace Orleans.Coord.Server.Silo;
 
 /// <summary>
 /// Runs large writes on a small tree of its own. .NET optimises only code that has run often, and that code is slowest
-/// while .NET profiles it. Without this, all clients would wait for that during the first large multis.
+/// while .NET profiles it. Without a rehearsal, the first large multis would delay all clients.
 /// </summary>
 internal sealed class Rehearsal
 {
@@ -67,7 +67,7 @@ internal sealed class Rehearsal
         NumberedPathRequest.Write(_body, path, -1);
     }
 
-    // One request sets them all. Many reads would make .NET optimise the code for reads for the wrong load.
+    // One request sets them all. Thousands of reads would distort .NET's profile of the read path.
     private void WatchAll()
     {
         _body.WriteLong(_machine.LastApplied);

@@ -129,7 +129,7 @@ public sealed partial class CoordStateMachine
     /// What single reads and watches have cost so far, beyond the bytes of requests and replies, in units of about a
     /// nanosecond.
     /// </summary>
-    public long ExtraWork => _core.ExtraWork;
+    public long ExtraWork => _core.ExtraWork + Watches.RemovalWork;
 
     /// <summary>
     /// Whether parts of a snapshot are being collected, to replace this state. Snapshots of this state do not contain

@@ -61,12 +61,12 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
     public void SendEvents(long zxid)
     {
         EntryEvents = 0;
+        ReadOnlySpan<WatchEvent> single = CollectionsMarshal.AsSpan(core.Result.Events);
         if (core.Options.ApplyMeter is { } meter)
         {
-            Count(core.Result.Events, meter);
+            Count(single, meter);
         }
 
-        ReadOnlySpan<WatchEvent> single = CollectionsMarshal.AsSpan(core.Result.Events);
         Send(core.Result.Ranges.Count == 0 ? single : single[SendRanges(single, zxid)..], zxid);
         foreach ((long id, int events) in core.Result.Judged)
         {
@@ -162,12 +162,12 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
     }
 
     // All events of one change are next to each other and share their path.
-    private static void Count(List<WatchEvent> events, IApplyMeter meter)
+    private static void Count(ReadOnlySpan<WatchEvent> events, IApplyMeter meter)
     {
-        for (int first = 0, next; first < events.Count; first = next)
+        for (int first = 0, next; first < events.Length; first = next)
         {
             next = first + 1;
-            while (next < events.Count && events[next].Path == events[first].Path
+            while (next < events.Length && events[next].Path == events[first].Path
                 && events[next].Type == events[first].Type)
             {
                 next++;

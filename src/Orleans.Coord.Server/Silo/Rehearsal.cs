@@ -26,6 +26,8 @@ internal sealed class Rehearsal
 
     public Rehearsal()
     {
+        // The watches then go as those of a large write do.
+        _machine.Watches.MaxEvents = 2 * Znodes;
         CommandCodec.WriteCreateSession(
             _command, time: 0, Session, ticket: 1, new byte[SessionTable.PasswordHashBytes], timeoutMs: 1);
         _machine.Apply(1, _command.Written, _result);
@@ -48,6 +50,7 @@ internal sealed class Rehearsal
         WatchAll();
         NumberedPathRequest.Write(_body, Folder, int.MaxValue);
         Write(OpCode.RemoveRecursive);
+        _machine.Watches.RemoveSome(int.MaxValue);
         return _result.Events.Count;
     }
 

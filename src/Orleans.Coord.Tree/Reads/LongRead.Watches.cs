@@ -50,12 +50,27 @@ public sealed partial class LongRead
             return true;
         }
 
-        if (!_machine.Watches.HasRoom(_sessionId, path))
+        if (!HasRoomToWatch(path))
         {
             return false;
         }
 
-        _machine.Watches.Add(_sessionId, _who, path, WatchRequests.KindOfVector(vector));
+        AddWatch(path, WatchRequests.KindOfVector(vector));
         return true;
+    }
+
+    private bool HasRoomToWatch(ReadOnlySpan<byte> path)
+    {
+        long before = _machine.Watches.RemovalWork;
+        bool hasRoom = _machine.Watches.HasRoom(_sessionId, path);
+        Spend(_machine.Watches.RemovalWork - before);
+        return hasRoom;
+    }
+
+    private void AddWatch(ReadOnlySpan<byte> path, WatchKinds kinds)
+    {
+        long before = _machine.Watches.RemovalWork;
+        _machine.Watches.Add(_sessionId, _who, path, kinds);
+        Spend(_machine.Watches.RemovalWork - before);
     }
 }

@@ -21,6 +21,7 @@ internal sealed class Audiences(WatchIndex paths)
     /// <summary>The sessions that have one of these kinds of watch. The list is valid until the next call.</summary>
     public List<Watcher> Of(WatchedPath path, WatchKinds kinds)
     {
+        kinds &= ~paths.SpentAt(path);
         if (_known is null || !_known.TryGetValue((path, kinds), out List<Watcher>? audience))
         {
             int passed = paths.List(path, kinds, _found);

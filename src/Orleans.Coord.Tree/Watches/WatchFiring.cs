@@ -23,6 +23,9 @@ internal sealed class WatchFiring
     // Events keep ZooKeeper's order at least until an entry has used this part of its limit.
     private const int PartInOrder = 8;
 
+    // Beyond this part of the limit, an entry leaves the removal of spent watches to later turns.
+    private const int PartRemovedAtOnce = 64;
+
     private readonly WatchTable _table;
     private readonly WatchIndex _paths;
     private readonly WatchersAbove _above;
@@ -168,10 +171,11 @@ internal sealed class WatchFiring
 
         _trigger++;
         byte[]? shared = null;
-        long staying = FireAt(
+        FireAt(
             WatchEventType.NodeChildrenChanged, path, parent, WatchTable.ChildKinds, WatchKinds.Child, acl, ref shared,
             result);
-        if (_events + _run.Cost > _table.MaxEvents / PartInOrder && staying * mostLeft * EventsOf(path) > Room)
+        if (_events + _run.Cost > _table.MaxEvents / PartInOrder
+            && (long)_audiences.Of(parent, WatchKinds.Persistent).Count * mostLeft * EventsOf(path) > Room)
         {
             (_repeats ??= []).TryAdd(parent, new Repeats(acl, 0));
         }
@@ -300,8 +304,7 @@ internal sealed class WatchFiring
         _visits += audience.Count / WatchersPerVisit;
     }
 
-    // Returns how many sessions would hear of the same change again.
-    private int FireAt(
+    private void FireAt(
         WatchEventType type,
         ReadOnlySpan<byte> path,
         WatchedPath watched,
@@ -311,21 +314,25 @@ internal sealed class WatchFiring
         ref byte[]? shared,
         ApplyResult result)
     {
-        int staying = 0;
+        List<Watcher> audience = _audiences.Of(watched, kinds);
+        bool isMarked = audience.Count > 0 && _events + audience.Count > _table.MaxEvents / PartRemovedAtOnce
+            && _table.TryMarkSpent(watched, spent, audience.Count);
 
         // Goes backwards, because the last watcher is the cheapest to remove.
-        List<Watcher> audience = _audiences.Of(watched, kinds);
         for (int i = audience.Count - 1; i >= 0; i--)
         {
             Watcher watcher = audience[i];
-            if (!IsOverrun(watcher, path, acl, result))
+            if (IsOverrun(watcher, path, acl, result))
             {
-                Tell(watcher, type, path, acl, ref shared, result);
-                staying += (_table.Spend(watcher, watched, spent) & kinds) != 0 ? 1 : 0;
+                continue;
+            }
+
+            Tell(watcher, type, path, acl, ref shared, result);
+            if (!isMarked)
+            {
+                _table.Spend(watcher, watched, spent);
             }
         }
-
-        return staying;
     }
 
     private void Tell(

@@ -81,7 +81,10 @@ internal sealed class WatchIndex
         return seen - found.Count;
     }
 
-    /// <summary>What a session has set at a path.</summary>
+    /// <summary>The one-shot kinds that have fired for all watchers of a path, but are still in their words.</summary>
+    public ref WatchKinds SpentAt(WatchedPath path) => ref _records[path.Number].Spent;
+
+    /// <summary>What a session has set at a path, including what is <see cref="SpentAt">spent</see>.</summary>
     public WatchKinds KindsOf(Watcher watcher, WatchedPath path) => watcher.Paths.TryGetValue(path, out int position)
         ? (WatchKinds)(WordsOf(_records[path.Number])[position] & AllKinds)
         : WatchKinds.None;
@@ -297,6 +300,7 @@ internal sealed class WatchIndex
         // The words in use, and all of them.
         public int Watchers;
         public int Capacity;
+        public WatchKinds Spent;
 
         public readonly int PathStart => sizeof(int) * (1 + Capacity);
 

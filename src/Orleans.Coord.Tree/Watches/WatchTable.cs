@@ -13,6 +13,7 @@ public sealed class WatchTable
 
     private const int BytesPerWatch = 256;
     private const int NamesPerWatch = 32;
+    private const int Few = 64;
 
     // Thousands of connections may end in one turn. The watches beyond these wait for later turns.
     private const int MostRemovedAtOnce = 10_000;
@@ -26,6 +27,11 @@ public sealed class WatchTable
     private readonly Dictionary<ulong, (int Paths, WatchedPath? Guess)> _recursive = new(BytesComparer.Instance);
     private readonly WatchRoom _room = new();
     private int _removedAtOnce;
+
+    // The paths whose spent watches are not removed yet, and what removing all of them costs, in watches.
+    private readonly Queue<(WatchedPath Path, int Cost)> _spent = [];
+    private readonly List<Watcher> _found = [];
+    private int _spentCost;
 
     internal WatchTable() => Firing = new WatchFiring(this, _paths);
 
@@ -44,10 +50,10 @@ public sealed class WatchTable
     /// <summary>Bytes that all watches take, estimated.</summary>
     public long Bytes => _room.Bytes;
 
-    /// <summary>Whether watches of departed sessions wait for <see cref="RemoveSome"/>.</summary>
-    public bool IsRemoving => _leaving.Count > 0;
+    /// <summary>Whether spent watches, or those of departed sessions, wait for <see cref="RemoveSome"/>.</summary>
+    public bool IsRemoving => _leaving.Count > 0 || _spent.Count > 0;
 
-    /// <summary>Number of pairs of session and path.</summary>
+    /// <summary>Number of pairs of session and path. Like all counts, it includes those that wait for removal.</summary>
     public int Count => _room.Count;
 
     /// <summary>
@@ -70,6 +76,9 @@ public sealed class WatchTable
     /// <summary>Turns an entry's changes into events.</summary>
     internal WatchFiring Firing { get; }
 
+    /// <summary>What removing marked watches has cost so far. A read that needs their place pays for it.</summary>
+    internal long RemovalWork { get; private set; }
+
     /// <summary>Whether any session watches recursively.</summary>
     internal bool HasRecursive => _recursive.Count > 0;
 
@@ -79,7 +88,8 @@ public sealed class WatchTable
     /// </summary>
     public IEnumerable<byte[]> PathsOf(long sessionId) =>
         _bySession.TryGetValue(sessionId, out Watcher? watcher)
-            ? watcher.Paths.Keys.ToArray().Where(watcher.Paths.ContainsKey).Select(path => _paths[path].ToArray())
+            ? watcher.Paths.Keys.ToArray().Where(path => ArmedKindsOf(watcher, path) != WatchKinds.None)
+                .Select(path => _paths[path].ToArray())
             : [];
 
     /// <summary>The sessions that watch a path, and with which kinds.</summary>
@@ -91,15 +101,18 @@ public sealed class WatchTable
         }
 
         var watchers = new List<Watcher>();
-        _paths.List(watched, DataKinds | ChildKinds, watchers);
-        return watchers.ConvertAll(one => KeyValuePair.Create(one.SessionId, _paths.KindsOf(one, watched)));
+        _paths.List(watched, (DataKinds | ChildKinds) & ~_paths.SpentAt(watched), watchers);
+        return watchers.ConvertAll(one => KeyValuePair.Create(one.SessionId, ArmedKindsOf(one, watched)));
     }
 
     /// <summary>What a session has set at a path.</summary>
     public WatchKinds KindsOf(long sessionId, ReadOnlySpan<byte> path) =>
         _bySession.TryGetValue(sessionId, out Watcher? watcher) && _paths.Find(path) is { } watched
-            ? _paths.KindsOf(watcher, watched)
+            ? ArmedKindsOf(watcher, watched)
             : WatchKinds.None;
+
+    private WatchKinds ArmedKindsOf(Watcher watcher, WatchedPath watched) =>
+        _paths.KindsOf(watcher, watched) & ~_paths.SpentAt(watched);
 
     /// <summary>
     /// Estimates how many sessions a change of a znode would look at, to find those that get an event. The znode need
@@ -108,8 +121,8 @@ public sealed class WatchTable
     internal int WatchersOf(ReadOnlySpan<byte> path)
     {
         // Two look-ups for each write pay off only if many sessions watch, or if each of them costs much.
-        const int Few = 16;
-        if (SessionCount < (CostOf(path) > 1 ? 1 : Few) || path.IsEmpty)
+        const int Many = 16;
+        if (SessionCount < (CostOf(path) > 1 ? 1 : Many) || path.IsEmpty)
         {
             return 0;
         }
@@ -144,13 +157,33 @@ public sealed class WatchTable
             return false;
         }
 
-        return _room.Allows(Limits, sessionId, _bySession.GetValueOrDefault(sessionId), path)
-            || KindsOf(sessionId, path) != WatchKinds.None;
+        while (!_room.Allows(Limits, sessionId, _bySession.GetValueOrDefault(sessionId), path) && !HasPlace(sessionId, path))
+        {
+            if (_spent.Count == 0)
+            {
+                return false;
+            }
+
+            // A client may set a new watch as soon as an old one has fired.
+            RemoveSpent(Few * CostOf(path));
+        }
+
+        return true;
     }
+
+    private bool HasPlace(long sessionId, ReadOnlySpan<byte> path) =>
+        _bySession.TryGetValue(sessionId, out Watcher? watcher) && _paths.Find(path) is { } watched
+        && watcher.Paths.ContainsKey(watched);
 
     internal void Add(long sessionId, CallerIdentities who, ReadOnlySpan<byte> path, WatchKinds kinds)
     {
         Invariant.Check(kinds != WatchKinds.None);
+        if (_spent.Count > 0 && _paths.Find(path) is { } known && (_paths.SpentAt(known) & kinds) != 0)
+        {
+            // The path's mark must not spend the new watch.
+            RemoveSpentAt(known);
+        }
+
         ref Watcher? watcher = ref CollectionsMarshal.GetValueRefOrAddDefault(_bySession, sessionId, out _);
         watcher ??= new Watcher(sessionId, _room.OriginOf(sessionId)) { Who = who };
         watcher.Who = who;
@@ -167,13 +200,12 @@ public sealed class WatchTable
     /// <summary>Removes kinds. Returns false if none of them was set.</summary>
     internal bool Remove(long sessionId, ReadOnlySpan<byte> path, WatchKinds kinds)
     {
-        WatchKinds before = KindsOf(sessionId, path);
-        if ((before & kinds) == 0)
+        if ((KindsOf(sessionId, path) & kinds) == 0)
         {
             return false;
         }
 
-        Update(_bySession[sessionId], _paths.Find(path)!.Value, before, before & ~kinds);
+        Spend(_bySession[sessionId], _paths.Find(path)!.Value, kinds);
         return true;
     }
 
@@ -183,7 +215,6 @@ public sealed class WatchTable
     /// </summary>
     internal void Forget(long sessionId)
     {
-        const int Few = 64;
         if (_bySession.Remove(sessionId, out Watcher? watcher))
         {
             watcher.Leave();
@@ -198,9 +229,12 @@ public sealed class WatchTable
         }
     }
 
-    /// <summary>Removes watches of departed sessions, up to a number. One of a long path counts as several.</summary>
+    /// <summary>
+    /// Removes about this many spent watches, and as many of departed sessions. One of a long path counts as several.
+    /// </summary>
     public void RemoveSome(int most)
     {
+        RemoveSpent(most);
         // Writes must pass these watches until they are gone. If they do, it pays to remove them faster.
         most = Math.Max(most, (int)Math.Min(Firing.TakePassed(), MostRemovedAtOnce));
         _removedAtOnce = 0;
@@ -239,12 +273,55 @@ public sealed class WatchTable
     /// </summary>
     public int MaxEvents { get; set; } = CoordLimits.MaxEntryEvents;
 
-    /// <summary>Removes the one-shot kinds that an event has used. Returns the kinds that are left.</summary>
-    internal WatchKinds Spend(Watcher watcher, WatchedPath watched, WatchKinds spent)
+    /// <summary>Removes kinds of a watch, if it has them.</summary>
+    internal void Spend(Watcher watcher, WatchedPath watched, WatchKinds spent)
     {
         WatchKinds set = _paths.KindsOf(watcher, watched);
         Update(watcher, watched, set, set & ~spent);
-        return set & ~spent;
+    }
+
+    /// <summary>
+    /// Spends a one-shot kind for all watchers of a path, and leaves their removal to <see cref="RemoveSome"/>.
+    /// Removing a watch takes longer than reporting its event. Returns false if too many wait for that already.
+    /// </summary>
+    internal bool TryMarkSpent(WatchedPath watched, WatchKinds kind, int watchers)
+    {
+        ref WatchKinds spent = ref _paths.SpentAt(watched);
+        long cost = (long)watchers * CostOf(_paths[watched]);
+        if ((spent & kind) == 0 && _spentCost + cost <= MaxEvents)
+        {
+            spent |= kind;
+            _spent.Enqueue((watched, (int)cost));
+            _spentCost += (int)cost;
+        }
+
+        return (spent & kind) != 0;
+    }
+
+    // A path's number may belong to another path by now. That does no harm, because the mark goes with its path.
+    private void RemoveSpent(int most)
+    {
+        while (most > 0 && _spent.TryDequeue(out (WatchedPath Path, int Cost) next))
+        {
+            _spentCost -= next.Cost;
+            most -= 1 + RemoveSpentAt(next.Path);
+        }
+    }
+
+    // Returns its cost, in watches.
+    private int RemoveSpentAt(WatchedPath watched)
+    {
+        (WatchKinds spent, _paths.SpentAt(watched)) = (_paths.SpentAt(watched), WatchKinds.None);
+        int cost = _paths.List(watched, spent, _found);
+        for (int i = _found.Count - 1; i >= 0; i--)
+        {
+            cost += CostOf(_paths[watched]);
+            Spend(_found[i], watched, spent);
+        }
+
+        _found.Clear();
+        RemovalWork += (long)ReadWork.Event * cost;
+        return cost;
     }
 
     /// <summary>Looks a folder up, if a path with recursive watches has its hash. Otherwise returns false.</summary>

@@ -1,4 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 
 namespace Orleans.Coord;
 
@@ -9,14 +11,16 @@ namespace Orleans.Coord;
 /// </summary>
 /// <typeparam name="T">What stands for a client.</typeparam>
 /// <param name="maxBytes">The limit; 0 for none.</param>
-internal sealed class SharedMemory<T>(long maxBytes)
+/// <param name="originOf">Where a client comes from. If it is given, what the whole origin holds counts too.</param>
+internal sealed class SharedMemory<T>(long maxBytes, Func<T, object>? originOf = null)
     where T : class
 {
     /// <summary>A client that holds at most this much never has to go.</summary>
     public const int LittleBytes = 8 * 1024;
 
     private readonly Lock _lock = new();
-    private readonly Dictionary<T, (long Bytes, long Since)> _holders = [];
+    private readonly Dictionary<T, Holder> _holders = [];
+    private readonly Dictionary<object, StrongBox<long>> _origins = [];
     private long _bytes;
 
     // Counts how often any client has begun to hold memory, or has given some back.
@@ -39,11 +43,13 @@ internal sealed class SharedMemory<T>(long maxBytes)
 
         lock (_lock)
         {
-            bool hasGrown = _holders.Remove(client, out (long Bytes, long Since) before) && to >= from;
+            bool hasGrown = _holders.Remove(client, out Holder before) && to >= from;
             if (to > LittleBytes)
             {
-                _holders.Add(client, (to, hasGrown ? before.Since : _time++));
+                _holders.Add(client, new Holder(to, hasGrown ? before.Since : _time++, CountAtOrigin(client, to)));
             }
+
+            CountAtOrigin(client, -before.Bytes);
         }
     }
 
@@ -63,11 +69,33 @@ internal sealed class SharedMemory<T>(long maxBytes)
         {
             if (_holders.Count > 0)
             {
-                client = _holders.MaxBy(holder => (double)holder.Value.Bytes * (_time - holder.Value.Since)).Key;
-                _holders.Remove(client);
+                client = _holders.MaxBy(holder => holder.Value.WeightAt(_time)).Key;
+                _holders.Remove(client, out Holder gone);
+                CountAtOrigin(client, -gone.Bytes);
             }
 
             return client is not null;
         }
+    }
+
+    private StrongBox<long>? CountAtOrigin(T client, long more)
+    {
+        if (more == 0 || originOf?.Invoke(client) is not { } origin)
+        {
+            return null;
+        }
+
+        StrongBox<long> sum = CollectionsMarshal.GetValueRefOrAddDefault(_origins, origin, out _) ??= new();
+        if ((sum.Value += more) == 0)
+        {
+            _origins.Remove(origin);
+        }
+
+        return sum;
+    }
+
+    private readonly record struct Holder(long Bytes, long Since, StrongBox<long>? OriginBytes)
+    {
+        public double WeightAt(long time) => (double)Bytes * (time - Since) * (OriginBytes?.Value ?? 1);
     }
 }

@@ -78,7 +78,7 @@ public sealed record GatewayOptions
     /// </summary>
     public int LargeRequestBytes { get; init; }
 
-    /// <summary>Bytes of all large requests under way. If there is no room for one, its connection is closed.</summary>
+    /// <summary>Bytes of all large requests under way. If there is no room for one, it waits for its turn.</summary>
     public long MaxLargeRequestsBytes { get; init; } = 100 * 1024 * 1024;
 
     /// <summary>Whether to free the spare buffers of large requests soon. Large writes are slower then.</summary>

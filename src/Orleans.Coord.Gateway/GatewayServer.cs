@@ -68,7 +68,7 @@ public sealed class GatewayServer : IAsyncDisposable
             options.Tls is null ? null : new TlsAcceptor(options.Tls, why => GatewayLog.OldCertificates(_logger, why)),
             intake,
             new SharedMemory<IOutputOwner>(options.UnsentBytesOfAll),
-            new SharedMemory<UnfinishedRequests>(options.MaxLargeRequestsBytes),
+            new SharedMemory<UnfinishedRequests>(options.MaxLargeRequestsBytes, static one => one.Origin),
             new TokenBucket(options.MaxConnectsPerSecond, static () => Environment.TickCount64));
         if (options.AdminEndPoint is { } admin)
         {
@@ -90,8 +90,8 @@ public sealed class GatewayServer : IAsyncDisposable
     /// <summary>Where clients connect. It has the real port once started.</summary>
     public IPEndPoint EndPoint { get; private set; }
 
-    /// <summary>Connections that wait to read many bytes.</summary>
-    internal ReadLine ReadLine => _context.Intake.Line;
+    /// <summary>The limits on the requests of all connections.</summary>
+    internal SharedIntake Intake => _context.Intake;
 
     /// <summary>Where TLS clients connect, once started; null if they have no port of their own.</summary>
     public IPEndPoint? TlsEndPoint { get; private set; }

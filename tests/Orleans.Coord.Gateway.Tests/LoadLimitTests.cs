@@ -117,7 +117,7 @@ public sealed class LoadLimitTests
     }
 
     [Fact]
-    public async Task A_large_request_without_room_closes_its_connection_and_no_other()
+    public async Task A_large_request_without_room_waits_until_a_later_one_needs_its_memory()
     {
         await using GatewayFixture gateway = await GatewayFixture.StartAsync(new GatewayOptions
         {
@@ -125,18 +125,50 @@ public sealed class LoadLimitTests
         });
         using TestClient first = await gateway.ConnectAsync();
         using TestClient second = await gateway.ConnectAsync();
+        using TestClient third = await gateway.ConnectAsync();
         gateway.Frontend.Hold = true;
         await first.SendAsync(Wire.Request(1, bodyBytes: 200_000));
         await Eventually.TrueAsync(() => gateway.Frontend.Requests == 1, "the first is under way");
         await second.TrySendAsync(Wire.Request(2, bodyBytes: 140_000));
+        await Eventually.TrueAsync(() => gateway.Server.Intake.Waits == 1, "the second waits");
+        await third.SendAsync(Wire.Request(2, bodyBytes: 140_000));
         Assert.Empty(await second.ReadToEndAsync());
-        gateway.Frontend.ReleaseHeld();
+        await Eventually.TrueAsync(() => gateway.Server.Intake.Waits == 2, "the third waits");
+        Assert.Equal((1, 1), (gateway.Frontend.Requests, gateway.Server.Intake.RejectedLarge));
         gateway.Frontend.Hold = false;
+        gateway.Frontend.ReleaseHeld();
+        Assert.NotNull(await third.ReadFrameAsync());
         Assert.NotNull(await first.ReadFrameAsync());
         for (int xid = 3; xid < 6; xid++)
         {
             Assert.Equal(xid, Wire.Xid(await first.RequestAsync(Wire.Request(xid, bodyBytes: 200_000))));
         }
+    }
+
+    [Theory]
+    [InlineData(100_000)]
+    [InlineData(200_000)]
+    public void Addresses_take_turns_for_room_and_nobody_passes_them(int length)
+    {
+        var shared = new SharedIntake(maxRequests: 0, largeRequestBytes: 100_000, maxLargeBytes: 400_000);
+        IntakeShare share = shared.ShareOf(sizeof(int) + length, frames: 1);
+        for (int i = 0; i < 100 && shared.TryAdmit(length, connections: 10); i++)
+        {
+            shared.Enter(share);
+        }
+
+        string[] origins = ["flood", "flood", "flood", "other"];
+        RoomLine.Place[] places = [.. origins.Select(origin => shared.Join(shared.Line.NewReader(origin), length))];
+        shared.Leave(share);
+        Assert.Equal([true, false, false, false], places.Select(place => place.Turn.Task.IsCompleted));
+        Assert.False(shared.TryAdmit(length, connections: 10));
+        Assert.Equal(!shared.IsLarge(length), shared.TryAdmit(length, connections: 1));
+
+        // The first one closes instead of using its turn.
+        places[0].Dispose();
+        Assert.Equal([true, false, false, true], places.Select(place => place.Turn.Task.IsCompleted));
+        Array.ForEach(places[1..], static place => place.Dispose());
+        Assert.True(shared.TryAdmit(length, connections: 10));
     }
 
     [Fact]
@@ -149,7 +181,7 @@ public sealed class LoadLimitTests
             slow.NoteReplies(bytes: 1, frames: 1);
         }
 
-        Assert.True(shared.TryEnterLarge(300_000, connections: 9));
+        Assert.True(shared.TryAdmit(300_000, connections: 9));
         slow.Enter(sizeof(int) + 300_000, 1);
         slow.Enter(1000, 100);
         other.Enter(20_000, 1);
@@ -158,7 +190,7 @@ public sealed class LoadLimitTests
 
         slow.Park();
         Assert.False(slow.WaitAsync().AsTask().IsCompleted);
-        Assert.True(waiting.IsCompleted && shared.TryEnterLarge(300_000, connections: 9));
+        Assert.True(waiting.IsCompleted && shared.TryAdmit(300_000, connections: 9));
         Assert.Equal((102, true), (shared.Outstanding, slow.ParkedBytes > 301_000));
 
         slow.Enter(5000, 7);
@@ -166,7 +198,7 @@ public sealed class LoadLimitTests
         slow.Leave(sizeof(int) + 300_000, 1);
         slow.Leave(1000, 100);
         Assert.Equal((1, 0), (shared.Outstanding, slow.ParkedBytes));
-        Assert.False(shared.TryEnterLarge(300_000, connections: 9));
+        Assert.False(shared.TryAdmit(300_000, connections: 9));
     }
 
     [Fact]
@@ -235,13 +267,13 @@ public sealed class LoadLimitTests
     {
         var shared = new SharedIntake(maxRequests: 0, largeRequestBytes: 100_000, maxLargeBytes: 400_000);
         int allowed = 0;
-        for (; allowed < 100 && shared.AllowsSmall(100_000, connections: 10); allowed++)
+        for (; allowed < 100 && shared.TryAdmit(100_000, connections: 10); allowed++)
         {
             shared.Enter(shared.ShareOf(100_000, frames: 1));
         }
 
-        Assert.Equal((8, 1), (allowed, shared.RejectedLarge));
-        Assert.True(shared.AllowsSmall(40_000, connections: 10));
+        Assert.Equal(8, allowed);
+        Assert.True(shared.TryAdmit(40_000, connections: 10));
     }
 
     [Fact]

@@ -27,7 +27,7 @@ public sealed class ReadLineTests
     public async Task In_a_flood_a_tiny_request_skips_the_line_and_a_small_one_goes_first()
     {
         await using GatewayFixture gateway = await GatewayFixture.StartAsync();
-        ReadLine line = gateway.Server.ReadLine;
+        ReadLine line = gateway.Server.Intake.Line;
         Action<IThreadPoolWorkItem> onPool = line.Schedule;
         TestClient[] flood = await Task.WhenAll(Enumerable.Range(0, 20).Select(_ => gateway.ConnectAsync()));
         using TestClient other = await gateway.ConnectAsync();

@@ -53,6 +53,20 @@ public sealed class SharedMemoryTests
     }
 
     [Fact]
+    public void Many_small_holders_of_one_origin_go_before_a_larger_one_elsewhere()
+    {
+        var memory = new SharedMemory<string>(1_000_000, static client => client[0]);
+        memory.Change("other", 0, 90_000);
+        for (int i = 0; i < 31; i++)
+        {
+            memory.Change($"flood {i}", 0, 30_000);
+        }
+
+        Assert.True(memory.TryEvict(out string? evicted));
+        Assert.Equal("flood 0", evicted);
+    }
+
+    [Fact]
     public void A_client_with_little_never_goes()
     {
         for (int i = 0; i < 200; i++)

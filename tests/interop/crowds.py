@@ -12,6 +12,7 @@ import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 
+import floods
 import hostile
 import servers
 import suite
@@ -144,8 +145,20 @@ def large_writes(group):
         client.send(*(zkwire.put("/large", LARGE) for _ in range(6)))
         return [client.receive_reply().error for _ in range(6)]
 
-    with crowd(group) as (clients, _), ThreadPoolExecutor(25) as writers:
-        assert not any(any(errors) for errors in writers.map(write, clients[:25]))
+    with crowd(group) as (clients, _), ThreadPoolExecutor(100) as writers:
+        assert not any(any(errors) for errors in writers.map(write, clients[:100]))
+
+
+def full_room(group):
+    """a crowd that sends more large writes than may wait disconnects no client at another address"""
+    with crowd(group) as (clients, _), ThreadPoolExecutor(1) as flooder:
+        other = group.client(-1, address="127.0.0.9")
+        write = zkwire.put("/large", LARGE)
+        flood = flooder.submit(floods.send_for_a_while, dict.fromkeys(clients, clients[0].encode(write)))
+        while not flood.done():
+            other.must(write)
+        other.close()
+        return f"{flood.result() >> 20} MiB sent"
 
 
 def words(group):
@@ -165,7 +178,7 @@ def main():
     report = suite.Report("crowds")
     extra = [*SETTINGS, *options.set]
     attacks = [unread_output, unfinished_requests, all_watches, large_reads, slow_reader, lists_with_data,
-               large_writes, words]
+               large_writes, full_room, words]
     for name, members in hostile.groups(extra):
         hostile.run_group(report, options.match, hostile.Group(name, members, long=True), attacks)
     sys.exit(report.finish())

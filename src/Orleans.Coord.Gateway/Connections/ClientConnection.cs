@@ -54,7 +54,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
         RemoteEndPoint = client;
         _gate = new IntakeGate(
             gateway.Options.MaxOutstandingBytes, gateway.Options.MaxOutstandingRequestsOfConnection, gateway.Intake);
-        _unfinished = new UnfinishedRequests(this, _gate, gateway.Unfinished);
+        _unfinished = new UnfinishedRequests(this, _gate, gateway.Intake, gateway.Unfinished);
         _output = new OutputChannel(
             this, wire, gateway.Pools, _gate, gateway.Output, gateway.Options.UnsentBytesToPause);
         _deadline = Environment.TickCount64 + (long)gateway.Options.HandshakeTimeout.TotalMilliseconds;
@@ -82,6 +82,8 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
             Statistics.TimeoutMs - (Environment.TickCount64 - Statistics.LastResponseMs));
 
     private int ArrivedBytes => _input.Length + _wire.Socket.Available;
+
+    private int NextLength => BinaryPrimitives.ReadInt32BigEndian(_input.Bytes);
 
     /// <summary>Serves the client until either side ends it. Never throws.</summary>
     public async Task RunAsync()
@@ -179,7 +181,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
         const int Prefix = FrameDecoder.PrefixBytes;
         if (await FillAsync(Prefix))
         {
-            int length = BinaryPrimitives.ReadInt32BigEndian(_input.Bytes);
+            int length = NextLength;
             if (FourLetterWord.Find(length) is { } word)
             {
                 int more = FourLetterWord.ArgumentBytes(word);
@@ -270,7 +272,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
         for (int reads = 0, bytes = 0; ;)
         {
             int posted;
-            while ((posted = Post()) > 0)
+            while ((posted = Post() ?? await PostInTurnAsync(reader)) > 0)
             {
                 _input.Shrink();
                 await _gate.WaitAsync();
@@ -314,8 +316,8 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
     }
 
     // Posts the whole frames at the start of the input as one batch, as many as there is room for. Returns their bytes,
-    // or -1 to close.
-    private int Post()
+    // -1 to close, or null if the first one must wait for room.
+    private int? Post()
     {
         if (_isClosing)
         {
@@ -328,9 +330,8 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
             return 0;
         }
 
-        int max = _gateway.Options.MaxFrameBytes;
-        int length = BinaryPrimitives.ReadInt32BigEndian(_input.Bytes);
-        if (!FrameDecoder.IsAllowed(length, FrameDecoder.MinRequestBytes, max))
+        int length = NextLength;
+        if (!FrameDecoder.IsAllowed(length, FrameDecoder.MinRequestBytes, _gateway.Options.MaxFrameBytes))
         {
             return BadLength(length);
         }
@@ -344,23 +345,24 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
             return 0;
         }
 
+        return length <= IntakeGate.FewBytes || _gateway.Intake.TryAdmit(length, _gateway.Connections.Count)
+            ? PostAdmitted() : null;
+    }
+
+    // A connection that is closing reads on, and discards the request.
+    private async ValueTask<int> PostInTurnAsync(ReadLine.Reader reader) =>
+        await _unfinished.PostInTurnAsync(reader, NextLength, _input.Length, PostAdmitted)
+        ?? (_isClosing ? Post()!.Value : -1);
+
+    private int PostAdmitted()
+    {
         if (_unfinished.Part > 0)
         {
             _unfinished.KeepPart(0);
         }
 
-        SharedIntake intake = _gateway.Intake;
-        if (intake.IsLarge(length)
-            ? !intake.TryEnterLarge(length, _gateway.Connections.Count)
-            : length > IntakeGate.FewBytes && !intake.AllowsSmall(length, _gateway.Connections.Count))
-        {
-            Malformed(
-                $"its request of {length} bytes exceeds the limit on requests in progress "
-                + "(Coord:MaxLargeRequestsBytes)");
-            return -1;
-        }
-
-        int most = Math.Min(_input.Length, Math.Max(needed, intake.IsFull ? SmallBatchBytes : MaxBatchBytes));
+        (int max, int needed) = (_gateway.Options.MaxFrameBytes, FrameDecoder.PrefixBytes + NextLength);
+        int most = Math.Min(_input.Length, Math.Max(needed, _gateway.Intake.IsFull ? SmallBatchBytes : MaxBatchBytes));
         FrameScan scan = FrameDecoder.Scan(_input.Bytes[..most], FrameDecoder.MinRequestBytes, max, _gate.Room);
         FrameBatch batch = _gateway.Pools.RentBatch();
         batch.Load(_input, scan);

@@ -45,6 +45,9 @@ internal sealed class IntakeGate(int maxBytes, int maxFrames, SharedIntake share
     private bool _stopped;
     private bool _waiting;
 
+    // Where its next request waits for room.
+    private RoomLine.Place? _place;
+
     /// <summary>Requests posted and not executed yet.</summary>
     public int OutstandingFrames => Volatile.Read(ref _frames);
 
@@ -73,7 +76,7 @@ internal sealed class IntakeGate(int maxBytes, int maxFrames, SharedIntake share
         {
             lock (_lock)
             {
-                return _waiting && !WaitsForClient;
+                return (_waiting || _place is not null) && !WaitsForClient;
             }
         }
     }
@@ -191,6 +194,7 @@ internal sealed class IntakeGate(int maxBytes, int maxFrames, SharedIntake share
         lock (_lock)
         {
             _stopped = true;
+            _place?.Turn.TrySetResult(false);
             if (_sharedFull)
             {
                 shared.Forget(this);
@@ -221,6 +225,25 @@ internal sealed class IntakeGate(int maxBytes, int maxFrames, SharedIntake share
             _source.Reset();
             return new ValueTask(this, _source.Version);
         }
+    }
+
+    /// <summary>Waits for a request's turn, and admits it. Returns false if the connection closes first.</summary>
+    public async ValueTask<bool> WaitForRoomAsync(RoomLine.Place place)
+    {
+        lock (_lock)
+        {
+            if (_stopped)
+            {
+                return false;
+            }
+
+            _place = place;
+        }
+
+        bool hasTurn = await place.Turn.Task;
+        Volatile.Write(ref _place, null);
+        shared.Admit(hasTurn ? place.Bytes : 0);
+        return hasTurn;
     }
 
     void IValueTaskSource.GetResult(short token) => _source.GetResult(token);

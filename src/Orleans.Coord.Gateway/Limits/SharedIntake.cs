@@ -6,11 +6,17 @@ namespace Orleans.Coord.Gateway;
 /// Back-pressure for all connections together: while too many requests are unexecuted, nothing more is read from those
 /// that have several of them. It also limits large requests, because a few of them could fill the memory.
 /// </summary>
-internal sealed class SharedIntake(int maxRequests, int largeRequestBytes, long maxLargeBytes)
+internal sealed class SharedIntake
 {
-    // For small requests that wait.
-    private readonly long _maxSmallBytes = maxLargeBytes / 4;
+    private readonly int _maxRequests;
+    private readonly int _largeRequestBytes;
+    private readonly long _maxLargeBytes;
 
+    // For small requests that wait.
+    private readonly long _maxSmallBytes;
+
+    private readonly RoomLine _largeLine;
+    private readonly RoomLine _smallLine;
     private readonly Lock _lock = new();
     private readonly HashSet<IntakeGate> _waiting = [];
     private int _requests;
@@ -21,6 +27,14 @@ internal sealed class SharedIntake(int maxRequests, int largeRequestBytes, long 
     private long _largeBytes;
     private long _waits;
     private long _rejectedLarge;
+
+    public SharedIntake(int maxRequests, int largeRequestBytes, long maxLargeBytes)
+    {
+        (_maxRequests, _largeRequestBytes) = (maxRequests, largeRequestBytes);
+        (_maxLargeBytes, _maxSmallBytes) = (maxLargeBytes, maxLargeBytes / 4);
+        _largeLine = new RoomLine(() => maxLargeBytes - Volatile.Read(ref _largeBytes));
+        _smallLine = new RoomLine(FreeSmallBytes);
+    }
 
     /// <summary>Connections that wait to read many bytes.</summary>
     public ReadLine Line { get; } = new();
@@ -39,7 +53,7 @@ internal sealed class SharedIntake(int maxRequests, int largeRequestBytes, long 
 
     /// <summary>Whether so many wait that pipelines of tiny requests must wait too.</summary>
     public bool HasTooMany =>
-        (maxRequests > 0 && Volatile.Read(ref _requests) >= maxRequests)
+        (_maxRequests > 0 && Volatile.Read(ref _requests) >= _maxRequests)
         || (_maxSmallBytes > 0 && Volatile.Read(ref _smallBytes) >= _maxSmallBytes);
 
     /// <summary>
@@ -53,7 +67,7 @@ internal sealed class SharedIntake(int maxRequests, int largeRequestBytes, long 
         return new(frames, isLarge ? 0 : bytes, Math.Min(bytes, InputBuffer.MaxReadBytes), isLarge ? length : 0);
     }
 
-    /// <summary>Notes requests that were posted. A large one has passed <see cref="TryEnterLarge"/> before.</summary>
+    /// <summary>Notes requests that were posted. A large one was admitted before.</summary>
     public void Enter(IntakeShare share)
     {
         Interlocked.Add(ref _requests, share.Requests);
@@ -76,7 +90,8 @@ internal sealed class SharedIntake(int maxRequests, int largeRequestBytes, long 
         long left = Interlocked.Add(ref _smallBytes, -share.SmallBytes);
         long ahead = Interlocked.Add(ref _aheadBytes, -share.AheadBytes);
         Invariant.Check(requests >= 0 && left >= 0 && ahead >= 0);
-        bool hasRoom = (maxRequests <= 0 || requests <= maxRequests / 2)
+        _smallLine.Advance();
+        bool hasRoom = (_maxRequests <= 0 || requests <= _maxRequests / 2)
             && (_maxSmallBytes <= 0 || left <= _maxSmallBytes / 2) && ahead <= CoordLimits.MaxReadAheadBytes / 2;
         if (!hasRoom || Volatile.Read(ref _waiters) == 0)
         {
@@ -116,7 +131,7 @@ internal sealed class SharedIntake(int maxRequests, int largeRequestBytes, long 
             Interlocked.Exchange(ref _waiters, _waiting.Count);
             if (IsOverLimit())
             {
-                _waits++;
+                Interlocked.Increment(ref _waits);
                 return true;
             }
 
@@ -137,38 +152,47 @@ internal sealed class SharedIntake(int maxRequests, int largeRequestBytes, long 
     }
 
     /// <summary>Whether a request of this length is a large one.</summary>
-    public bool IsLarge(int length) => largeRequestBytes > 0 && length > largeRequestBytes;
+    public bool IsLarge(int length) => _largeRequestBytes > 0 && length > _largeRequestBytes;
 
     /// <summary>
-    /// Whether a small request may be posted. Once waiting ones take twice the limit, a request above an equal share is
-    /// refused.
+    /// Whether a request may be posted now. One above an equal share needs room. Only a small one within that share may
+    /// pass others that wait. This takes the room of a large request.
     /// </summary>
-    public bool AllowsSmall(int length, int connections)
+    public bool TryAdmit(int length, int connections)
     {
-        if (Volatile.Read(ref _smallBytes) / 2 < maxLargeBytes || length <= maxLargeBytes / Math.Max(1, connections))
+        bool isModest = length <= _maxLargeBytes / Math.Max(1, connections);
+        if (!IsLarge(length))
         {
-            return true;
+            return isModest || (_smallLine.IsEmpty && length <= FreeSmallBytes());
         }
 
-        Interlocked.Increment(ref _rejectedLarge);
-        return false;
-    }
-
-    /// <summary>
-    /// Takes room for a large request. Returns false if there is none, and it needs more than an equal share.
-    /// </summary>
-    public bool TryEnterLarge(int length, int connections)
-    {
-        if (Interlocked.Add(ref _largeBytes, length) <= maxLargeBytes
-            || length <= maxLargeBytes / Math.Max(1, connections))
+        if ((Interlocked.Add(ref _largeBytes, length) <= _maxLargeBytes || isModest) && _largeLine.IsEmpty)
         {
             return true;
         }
 
         LeaveLarge(length);
-        Interlocked.Increment(ref _rejectedLarge);
         return false;
     }
 
-    private void LeaveLarge(int length) => Invariant.Check(Interlocked.Add(ref _largeBytes, -length) >= 0);
+    /// <summary>Gives a request that was not admitted a place in its line.</summary>
+    public RoomLine.Place Join(IWaiting connection, int length)
+    {
+        Interlocked.Increment(ref _waits);
+        return (IsLarge(length) ? _largeLine : _smallLine).Join(connection, length);
+    }
+
+    /// <summary>Admits a request that has got its turn.</summary>
+    public void Admit(int length) => Interlocked.Add(ref _largeBytes, IsLarge(length) ? length : 0);
+
+    /// <summary>Counts a request that could not wait any longer, because others needed its memory.</summary>
+    public void NoteRejected() => Interlocked.Increment(ref _rejectedLarge);
+
+    private long FreeSmallBytes() => (2 * Math.Min(_maxLargeBytes, long.MaxValue / 2)) - Volatile.Read(ref _smallBytes);
+
+    private void LeaveLarge(int length)
+    {
+        Invariant.Check(Interlocked.Add(ref _largeBytes, -length) >= 0);
+        _largeLine.Advance();
+    }
 }

@@ -1,14 +1,18 @@
 namespace Orleans.Coord.Gateway;
 
 /// <summary>
-/// The requests of one connection that wait for their own client: the part of one that has arrived, and those that the
-/// gate has parked. All connections share a limit on their memory. Any thread may call this.
+/// The requests of one connection that cannot go on: the part of one that has arrived, one that waits for room, and
+/// those that the gate has parked. All connections share a limit on their memory. Any thread may call this.
 /// </summary>
 internal sealed class UnfinishedRequests(
-    ClientConnection connection, IntakeGate gate, SharedMemory<UnfinishedRequests> all)
+    ClientConnection connection, IntakeGate gate, SharedIntake intake, SharedMemory<UnfinishedRequests> all)
 {
     private readonly Lock _lock = new();
     private long _counted;
+    private volatile bool _waitsForRoom;
+
+    /// <summary>The client's address.</summary>
+    public object Origin => connection.RemoteEndPoint.Address;
 
     /// <summary>The memory that a request takes while it arrives.</summary>
     public int Part { get; private set; }
@@ -18,6 +22,18 @@ internal sealed class UnfinishedRequests(
     {
         Count(bytes);
         Evict();
+    }
+
+    /// <summary>Keeps a whole request until there is room, and posts it. This may end any connection.</summary>
+    /// <returns>The result of <paramref name="post"/>; null if the connection closes first.</returns>
+    public async ValueTask<int?> PostInTurnAsync(IWaiting reader, int length, int heldBytes, Func<int> post)
+    {
+        _waitsForRoom = true;
+        KeepPart(heldBytes);
+        using RoomLine.Place place = intake.Join(reader, length);
+        bool hasTurn = await gate.WaitForRoomAsync(place);
+        _waitsForRoom = false;
+        return hasTurn ? post() : null;
     }
 
     /// <summary>Parks the requests of a client that does not read, and counts again. May end any connection.</summary>
@@ -56,8 +72,14 @@ internal sealed class UnfinishedRequests(
 
     private void End()
     {
-        string fault =
-            gate.ParkedBytes > 0 ? "its requests wait until it reads its replies" : "it left a request unfinished";
+        string fault = gate.ParkedBytes > 0 ? "its requests wait until it reads its replies"
+            : _waitsForRoom ? "its request found no room among those in progress"
+            : "it left a request unfinished";
+        if (_waitsForRoom)
+        {
+            intake.NoteRejected();
+        }
+
         gate.Stop();
         Count(part: 0);
         connection.Abort($"{fault}, and others need the memory (Coord:MaxLargeRequestsBytes)");

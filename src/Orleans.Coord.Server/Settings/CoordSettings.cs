@@ -326,14 +326,14 @@ internal sealed class CoordSettings
     public int LargeRequestBytes { get; set; } = 256 << 10;
 
     [Setting(
-        "The total size of all large requests in progress. Requests that have not arrived as a whole, or whose client "
-        + "does not read, may take as much again. Small requests that wait may take twice as much. Above a quarter or "
+        "The total size of all large requests in progress. Requests that wait for room or for their client may take "
+        + "as much again. Small requests in progress may take twice as much. Above a quarter or "
         + "MaxReadAheadBytes, they are read more slowly",
         Min = 1, Unit = "bytes", ZooKeeper = "largeRequestMaxBytes")]
     [Limit(
         LimitTopic.Requests, "bytes",
-        "Connections that send more than an equal share, or leave a request unfinished for long, are closed. Small "
-        + "requests are read more slowly")]
+        "Requests above an equal share wait for their turn. If too many wait, the connection that has held the most "
+        + "for the longest is closed")]
     public long MaxLargeRequestsBytes { get; set; } = 256 << 20;
 
     [Setting("New connections per second. 0 means no limit", Min = 0, Max = 1000000, ZooKeeper = "connectionMaxTokens")]

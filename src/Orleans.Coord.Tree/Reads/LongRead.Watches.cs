@@ -50,27 +50,14 @@ public sealed partial class LongRead
             return true;
         }
 
-        if (!HasRoomToWatch(path))
+        long before = _machine.Watches.RemovalWork;
+        if (!_machine.Watches.HasRoom(_sessionId, path))
         {
             return false;
         }
 
-        AddWatch(path, WatchRequests.KindOfVector(vector));
+        _machine.Watches.Add(_sessionId, _who, path, WatchRequests.KindOfVector(vector));
+        Spend(_machine.Watches.RemovalWork - before);
         return true;
-    }
-
-    private bool HasRoomToWatch(ReadOnlySpan<byte> path)
-    {
-        long before = _machine.Watches.RemovalWork;
-        bool hasRoom = _machine.Watches.HasRoom(_sessionId, path);
-        Spend(_machine.Watches.RemovalWork - before);
-        return hasRoom;
-    }
-
-    private void AddWatch(ReadOnlySpan<byte> path, WatchKinds kinds)
-    {
-        long before = _machine.Watches.RemovalWork;
-        _machine.Watches.Add(_sessionId, _who, path, kinds);
-        Spend(_machine.Watches.RemovalWork - before);
     }
 }

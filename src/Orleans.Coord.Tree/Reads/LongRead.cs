@@ -182,7 +182,7 @@ public sealed partial class LongRead
 
         bool watch = part.Watch && _sessionId != 0;
         bool wasWatched = watch && HasWatch(part);
-        if (watch && !wasWatched && !HasRoomToWatch(_body.PathOf(part)))
+        if (watch && !wasWatched && !_machine.Watches.HasRoom(_sessionId, _body.PathOf(part)))
         {
             Code = CoordErrorCode.ThrottledOp;
             yield break;
@@ -300,7 +300,7 @@ public sealed partial class LongRead
         }
         else
         {
-            AddWatch(path, WatchKinds.Child);
+            _machine.Watches.Add(_sessionId, _who, path, WatchKinds.Child);
         }
     }
 }

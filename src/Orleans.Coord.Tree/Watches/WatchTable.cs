@@ -53,7 +53,7 @@ public sealed class WatchTable
     /// <summary>Whether spent watches, or those of departed sessions, wait for <see cref="RemoveSome"/>.</summary>
     public bool IsRemoving => _leaving.Count > 0 || _spent.Count > 0;
 
-    /// <summary>Number of pairs of session and path. Like all counts, it includes those that wait for removal.</summary>
+    /// <summary>Number of pairs of session and path. All counts include those that wait for removal.</summary>
     public int Count => _room.Count;
 
     /// <summary>
@@ -76,7 +76,7 @@ public sealed class WatchTable
     /// <summary>Turns an entry's changes into events.</summary>
     internal WatchFiring Firing { get; }
 
-    /// <summary>What removing marked watches has cost so far. A read that needs their place pays for it.</summary>
+    /// <summary>What removing marked watches has cost so far. Reads that set watches pay their part.</summary>
     internal long RemovalWork { get; private set; }
 
     /// <summary>Whether any session watches recursively.</summary>
@@ -157,7 +157,8 @@ public sealed class WatchTable
             return false;
         }
 
-        while (!_room.Allows(Limits, sessionId, _bySession.GetValueOrDefault(sessionId), path) && !HasPlace(sessionId, path))
+        while (!_room.Allows(Limits, sessionId, _bySession.GetValueOrDefault(sessionId), path)
+            && !HasPlace(sessionId, path))
         {
             if (_spent.Count == 0)
             {

@@ -43,7 +43,7 @@ internal sealed class UnsentAnswers(long maxBytes)
     /// <summary>Whether a request must be refused.</summary>
     public bool IsOver => IsAbove(2 * maxBytes);
 
-    /// <summary>Whether a large answer must be refused.</summary>
+    /// <summary>Whether a large answer to a read must be refused.</summary>
     public bool IsFull => IsAbove(maxBytes);
 
     /// <summary>A call begins that will have an answer.</summary>

@@ -59,6 +59,29 @@ public sealed class ExtensionTests
     }
 
     [Fact]
+    public async Task A_sent_write_is_unknown_if_the_next_server_refuses_the_credential()
+    {
+        using var server = new FakeServer();
+        await using CoordClient client = server.NewClient();
+        Task<Stat> write;
+        using (FakeConnection first = await server.WelcomeAsync(extensions: All))
+        {
+            Task login = client.AddAuthAsync(CoordAuth.Digest("a", "1"));
+            await first.ReplyAsync(await first.ExpectAsync(OpCode.Auth), CoordErrorCode.Ok);
+            await login.Soon();
+            write = client.SetAsync("/a", default);
+            await first.ExpectAsync(OpCode.Numbered);
+        }
+
+        using FakeConnection second = await server.AcceptAsync();
+        await second.SendWelcomeAsync(60_000, FakeServer.SessionId);
+        await second.ReplyAsync(await second.ExpectAsync(OpCode.Auth), CoordErrorCode.AuthFailed);
+        await Assert.ThrowsAsync<OutcomeUnknownException>(() => write.Soon());
+        CoordException next = await Assert.ThrowsAsync<CoordException>(() => client.SetAsync("/a", default).Soon());
+        Assert.Equal(CoordErrorCode.AuthFailed, next.Code);
+    }
+
+    [Fact]
     public async Task A_server_that_knows_no_numbers_is_not_sent_a_write_twice()
     {
         using var server = new FakeServer();

@@ -63,7 +63,7 @@ public sealed class CallerTests(TestGrid grid)
     }
 
     [Fact]
-    public async Task Answers_that_were_refused_keep_no_calls_out()
+    public async Task Refused_answers_keep_no_calls_out_and_a_write_that_has_happened_is_never_refused()
     {
         var replicas = new LocalReplicas(grid.Members[0].Id) { MaxUnreadBytes = 8 << 20 };
         replicas.Add(grid.Members[0].Replicas.Own);
@@ -78,6 +78,11 @@ public sealed class CallerTests(TestGrid grid)
 
         Assert.Equal((true, false), (replicas.Unsent.IsFull, replicas.Unsent.IsOver));
         Assert.Equal((1_000_000, CoordErrorCode.ThrottledOp), (kept[0].Data?.Length, kept[^1].Code));
+
+        ZnodeRequest[] sets = [.. Enumerable.Repeat(ZnodeRequest.Set("/refused-answers", [], -1), 100)];
+        Answer written = await connection.AskAsync(ZnodeRequest.Multi(Jute.OpCode.Multi, sets));
+        Assert.Equal((CoordErrorCode.Ok, true), (written.Code, written.Body.Length > UnsentAnswers.LargeBytes));
+        GC.KeepAlive(kept);
         connection.Leave();
     }
 

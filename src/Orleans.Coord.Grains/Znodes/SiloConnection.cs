@@ -86,7 +86,7 @@ internal sealed class SiloConnection : IOutputSink
 
         // Always positive, however many there are: negative numbers have meanings of their own.
         int xid = (int)(Interlocked.Increment(ref _asks) % int.MaxValue) + 1;
-        var answer = new Question(request.GetsData);
+        var answer = new Question(request);
         _asked[xid] = answer;
         var frames = new JuteWriter();
         request.WriteFrame(frames, xid);
@@ -210,25 +210,26 @@ internal sealed class SiloConnection : IOutputSink
 
         if (_asked.TryRemove(xid, out Question? answer))
         {
-            answer.TrySetResult(Keep(new Answer(code, zxid, default, _unsent), reader.Rest, answer.GetsData));
+            answer.TrySetResult(Keep(new Answer(code, zxid, default, _unsent), reader.Rest, answer));
         }
     }
 
     // Large data go straight into the array that the caller gets. A second copy would double the garbage.
-    private Answer Keep(Answer answer, ReadOnlySpan<byte> body, bool hasData)
+    private Answer Keep(Answer answer, ReadOnlySpan<byte> body, Question question)
     {
         if (body.Length <= UnsentAnswers.LargeBytes)
         {
             return answer with { Body = body.ToArray() };
         }
 
-        if (_unsent.IsFull)
+        // A write has happened by now. If it were refused, its caller might repeat it.
+        if (!question.IsWrite && _unsent.IsFull)
         {
             return Refuse(answer.Zxid);
         }
 
         var reader = new JuteReader(body);
-        byte[]? data = hasData ? reader.ReadBuffer().ToArray() : null;
+        byte[]? data = question.GetsData ? reader.ReadBuffer().ToArray() : null;
         byte[] rest = reader.Rest.ToArray();
         _unsent.Add(data ?? rest, body.Length);
         return answer with { Data = data, Body = rest };
@@ -274,10 +275,12 @@ internal sealed class SiloConnection : IOutputSink
     }
 
     // The caller's code must not run in the replica's turn.
-    private sealed class Question(bool getsData)
+    private sealed class Question(ZnodeRequest request)
         : TaskCompletionSource<Answer>(TaskCreationOptions.RunContinuationsAsynchronously)
     {
-        public bool GetsData => getsData;
+        public bool GetsData { get; } = request.GetsData;
+
+        public bool IsWrite { get; } = Operation.Of(request.Op).Kind == OperationKind.Write;
     }
 }
 

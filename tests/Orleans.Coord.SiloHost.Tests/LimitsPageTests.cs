@@ -36,7 +36,7 @@ public sealed partial class LimitsPageTests
         and `MaxUnsyncedBytes`, down to 32 MiB. A member enforces its limits on sessions and results for its own clients
         only, so give all members the same memory.
 
-        In a container of 512 MiB, about 16 clients can write a megabyte at the same moment. Further ones lose their
+        In a container of 512 MiB, about 30 clients can write a megabyte at the same moment. Further ones lose their
         connections. If you need more, raise the memory or `MaxLargeRequestsBytes`.
 
         `tests/interop/memory.py` uses up these limits together, beside a nearly full tree. Its silos have the heaps of

@@ -53,8 +53,7 @@ internal sealed record ZnodeChange(ZnodeAction Action, string Path, int Version)
     {
         try
         {
-            JsonNode? wish = await JsonNode.ParseAsync(
-                body, nodeOptions: null, new() { AllowDuplicateProperties = false }, cancellationToken);
+            JsonNode? wish = await JsonNode.ParseAsync(body, cancellationToken: cancellationToken);
             if (wish is null || !Enum.TryParse((string?)wish["action"], true, out ZnodeAction action)
                 || !Enum.IsDefined(action) || AclOf(wish) is not { } acl
                 || ModeOf((string?)wish["kind"], (bool?)wish["sequential"] ?? false) is not { } mode)
@@ -70,8 +69,9 @@ internal sealed record ZnodeChange(ZnodeAction Action, string Path, int Version)
                 Acl = acl,
             };
         }
-        catch (Exception e) when (e is JsonException or FormatException or InvalidOperationException)
+        catch (Exception e) when (e is JsonException or FormatException or InvalidOperationException or ArgumentException)
         {
+            // The last one means that an object has the same name twice.
             return null;
         }
     }

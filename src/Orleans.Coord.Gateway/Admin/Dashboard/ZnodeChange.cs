@@ -69,7 +69,8 @@ internal sealed record ZnodeChange(ZnodeAction Action, string Path, int Version)
                 Acl = acl,
             };
         }
-        catch (Exception e) when (e is JsonException or FormatException or InvalidOperationException or ArgumentException)
+        catch (Exception e)
+            when (e is JsonException or FormatException or InvalidOperationException or ArgumentException)
         {
             // The last one means that an object has the same name twice.
             return null;

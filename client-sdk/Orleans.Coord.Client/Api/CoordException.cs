@@ -55,7 +55,7 @@ public class CoordException : Exception
 /// The connection was lost after a write was sent and before its answer came. The write may or may not have happened,
 /// so read before you write again. This occurs with servers that do not support numbered writes (plain ZooKeeper).
 /// With Orleans.Coord, the client sends the write again on the next connection, and the server repeats the original
-/// answer. There it occurs only if the client cannot do that, for instance because its credential is now refused.
+/// answer. You then get this exception only if the client cannot resend, for instance after a refused login.
 /// Reads never fail this way.
 /// </summary>
 public sealed class OutcomeUnknownException : CoordException

@@ -26,7 +26,7 @@ internal sealed class Rehearsal
 
     public Rehearsal()
     {
-        // The watches then go as those of a large write do.
+        // With this low limit, spent watches are removed later, as after a large write.
         _machine.Watches.MaxEvents = 2 * Znodes;
         CommandCodec.WriteCreateSession(
             _command, time: 0, Session, ticket: 1, new byte[SessionTable.PasswordHashBytes], timeoutMs: 1);

@@ -72,7 +72,7 @@ internal sealed record ZnodeChange(ZnodeAction Action, string Path, int Version)
         catch (Exception e)
             when (e is JsonException or FormatException or InvalidOperationException or ArgumentException)
         {
-            // The last one means that an object has the same name twice.
+            // JsonNode throws ArgumentException if an object has the same field twice.
             return null;
         }
     }

@@ -18,7 +18,8 @@ namespace Orleans.Coord.Client;
 /// In addition to its documented exceptions, every operation can throw <see cref="CoordException"/> with the server's
 /// code, <see cref="CoordTimeoutException"/>, <see cref="SessionLostException"/>,
 /// <see cref="ObjectDisposedException"/>, <see cref="ArgumentException"/> for a path that is not valid, and
-/// <see cref="OperationCanceledException"/>. A write that is cancelled after it was sent may still happen.
+/// <see cref="OperationCanceledException"/>. A write that is cancelled after it was sent may still happen. So may
+/// one that is under way when the client is disposed.
 /// </para>
 /// </remarks>
 public sealed partial class CoordClient : ICoordClient

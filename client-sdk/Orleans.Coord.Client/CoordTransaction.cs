@@ -80,7 +80,7 @@ public abstract class CoordTransaction
     /// <summary>Commits and returns what each operation did, in order.</summary>
     /// <param name="cancellationToken">Stops waiting. The transaction may still happen.</param>
     /// <exception cref="TransactionFailedException">An operation was refused; nothing happened.</exception>
-    /// <exception cref="OutcomeUnknownException">The connection was lost before the answer came.</exception>
+    /// <exception cref="OutcomeUnknownException">The write was sent and may have happened.</exception>
     /// <exception cref="SessionLostException">The session has expired.</exception>
     public abstract Task<IReadOnlyList<TransactionResult>> CommitAsync(CancellationToken cancellationToken = default);
 
@@ -88,7 +88,7 @@ public abstract class CoordTransaction
     /// Commits. If it is refused, the result says which operation was refused and why, and nothing has happened.
     /// </summary>
     /// <param name="cancellationToken">Stops waiting. The transaction may still happen.</param>
-    /// <exception cref="OutcomeUnknownException">The connection was lost before the answer came.</exception>
+    /// <exception cref="OutcomeUnknownException">The write was sent and may have happened.</exception>
     /// <exception cref="SessionLostException">The session has expired.</exception>
     /// <exception cref="InvalidOperationException">It was already committed.</exception>
     public abstract Task<TransactionOutcome> TryCommitAsync(CancellationToken cancellationToken = default);

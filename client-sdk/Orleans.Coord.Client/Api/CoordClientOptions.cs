@@ -98,7 +98,10 @@ public sealed class CoordClientOptions
     /// </summary>
     public int MaxRequestBytes { get; set; } = CoordLimits.DefaultMaxFrameBytes - 1;
 
-    /// <summary>The size of the largest answer that the client accepts, in bytes. Default 64 MiB.</summary>
+    /// <summary>
+    /// The size of the largest answer that the client accepts, in bytes. Default 64 MiB. A write with a larger answer
+    /// fails with <see cref="OutcomeUnknownException"/>.
+    /// </summary>
     public int MaxReplyBytes { get; set; } = 64 * 1024 * 1024;
 
     /// <summary>

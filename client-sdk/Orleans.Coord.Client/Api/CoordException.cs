@@ -52,10 +52,11 @@ public class CoordException : Exception
 }
 
 /// <summary>
-/// The connection was lost after a write was sent and before its answer came. The write may or may not have happened,
-/// so read before you write again. This occurs with servers that do not support numbered writes (plain ZooKeeper).
-/// With Orleans.Coord, the client sends the write again on the next connection, and the server repeats the original
-/// answer. You then get this exception only if the client cannot resend, for instance after a refused login.
+/// A write was sent, and the client cannot learn its outcome. It may or may not have happened, so read before you write
+/// again. With plain ZooKeeper, this occurs whenever the connection is lost before the answer comes. With
+/// Orleans.Coord, the client sends the write again, and the server repeats the original answer. You then get this
+/// exception if the client cannot resend, or the server turns the repeat away. With any server, you get it if the
+/// answer is too large or not valid. <see cref="Exception.InnerException"/> has the error that caused it, if any.
 /// Reads never fail this way.
 /// </summary>
 public sealed class OutcomeUnknownException : CoordException
@@ -63,10 +64,17 @@ public sealed class OutcomeUnknownException : CoordException
     /// <summary>Creates an exception. Meant for tests of programs that use the client.</summary>
     /// <param name="path">The path of the write; null for a transaction.</param>
     public OutcomeUnknownException(string? path)
-        : base(CoordErrorCode.ConnectionLoss, path, "The connection was lost before the answer came. "
-            + $"{(path is null ? "The transaction" : $"The write at {path}")} may have happened")
+        : base(CoordErrorCode.ConnectionLoss, path, $"The connection was lost before the answer came. {Doubt(path)}")
     {
     }
+
+    internal OutcomeUnknownException(string? path, Exception cause)
+        : base(CoordErrorCode.ConnectionLoss, path, $"{Doubt(path)}. Its answer is missing: {cause.Message}", cause)
+    {
+    }
+
+    private static string Doubt(string? path) =>
+        $"{(path is null ? "The transaction" : $"The write at {path}")} may have happened";
 }
 
 /// <summary>

@@ -258,7 +258,7 @@ public interface ICoordClient : IAsyncDisposable, IDisposable
     /// <param name="cancellationToken">Stops waiting. The write may still happen.</param>
     /// <exception cref="CoordException">The znode exists, its parent does not exist or is ephemeral, or the caller may
     /// not create it.</exception>
-    /// <exception cref="OutcomeUnknownException">The connection was lost before the answer came.</exception>
+    /// <exception cref="OutcomeUnknownException">The write was sent and may have happened.</exception>
     Task<CreatedZnode> CreateAsync(
         string path,
         ReadOnlyMemory<byte> data = default,
@@ -278,7 +278,7 @@ public interface ICoordClient : IAsyncDisposable, IDisposable
     /// <param name="ttl">The time to live: required in the two modes that have one, not allowed in the others.</param>
     /// <param name="cancellationToken">Stops waiting. The write may still happen.</param>
     /// <exception cref="CoordException">The server refused it for another reason.</exception>
-    /// <exception cref="OutcomeUnknownException">The connection was lost before the answer came.</exception>
+    /// <exception cref="OutcomeUnknownException">The write was sent and may have happened.</exception>
     Task<CoordResult<CreatedZnode>> TryCreateAsync(
         string path,
         ReadOnlyMemory<byte> data = default,
@@ -294,7 +294,7 @@ public interface ICoordClient : IAsyncDisposable, IDisposable
     /// <param name="cancellationToken">Stops waiting. The write may still happen.</param>
     /// <exception cref="CoordException">The znode does not exist or has another version, or the caller may not write
     /// it.</exception>
-    /// <exception cref="OutcomeUnknownException">The connection was lost before the answer came.</exception>
+    /// <exception cref="OutcomeUnknownException">The write was sent and may have happened.</exception>
     Task<Stat> SetAsync(
         string path,
         ReadOnlyMemory<byte> data,
@@ -310,7 +310,7 @@ public interface ICoordClient : IAsyncDisposable, IDisposable
     /// <param name="version">The version that the znode must have. By default any.</param>
     /// <param name="cancellationToken">Stops waiting. The write may still happen.</param>
     /// <exception cref="CoordException">The server refused it for another reason.</exception>
-    /// <exception cref="OutcomeUnknownException">The connection was lost before the answer came.</exception>
+    /// <exception cref="OutcomeUnknownException">The write was sent and may have happened.</exception>
     Task<CoordResult<Stat>> TrySetAsync(
         string path,
         ReadOnlyMemory<byte> data,
@@ -323,7 +323,7 @@ public interface ICoordClient : IAsyncDisposable, IDisposable
     /// <param name="cancellationToken">Stops waiting. The write may still happen.</param>
     /// <exception cref="CoordException">The znode does not exist, has another version or has children, or the caller
     /// may not delete it.</exception>
-    /// <exception cref="OutcomeUnknownException">The connection was lost before the answer came.</exception>
+    /// <exception cref="OutcomeUnknownException">The write was sent and may have happened.</exception>
     Task DeleteAsync(string path, int version = CoordClient.AnyVersion, CancellationToken cancellationToken = default);
 
     /// <summary>
@@ -334,7 +334,7 @@ public interface ICoordClient : IAsyncDisposable, IDisposable
     /// <param name="version">The version that the znode must have. By default any.</param>
     /// <param name="cancellationToken">Stops waiting. The write may still happen.</param>
     /// <exception cref="CoordException">The server refused it for another reason.</exception>
-    /// <exception cref="OutcomeUnknownException">The connection was lost before the answer came.</exception>
+    /// <exception cref="OutcomeUnknownException">The write was sent and may have happened.</exception>
     Task<CoordResult> TryDeleteAsync(
         string path, int version = CoordClient.AnyVersion, CancellationToken cancellationToken = default);
 
@@ -345,7 +345,7 @@ public interface ICoordClient : IAsyncDisposable, IDisposable
     /// <param name="cancellationToken">Stops waiting. The write may still happen.</param>
     /// <exception cref="CoordException">The znode does not exist, its list has another version, the new list is not
     /// valid, or the caller may not change it.</exception>
-    /// <exception cref="OutcomeUnknownException">The connection was lost before the answer came.</exception>
+    /// <exception cref="OutcomeUnknownException">The write was sent and may have happened.</exception>
     Task<Stat> SetAclAsync(
         string path,
         IReadOnlyList<Acl> acl,
@@ -362,7 +362,7 @@ public interface ICoordClient : IAsyncDisposable, IDisposable
     /// <param name="aclVersion">The <see cref="Stat.Aversion"/> that the list must have. By default any.</param>
     /// <param name="cancellationToken">Stops waiting. The write may still happen.</param>
     /// <exception cref="CoordException">The server refused it for another reason.</exception>
-    /// <exception cref="OutcomeUnknownException">The connection was lost before the answer came.</exception>
+    /// <exception cref="OutcomeUnknownException">The write was sent and may have happened.</exception>
     Task<CoordResult<Stat>> TrySetAclAsync(
         string path,
         IReadOnlyList<Acl> acl,
@@ -405,7 +405,7 @@ public interface ICoordClient : IAsyncDisposable, IDisposable
     string? EndReason { get; }
 
     /// <summary>
-    /// Whether the connected server runs a repeated write only once, so that no write ends with
+    /// Whether the connected server runs a repeated write only once, so that a lost connection alone causes no
     /// <see cref="OutcomeUnknownException"/>. False before the first connection, and with ZooKeeper.
     /// </summary>
     bool HasKnownOutcomes { get; }
@@ -479,7 +479,7 @@ public interface ICoordClient : IAsyncDisposable, IDisposable
     /// (<see cref="CoordErrorCode.ReconfigInProgress"/>), too few members would be reachable
     /// (<see cref="CoordErrorCode.NewConfigNoQuorum"/>), the configuration has another version, or the caller lacks
     /// permission.</exception>
-    /// <exception cref="OutcomeUnknownException">The connection was lost before the answer came.</exception>
+    /// <exception cref="OutcomeUnknownException">The write was sent and may have happened.</exception>
     Task<CoordEnsemble> ReconfigAsync(
         IEnumerable<string>? joining = null,
         IEnumerable<long>? leaving = null,

@@ -128,9 +128,9 @@ internal sealed partial class Connection
     {
         if (_sent.TakeOldest() is { } head)
         {
-            head.Fail(new CoordException(
-                CoordErrorCode.MarshallingError, head.CallerPath,
-                $"The server's answer has {length} bytes, which the client does not accept (MaxReplyBytes)"));
+            _writes.NoteAnswered(head);
+            string why = $"The server's answer has {length} bytes, which the client does not accept (MaxReplyBytes)";
+            head.Fail(new CoordException(CoordErrorCode.MarshallingError, head.CallerPath, why));
         }
 
         Abort($"the server sent a frame of {length} bytes, which is not valid");

@@ -43,9 +43,8 @@ internal sealed partial class Session
         catch (Exception e)
         {
             // Nothing will connect any more, and callers must not wait for ever.
-            End(new(SessionState.Closed, $"the client has failed: {e.Message}", (path, sent, _) => sent
-                ? new OutcomeUnknownException(path)
-                : new CoordException(CoordErrorCode.SystemError, path, "The client has failed and is closed", e)));
+            End(new(SessionState.Closed, $"the client has failed: {e.Message}", (path, _, _) => new CoordException(
+                CoordErrorCode.SystemError, path, "The client has failed and is closed", e)));
         }
         finally
         {
@@ -220,9 +219,8 @@ internal sealed partial class Session
         if (code != CoordErrorCode.Ok)
         {
             Log.AuthRefused(_log, scheme, code);
-            End(new(SessionState.Closed, message, static (path, sent, reason) => sent
-                ? new OutcomeUnknownException(path)
-                : new CoordException(CoordErrorCode.AuthFailed, path, reason)));
+            End(new(SessionState.Closed, message, static (path, _, reason) =>
+                new CoordException(CoordErrorCode.AuthFailed, path, reason)));
         }
     }
 }

@@ -36,10 +36,17 @@ internal sealed class WriteWindow(WriteNumbers numbers)
         Interlocked.Add(ref _bytes, -request.FrameBytes);
     }
 
-    /// <summary>Takes back the number of a write that was not sent after all, so that the next write gets it.</summary>
+    /// <summary>
+    /// Takes back the number of a write that was not sent after all, so that the next write gets it. If an earlier
+    /// connection has sent the write, its number is used up.
+    /// </summary>
     public void TakeBack(Request request)
     {
-        if (request.Number > 0 && request.Sends == 0)
+        if (request.Sends > 0)
+        {
+            numbers.GiveUp(request.Number);
+        }
+        else if (request.Number > 0)
         {
             numbers.TakeBack(request.Number);
             request.Number = 0;

@@ -99,6 +99,7 @@ internal abstract class Request
     /// <summary>Ends it with the server's answer. Returns false if the answer cannot be read.</summary>
     public abstract bool Answer(CoordErrorCode code, ref JuteReader body);
 
+    /// <summary>Ends it with an error. For a write that was sent, that is the cause of an unknown outcome.</summary>
     public abstract void Fail(Exception error);
 
     /// <summary>Fails the caller's task, but leaves the request where it is queued or under way.</summary>
@@ -129,6 +130,26 @@ internal abstract class Request
     }
 
     protected abstract void Cancel(CancellationToken token);
+
+    /// <summary>The error for the caller. It must not deny a write that may have happened.</summary>
+    protected Exception ForCaller(Exception error) => error switch
+    {
+        _ when OnLoss != OnLoss.Unknown || Sends == 0 => error,
+        OutcomeUnknownException or SessionLostException { OutcomeUnknown: true } => error,
+        SessionLostException => new SessionLostException(CallerPath, outcomeUnknown: true),
+        // The caller has stopped waiting, as with a cancellation.
+        ObjectDisposedException { ObjectName: nameof(CoordClient) } => error,
+        _ => new OutcomeUnknownException(CallerPath, error),
+    };
+
+    /// <summary>
+    /// Whether the code refuses a repeated write, but says nothing about its earlier attempts. A server may give these
+    /// codes without looking at the number. It never throttles a write that has run.
+    /// </summary>
+    protected bool RefusesOnlyTheRepeat(CoordErrorCode code) => OnLoss == OnLoss.Unknown && Sends > 1
+        && code is CoordErrorCode.SystemError or CoordErrorCode.NotReadOnly or CoordErrorCode.EphemeralOnLocalSession
+            or CoordErrorCode.SessionClosedRequireSaslAuth or CoordErrorCode.SessionMoved
+            or CoordErrorCode.SessionExpired;
 }
 
 /// <summary>A request of one operation.</summary>
@@ -159,6 +180,12 @@ internal sealed class Request<TOperation, T>(TOperation operation) : Request
 
     public override bool Answer(CoordErrorCode code, ref JuteReader body)
     {
+        if (RefusesOnlyTheRepeat(code))
+        {
+            Fail(CoordException.For(code, CallerPath));
+            return true;
+        }
+
         T? value = code == CoordErrorCode.Ok ? operation.Read(ref body) : default;
         if (body.Failed)
         {
@@ -176,7 +203,7 @@ internal sealed class Request<TOperation, T>(TOperation operation) : Request
     public override void Fail(Exception error)
     {
         // Reading the exception marks it as observed, if nobody awaits the request.
-        _source.TrySetException(error);
+        _source.TrySetException(ForCaller(error));
         _ = _source.Task.Exception;
         End();
     }

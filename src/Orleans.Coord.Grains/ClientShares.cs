@@ -37,6 +37,7 @@ internal sealed class ClientShares(CallMemory calls, GrainRefusals refusals)
         ShortReads,
         LongReads,
         Writes,
+        SmallCalls,
     }
 
     /// <summary>Runs a read as soon as its client's share has room for the answer.</summary>
@@ -75,11 +76,14 @@ internal sealed class ClientShares(CallMemory calls, GrainRefusals refusals)
         return Expect(expected, size);
     }
 
-    /// <summary>Runs any other call. A large one waits until its client's share has room for it.</summary>
+    /// <summary>
+    /// Runs any other call. A large one waits until its client's share has room for it. So does a small one once memory
+    /// is short. Otherwise one client's small calls could take all of it.
+    /// </summary>
     public Task ServeAsync(IIncomingGrainCallContext call)
     {
         int bytes = RequestBytesOf(call);
-        return bytes > CallBytes ? WriteAsync(call, bytes, bytes) : call.Invoke();
+        return bytes > CallBytes || calls.IsHigh ? WriteAsync(call, bytes, bytes) : call.Invoke();
     }
 
     /// <summary>Runs a write that may take long although it is small. It needs its client's whole share.</summary>
@@ -106,7 +110,8 @@ internal sealed class ClientShares(CallMemory calls, GrainRefusals refusals)
 
     private async Task WriteAsync(IIncomingGrainCallContext call, int bytes, int requestBytes)
     {
-        if (await EnterAsync((call.SourceId ?? default, Lane.Writes), bytes, requestBytes) is not { } turn)
+        Lane lane = bytes > CallBytes ? Lane.Writes : Lane.SmallCalls;
+        if (await EnterAsync((call.SourceId ?? default, lane), bytes, requestBytes) is not { } turn)
         {
             Refuse(call);
             return;

@@ -86,6 +86,36 @@ public sealed class ClientSharesTests
         Assert.All(flood, call => Assert.Equal(call.Response is null, ((FakeCall)call).HasRun));
     }
 
+    [Theory]
+    [InlineData(1, 1)]
+    [InlineData(20, 100_000)]
+    public async Task A_flood_leaves_room_for_another_clients_calls_to_run_and_to_wait(int clients, int bytes)
+    {
+        var memory = new CallMemory(32 << 20);
+        var shares = new ClientShares(memory, new GrainRefusals());
+        var done = new TaskCompletionSource();
+        byte[] data = new byte[bytes];
+        List<Task> served = [];
+        for (int i = 0; i < 10_000; i++)
+        {
+            FakeCall call = Write(done.Task, data);
+            call.Source = GrainId.Create("sys.client", $"flood-{i % clients}");
+            served.Add(shares.ServeAsync((IIncomingGrainCallContext)call));
+            // The silo's connection counts at least this for a call that runs.
+            memory.Add(call.HasRun ? 4096 : 0);
+        }
+
+        FakeCall[] others = [.. Enumerable.Range(0, 10).Select(_ => Write(done.Task, 1))];
+        served.AddRange(others.Select(call => shares.ServeAloneAsync((IIncomingGrainCallContext)call)));
+        Assert.False(memory.IsOver);
+        FakeCall small = Write(done.Task, 1);
+        served.Add(shares.ServeAsync((IIncomingGrainCallContext)small));
+        Assert.True(small.HasRun);
+        done.SetResult();
+        await Task.WhenAll(served);
+        Assert.All(others, call => Assert.True(call.HasRun));
+    }
+
     [Fact]
     public async Task A_large_list_counts_like_large_data()
     {

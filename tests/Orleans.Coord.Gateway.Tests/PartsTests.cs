@@ -85,6 +85,15 @@ public sealed class PartsTests
     }
 
     [Fact]
+    public void The_writers_of_a_crowd_are_all_used_again()
+    {
+        var pools = new BufferPools();
+        JuteWriter[] used = [.. Enumerable.Range(0, 5_000).Select(_ => pools.RentWriter())];
+        Array.ForEach(used, pools.Return);
+        Assert.Empty(used.Select(_ => pools.RentWriter()).Except(used));
+    }
+
+    [Fact]
     public void Spare_writers_keep_a_few_megabytes_in_all()
     {
         var pools = new BufferPools();

@@ -7,29 +7,34 @@ namespace Orleans.Coord.Gateway;
 /// </summary>
 internal sealed class BufferPools
 {
-    private const int PooledObjects = 256;
+    private const int PooledBatches = 256;
 
     // Most replies and events fit in. One change may tell thousands of watchers, and each needs a writer then.
     private const int FirstWriterBytes = 256;
 
-    // The writers here live for ever, so none of them keeps a large buffer.
+    // The writers here live for ever, so none of them keeps a large buffer. Only their bytes have a limit: a crowd of
+    // watchers needs thousands in each turn, and new ones would cause full garbage collections.
     private const int LargestPooledWriterBytes = 128 * 1024;
     private const int MostPooledBytes = 8 << 20;
 
-    private readonly BoundedPool<JuteWriter> _writers = new(PooledObjects);
-    private readonly BoundedPool<FrameBatch> _batches = new(PooledObjects);
+    private readonly BoundedPool<FrameBatch> _batches = new(PooledBatches);
+    private readonly Lock _lock = new();
+    private readonly Stack<JuteWriter> _writers = [];
     private int _pooledBytes;
 
     /// <summary>An empty writer.</summary>
     public JuteWriter RentWriter()
     {
-        if (!_writers.TryTake(out JuteWriter? writer))
+        lock (_lock)
         {
-            return new(FirstWriterBytes) { LargeBuffers = LargeBuffers.Shared };
+            if (_writers.TryPop(out JuteWriter? writer))
+            {
+                _pooledBytes -= writer.Capacity;
+                return writer;
+            }
         }
 
-        Count(-writer.Capacity);
-        return writer;
+        return new(FirstWriterBytes) { LargeBuffers = LargeBuffers.Shared };
     }
 
     /// <summary>Takes a writer back.</summary>
@@ -37,10 +42,13 @@ internal sealed class BufferPools
     {
         int most = Math.Min(LargestPooledWriterBytes, MostPooledBytes - Volatile.Read(ref _pooledBytes));
         writer.Clear(writer.Capacity <= most ? writer.Capacity : FirstWriterBytes);
-        int bytes = writer.Capacity;
-        if (_writers.TryPut(writer))
+        lock (_lock)
         {
-            Count(bytes);
+            if (_pooledBytes + writer.Capacity <= MostPooledBytes)
+            {
+                _pooledBytes += writer.Capacity;
+                _writers.Push(writer);
+            }
         }
     }
 
@@ -49,14 +57,4 @@ internal sealed class BufferPools
 
     /// <summary>Takes a batch back.</summary>
     public void Return(FrameBatch batch) => _batches.TryPut(batch);
-
-    // Small writers add up to little, and most requests use one. So threads do not share a counter for them.
-    private void Count(int bytes)
-    {
-        const int SmallBytes = 8 << 10;
-        if (Math.Abs(bytes) > SmallBytes)
-        {
-            Interlocked.Add(ref _pooledBytes, bytes);
-        }
-    }
 }

@@ -51,6 +51,27 @@ public sealed class SharedEventsTests
     }
 
     [Fact]
+    public void Too_many_events_in_a_turn_cut_the_watchers_and_not_a_client_with_one_large_reply()
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { Memory = new MemoryScale(0), MaxReplyBytes = 2 << 20 });
+        TestClient[] watchers = [.. Enumerable.Range(0, 70).Select(_ => Watch(silo.Join(), "/", Recursive))];
+        TestClient reader = silo.Join();
+        reader.AddCreate("/large", new string('x', 900_000));
+        reader.AddGet("/large", watch: true);
+        reader.Send();
+        TestClient writer = silo.Join();
+        writer.AddAuth("digest", "user:secret");
+        Multi(writer, [
+            .. Enumerable.Range(100_000, 9_000).Select(number => Create($"/config-item{number}", isSecret: false)),
+            // Another list ends the shared events, so the reader's event comes after them.
+            Create("/secret", isSecret: true),
+            Change(OpCode.Delete, "/large")]);
+
+        Assert.Contains(watchers, watcher => watcher.Closed?.EndsWith("in one turn", StringComparison.Ordinal) == true);
+        Assert.Null(reader.Closed);
+    }
+
+    [Fact]
     public void Repeated_events_come_before_the_deletion_of_the_parent_and_only_to_those_who_may_read_it()
     {
         var silo = new TestSilo();

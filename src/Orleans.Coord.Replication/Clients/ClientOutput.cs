@@ -32,6 +32,9 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
     // The frames of an entry's shared events, and where each begins.
     private readonly JuteWriter _frames = new();
     private readonly List<int> _starts = [];
+
+    // What each session got after the turn had reached its limit.
+    private readonly Dictionary<long, long> _excess = [];
     private long _turnBytes;
     private bool _hasAskedForPause;
 
@@ -51,6 +54,7 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
     public void BeginTurn()
     {
         _turnBytes = 0;
+        _excess.Clear();
         _hasAskedForPause = false;
         LimitDeparted();
         _late.RestartIfFollowing(table.Count, core.Machine.LastApplied, core.Raft.Log.Commit.Value);
@@ -219,9 +223,17 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
     {
         _turnBytes += bytes + WireFrames.ReplyHeaderBytes;
         int own = session.Connection.Output.Length;
-        if (own > MaxOutputBytes || (_turnBytes > _maxTurnBytes && own > _maxTurnBytes / Math.Max(1, table.Count)))
+        if (own > MaxOutputBytes || (_turnBytes > _maxTurnBytes && ExceedsShare(session, bytes)))
         {
             table.Close(session, $"it has {own} bytes of events and answers in one turn", ClosingKind.Limit);
         }
+    }
+
+    // The length of its output would blame the wrong client, because it includes replies to ordinary reads.
+    private bool ExceedsShare(ClientSession session, int bytes)
+    {
+        ref long excess = ref CollectionsMarshal.GetValueRefOrAddDefault(_excess, session.Id, out _);
+        excess += bytes + WireFrames.ReplyHeaderBytes;
+        return excess > _maxTurnBytes / Math.Max(1, table.Count);
     }
 }

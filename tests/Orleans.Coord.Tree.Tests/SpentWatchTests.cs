@@ -50,6 +50,21 @@ public sealed class SpentWatchTests
         Assert.True(read.Work >= Sessions * ReadWork.Event);
     }
 
+    [Theory]
+    [InlineData(OpCode.SetWatches)]
+    [InlineData(OpCode.GetChildren)]
+    public void A_long_read_pays_for_spent_watches_even_if_it_is_refused(OpCode op)
+    {
+        Harness grid = FireAll();
+        grid.Exists("/kept", watch: true, session: 1);
+        grid.Machine.Watches.Limits = new WatchLimits { MaxOfSession = 1 };
+        byte[] body = op == OpCode.SetWatches ? Body.SetWatches(0, [], ["/new"], []) : Body.PathWatch("/", true);
+        var read = new LongRead(op, body, 1, grid.Who, new JuteWriter(), maxReplyBytes: 10_000);
+        read.Run(grid.Machine, long.MaxValue);
+        Assert.Equal(ThrottledOp, read.Code);
+        Assert.True(read.Work >= Sessions * Paths / 2 * ReadWork.Event);
+    }
+
     [Fact]
     public void Clients_see_the_same_as_if_each_watch_went_at_once()
     {

@@ -50,14 +50,12 @@ public sealed partial class LongRead
             return true;
         }
 
-        long before = _machine.Watches.RemovalWork;
         if (!_machine.Watches.HasRoom(_sessionId, path))
         {
             return false;
         }
 
         _machine.Watches.Add(_sessionId, _who, path, WatchRequests.KindOfVector(vector));
-        Spend(_machine.Watches.RemovalWork - before);
         return true;
     }
 }

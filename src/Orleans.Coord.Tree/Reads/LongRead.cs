@@ -89,7 +89,7 @@ public sealed partial class LongRead
     /// <summary>Whether the reply would be longer than allowed.</summary>
     public bool IsTooLong { get; private set; }
 
-    private bool IsSpent => Work >= _allowed;
+    private bool IsSpent => Work + _machine.Watches.RemovalWork >= _allowed;
 
     /// <summary>Whether requests of this kind are always read in slices.</summary>
     public static bool IsLong(OpCode op) => Operation.Of(op).IsSliced;
@@ -100,9 +100,12 @@ public sealed partial class LongRead
     /// <returns>Whether it is done.</returns>
     public bool Run(CoordStateMachine machine, long allowance)
     {
-        _machine = machine;
-        _allowed = allowance > long.MaxValue - Work ? long.MaxValue : Work + allowance;
-        if (_steps.MoveNext())
+        _machine = machine ?? throw new ArgumentNullException(nameof(machine));
+        long removed = machine.Watches.RemovalWork;
+        _allowed = allowance > long.MaxValue - Work - removed ? long.MaxValue : Work + removed + allowance;
+        bool goesOn = _steps.MoveNext();
+        Spend(machine.Watches.RemovalWork - removed);
+        if (goesOn)
         {
             _children.Keep();
             // Do not keep replaced access control lists alive: no limit counts them.

@@ -30,7 +30,7 @@ public sealed class WatchCrowdsTests
     [InlineData(8, 1, WatchKinds.PersistentRecursive, 0)]
     [InlineData(9, 1, WatchKinds.PersistentRecursive, 3)]
     [InlineData(9, 1, WatchKinds.Persistent, 0)]
-    [InlineData(1, 5_000, WatchKinds.Data, 60)]
+    [InlineData(1, 5_000, WatchKinds.Data, 61)]
     public void A_few_watchers_count_in_a_deep_folder_or_at_a_long_path(
         int names, int nameBytes, WatchKinds kinds, int events)
     {

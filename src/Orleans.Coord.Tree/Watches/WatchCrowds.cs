@@ -217,7 +217,7 @@ public sealed class WatchCrowds
             key = NextKey(key, ref rest);
         }
 
-        return Math.Min(watchers, int.MaxValue) * WatchTable.CostOf(path);
+        return WatchTable.CostOf(path, events: Math.Min(watchers, int.MaxValue));
     }
 
     private int WatchersAt(ulong key) => _watchers.TryGetValue(key, out int watchers) ? watchers : 0;

@@ -19,6 +19,7 @@ internal sealed class WatchFiring
     private const int EventsOfVerdict = 3;
     private const int ManyJudged = 1024;
     private const int WatchersPerVisit = 8;
+    private const int PathBytesPerVisit = 128;
 
     // Events keep ZooKeeper's order at least until an entry has used this part of its limit.
     private const int PartInOrder = 8;
@@ -45,6 +46,7 @@ internal sealed class WatchFiring
     private int _events;
     private int _share;
     private long _visits;
+    private long _pathBytes;
     private long _passed;
 
     public WatchFiring(WatchTable table, WatchIndex paths) =>
@@ -98,10 +100,10 @@ internal sealed class WatchFiring
     /// <summary>Ends the entry. Returns its work besides the events, in visits.</summary>
     public long EndEntry()
     {
-        long visits = _audiences.Passed + _visits;
+        long visits = _audiences.Passed + _visits + (_pathBytes / PathBytesPerVisit);
         _passed += _audiences.Passed;
         _audiences.Clear();
-        _visits = 0;
+        (_visits, _pathBytes) = (0, 0);
         return visits;
     }
 
@@ -343,7 +345,7 @@ internal sealed class WatchFiring
         {
             _run.Flush(watcher, result);
             shared ??= path.ToArray();
-            _visits += WatchTable.CostOf(path) - 1;
+            _pathBytes += WatchTable.ExtraBytesOf(path);
             result.Events.Add(new WatchEvent(watcher.SessionId, type, shared));
         }
 

@@ -12,6 +12,7 @@ public sealed class WatchTable
     internal const WatchKinds ChildKinds = WatchKinds.Child | WatchKinds.Persistent;
 
     private const int BytesPerWatch = 256;
+    private const int ShortPathBytes = 32;
     private const int NamesPerWatch = 32;
     private const int Few = 64;
 
@@ -142,6 +143,13 @@ public sealed class WatchTable
 
     /// <summary>The work of a watch or an event grows with its path. So one of a long path counts as several.</summary>
     public static int CostOf(ReadOnlySpan<byte> path) => 1 + (path.Length / BytesPerWatch);
+
+    /// <summary>The same for many events of one path. Rounding each of them down could hide half of the work.</summary>
+    internal static long CostOf(ReadOnlySpan<byte> path, long events) =>
+        events + (events * ExtraBytesOf(path) / BytesPerWatch);
+
+    /// <summary>The bytes of a path that the cost of one event does not include.</summary>
+    internal static int ExtraBytesOf(ReadOnlySpan<byte> path) => Math.Max(0, path.Length - ShortPathBytes);
 
     /// <summary>The work of setting or removing a watch, in the same unit. A recursive one hashes each name.</summary>
     internal static int CostOfChange(ReadOnlySpan<byte> path) =>

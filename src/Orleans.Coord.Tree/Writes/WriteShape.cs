@@ -269,7 +269,7 @@ public static class WriteShape
         const int EventsPerZnode = 16;
         long znodes = ZnodesOf(tree, op, reader);
         ReadOnlySpan<byte> path = reader.ReadString();
-        return znodes + (znodes * watches.WatchersOf(path) * WatchTable.CostOf(path) / EventsPerZnode);
+        return znodes + (WatchTable.CostOf(path, events: znodes * watches.WatchersOf(path)) / EventsPerZnode);
     }
 
     /// <summary>How many znodes an operation would change now. The reader is a copy.</summary>

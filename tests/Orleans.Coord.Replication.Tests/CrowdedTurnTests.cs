@@ -5,6 +5,26 @@ namespace Orleans.Coord.Replication.Tests;
 /// <summary>What happens when many clients speak in the same turn.</summary>
 public sealed class CrowdedTurnTests
 {
+    [Fact]
+    public void Short_logins_after_a_long_one_are_divided_over_turns()
+    {
+        const int Logins = 50;
+        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 500_000 });
+        TestClient client = silo.Join();
+        client.AddAuth("digest", new string('u', 10_000) + ":secret");
+        client.Send();
+        int before = client.Output.Length;
+        for (int i = 0; i < Logins; i++)
+        {
+            client.AddAuth("digest", $"{i}:secret");
+        }
+
+        silo.RawTurn(client.SendIn);
+        Assert.InRange((client.Output.Length - before) / WireFrames.ReplyHeaderBytes, 1, Logins - 1);
+        silo.Sync();
+        Assert.Equal((Logins * WireFrames.ReplyHeaderBytes, null), (client.Output.Length - before, client.Closed));
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -72,10 +72,10 @@ internal sealed class Answers(
 
         long allowance = mustEnd ? long.MaxValue
             : op == OpCode.MultiRead && session.LongRead is null ? budget.LeftForMultiRead : budget.Left;
+        long before = session.LongRead?.Work ?? 0;
         LongRead read = session.LongRead ??= new LongRead(
             op, body, session.Id, session.Identities, BeginReply(), core.Options.MaxReplyBytes);
 
-        long before = read.Work;
         bool isDone;
         try
         {
@@ -200,6 +200,7 @@ internal sealed class Answers(
     private CoordErrorCode AnswerAuth(ClientSession session, int xid, JuteWriter output, ReadOnlySpan<byte> body)
     {
         CoordErrorCode code = authenticator.Authenticate(session, body, out bool tooMany);
+        budget.Spend(ReadBudget.CostOfLogin(session.Identities.Encoded.Length));
         if (code == CoordErrorCode.MarshallingError)
         {
             // ZooKeeper closes the connection without an answer.
@@ -230,6 +231,7 @@ internal sealed class Answers(
     private CoordErrorCode AnswerSasl(ClientSession session, int xid, JuteWriter output, ReadOnlySpan<byte> body)
     {
         CoordErrorCode code = authenticator.Sasl(session, body, out byte[]? token);
+        budget.Spend(ReadBudget.CostOfLogin(session.Identities.Encoded.Length));
         if (code == CoordErrorCode.MarshallingError)
         {
             table.Close(session, "its SASL request cannot be read");

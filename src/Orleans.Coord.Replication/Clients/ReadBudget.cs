@@ -168,6 +168,9 @@ internal sealed class ReadBudget(long turnWork)
     /// <summary>What a large reply costs in addition, because the kernel must provide new memory for it.</summary>
     public static long CostOfMemory(int replyBytes) => replyBytes > LargeReplyBytes ? 3L * replyBytes : 0;
 
+    /// <summary>What a login costs in addition. It is hashed, and all identities are encoded again.</summary>
+    public static long CostOfLogin(int identityBytes) => 2000 + (3L * identityBytes);
+
     /// <summary>What receiving a write costs.</summary>
     public static long CostOfWrite(int bytes) => 1500 + bytes;
 

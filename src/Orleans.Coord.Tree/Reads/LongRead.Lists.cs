@@ -138,6 +138,7 @@ public sealed partial class LongRead
             }
 
             byte[] folder = parent.Parent is null ? [] : parent.FullPath();
+            Spend(ReadWork.LookUp(folder) + ReadWork.Bytes(folder.Length));
             Begin(parent);
             while (count < part.Limit && _children.Next() is >= 0 and int slot)
             {
@@ -208,7 +209,7 @@ public sealed partial class LongRead
             }
 
             ReadOnlySpan<byte> path = paths.Of(node);
-            Spend(ReadWork.Path + ReadWork.Visit + ReadWork.Bytes(path.Length));
+            Spend(ReadWork.Path + ReadWork.Visit + ReadWork.LookUp(path) + ReadWork.Bytes(path.Length));
             if (all || path.StartsWith(_body.Bytes.Slice(where.Start, where.Length)))
             {
                 if (!HasRoom(path.Length))

@@ -13,7 +13,6 @@ public sealed partial class LongRead
             yield break;
         }
 
-        Spend(_body.Bytes.Length);
         int at = 0;
         long lastSeen = new JuteReader(_body.Bytes).ReadLong();
         at += sizeof(long);

@@ -48,6 +48,7 @@ public sealed partial class LongRead
         Reply = reply;
         _start = reply.Length;
         _maxReplyBytes = maxReplyBytes;
+        _spent = ReadWork.Bytes(body.Length);
         _machine = null!;
         _steps = Steps().GetEnumerator();
     }
@@ -212,7 +213,6 @@ public sealed partial class LongRead
             yield break;
         }
 
-        Spend(_body.Bytes.Length);
         int at = 0;
         while (_body.TryReadHeader(ref at, out OpCode op))
         {

@@ -34,6 +34,24 @@ public sealed class MassExpiryTests
         Assert.Equal(before + 1, _silo.Replica.Raft.Log.LastIndex.Value);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Sessions_with_a_few_very_long_paths_take_turns_too(bool close)
+    {
+        TestClient[] owners = [.. Enumerable.Range(0, 30).Select(_ => Owning(15, "/".PadRight(16_000, 'e')))];
+        long before = _silo.Replica.Raft.Log.LastIndex.Value;
+        _silo.AutoSync = false;
+        foreach (TestClient owner in close ? owners : [])
+        {
+            owner.Add(OpCode.CloseSession);
+            owner.Send();
+        }
+
+        _silo.Pass(close ? 100 : 4 * TimeoutMs);
+        Assert.InRange(_silo.Replica.Raft.Log.LastIndex.Value - before, 1, 10);
+    }
+
     [Fact]
     public void A_client_that_is_heard_while_its_expiry_waits_keeps_its_session()
     {
@@ -107,12 +125,12 @@ public sealed class MassExpiryTests
         Assert.Equal(0, _silo.Replica.Machine.EphemeralCount);
     }
 
-    private TestClient Owning(int ephemerals)
+    private TestClient Owning(int ephemerals, string prefix = "/e")
     {
         TestClient client = _silo.Join(TimeoutMs);
         for (int i = 0; i < ephemerals; i++)
         {
-            client.AddCreate("/e", mode: 3);
+            client.AddCreate(prefix, mode: 3);
         }
 
         client.Send();

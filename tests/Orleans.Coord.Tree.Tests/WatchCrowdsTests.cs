@@ -14,11 +14,11 @@ public sealed class WatchCrowdsTests
     [InlineData("/a", WatchKinds.Child, OpCode.Delete, "/a/b", 32)]
     [InlineData("/", WatchKinds.Child, OpCode.Create, "/a", 32)]
     [InlineData("/a", WatchKinds.Persistent, OpCode.SetData, "/a/b", 0)]
-    [InlineData("/a", WatchKinds.PersistentRecursive, OpCode.SetData, "/a", 32)]
-    [InlineData("/a", WatchKinds.PersistentRecursive, OpCode.Delete, "/a/b/c", 32)]
+    [InlineData("/a", WatchKinds.PersistentRecursive, OpCode.SetData, "/a", 40)]
+    [InlineData("/a", WatchKinds.PersistentRecursive, OpCode.Delete, "/a/b/c", 40)]
     [InlineData("/a", WatchKinds.PersistentRecursive, OpCode.SetData, "/ab", 0)]
-    [InlineData("/", WatchKinds.PersistentRecursive, OpCode.SetData, "/", 32)]
-    [InlineData("/", WatchKinds.PersistentRecursive, OpCode.Create, "/a", 32)]
+    [InlineData("/", WatchKinds.PersistentRecursive, OpCode.SetData, "/", 40)]
+    [InlineData("/", WatchKinds.PersistentRecursive, OpCode.Create, "/a", 40)]
     public void Another_member_knows_the_events_of_a_write(
         string watched, WatchKinds kinds, OpCode op, string path, int events)
     {
@@ -82,6 +82,50 @@ public sealed class WatchCrowdsTests
         Assert.Equal(48, _table.Crowds.EventsOf(_machine, OpCode.RemoveRecursive, threeZnodes, int.MaxValue));
     }
 
+    [Theory]
+    [InlineData("/q", WatchKinds.Persistent)]
+    [InlineData("/q", WatchKinds.PersistentRecursive)]
+    [InlineData("/1/2/3/4/5/6/7/8/9", WatchKinds.Data)]
+    public void Removals_and_sequential_creates_count_crowds_at_paths_that_they_do_not_name(
+        string folder, WatchKinds kinds)
+    {
+        Watch($"{folder}/in/n0000000001", kinds, sessions: 48);
+        Watch($"{folder}/in/n0000000002", kinds, sessions: 32);
+        Check(OpCode.RemoveRecursive, Body.PathInt(folder, 1), 48);
+        Check(OpCode.RemoveRecursive, Body.PathInt("/other", 1), 0);
+        Check(OpCode.Create, Body.Create($"{folder}/in/n", null, 2), 48);
+        Check(OpCode.Create, Body.Create($"{folder}/in/n", null, 0), 0);
+        Check(OpCode.Create, Body.Create($"{folder}/in/m", null, 2), 0);
+
+        Array.ForEach([.. _table.SessionIds], _table.Forget);
+        Assert.Equal(0, _table.Crowds.Count);
+
+        void Check(OpCode op, byte[] body, int expected)
+        {
+            Assert.Equal(expected, Read(Written()).EventsOf(_machine, op, body, int.MaxValue));
+            Assert.Equal(1 + (expected / 16), WriteShape.Weigh(_machine.Tree, _table, op, body, identityBytes: 0));
+        }
+    }
+
+    [Fact]
+    public void Small_crowds_in_nested_folders_add_up_for_a_removal_and_those_side_by_side_do_not()
+    {
+        foreach (string folder in (string[])["/r/a", "/r/a/b", "/r/a/b/c", "/r/x", "/r/y", "/r/z"])
+        {
+            Watch(folder, WatchKinds.PersistentRecursive, sessions: 15);
+        }
+
+        Assert.Equal(36, _table.Crowds.EventsOf(_machine, OpCode.RemoveRecursive, Body.PathInt("/r", 1), 100));
+    }
+
+    [Fact]
+    public void A_watch_on_the_empty_path_does_not_hide_the_watchers_of_the_root()
+    {
+        Watch("", WatchKinds.PersistentRecursive, sessions: 1);
+        Watch("/", WatchKinds.PersistentRecursive, sessions: 100);
+        Assert.Equal(100, _table.WatchersOf("/a/b"u8));
+    }
+
     [Fact]
     public void A_damaged_write_gets_an_estimate_too()
     {
@@ -132,7 +176,7 @@ public sealed class WatchCrowdsTests
 
             int expected = _table.SessionsOf([.. "/a"u8])
                 .CountBy(static watch => watch.Value.HasFlag(WatchKinds.PersistentRecursive))
-                .Sum(static crowd => crowd.Value / 16 * 16);
+                .Sum(static crowd => crowd.Value - (crowd.Value % (crowd.Key ? 4 : 16)));
             Assert.Equal(expected, _table.Crowds.EventsOf(_machine, OpCode.SetData, Body.Path("/a"), int.MaxValue));
         }
 

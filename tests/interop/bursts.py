@@ -33,6 +33,10 @@ def persistent(path):
     return hostile.ADD_WATCH, zkwire.text(path) + zkwire.integer(0)
 
 
+def removal(path, limit):
+    return hostile.REMOVE_RECURSIVE, zkwire.text(path) + zkwire.integer(limit)
+
+
 @contextlib.contextmanager
 def clients(group, count, member=0, **options):
     made = [group.client(member, **options) for _ in range(count)]
@@ -92,6 +96,26 @@ def nested(group):
             writer.send(*[zkwire.put(paths[-1], b"")] * 600)
 
 
+def sequences(group):
+    """a crowd watches the names that sequential znodes will get"""
+    paths = [f"/queue/n{number:010}" for number in range(20)]
+    creates = [zkwire.create("/queue/n", b"", zkwire.SEQUENTIAL)] * len(paths)
+    cycle = zkwire.multi(zkwire.create("/queue"), *creates, removal("/queue", 1 + len(paths)))
+    with clients(group, 1) as (writer,), watched(group, list(map(persistent, paths)), paths * 2 * 40, count=1000):
+        writer.send(*[cycle] * 40)
+
+
+def subtrees(group):
+    """a client removes 40 subtrees, and a crowd watches a folder in each"""
+    roots = folder(group, "/subtrees", 40)
+    inner = [f"{root}/inner" for root in roots]
+    leaves = [f"{path}/{number}" for path in inner for number in range(30)]
+    with clients(group, 1) as (writer,):
+        pipeline(writer, [zkwire.create(path) for path in roots + inner + leaves])
+        with watched(group, list(map(persistent, inner)), inner * 31, count=1000):
+            writer.send(*(removal(root, 32) for root in roots))
+
+
 def configuration(group):
     """a client changes 600 znodes, and a crowd has a one-shot watch on each"""
     paths = folder(group, "/settings", 600)
@@ -145,7 +169,7 @@ def main():
     report = suite.Report("bursts")
     _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
-    bursts = [writers, nested, configuration, goodbyes, registrar, expiries, reaping]
+    bursts = [writers, nested, sequences, subtrees, configuration, goodbyes, registrar, expiries, reaping]
     for name, members in hostile.groups([*SETTINGS, *options.set]):
         hostile.run_group(report, options.match, hostile.Group(name, members, long=True), bursts)
     sys.exit(report.finish())

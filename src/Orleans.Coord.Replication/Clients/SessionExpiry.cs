@@ -24,14 +24,14 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
 
     private readonly List<(long SessionId, int Generation)> _expired = [];
 
-    // Sessions whose time is up and whose entry is not in the log yet, by their number of ephemerals.
+    // Sessions whose time is up and whose entry is not in the log yet, by the weight of their ephemerals.
     private readonly PriorityQueue<long, int> _overdue = new();
 
     // Sessions whose ephemerals have many watchers wait here first, by their events.
     private readonly PriorityQueue<long, int> _watched = new();
     private long _watchedSinceMs;
 
-    // The newest entry that ends a large session, and the number of ephemerals that are to be deleted up to it.
+    // The newest entry that ends a large session, and the weight of the ephemerals that are to be deleted up to it.
     private (long Index, long Znodes) _large;
 
     // Sessions whose end goes on. Only one of them has its next entry in the log, so that nobody waits for many such
@@ -158,7 +158,7 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
             }
             else
             {
-                _overdue.Enqueue(id, core.Machine.EphemeralCountOf(id));
+                _overdue.Enqueue(id, WriteShape.WeighEnd(core.Machine, id));
             }
         }
 
@@ -167,20 +167,20 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
             left > 0 && _watched.TryPeek(out long id, out _) && TryBorrow(id, _watchedSinceMs);
             left--)
         {
-            _overdue.Enqueue(_watched.Dequeue(), core.Machine.EphemeralCountOf(id));
+            _overdue.Enqueue(_watched.Dequeue(), WriteShape.WeighEnd(core.Machine, id));
         }
 
         long znodes = core.Machine.LastApplied < _large.Index ? _large.Znodes : 0;
-        for (int left = ExpiriesPerTick; left > 0 && _overdue.TryPeek(out long id, out int ephemerals); left--)
+        for (int left = ExpiriesPerTick; left > 0 && _overdue.TryPeek(out long id, out int weight); left--)
         {
-            bool isLarge = ephemerals > FewEphemerals;
+            bool isLarge = weight > FewEphemerals;
             if ((isLarge && znodes > CoordLimits.HeavyWriteZnodes) || !TryExpire(id))
             {
                 return;
             }
 
             _overdue.Dequeue();
-            znodes += ephemerals;
+            znodes += weight;
             _large = isLarge ? (core.Raft.Log.LastIndex.Value, znodes) : _large;
         }
     }

@@ -121,7 +121,7 @@ internal sealed class SessionWrites(
         }
 
         long own = core.Machine.WeightOf(op, body, session.Identities.Encoded.Length);
-        if (op == OpCode.CloseSession && core.Machine.EphemeralCountOf(session.Id) is > 1 and int ephemerals)
+        if (op == OpCode.CloseSession && WriteShape.WeighEnd(core.Machine, session.Id) is > 1 and int ephemerals)
         {
             own = ephemerals;
         }

@@ -153,7 +153,7 @@ internal sealed class CommittedEntries(ReplicaCore core, Proposals proposals, Re
         (CommandKind.Request, OpCode.RemoveRecursive) => IsHeavy(command),
         (CommandKind.Part, _) => command.Part == command.Parts,
         (CommandKind.Request, OpCode.CloseSession) or (CommandKind.ExpireSession, _) =>
-            core.Machine.EphemeralCountOf(command.SessionId) > ManyZnodes,
+            WriteShape.WeighEnd(core.Machine, command.SessionId) > ManyZnodes,
         _ => false,
     };
 

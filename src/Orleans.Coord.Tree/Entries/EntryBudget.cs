@@ -165,13 +165,14 @@ internal sealed class EntryBudget
     /// <inheritdoc cref="WeightOf(ReadOnlySpan{byte})"/>
     public int WeightOf(int pathLength, int names) => IsLight(pathLength) ? 1 : Weigh(pathLength, names);
 
-    // Each name has a slash and at least a letter.
-    private bool IsLight(int pathLength) => !_weighs || pathLength < 2 * NamesPerZnode;
-
-    // Znodes from before the limits may have longer paths, and must be small enough to be deleted.
-    private static int Weigh(int pathLength, int names) =>
+    /// <summary>The same at the newest feature level.</summary>
+    /// <remarks>Znodes from before the limits may have longer paths, and must be small enough to be deleted.</remarks>
+    public static int Weigh(int pathLength, int names) =>
         1 + (Math.Min(names, CoordLimits.MaxPathNames) / NamesPerZnode)
         + (Math.Min(pathLength, CoordLimits.MaxPathBytes) / PathBytesPerZnode);
+
+    // Each name has a slash and at least a letter.
+    private bool IsLight(int pathLength) => !_weighs || pathLength < 2 * NamesPerZnode;
 
     /// <summary>Whether changing some znodes needs more than is left. Notes which limit refuses it.</summary>
     public bool IsTooMuch(long znodes, long bytes)

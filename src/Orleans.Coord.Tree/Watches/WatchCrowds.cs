@@ -7,13 +7,15 @@ namespace Orleans.Coord.Tree;
 /// <summary>
 /// The paths that many sessions watch, by their hashes. Members exchange these, so that each knows in advance what a
 /// write costs the others. Counts are rounded down to a multiple of 16. Each watcher of a long path costs more, so
-/// fewer of them make a crowd. In a deep folder every recursive watcher counts, because those of nested folders add up.
+/// fewer of them make a crowd. Recursive watchers of nested folders add up. So they count in fours, and in a deep
+/// folder each of them counts.
 /// </summary>
 public sealed class WatchCrowds
 {
     internal const int MostWritten = 4096;
 
     private const int Step = 16;
+    private const int RecursiveStep = 4;
     private const int ShallowNames = 8;
     private const int CrowdBytes = sizeof(long) + sizeof(int);
 
@@ -27,11 +29,14 @@ public sealed class WatchCrowds
     private readonly Dictionary<ulong, int> _watchers = new(BytesComparer.Instance);
     private bool _hasRecursive;
 
-    /// <summary>The number of crowds.</summary>
+    /// <summary>The number of crowds and of their groups.</summary>
     public int Count => _watchers.Count;
 
     /// <summary>Whether a crowd has grown since the last <see cref="WriteTo"/>.</summary>
     public bool HasGrown { get; private set; }
+
+    // Each group counts as a crowd, so other members learn of it too.
+    private CrowdGroups Groups => field ??= new(Add);
 
     /// <summary>Appends up to 4,096 crowds of 12 bytes each. If there are more, it leaves small ones out.</summary>
     public void WriteTo(JuteWriter output)
@@ -117,29 +122,23 @@ public sealed class WatchCrowds
     /// <param name="most">The highest result.</param>
     public int EventsOfEnd(CoordStateMachine machine, long sessionId, int most)
     {
-        const int SamplePaths = 16;
         const int SampleBytes = 1024;
         ArgumentNullException.ThrowIfNull(machine);
-        if (Count == 0 || machine.Tree.EphemeralsOf(sessionId) is not { } slots)
+        var sample = new EphemeralSample(machine, sessionId);
+        if (Count == 0 || sample.Count == 0)
         {
             return 0;
         }
 
-        (long events, int paths, int bytes) = (0, 0, 0);
-        int samples = Math.Min(SamplePaths, slots.Count);
-        // The sample moves with the log, so a client cannot put its watched znodes where nobody looks.
-        long first = (long)(TreeHash.Pair((ulong)sessionId, machine.LastApplied) % (ulong)slots.Count);
-        for (long i = 0; i < samples; i++)
+        (long events, int paths) = (0, 0);
+        for (int bytes = 0; paths < sample.Count && bytes < SampleBytes; paths++)
         {
-            Znode node = machine.Tree[slots.Items[(int)((first + (i * slots.Count / samples)) % slots.Count)]]!.Value;
-            if (paths == 0 || bytes + node.PathLength <= SampleBytes)
-            {
-                events += EventsAt(OpCode.Delete, node.FullPath());
-                (paths, bytes) = (paths + 1, bytes + node.PathLength);
-            }
+            byte[] path = sample[paths].FullPath();
+            events += EventsAt(OpCode.Delete, path, unnamed: 0);
+            bytes += path.Length;
         }
 
-        return (int)Math.Min(most, Math.Min(events, int.MaxValue) * slots.Count / paths);
+        return (int)Math.Min(most, Math.Min(events, int.MaxValue) * sample.Total / paths);
     }
 
     /// <summary>A session's kinds at a path are about to change.</summary>
@@ -149,7 +148,8 @@ public sealed class WatchCrowds
         ReadOnlySpan<byte> path = paths[watched];
         int step = Math.Max(1, Step / WatchTable.CostOf(path));
         int moreRecursive = Has(after & WatchKinds.PersistentRecursive) - Has(before & WatchKinds.PersistentRecursive);
-        int recursiveStep = moreRecursive != 0 && path.Count((byte)'/') > ShallowNames ? 1 : step;
+        int recursiveStep = moreRecursive == 0 ? step
+            : path.Count((byte)'/') > ShallowNames ? 1 : Math.Min(step, RecursiveStep);
         if (all + 1 < recursiveStep)
         {
             return;
@@ -158,16 +158,44 @@ public sealed class WatchCrowds
         int recursive = paths.CountRecursiveAt(watched);
         if (Growth(recursive, moreRecursive, recursiveStep) is not 0 and int ofRecursive)
         {
-            Add(RecursiveKey(path), ofRecursive);
+            Add(path, isRecursive: true, ofRecursive);
         }
 
         if (Growth(all - recursive, Has(after) - Has(before) - moreRecursive, step) is not 0 and int ofOthers)
         {
-            Add(Key(path), ofOthers);
+            Add(path, isRecursive: false, ofOthers);
         }
 
         static int Has(WatchKinds kinds) => kinds == WatchKinds.None ? 0 : 1;
         static int Growth(int count, int more, int step) => step * (((count + more) / step) - (count / step));
+    }
+
+    /// <summary>
+    /// Estimates the watchers of each znode whose path an operation does not name. The reader is a copy.
+    /// </summary>
+    internal int UnnamedWatchersOf(OpCode op, JuteReader reader)
+    {
+        const int SequentialFlag = 2;
+        if (Count == 0)
+        {
+            return 0;
+        }
+
+        ReadOnlySpan<byte> path = new JuteReader(reader.Rest).ReadString();
+        if (op == OpCode.RemoveRecursive)
+        {
+            return WatchersAt(CrowdGroups.KeyBelow(path));
+        }
+
+        int watchers = Operation.Of(op).Creates ? WatchersAt(CrowdGroups.KeyOfSequence(path)) : 0;
+        return watchers > 0 && (CreateRequest.Read(op, ref reader).Flags & SequentialFlag) != 0 ? watchers : 0;
+    }
+
+    private void Add(ReadOnlySpan<byte> path, bool isRecursive, int watchers)
+    {
+        ulong own = isRecursive ? RecursiveKey(path) : Key(path);
+        Add(own, watchers);
+        Groups.Note(path, isRecursive, watchers, WatchersAt(own));
     }
 
     private void Add(ulong key, int watchers)
@@ -192,17 +220,18 @@ public sealed class WatchCrowds
         bytesLeft -= PartBytes + path.Length;
         return bytesLeft < 0
             ? int.MaxValue
-            : WriteShape.ZnodesOf(tree, op, reader) * Math.Min(int.MaxValue, EventsAt(op, path));
+            : WriteShape.ZnodesOf(tree, op, reader)
+                * Math.Min(int.MaxValue, EventsAt(op, path, UnnamedWatchersOf(op, reader)));
     }
 
-    private long EventsAt(OpCode op, ReadOnlySpan<byte> path)
+    private long EventsAt(OpCode op, ReadOnlySpan<byte> path, long unnamed)
     {
         if (path.IsEmpty || op is OpCode.Check or OpCode.SetAcl)
         {
             return 0;
         }
 
-        long watchers = WatchersAt(Key(path));
+        long watchers = unnamed + WatchersAt(Key(path));
         watchers += op == OpCode.SetData ? 0 : WatchersAt(Key(path[..Math.Max(1, path.LastIndexOf((byte)'/'))]));
         ulong key = ZnodeTree.RootHash | Recursive;
         ReadOnlySpan<byte> rest = path;
@@ -229,7 +258,8 @@ public sealed class WatchCrowds
     private static ulong RecursiveKey(ReadOnlySpan<byte> path)
     {
         ulong key = ZnodeTree.RootHash | Recursive;
-        while (path.Length > 1)
+        // No estimate looks deeper.
+        for (int names = 0; path.Length > 1 && names <= CoordLimits.MaxPathNames; names++)
         {
             key = NextKey(key, ref path);
         }

@@ -152,8 +152,7 @@ public sealed class WatchTable
     internal static int ExtraBytesOf(ReadOnlySpan<byte> path) => Math.Max(0, path.Length - ShortPathBytes);
 
     /// <summary>The work of setting or removing a watch, in the same unit. A recursive one hashes each name.</summary>
-    internal static int CostOfChange(ReadOnlySpan<byte> path) =>
-        CostOf(path) + (path.Length < BytesPerWatch ? 0 : path.Count((byte)'/') / NamesPerWatch);
+    internal static int CostOfChange(ReadOnlySpan<byte> path) => CostOf(path) + (path.Count((byte)'/') / NamesPerWatch);
 
     private int CountAt(WatchedPath? path) => path is { } watched ? _paths.CountAt(watched) : 0;
 
@@ -412,6 +411,11 @@ public sealed class WatchTable
     // Clients may name something that is not a path. It gets a hash of its own, and nothing is ever below it.
     private static ulong HashOf(ReadOnlySpan<byte> path)
     {
+        if (path.IsEmpty || path.IndexOf("//"u8) >= 0)
+        {
+            return (ulong)BytesComparer.Instance.GetHashCode(path);
+        }
+
         ulong hash = ZnodeTree.RootHash;
         for (ReadOnlySpan<byte> rest = path.SequenceEqual("/"u8) ? default : path; !rest.IsEmpty;)
         {

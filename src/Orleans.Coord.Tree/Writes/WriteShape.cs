@@ -150,6 +150,23 @@ public static class WriteShape
         return op == OpCode.SetAcl;
     }
 
+    /// <summary>
+    /// Estimates the work of a session's end, as a number of znodes. An ephemeral with a long or deep path counts as
+    /// several.
+    /// </summary>
+    public static int WeighEnd(CoordStateMachine machine, long sessionId)
+    {
+        ArgumentNullException.ThrowIfNull(machine);
+        var sample = new EphemeralSample(machine, sessionId);
+        long weight = 0;
+        for (int i = 0; i < sample.Count; i++)
+        {
+            weight += EntryBudget.Weigh(sample[i].PathLength, sample[i].Depth);
+        }
+
+        return (int)Math.Min(int.MaxValue, weight * sample.Total / Math.Max(1, sample.Count));
+    }
+
     /// <summary>See <see cref="CoordStateMachine.WeightOf"/>.</summary>
     internal static int Weigh(
         ZnodeTree tree, WatchTable watches, OpCode op, ReadOnlySpan<byte> body, int identityBytes)
@@ -268,8 +285,13 @@ public static class WriteShape
     {
         const int EventsPerZnode = 16;
         long znodes = ZnodesOf(tree, op, reader);
+        long unnamed = watches.Crowds.UnnamedWatchersOf(op, reader);
         ReadOnlySpan<byte> path = reader.ReadString();
-        return znodes + (WatchTable.CostOf(path, events: znodes * watches.WatchersOf(path)) / EventsPerZnode);
+        long events = WatchTable.CostOf(path, events: znodes * (unnamed + watches.WatchersOf(path)));
+
+        // The request has only the folder's path, but each znode below it has at least as long a one.
+        long below = znodes > 1 ? (znodes - 1) * EntryBudget.Weigh(path.Length, path.Count((byte)'/')) : 0;
+        return 1 + below + (events / EventsPerZnode);
     }
 
     /// <summary>How many znodes an operation would change now. The reader is a copy.</summary>

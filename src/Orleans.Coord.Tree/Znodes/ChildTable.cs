@@ -24,6 +24,7 @@ internal sealed class ChildTable(ZnodeStore store, int owner, ChildTable? above,
     // Moving a child of an overflow may compare its name with a dozen others, if a client has chosen equal hashes.
     private const int MovesPerOverflowed = 8;
     private const int MovesPerLongName = 64;
+    private const byte MaxDepth = CoordLimits.MaxPathNames - 1;
 
     // Its length is a power of two. A bucket that was split less often than others occupies several slots in a row.
     private ChildBucket[]? _buckets;
@@ -42,6 +43,9 @@ internal sealed class ChildTable(ZnodeStore store, int owner, ChildTable? above,
 
     /// <summary>Bytes of its path, without the root's slash.</summary>
     public int PathLength { get; } = above is null ? 0 : above.PathLength + 1 + store.NameOf(owner).Length;
+
+    /// <summary>Names in its path. Folders from before the limits count as the deepest possible one.</summary>
+    public byte Depth { get; } = (byte)(above is null ? 0 : Math.Min(above.Depth + 1, MaxDepth));
 
     public ChildNames Names => new(store, PathHash);
 

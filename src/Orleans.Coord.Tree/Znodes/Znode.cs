@@ -78,20 +78,8 @@ internal readonly record struct Znode(ZnodeStore Store, int Slot)
     /// <summary>Bytes of the absolute path.</summary>
     public int PathLength => TableAround is { } table ? table.PathLength + 1 + Name.Length : 1;
 
-    /// <summary>Number of names in its path; 0 for the root.</summary>
-    public int Depth
-    {
-        get
-        {
-            int depth = 0;
-            for (ChildTable? table = TableAround; table is not null; table = table.Above)
-            {
-                depth++;
-            }
-
-            return depth;
-        }
-    }
+    /// <summary>Number of names in its path, up to <see cref="CoordLimits.MaxPathNames"/>; 0 for the root.</summary>
+    public int Depth => TableAround is { } table ? table.Depth + 1 : 0;
 
     /// <summary>The znode's metadata as clients see it.</summary>
     public Stat ToStat()

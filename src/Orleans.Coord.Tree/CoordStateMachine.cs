@@ -362,16 +362,16 @@ public sealed partial class CoordStateMachine
     /// <summary>The paths of a session's ephemeral znodes, or of some of them, sorted.</summary>
     /// <param name="sessionId">The session.</param>
     /// <param name="skip">How many to leave out. Their order changes only when one is deleted.</param>
-    /// <param name="most">The most paths to return.</param>
-    public List<byte[]> EphemeralPaths(long sessionId, int skip = 0, int most = int.MaxValue)
+    /// <param name="bytes">The list ends once its paths take this much. Each counts for 128 bytes or more.</param>
+    public List<byte[]> EphemeralPaths(long sessionId, int skip = 0, long bytes = long.MaxValue)
     {
+        const int LeastBytes = 128;
         var paths = new List<byte[]>();
-        if (Tree.EphemeralsOf(sessionId) is { } slots && skip < slots.Count)
+        ReadOnlySpan<int> slots = Tree.EphemeralsOf(sessionId) is { } owned ? owned.Items : [];
+        for (int i = skip; i < slots.Length && bytes > 0; i++)
         {
-            foreach (int slot in slots.Items.Slice(skip, Math.Min(most, slots.Count - skip)))
-            {
-                paths.Add(Tree[slot]!.Value.FullPath());
-            }
+            paths.Add(Tree[slots[i]]!.Value.FullPath());
+            bytes -= Math.Max(LeastBytes, paths[^1].Length);
         }
 
         paths.Sort((a, b) => a.AsSpan().SequenceCompareTo(b));

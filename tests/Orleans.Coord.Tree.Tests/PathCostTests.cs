@@ -44,6 +44,20 @@ public sealed class PathCostTests
     }
 
     [Fact]
+    public void A_list_of_ephemerals_for_operators_comes_in_pieces_of_bytes()
+    {
+        CoordStateMachine machine = DeepFolder(ephemerals: 100).Grid.Machine;
+        Assert.Equal(10, machine.EphemeralPaths(1, skip: 0, 5_000).Count);
+        Assert.Equal(3, machine.EphemeralPaths(1, skip: 97, 5_000).Count);
+    }
+
+    [Theory]
+    [InlineData(100, 64)]
+    [InlineData(3_000, 773)]
+    public void A_removal_weighs_more_with_many_identities_even_if_its_subtree_is_yet_to_come(int bytes, int weight) =>
+        Assert.Equal(weight, new Harness().Machine.WeightOf(OpCode.RemoveRecursive, Body.PathInt("/r", 20_000), bytes));
+
+    [Fact]
     public void A_sliced_read_pays_for_the_bytes_of_its_path() => Assert.True(
         WorkOf(new Harness(), OpCode.ListRecursive, Body.PathInt("/".PadRight(500_000, 'a'), 1)) > 500_000);
 

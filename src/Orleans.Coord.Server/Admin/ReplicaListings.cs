@@ -12,8 +12,10 @@ namespace Orleans.Coord.Server.Admin;
 /// </summary>
 internal sealed class ReplicaListings(ReplicaPump pump, MemoryScale memory)
 {
-    private const int MostInTurn = 2_000;
     private const int MostBytesInTurn = 256 << 10;
+
+    // Listing a session or an ephemeral takes as long as copying this much.
+    private const int ItemBytes = 128;
 
     // What a report has for each watch besides its path.
     private const int WatchBytes = 64;
@@ -110,10 +112,10 @@ internal sealed class ReplicaListings(ReplicaPump pump, MemoryScale memory)
     {
         DateTimeOffset now = DateTimeOffset.FromUnixTimeMilliseconds(replica.Now.WallMs);
         var all = new List<Found>();
-        int left = MostInTurn;
+        int left = MostBytesInTurn;
         foreach (long id in ids)
         {
-            if (left <= 0)
+            if (left <= 0 || all is [.., { IsWhole: false }])
             {
                 break;
             }
@@ -124,7 +126,7 @@ internal sealed class ReplicaListings(ReplicaPump pump, MemoryScale memory)
                 id, session?.TimeoutMs ?? 0,
                 replica.Leases.Remaining(id, replica.Now.MonotonicMs) is { } ms ? now.AddMilliseconds(ms) : null,
                 paths, IsWhole: listed + paths.Count >= replica.Machine.EphemeralCountOf(id)));
-            left -= 1 + paths.Count;
+            left -= ItemBytes + paths.Sum(static path => ItemBytes + path.Length);
             listed = 0;
         }
 

@@ -179,6 +179,7 @@ public static class WriteShape
         // leaves the subtree to the next one. That takes longest in a multi, which deletes it and puts it back.
         const int LeastOfRemoval = 64;
         const int LeastOfUndoneRemoval = 800;
+        const int FewIdentityBytes = 256;
         int bytes = body.Length + identityBytes;
         long weight = 0;
         long mayRemove = 0;
@@ -191,7 +192,9 @@ public static class WriteShape
         if (op != OpCode.Multi)
         {
             weight += WeighPart(tree, watches, op, reader);
-            mayRemove = Math.Min(LimitOf(op, reader), LeastOfRemoval);
+            // It may also compare all identities with the list of each znode.
+            int least = Math.Min(LeastOfRemoval * (1 + (identityBytes / FewIdentityBytes)), LeastOfUndoneRemoval);
+            mayRemove = Math.Min(LimitOf(op, reader), least);
         }
         else if (MultiFormat.IsMultiOfWrites(reader.Rest))
         {

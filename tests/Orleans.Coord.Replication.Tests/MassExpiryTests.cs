@@ -53,6 +53,37 @@ public sealed class MassExpiryTests
     }
 
     [Fact]
+    public void A_close_that_came_before_its_ephemerals_existed_is_weighed_again()
+    {
+        TestClient[] owners = [_silo.Join(), _silo.Join(), _silo.Join()];
+        foreach (TestClient owner in owners)
+        {
+            owner.Add(OpCode.Multi, w =>
+            {
+                for (int i = 0; i < Many; i++)
+                {
+                    MultiHeader.Write(w, OpCode.Create, done: false);
+                    TestClient.WriteCreate(w, "/e", mode: 3);
+                }
+
+                MultiHeader.Write(w, OpCode.Error, done: true);
+            });
+            owner.Add(OpCode.CloseSession);
+            _silo.RawTurn(owner.SendIn);
+            owner.IsOutputFull = true;
+            _silo.Pass(500);
+        }
+
+        Assert.Equal(3 * Many, _silo.Replica.Machine.EphemeralCount);
+        long before = _silo.Replica.Raft.Log.LastIndex.Value;
+        _silo.AutoSync = false;
+        Array.ForEach(owners, static owner => owner.IsOutputFull = false);
+        _silo.Turn(replica => Array.ForEach(owners, replica.Drained));
+        _silo.Pass(100);
+        Assert.Equal(before + 1, _silo.Replica.Raft.Log.LastIndex.Value);
+    }
+
+    [Fact]
     public void A_client_that_is_heard_while_its_expiry_waits_keeps_its_session()
     {
         Owning(Many);

@@ -79,7 +79,7 @@ public sealed class HiddenCostTests
     [Theory]
     [InlineData(1, 1, 2)]
     [InlineData(10, 10, 10)]
-    [InlineData(-1, 64, 800)]
+    [InlineData(-1, 64, 1300)]
     public void A_removal_weighs_more_than_its_subtree_has_now(int limit, int alone, int inMulti)
     {
         byte[] removal = Body.PathInt("/not-yet", limit);

@@ -60,7 +60,7 @@ internal sealed class SessionWrites(
 
     /// <summary>
     /// Whether a write has to wait for others. The caller asks again in every turn. The write is weighed when it
-    /// comes. A large one that has waited is weighed again, because the tree has changed meanwhile.
+    /// comes. One that has waited is weighed again, because the tree has changed meanwhile.
     /// </summary>
     public bool MustWaitItsTurn(ClientSession session, OpCode op, ReadOnlySpan<byte> body)
     {
@@ -86,10 +86,12 @@ internal sealed class SessionWrites(
         bool hasWaited = znodes > 0;
         znodes = hasWaited ? znodes : Weigh(session, op, body);
         bool mustWait = MustWait(session, znodes, body);
-        if (!mustWait && hasWaited && znodes > 1 && !IsHeavy(znodes))
+        if (!mustWait && hasWaited && !IsHeavy(znodes))
         {
+            // It waits again only if it now belongs in another line.
+            bool wasSmall = znodes == 1;
             znodes = Math.Max(znodes, Weigh(session, op, body));
-            mustWait = IsHeavy(znodes) && MustWait(session, znodes, body);
+            mustWait = (wasSmall ? znodes > 1 : IsHeavy(znodes)) && MustWait(session, znodes, body);
         }
 
         if (mustWait)

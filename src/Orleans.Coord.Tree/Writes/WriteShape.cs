@@ -178,8 +178,7 @@ public static class WriteShape
         // A subtree may have grown when its removal runs, because other writes are under way. A removal that fails
         // leaves the subtree to the next one. That takes longest in a multi, which deletes it and puts it back.
         const int LeastOfRemoval = 64;
-        const int LeastOfUndoneRemoval = 800;
-        const int FewIdentityBytes = 256;
+        const int LeastOfUndoneRemoval = 1300;
         int bytes = body.Length + identityBytes;
         long weight = 0;
         long mayRemove = 0;
@@ -193,7 +192,7 @@ public static class WriteShape
         {
             weight += WeighPart(tree, watches, op, reader);
             // It may also compare all identities with the list of each znode.
-            int least = Math.Min(LeastOfRemoval * (1 + (identityBytes / FewIdentityBytes)), LeastOfUndoneRemoval);
+            int least = Math.Clamp(identityBytes / 2, LeastOfRemoval, LeastOfUndoneRemoval);
             mayRemove = Math.Min(LimitOf(op, reader), least);
         }
         else if (MultiFormat.IsMultiOfWrites(reader.Rest))

@@ -119,6 +119,18 @@ public sealed class WatchCrowdsTests
     }
 
     [Fact]
+    public void One_session_with_many_watches_below_the_deepest_folder_is_no_crowd()
+    {
+        string folder = string.Concat(Enumerable.Repeat("/n", CoordLimits.MaxPathNames + 1));
+        for (int i = 0; i < 100; i++)
+        {
+            Watch($"{folder}/{i}", WatchKinds.PersistentRecursive, sessions: 1);
+        }
+
+        Assert.Equal(1, _table.Crowds.EventsOf(_machine, OpCode.RemoveRecursive, Body.PathInt("/n", 1), 100));
+    }
+
+    [Fact]
     public void A_watch_on_the_empty_path_does_not_hide_the_watchers_of_the_root()
     {
         Watch("", WatchKinds.PersistentRecursive, sessions: 1);

@@ -158,12 +158,15 @@ public sealed class WatchCrowds
         int recursive = paths.CountRecursiveAt(watched);
         if (Growth(recursive, moreRecursive, recursiveStep) is not 0 and int ofRecursive)
         {
-            Add(path, isRecursive: true, ofRecursive);
+            Add(RecursiveKey(path), ofRecursive);
+            Groups.Note(path, isRecursive: true, ofRecursive, recursive + moreRecursive);
         }
 
-        if (Growth(all - recursive, Has(after) - Has(before) - moreRecursive, step) is not 0 and int ofOthers)
+        int moreOthers = Has(after) - Has(before) - moreRecursive;
+        if (Growth(all - recursive, moreOthers, step) is not 0 and int ofOthers)
         {
-            Add(path, isRecursive: false, ofOthers);
+            Add(Key(path), ofOthers);
+            Groups.Note(path, isRecursive: false, ofOthers, all - recursive + moreOthers);
         }
 
         static int Has(WatchKinds kinds) => kinds == WatchKinds.None ? 0 : 1;
@@ -189,13 +192,6 @@ public sealed class WatchCrowds
 
         int watchers = Operation.Of(op).Creates ? WatchersAt(CrowdGroups.KeyOfSequence(path)) : 0;
         return watchers > 0 && (CreateRequest.Read(op, ref reader).Flags & SequentialFlag) != 0 ? watchers : 0;
-    }
-
-    private void Add(ReadOnlySpan<byte> path, bool isRecursive, int watchers)
-    {
-        ulong own = isRecursive ? RecursiveKey(path) : Key(path);
-        Add(own, watchers);
-        Groups.Note(path, isRecursive, watchers, WatchersAt(own));
     }
 
     private void Add(ulong key, int watchers)

@@ -291,7 +291,7 @@ public static class WriteShape
         ReadOnlySpan<byte> path = reader.ReadString();
         long events = WatchTable.CostOf(path, events: znodes * (unnamed + watches.WatchersOf(path)));
 
-        // The request has only the folder's path, but each znode below it has at least as long a one.
+        // Each znode below the folder weighs at least as much as the folder, because its path is longer.
         long below = znodes > 1 ? (znodes - 1) * EntryBudget.Weigh(path.Length, path.Count((byte)'/')) : 0;
         return 1 + below + (events / EventsPerZnode);
     }

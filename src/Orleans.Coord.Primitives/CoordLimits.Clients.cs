@@ -34,7 +34,7 @@ public static partial class CoordLimits
     public const int MaxWaitingPings = 64;
 
     /// <summary>Total size of the events, and of the answers to writes, that one turn sends to all clients.</summary>
-    [Limit(LimitTopic.Clients, "bytes", "Connections that then get more than an equal share are closed")]
+    [Limit(LimitTopic.Clients, "bytes", "Connections with more than an equal share of its second half are closed")]
     public const long MaxTurnOutputBytes = 256 << 20;
 
     /// <summary>

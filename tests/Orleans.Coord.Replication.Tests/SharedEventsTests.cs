@@ -72,6 +72,17 @@ public sealed class SharedEventsTests
     }
 
     [Fact]
+    public void Equal_watchers_are_cut_before_a_turn_has_one_and_a_half_times_its_limit()
+    {
+        // The limit is 8 MiB here, and the events take 11.6 MB.
+        var silo = new TestSilo(TestSilo.DefaultOptions with { Memory = new MemoryScale(0), MaxReplyBytes = 2 << 20 });
+        string path = "/".PadRight(60, 'a');
+        TestClient[] watchers = [.. Enumerable.Range(0, 70).Select(_ => Watch(silo.Join(), path, Persistent))];
+        Multi(silo.Join(), [Create(path, isSecret: false), .. Enumerable.Repeat(Change(OpCode.SetData, path), 1_800)]);
+        Assert.Contains(watchers, watcher => watcher.Closed?.EndsWith("in one turn", StringComparison.Ordinal) == true);
+    }
+
+    [Fact]
     public void Repeated_events_come_before_the_deletion_of_the_parent_and_only_to_those_who_may_read_it()
     {
         var silo = new TestSilo();

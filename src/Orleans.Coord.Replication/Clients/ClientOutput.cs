@@ -33,7 +33,7 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
     private readonly JuteWriter _frames = new();
     private readonly List<int> _starts = [];
 
-    // What each session got after the turn had reached its limit.
+    // What each session got after the turn had reached half of its limit.
     private readonly Dictionary<long, long> _excess = [];
     private long _turnBytes;
     private bool _hasAskedForPause;
@@ -223,7 +223,7 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
     {
         _turnBytes += bytes + WireFrames.ReplyHeaderBytes;
         int own = session.Connection.Output.Length;
-        if (own > MaxOutputBytes || (_turnBytes > _maxTurnBytes && ExceedsShare(session, bytes)))
+        if (own > MaxOutputBytes || (_turnBytes > _maxTurnBytes / 2 && ExceedsShare(session, bytes)))
         {
             table.Close(session, $"it has {own} bytes of events and answers in one turn", ClosingKind.Limit);
         }
@@ -234,6 +234,6 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
     {
         ref long excess = ref CollectionsMarshal.GetValueRefOrAddDefault(_excess, session.Id, out _);
         excess += bytes + WireFrames.ReplyHeaderBytes;
-        return excess > _maxTurnBytes / Math.Max(1, table.Count);
+        return _turnBytes > _maxTurnBytes && excess > _maxTurnBytes / 2 / Math.Max(1, table.Count);
     }
 }

@@ -26,6 +26,35 @@ public sealed class PathCostTests
         Assert.InRange(grid.Machine.Budget.Znodes, weight / 2, 2 * weight);
     }
 
+    [Theory]
+    [InlineData(1, 16_000)]
+    [InlineData(Names, 1)]
+    public void A_removal_counts_the_long_paths_below_a_short_root_while_they_exist(int names, int letters)
+    {
+        var grid = new Harness();
+        byte[] removal = Body.PathInt("/r", 20_000);
+        string name = "/" + new string('n', letters), folder = "/r";
+        grid.Create(folder);
+        grid.Create("/r/short");
+        for (int i = 0; i < names + 100; i++)
+        {
+            grid.Create(i < names ? folder += name : $"{folder}/{i}");
+        }
+
+        int weight = grid.Machine.WeightOf(OpCode.RemoveRecursive, removal, identityBytes: 0);
+        for (int session = 1; session <= 16; session++)
+        {
+            grid.AddWatch("/", 1, session);
+        }
+
+        Assert.True(Credit() > 16 * 100 * folder.Length / 256);
+        grid.Write(OpCode.RemoveRecursive, Body.PathInt("/r" + name, 20_000));
+        Assert.InRange(grid.Machine.Budget.Znodes, weight / 2, 2 * weight);
+        Assert.Equal(16 * 2, Credit());
+
+        long Credit() => grid.Machine.Watches.Crowds.EventsOf(grid.Machine, OpCode.RemoveRecursive, removal, 1 << 30);
+    }
+
     [Fact]
     public void The_end_of_a_session_counts_the_crowd_of_its_only_long_path()
     {

@@ -116,6 +116,18 @@ def subtrees(group):
             writer.send(*(removal(root, 32) for root in roots))
 
 
+def long_paths(group):
+    """a client removes 40 subtrees that have short roots and very long paths"""
+    roots = folder(group, "/long", 40)
+    inner = [f"{root}/" + "i" * 16_000 for root in roots]
+    paths = roots + inner + [f"{path}/{number}" for path in inner for number in range(20)]
+    with clients(group, 1) as (writer,):
+        for path in paths:
+            writer.must(zkwire.create(path))
+        with watched(group, [recursive("/long")], paths, count=32):
+            writer.send(*(removal(root, 22) for root in roots))
+
+
 def configuration(group):
     """a client changes 600 znodes, and a crowd has a one-shot watch on each"""
     paths = folder(group, "/settings", 600)
@@ -169,7 +181,7 @@ def main():
     report = suite.Report("bursts")
     _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
-    bursts = [writers, nested, sequences, subtrees, configuration, goodbyes, registrar, expiries, reaping]
+    bursts = [writers, nested, sequences, subtrees, long_paths, configuration, goodbyes, registrar, expiries, reaping]
     for name, members in hostile.groups([*SETTINGS, *options.set]):
         hostile.run_group(report, options.match, hostile.Group(name, members, long=True), bursts)
     sys.exit(report.finish())

@@ -134,7 +134,7 @@ public sealed class WatchCrowds
         for (int bytes = 0; paths < sample.Count && bytes < SampleBytes; paths++)
         {
             byte[] path = sample[paths].FullPath();
-            events += EventsAt(OpCode.Delete, path, unnamed: 0);
+            events += EventsAt(OpCode.Delete, path, path.Length, unnamed: 0);
             bytes += path.Length;
         }
 
@@ -214,13 +214,16 @@ public sealed class WatchCrowds
     {
         ReadOnlySpan<byte> path = new JuteReader(reader.Rest).ReadString();
         bytesLeft -= PartBytes + path.Length;
-        return bytesLeft < 0
-            ? int.MaxValue
-            : WriteShape.ZnodesOf(tree, op, reader)
-                * Math.Min(int.MaxValue, EventsAt(op, path, UnnamedWatchersOf(op, reader)));
+        if (bytesLeft < 0)
+        {
+            return int.MaxValue;
+        }
+
+        (long znodes, int pathBytes, _) = WriteShape.ZnodesOf(tree, op, reader);
+        return znodes * Math.Min(int.MaxValue, EventsAt(op, path, pathBytes, UnnamedWatchersOf(op, reader)));
     }
 
-    private long EventsAt(OpCode op, ReadOnlySpan<byte> path, long unnamed)
+    private long EventsAt(OpCode op, ReadOnlySpan<byte> path, int pathBytes, long unnamed)
     {
         if (path.IsEmpty || op is OpCode.Check or OpCode.SetAcl)
         {
@@ -242,7 +245,7 @@ public sealed class WatchCrowds
             key = NextKey(key, ref rest);
         }
 
-        return WatchTable.CostOf(path, events: Math.Min(watchers, int.MaxValue));
+        return WatchTable.CostOf(pathBytes, events: Math.Min(watchers, int.MaxValue));
     }
 
     private int WatchersAt(ulong key) => _watchers.TryGetValue(key, out int watchers) ? watchers : 0;

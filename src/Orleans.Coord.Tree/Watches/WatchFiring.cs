@@ -345,7 +345,7 @@ internal sealed class WatchFiring
         {
             _run.Flush(watcher, result);
             shared ??= path.ToArray();
-            _pathBytes += WatchTable.ExtraBytesOf(path);
+            _pathBytes += WatchTable.ExtraBytesOf(path.Length);
             result.Events.Add(new WatchEvent(watcher.SessionId, type, shared));
         }
 

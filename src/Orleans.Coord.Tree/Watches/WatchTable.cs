@@ -145,11 +145,11 @@ public sealed class WatchTable
     public static int CostOf(ReadOnlySpan<byte> path) => 1 + (path.Length / BytesPerWatch);
 
     /// <summary>The same for many events of one path. Rounding each of them down could hide half of the work.</summary>
-    internal static long CostOf(ReadOnlySpan<byte> path, long events) =>
-        events + (events * ExtraBytesOf(path) / BytesPerWatch);
+    internal static long CostOf(int pathBytes, long events) =>
+        events + (events * ExtraBytesOf(pathBytes) / BytesPerWatch);
 
     /// <summary>The bytes of a path that the cost of one event does not include.</summary>
-    internal static int ExtraBytesOf(ReadOnlySpan<byte> path) => Math.Max(0, path.Length - ShortPathBytes);
+    internal static int ExtraBytesOf(int pathBytes) => Math.Max(0, pathBytes - ShortPathBytes);
 
     /// <summary>The work of setting or removing a watch, in the same unit. A recursive one hashes each name.</summary>
     internal static int CostOfChange(ReadOnlySpan<byte> path) => CostOf(path) + (path.Count((byte)'/') / NamesPerWatch);

@@ -178,6 +178,7 @@ internal sealed class KeeperWrites(TreeCore core, ZnodeCreation creation, ZnodeW
             bytes += next.PathLength + next.Node.Data.Length;
             if (core.Budget.IsTooMuch(weight, bytes))
             {
+                core.Budget.Visits += waiting.Count;
                 return CoordErrorCode.NotEmpty;
             }
 

@@ -286,21 +286,24 @@ public static class WriteShape
     private static long WeighPart(ZnodeTree tree, WatchTable watches, OpCode op, JuteReader reader)
     {
         const int EventsPerZnode = 16;
-        long znodes = ZnodesOf(tree, op, reader);
+        (long znodes, int pathBytes, int names) = ZnodesOf(tree, op, reader);
         long unnamed = watches.Crowds.UnnamedWatchersOf(op, reader);
-        ReadOnlySpan<byte> path = reader.ReadString();
-        long events = WatchTable.CostOf(path, events: znodes * (unnamed + watches.WatchersOf(path)));
-
-        // Each znode below the folder weighs at least as much as the folder, because its path is longer.
-        long below = znodes > 1 ? (znodes - 1) * EntryBudget.Weigh(path.Length, path.Count((byte)'/')) : 0;
-        return 1 + below + (events / EventsPerZnode);
+        long events = WatchTable.CostOf(pathBytes, znodes * (unnamed + watches.WatchersOf(reader.ReadString())));
+        return 1 + ((znodes - 1) * EntryBudget.Weigh(pathBytes, names)) + (events / EventsPerZnode);
     }
 
-    /// <summary>How many znodes an operation would change now. The reader is a copy.</summary>
-    internal static long ZnodesOf(ZnodeTree tree, OpCode op, JuteReader reader) =>
-        LimitOf(op, reader) is > 1 and long limit && tree.Find(reader.ReadString()) is { } root
-            ? Math.Min(limit, 1 + root.Below)
-            : 1;
+    /// <summary>
+    /// How many znodes an operation would change now, and the mean bytes of their paths. For a subtree, also the mean
+    /// number of names. The reader is a copy.
+    /// </summary>
+    internal static (long Count, int PathBytes, int Names) ZnodesOf(ZnodeTree tree, OpCode op, JuteReader reader)
+    {
+        long limit = LimitOf(op, reader);
+        ReadOnlySpan<byte> path = reader.ReadString();
+        return limit > 1 && tree.Find(path)?.ChildTable is { Below: > 0 and int below } table
+            ? (Math.Min(limit, 1L + below), (int)(table.PathBytesBelow / below), (int)(table.NamesBelow / below))
+            : (1, path.Length, 0);
+    }
 
     // The most znodes that a removeRecursive may remove; 0 for other operations.
     private static long LimitOf(OpCode op, JuteReader reader) =>

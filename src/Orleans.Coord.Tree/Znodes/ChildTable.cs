@@ -67,6 +67,14 @@ internal sealed class ChildTable(ZnodeStore store, int owner, ChildTable? above,
     /// <summary>Bytes of data of all znodes below.</summary>
     public long BytesBelow { get; set; }
 
+    /// <summary>
+    /// Bytes of the paths of all znodes below. It may wrap around if there are far more than one write can remove.
+    /// </summary>
+    public uint PathBytesBelow { get; set; }
+
+    /// <summary>The same for the names in these paths.</summary>
+    public uint NamesBelow { get; set; }
+
     /// <summary>Places for buckets; 1 if the table is its own.</summary>
     public int Places => _buckets is null ? 1 : _buckets.Length;
 

@@ -418,7 +418,7 @@ internal sealed partial class ZnodeTree
         if (more != 0)
         {
             DataSize += more;
-            CountAbove(fields, 0, more);
+            CountAbove(fields, 0, more, nameBytes: 0);
         }
 
         return node.ToStat(fields, data);
@@ -426,10 +426,14 @@ internal sealed partial class ZnodeTree
 
     /// <summary>Updates the sums of all znodes above.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private void CountAbove(in ZnodeFields fields, int znodes, long bytes)
+    private void CountAbove(in ZnodeFields fields, int znodes, long bytes, int nameBytes)
     {
-        for (ChildTable? table = _store.Tables[fields.Table]; table is not null; table = table.Above)
+        ChildTable? table = _store.Tables[fields.Table];
+        (int pathBytes, int names) = table is null ? default : (table.PathLength + 1 + nameBytes, table.Depth + 1);
+        for (; table is not null; table = table.Above)
         {
+            table.PathBytesBelow += (uint)(znodes * pathBytes);
+            table.NamesBelow += (uint)(znodes * names);
             table.Below += znodes;
             table.BytesBelow += bytes;
         }
@@ -449,7 +453,7 @@ internal sealed partial class ZnodeTree
     {
         ulong path = PathHashOf(fields, name);
         AclTable.Acquire(Acls[fields.Acl]);
-        CountAbove(fields, 1, data.Length);
+        CountAbove(fields, 1, data.Length, name.Length);
         ChildTable? table = _store.Tables[fields.Table];
         table?.HasLongNames |= name.Length > byte.MaxValue;
         DataSize += (table?.PathLength ?? 0) + 1 + name.Length + data.Length;
@@ -493,7 +497,7 @@ internal sealed partial class ZnodeTree
 
         ulong path = PathHashOf(fields, name);
         Digest -= StatHash(fields, path) + DataHashOf(node.Slot, data, path);
-        CountAbove(fields, -1, -data.Length);
+        CountAbove(fields, -1, -data.Length, name.Length);
         DataSize -= node.PathLength + data.Length;
         Acls.Release(Acls[fields.Acl]);
         _store.Tables[fields.Table]!.Remove(node.Slot, path);

@@ -320,6 +320,19 @@ public sealed class ChildTableTests
     }
 
     [Fact]
+    public void A_table_that_an_entry_had_no_time_for_shrinks_even_if_nobody_touches_it_again()
+    {
+        ChildTable table = Tables(count: 1, children: 2, room: 100_000)[0];
+        BeginEntry();
+        _store.Moved = ZnodeStore.MaxMoved;
+        table.Remove(table.Find(Name(0)));
+        Assert.Equal(1024, table.Places);
+        BeginEntry();
+        Assert.Equal(1, table.Places);
+        Assert.NotEqual(-1, table.Find(Name(1)));
+    }
+
+    [Fact]
     public void Names_with_the_same_hash_are_told_apart()
     {
         var places = new PlacesByName(NewTable().Names);
@@ -506,7 +519,7 @@ public sealed class ChildTableTests
         return [.. names];
     }
 
-    private void BeginEntry() => (_store.Moved, _store.IsInEntry) = (0, true);
+    private void BeginEntry() => _store.BeginEntry();
 
     private ChildTable[] Tables(int count, int children, int room = 0) => [.. Enumerable.Range(0, count).Select(_ =>
     {

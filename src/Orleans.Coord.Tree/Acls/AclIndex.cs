@@ -42,6 +42,9 @@ internal readonly struct AclIndex
     /// <summary>Whether the list has at least <see cref="From"/> entries.</summary>
     public bool IsLong => _byScheme is not null;
 
+    /// <summary>How many dictionaries it has.</summary>
+    public int Dictionaries => _byScheme is null ? 0 : 1 + _byScheme.Count;
+
     /// <summary>The rights of every caller.</summary>
     public Permissions Anyone { get; }
 

@@ -10,7 +10,9 @@ internal sealed class AclList
 {
     private const ulong HashSeed = 0x5EED_0000_0000_0002;
     private const int BytesPerEntry = 128;
-    private const int OrdinaryBytes = 1024;
+
+    // The list's own objects take about this much, and so does each dictionary of its index.
+    private const int BytesPerPart = 256;
 
     public AclList(long id, byte[] encoded, int place = 0)
     {
@@ -56,10 +58,10 @@ internal sealed class AclList
     public int Users { get; set; }
 
     /// <summary>The bytes that it takes in memory, roughly.</summary>
-    public long Bytes => BytesOf(Encoded);
+    public long Bytes => BytesOf(Encoded) + (BytesPerPart * (1L + Index.Dictionaries));
 
-    /// <summary>The bytes that each holder of the list must count. Ordinary lists are too small to count.</summary>
-    public int Weight => Bytes <= OrdinaryBytes ? 0 : (int)Math.Min(Bytes, int.MaxValue / 2);
+    /// <summary>The newest block of the <see cref="ChangeHistory"/> that keeps it alive; null for none.</summary>
+    public object? Keeper { get; set; }
 
     /// <summary>The last log entry that judged the list, so that each log entry judges it only once.</summary>
     public long JudgedAt { get; set; }
@@ -70,7 +72,7 @@ internal sealed class AclList
     /// <summary>It is made with the list, because one write may judge far more lists than it may create.</summary>
     public AclIndex Index { get; }
 
-    /// <summary>The bytes that a list takes in memory, roughly.</summary>
+    /// <summary>The bytes that a list's entries take, roughly. This is part of the replicated rules.</summary>
     /// <param name="encoded">The list as a jute vector.</param>
     public static long BytesOf(ReadOnlySpan<byte> encoded) =>
         (2L * encoded.Length) + ((long)new JuteReader(encoded).ReadInt() * BytesPerEntry);

@@ -42,6 +42,9 @@ internal sealed class ChangeHistory
     /// <summary>Bytes that a change takes without its path.</summary>
     public const int RecordBytes = 32;
 
+    // A block is full once its access control lists take this part of the whole history.
+    private const int PartForLists = 8;
+
     private readonly ChangeLimits _limits;
     private readonly Queue<Block> _blocks = new();
 
@@ -72,7 +75,7 @@ internal sealed class ChangeHistory
     /// <param name="acl">Who may read the znode.</param>
     public void Add(long zxid, long time, WatchEventType type, ReadOnlySpan<byte> path, AclList acl)
     {
-        if (_newest is null || !_newest.HasRoom(time, path.Length, acl))
+        if (_newest is null || !_newest.HasRoom(time, path.Length, _limits.MaxBytes / PartForLists))
         {
             _newest = NewBlock(path.Length);
             _blocks.Enqueue(_newest);
@@ -221,9 +224,9 @@ internal sealed class ChangeHistory
             Block oldest = _blocks.Dequeue();
             _bytes -= oldest.Size;
             Horizon = oldest.LastZxid;
+            oldest.Clear();
             if (oldest.PathBytes == _limits.BlockBytes)
             {
-                oldest.Clear();
                 _spare.Push(oldest);
             }
         }
@@ -273,12 +276,12 @@ internal sealed class ChangeHistory
         private readonly Record[] _records = new Record[records];
         private int _used;
         private int _count;
-        private int _listBytes;
+        private long _listBytes;
         private long _time;
 
         public int PathBytes => _paths.Length;
 
-        public int Size => _paths.Length + (_records.Length * RecordBytes) + _listBytes;
+        public long Size => _paths.Length + (_records.Length * RecordBytes) + _listBytes;
 
         public int UsedBytes => _used + (_count * RecordBytes);
 
@@ -286,10 +289,9 @@ internal sealed class ChangeHistory
 
         public ReadOnlySpan<Record> Records => _records.AsSpan(0, _count);
 
-        // A record keeps its list alive, so the list counts as well. Neighbours mostly share one.
-        public bool HasRoom(long time, int pathLength, AclList acl) =>
+        public bool HasRoom(long time, int pathLength, int mostListBytes) =>
             _count < _records.Length && _paths.Length - _used >= pathLength
-            && _listBytes + Weight(acl) <= _paths.Length && time - _time is >= int.MinValue and <= int.MaxValue;
+            && _listBytes <= mostListBytes && time - _time is >= int.MinValue and <= int.MaxValue;
 
         public int BytesAfter(long zxid)
         {
@@ -306,27 +308,38 @@ internal sealed class ChangeHistory
 
         public long TimeOf(in Record record) => _time + record.Ms;
 
-        /// <summary>Adds a change. Returns by how much the block has grown.</summary>
-        public int Add(long zxid, long time, WatchEventType type, ReadOnlySpan<byte> path, AclList acl)
+        /// <summary>Adds a change. Returns by how much the history has grown.</summary>
+        public long Add(long zxid, long time, WatchEventType type, ReadOnlySpan<byte> path, AclList acl)
         {
             _time = _count == 0 ? time : _time;
-            int weight = Weight(acl);
-            _listBytes += weight;
             path.CopyTo(_paths.AsSpan(_used));
             _records[_count++] = new Record(zxid, (int)(time - _time), _used, path.Length, type, acl);
             _used += path.Length;
-            return weight;
+            return acl.IsOpen || acl.Keeper == this ? 0 : Keep(acl);
         }
 
         public void Clear()
         {
+            for (int i = 0; _listBytes > 0 && i < _count; i++)
+            {
+                AclList acl = _records[i].Acl;
+                acl.Keeper = acl.Keeper == this ? null : acl.Keeper;
+            }
+
             Array.Clear(_records, 0, _count);
             _used = 0;
             _count = 0;
             _listBytes = 0;
         }
 
-        private int Weight(AclList acl) =>
-            acl.Weight == 0 || (_count > 0 && ReferenceEquals(_records[_count - 1].Acl, acl)) ? 0 : acl.Weight;
+        // A record keeps its list alive. So the list counts once, in the newest block that has it.
+        private long Keep(AclList acl)
+        {
+            var older = (Block?)acl.Keeper;
+            acl.Keeper = this;
+            _listBytes += acl.Bytes;
+            older?._listBytes -= acl.Bytes;
+            return older is null ? acl.Bytes : 0;
+        }
     }
 }

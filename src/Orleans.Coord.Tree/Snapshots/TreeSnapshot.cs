@@ -15,7 +15,7 @@ public sealed class TreeSnapshot
 
     private readonly CoordStateMachine _machine;
     private readonly SnapshotHeader _header;
-    private readonly AclList[] _acls;
+    private readonly AclList?[] _acls;
     private readonly Session[] _sessions;
     private readonly byte _level;
     private readonly byte[] _removedMembers;
@@ -191,7 +191,9 @@ public sealed class TreeSnapshot
         int first = _nextAcl;
         for (; _nextAcl < _acls.Length && HasRoom(chunk, left); left--)
         {
-            AclList list = _acls[_nextAcl++];
+            // The tree may drop the list before the snapshot ends.
+            AclList list = _acls[_nextAcl]!;
+            _acls[_nextAcl++] = null;
             chunk.WriteLong(list.Id);
             chunk.WriteBuffer(list.Encoded);
         }

@@ -31,6 +31,7 @@ internal sealed class ChildTable(ZnodeStore store, int owner, ChildTable? above,
 
     // The child that a path has led through last; −1 for none.
     private int _entered = -1;
+    private bool _isUntidy;
 
     /// <summary>The table that the owner is in; null for the root.</summary>
     public ChildTable? Above { get; } = above;
@@ -77,6 +78,9 @@ internal sealed class ChildTable(ZnodeStore store, int owner, ChildTable? above,
 
     /// <summary>Places for buckets; 1 if the table is its own.</summary>
     public int Places => _buckets is null ? 1 : _buckets.Length;
+
+    private bool HasTooManyBuckets => _buckets is not null && Count < _buckets.Length
+        && (!HasLongNames || Count <= ZnodeStore.MaxMoved / MovesPerLongName);
 
     /// <summary>The bucket at a place; the same one may be at several in a row.</summary>
     public ChildBucket this[int place] => _buckets is null ? this : _buckets[place];
@@ -180,10 +184,24 @@ internal sealed class ChildTable(ZnodeStore store, int owner, ChildTable? above,
             _buckets = null;
             Clear();
         }
-        else if (_buckets is not null && Count < _buckets.Length && store.MayMove
-            && (!HasLongNames || Count <= ZnodeStore.MaxMoved / MovesPerLongName))
+        else if (HasTooManyBuckets && store.MayMove)
         {
-            Rebuild(_buckets);
+            Rebuild(_buckets!);
+        }
+        else if (HasTooManyBuckets && !_isUntidy)
+        {
+            _isUntidy = true;
+            store.Untidy.Enqueue(this);
+        }
+    }
+
+    /// <summary>Shrinks a table that was in <see cref="ZnodeStore.Untidy"/>, if it still needs that.</summary>
+    public void Tidy()
+    {
+        _isUntidy = false;
+        if (HasTooManyBuckets)
+        {
+            Rebuild(_buckets!);
         }
     }
 

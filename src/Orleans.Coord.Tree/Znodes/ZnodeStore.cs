@@ -48,8 +48,21 @@ internal sealed class ZnodeStore(AclTable acls)
     /// <summary>Whether an entry is being applied, so that clients wait.</summary>
     public bool IsInEntry { get; set; }
 
+    /// <summary>Tables that an entry had no time to shrink. Each later entry shrinks one.</summary>
+    public Queue<ChildTable> Untidy { get; } = [];
+
     /// <summary>Whether tables may still be tidied. If not, a later entry does that.</summary>
     public bool MayMove => !IsInEntry || Moved < MaxMoved;
+
+    /// <summary>An entry begins. It may move only so many children.</summary>
+    public void BeginEntry()
+    {
+        (Moved, IsInEntry) = (0, true);
+        if (Untidy.TryDequeue(out ChildTable? table))
+        {
+            table.Tidy();
+        }
+    }
 
     /// <summary>Whether the slot has a znode that is not deleted.</summary>
     public bool Has(int slot) =>

@@ -74,8 +74,8 @@ internal sealed partial class ZnodeTree
     /// <inheritdoc cref="ZnodeStore.Moved"/>
     public long Moved => _store.Moved;
 
-    /// <summary>An entry begins. It may move only so many children.</summary>
-    public void BeginEntry() => (_store.Moved, _store.IsInEntry) = (0, true);
+    /// <inheritdoc cref="ZnodeStore.BeginEntry"/>
+    public void BeginEntry() => _store.BeginEntry();
 
     /// <summary>The znode with this slot.</summary>
     public Znode? this[int slot] => _store.Has(slot) ? new Znode(_store, slot) : null;

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Orleans.Coord.Gateway.Tests;
 
@@ -60,6 +61,27 @@ public sealed class ReadLineTests
 
         Assert.InRange(TurnsUntil(large), ReadsOfRequest, 17 * ReadsOfRequest);
     });
+
+    [Theory]
+    [InlineData(100, true, true)]
+    [InlineData(100, false, false)]
+    [InlineData(5, true, false)]
+    public Task Only_a_long_line_that_is_ahead_of_the_replica_rests(int readers, bool isAhead, bool rests) =>
+        Task.Run(async () =>
+        {
+            var clock = new FakeTimeProvider();
+            var line = new ReadLine { Schedule = _turns.Enqueue, IsAhead = () => isAhead, Clock = clock };
+            for (int i = 0; i < readers; i++)
+            {
+                line.NewReader("flood").TurnFor(1).OnCompleted(() => clock.Advance(TimeSpan.FromMilliseconds(2)));
+            }
+
+            RunTurn();
+            RunTurn();
+            Assert.Equal(rests, _turns.IsEmpty);
+            clock.Advance(TimeSpan.FromMilliseconds(2));
+            await Eventually.TrueAsync(() => _turns.Count == 1, "the line to go on");
+        });
 
     private static async Task ReadAsync(ReadLine.Reader reader, int bytes = InputBuffer.MaxReadBytes)
     {

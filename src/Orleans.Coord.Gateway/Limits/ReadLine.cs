@@ -14,9 +14,21 @@ internal sealed class ReadLine : IThreadPoolWorkItem
     // Even a tiny read takes time. Without this minimum, thousands of them could pass each large one.
     private const int LeastBytes = 4 << 10;
 
+    private const long WorkTicks = 2 * TimeSpan.TicksPerMillisecond;
+    private const long MostRestTicks = 10 * TimeSpan.TicksPerMillisecond;
+
     private readonly Lock _lock = new();
     private readonly FairQueue<Reader> _readers = new();
     private long _connections;
+
+    // How long the turns have taken since the last rest, in the ticks of a TimeSpan.
+    private long _busyTicks;
+
+    /// <summary>Whether the replica has enough requests for a while, so that reading faster gains nothing.</summary>
+    public Func<bool> IsAhead { get; init; } = static () => false;
+
+    /// <summary>Times the turns and the rests.</summary>
+    public TimeProvider Clock { get; init; } = TimeProvider.System;
 
     /// <summary>Runs the next turn on another thread. Tests replace it.</summary>
     public Action<IThreadPoolWorkItem> Schedule { get; set; } =
@@ -42,12 +54,29 @@ internal sealed class ReadLine : IThreadPoolWorkItem
             hasMore = _readers.Count > 0;
         }
 
-        if (hasMore)
+        bool isPaced = IsLong && IsAhead();
+        if (hasMore && isPaced && Volatile.Read(ref _busyTicks) >= WorkTicks)
+        {
+            _ = RestAsync();
+        }
+        else if (hasMore)
         {
             Schedule(this);
         }
 
+        long began = isPaced ? Clock.GetTimestamp() : 0;
         next.Continuation!();
+        if (isPaced)
+        {
+            Interlocked.Add(ref _busyTicks, Clock.GetElapsedTime(began).Ticks);
+        }
+    }
+
+    // The start of a flood copies hundreds of megabytes into new memory. That would take all processors from the log.
+    private async Task RestAsync()
+    {
+        await Task.Delay(new TimeSpan(Math.Min(2 * Interlocked.Exchange(ref _busyTicks, 0), MostRestTicks)), Clock);
+        Schedule(this);
     }
 
     private void Add(Reader reader, int bytes)

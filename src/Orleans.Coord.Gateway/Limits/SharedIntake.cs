@@ -34,10 +34,15 @@ internal sealed class SharedIntake
         (_maxLargeBytes, _maxSmallBytes) = (maxLargeBytes, maxLargeBytes / 4);
         _largeLine = new RoomLine(() => maxLargeBytes - Volatile.Read(ref _largeBytes));
         _smallLine = new RoomLine(FreeSmallBytes);
+        Line = new ReadLine
+        {
+            IsAhead = () =>
+                Volatile.Read(ref _largeBytes) + Volatile.Read(ref _smallBytes) >= CoordLimits.MaxReadAheadBytes / 2,
+        };
     }
 
     /// <summary>Connections that wait to read many bytes.</summary>
-    public ReadLine Line { get; } = new();
+    public ReadLine Line { get; }
 
     /// <summary>Requests of all connections that are not executed yet.</summary>
     public int Outstanding => Volatile.Read(ref _requests) + Volatile.Read(ref _parked);

@@ -111,7 +111,7 @@ public sealed record GatewayOptions
     /// <summary>How long a closing connection may take to read its last replies and to close its own end.</summary>
     public TimeSpan CloseTimeout { get; init; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>How long the kernel may take to send a closed connection's last bytes.</summary>
+    /// <summary>How long a closed connection's last bytes, or a word's long answer, may take to send.</summary>
     internal TimeSpan DrainTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>

@@ -78,10 +78,13 @@ public sealed class GatewayServer : IAsyncDisposable
             AdminSnapshots? files = snapshots is null ? null : new(
                 snapshots, access, options.AdminSnapshotInterval, counters.Snapshots);
             var writer = new TreeWriter(frontend, options.MaxFrameBytes);
+            var answers = new AdminAnswers(reports.Lists, wire);
+            // The dashboard needs a login. It has its own line, so that strangers cannot block it.
+            var pages = new AdminAnswers(AnswerLine.ForLists(), wire);
             Dashboard? dashboard = options.Dashboard && tree is not null
-                ? new Dashboard(access, report, tree, writer, counters, connections, intake)
+                ? new Dashboard(access, pages, report, tree, writer, counters, connections, intake)
                 : null;
-            _admin = new AdminServer(admin, wire, commands, files, dashboard, access, loggers);
+            _admin = new AdminServer(admin, wire, answers, commands, files, dashboard, access, loggers);
         }
 
         _handler = new ClientConnectionHandler(_context);

@@ -153,6 +153,12 @@ public static partial class CoordLimits
     public const int MaxReportBytes = 16 << 20;
 
     /// <summary>
+    /// Total size of the names that label the metrics of quotas. A byte that JSON may escape counts for six.
+    /// </summary>
+    [Limit(LimitTopic.Clients, "bytes", "The longest names have no metrics. Their quotas still apply")]
+    public const int MaxQuotaLabelBytes = 32 << 10;
+
+    /// <summary>
     /// Requests of all clients that the silo has read, and not executed yet. Each counts for at most 64 KiB. Reading
     /// further ahead would gain little, and would take time from other clients.
     /// </summary>

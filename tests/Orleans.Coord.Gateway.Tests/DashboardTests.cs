@@ -198,6 +198,19 @@ public sealed class DashboardTests
     }
 
     [Fact]
+    public async Task A_holder_that_is_listed_twice_is_shown_once()
+    {
+        const string Path = "/l/0123456789abcdef0123456789abcdef__lock__0000000001";
+        var tree = new FakeTree();
+        tree.Put(Path, "first");
+        await using GatewayFixture gateway = await StartAsync(
+            FakeReport.Sample with { Sessions = [new(5, 10_000, null, [Path, Path])] }, tree: tree);
+        JsonNode found = Assert.Single((await ApiAsync(gateway, "locks"))["locks"]!.AsArray())!;
+        Assert.Single(found["holders"]!.AsArray());
+        Assert.Empty(found["waiters"]!.AsArray());
+    }
+
+    [Fact]
     public async Task A_lock_with_a_very_long_path_is_only_counted()
     {
         const string Name = "0123456789abcdef0123456789abcdef__lock__0000000001";

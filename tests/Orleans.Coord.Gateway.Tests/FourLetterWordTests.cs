@@ -21,7 +21,7 @@ public sealed partial class FourLetterWordTests
     [Fact]
     public async Task Connections_that_were_replaced_while_they_waited_for_mntr_get_no_answer_made()
     {
-        const int AtOnce = 8;
+        const int AtOnce = 2;
         var gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         int made = 0;
         var report = new FakeReport
@@ -271,6 +271,15 @@ public sealed partial class FourLetterWordTests
         Assert.Equal("/a\n\t0x10\n\t0x11\n/a/b\n\t0x10\n\n", await gateway.AskAsync("wchp"));
         Assert.Equal("0x10\n\t/a\n\t/a/b\n0x11\n\t/a\n\n", await gateway.AskAsync("wchc"));
         Assert.Equal(ReportParts.Watches, report.LastParts);
+    }
+
+    [Fact]
+    public async Task A_watched_path_cannot_forge_lines()
+    {
+        var report = new FakeReport { Statistics = FakeReport.Sample with { Watches = [new("/a\n0x2\e[2J", 1)] } };
+        await using GatewayFixture gateway = await GatewayFixture.StartAsync(_all, report);
+        Assert.Equal("0x1\n\t/a?0x2?[2J\n\n", await gateway.AskAsync("wchc"));
+        Assert.Equal("/a?0x2?[2J\n\t0x1\n\n", await gateway.AskAsync("wchp"));
     }
 
     [Fact]

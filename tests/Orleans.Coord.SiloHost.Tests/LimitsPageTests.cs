@@ -64,7 +64,8 @@ public sealed partial class LimitsPageTests
         The kernel's buffers come on top, and count towards a container's limit. Linux keeps up to 512 KiB of a
         session's requests. For later connections the silo allows less, down to 128 KiB from the 1,024th on. The first
         16 have no such limit, and neither have the other ports. Linux also keeps about 128 KiB of a session's unread
-        replies. It takes more for a four-letter word, and once the silo holds half of `MaxUnsentBytes`.
+        replies. It takes more once the silo holds half of `MaxUnsentBytes`. Answers to four-letter words and on the
+        admin port always have this limit.
 
         Only `net.ipv4.tcp_mem` limits the sum. Near that limit, Linux drops packets of all connections, and writes
         stall. So lower `MaxConnections` if you do not trust your clients. Raise `MaxUnsentBytes` if hundreds of clients

@@ -171,6 +171,22 @@ def reports(crowd):
         stranger.sendall(b"GET /commands/watches HTTP/1.1\r\nHost: localhost\r\n\r\n")
 
 
+def figures(crowd):
+    """quotas have long names, and strangers ask for the metrics without reading them"""
+    owner = crowd.group.client()
+    crowd.callback(owner.close)
+    for name in ("short", *(f"{number}" + "<" * 16_000 for number in range(16))):
+        for path in (f"/zookeeper/quota/{name}", f"/zookeeper/quota/{name}/zookeeper_limits"):
+            owner.must(zkwire.create(path, b"count=5"))
+            crowd.callback(owner.call, zkwire.delete(path))
+    answer = servers.four_letter_word(crowd.group.port(0), "mntr")
+    assert "short" in answer and len(answer) < 200_000, len(answer)
+    for _ in range(99):
+        stranger = crowd.enter_context(socket.create_connection((zkwire.HOST, crowd.group.members[0].admin_port)))
+        stranger.sendall(b"GET /commands/mntr HTTP/1.1\r\nHost: localhost\r\n\r\n" * 10)
+    stranger.recv(1)
+
+
 def events(crowd):
     """watchers of everything do not read the events of large writes"""
     path = "/" + "e" * 2000
@@ -262,10 +278,10 @@ def main():
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
     together = [attack_of(*HOARDS)]
     cases = [("one silo", servers.silos, 1, 512,
-              together if options.long else map(attack_of, (watches, kept_results, long_replies)))]
+              together if options.long else map(attack_of, (watches, kept_results, long_replies, figures)))]
     if options.long:
         cases += [("three members", servers.ensemble, 3, 512,
-                   [*map(attack_of, HOARDS), catching_up, *together, attack_of(sessions)]),
+                   [*map(attack_of, (*HOARDS, figures)), catching_up, *together, attack_of(sessions)]),
                   ("three silos", servers.silos, 3, 2048, [catching_up, *together])]
     for name, make, count, mib, attacks in cases:
         name += f" with {mib} MiB"

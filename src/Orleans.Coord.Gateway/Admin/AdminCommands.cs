@@ -20,9 +20,6 @@ internal sealed class AdminCommands(ReportSource source)
     public static bool Changes(string name) =>
         name == CloseSession || AllReports.Find(name) is { Change: not null };
 
-    /// <summary>Whether a command lists sessions or watches, of which there may be many.</summary>
-    public static bool IsLong(string name) => AllReports.Find(name) is { IsLong: true };
-
     /// <summary>Runs a command.</summary>
     /// <param name="name">Its name, or a short one.</param>
     /// <param name="query">Its arguments.</param>

@@ -20,11 +20,20 @@ namespace Orleans.Coord.Gateway;
 /// </summary>
 internal sealed class AdminServer : IHttpApplication<HttpContext>, IAsyncDisposable
 {
+    /// <summary>The largest body other than a snapshot. This is Kestrel's default.</summary>
+    public const int MaxBodyBytes = 30_000_000;
+
     private const string CommandsPath = "/commands";
+
+    // The longest headers fit. Kestrel's default would keep a megabyte of each caller's pipeline.
+    private const int ReadAheadBytes = 128 << 10;
+
+    // Kestrel reads an unwanted body to its end. Megabytes of tiny chunks would keep the thread pool busy.
+    private const int ChunkedBytes = 1024;
 
     private static readonly JsonSerializerOptions _indented = new() { WriteIndented = true };
 
-    private readonly AdminWire _wire;
+    private readonly AdminAnswers _answers;
     private readonly AdminCommands _commands;
     private readonly AdminSnapshots? _snapshots;
     private readonly Dashboard? _dashboard;
@@ -33,23 +42,25 @@ internal sealed class AdminServer : IHttpApplication<HttpContext>, IAsyncDisposa
     private readonly IPEndPoint _endPoint;
 
     public AdminServer(
-        IPEndPoint endPoint, AdminWire wire, AdminCommands commands, AdminSnapshots? snapshots, Dashboard? dashboard,
-        AdminAccess access, ILoggerFactory loggers)
+        IPEndPoint endPoint, AdminWire wire, AdminAnswers answers, AdminCommands commands, AdminSnapshots? snapshots,
+        Dashboard? dashboard, AdminAccess access, ILoggerFactory loggers)
     {
-        _wire = wire;
+        _answers = answers;
         _commands = commands;
         _snapshots = snapshots;
         _dashboard = dashboard;
         _access = access;
         _endPoint = endPoint;
-        var options = new KestrelServerOptions { AddServerHeader = false };
+        var options =
+            new KestrelServerOptions { AddServerHeader = false, Limits = { MaxRequestBodySize = ChunkedBytes } };
         options.Listen(endPoint, listen =>
         {
             listen.Protocols = HttpProtocols.Http1;
             EndPointOf = () => (IPEndPoint)listen.EndPoint;
             listen.Use(next => connection => wire.ServeAsync(connection, next));
         });
-        var transport = new SocketTransportFactory(Options.Create(new SocketTransportOptions()), loggers);
+        var transport = new SocketTransportFactory(
+            Options.Create(new SocketTransportOptions { MaxReadBufferSize = ReadAheadBytes }), loggers);
         _server = new KestrelServer(Options.Create(options), new PacedListeners(transport), loggers);
     }
 
@@ -101,6 +112,12 @@ internal sealed class AdminServer : IHttpApplication<HttpContext>, IAsyncDisposa
             return;
         }
 
+        // A body of a known length is cheap to skip. Its sender can then read why it was refused.
+        if (context.Request.ContentLength is not null)
+        {
+            AllowBody(context, MaxBodyBytes);
+        }
+
         string path = context.Request.Path.Value?.TrimEnd('/') ?? "";
         string? command = path.StartsWith(CommandsPath + "/", StringComparison.Ordinal)
             ? path[(CommandsPath.Length + 1)..]
@@ -129,6 +146,15 @@ internal sealed class AdminServer : IHttpApplication<HttpContext>, IAsyncDisposa
         : command is not null && AdminCommands.Changes(command) ? MustPostAsync(context, command)
         : command is not null ? RunAsync(context, command)
         : GetAsync(context, path);
+
+    /// <summary>Lets a caller send a body of so many bytes; null for any size.</summary>
+    public static void AllowBody(HttpContext context, long? bytes)
+    {
+        if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
+        {
+            limit.MaxRequestBodySize = bytes;
+        }
+    }
 
     /// <summary>Answers in JSON.</summary>
     public static Task WriteAsync(HttpContext context, JsonObject answer) =>
@@ -171,28 +197,13 @@ internal sealed class AdminServer : IHttpApplication<HttpContext>, IAsyncDisposa
 
     private async Task RunAsync(HttpContext context, string command)
     {
-        if (!AdminCommands.IsLong(command))
+        Task<JsonObject> Compose() => _commands.RunAsync(command, context.Request.Query);
+        await (AllReports.Find(command) switch
         {
-            await WriteAsync(context, await _commands.RunAsync(command, context.Request.Query));
-            return;
-        }
-
-        var caller = new IPEndPoint(context.Connection.RemoteIpAddress!, context.Connection.RemotePort);
-
-        // A client that reads slowly keeps the answer in memory.
-        using var tooSlow = new CancellationTokenSource(TimeSpan.FromSeconds(30));
-        await using CancellationTokenRegistration abort = tooSlow.Token.Register(() =>
-        {
-            _wire.NoteOverLimit(caller, "it took more than 30 s to read a list from the admin port");
-            context.Abort();
+            { IsLong: true } => _answers.SendListAsync(context, command, Compose),
+            { HasAllFigures: true } => _answers.SendFiguresAsync(context, Compose, json => WriteAsync(context, json)),
+            _ => WriteAsync(context, await Compose()),
         });
-        bool isServed = await LongAnswers.TryRunAsync(async () =>
-            await WriteAsync(context, await _commands.RunAsync(command, context.Request.Query)));
-        if (!isServed)
-        {
-            await AdminAccess.AnswerAsync(
-                context, command, StatusCodes.Status503ServiceUnavailable, LongAnswers.Refusal);
-        }
     }
 
     private async Task GetAsync(HttpContext context, string path)
@@ -200,7 +211,9 @@ internal sealed class AdminServer : IHttpApplication<HttpContext>, IAsyncDisposa
         switch (path)
         {
             case "/metrics":
-                await WriteAsync(context, "text/plain; version=0.0.4; charset=utf-8", await _commands.MetricsAsync());
+                await _answers.SendFiguresAsync(
+                    context, _commands.MetricsAsync,
+                    text => WriteAsync(context, "text/plain; version=0.0.4; charset=utf-8", text));
                 break;
             case "/livez":
                 await WriteHealthAsync(context, await _commands.WhyNotLiveAsync());

@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Http.Features;
 
 namespace Orleans.Coord.Gateway;
 
@@ -57,12 +56,8 @@ internal sealed class AdminSnapshots(
             return;
         }
 
-        if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
-        {
-            // The host knows whether its disk has room.
-            limit.MaxRequestBodySize = null;
-        }
-
+        // The host knows whether its disk has room.
+        AdminServer.AllowBody(context, bytes: null);
         long begun = Stopwatch.GetTimestamp();
         RestoreResult result = await snapshots.RestoreAsync(context.Request.Body, context.RequestAborted);
         if (result.Refusal is null)

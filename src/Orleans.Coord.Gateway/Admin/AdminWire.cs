@@ -47,6 +47,9 @@ internal sealed class AdminWire(
             caller.Address, () => End("the admin port has too many connections (MaxAdminConnections)"), out _)!;
         try
         {
+            KernelQueue.Limit(socket);
+            // Kestrel closes the socket as soon as the caller has closed its half, whatever is still unread.
+            KernelQueue.DropAtClose(socket, drops: true);
             await ServeAsync(connection, caller, next);
 
             // Kestrel passes the last answer to the kernel on another thread, and does not say when.
@@ -54,6 +57,10 @@ internal sealed class AdminWire(
             if (!await KernelQueue.DrainsAsync(socket, options.DrainTimeout, CancellationToken.None))
             {
                 End("it did not read the admin port's last answers");
+            }
+            else if (!connection.ConnectionClosed.IsCancellationRequested)
+            {
+                KernelQueue.DropAtClose(socket, drops: false);
             }
         }
         finally

@@ -88,7 +88,7 @@ internal sealed partial class ClientConnection
         long unsent = _output.EndTurn(last);
         if (last && !_isClosing)
         {
-            StartClosing();
+            StartClosing(_gateway.Options.CloseTimeout);
         }
 
         if (unsent > _gateway.Options.UnsentBytesToClose)
@@ -159,11 +159,10 @@ internal sealed partial class ClientConnection
         Stop();
     }
 
-    private void StartClosing()
+    private void StartClosing(TimeSpan patience)
     {
         _isClosing = true;
-        Volatile.Write(
-            ref _deadline, Environment.TickCount64 + (long)_gateway.Options.CloseTimeout.TotalMilliseconds);
+        Volatile.Write(ref _deadline, Environment.TickCount64 + (long)patience.TotalMilliseconds);
         _gate.Stop();
     }
 }

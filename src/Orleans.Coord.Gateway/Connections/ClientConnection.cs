@@ -229,10 +229,13 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
         Statistics.NoteFirstFrame();
         _gateway.Counters.AddReceived(1, FrameDecoder.PrefixBytes);
         Volatile.Write(ref _deadline, long.MaxValue);
-        string answer = await _gateway.Words.AnswerAsync(word, argument, _admission);
+        string answer = await _gateway.Words.AnswerAsync(word, argument, _admission.Eviction.Token);
         _gateway.Log.Word(RemoteEndPoint, word);
         _output.Turn.WriteRaw(Encoding.UTF8.GetBytes(answer));
-        StartClosing();
+        // A long answer stays here until the client reads it, so that MaxUnsentBytes counts it.
+        KernelQueue.Limit(_wire.Socket);
+        bool isLong = _output.Turn.Length > KernelQueue.MaxBytes;
+        StartClosing(isLong ? _gateway.Options.DrainTimeout : _gateway.Options.CloseTimeout);
         _output.EndTurn(last: true);
         _output.Flush();
         await ReadFramesAsync();
@@ -256,7 +259,6 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
 
         Volatile.Write(ref _deadline, long.MaxValue);
         Statistics.NoteFirstFrame();
-        // Not for a four-letter word. Its client has little time, so the kernel should take the whole answer.
         KernelQueue.Limit(_wire.Socket);
         KernelQueue.LimitInput(_wire.Socket, _gateway.Connections.Count);
         _gateway.Connections.Spoke(_admission);

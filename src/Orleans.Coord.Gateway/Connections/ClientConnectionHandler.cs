@@ -33,7 +33,7 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway)
             // Frees the accept loop, whatever the client's first bytes are.
             await Task.Yield();
             socket.NoDelay = true;
-            using ClientWire? wire = await OpenWireAsync(connection, client, tls, stopping);
+            using ClientWire? wire = await OpenWireAsync(connection, client, tls, admission, stopping);
             if (wire is not null)
             {
                 var served = new ClientConnection(gateway, wire, client, admission);
@@ -84,14 +84,14 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway)
     }
 
     private async Task<ClientWire?> OpenWireAsync(
-        NetworkStream connection, IPEndPoint client, bool tls, CancellationToken stopping)
+        NetworkStream connection, IPEndPoint client, bool tls, Admission admission, CancellationToken stopping)
     {
         if (gateway.Tls is not { } acceptor || !(tls || acceptor.OnPlainPort))
         {
             return WithoutTls(connection, client);
         }
 
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(stopping);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(stopping, admission.Eviction.Token);
         deadline.CancelAfter(gateway.Options.HandshakeTimeout);
         try
         {
@@ -127,7 +127,11 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway)
             or OperationCanceledException or ObjectDisposedException)
         {
             gateway.Counters.AddFailedHandshake();
-            gateway.Log.HandshakeFailed(client, TlsFailure.Describe(exception, gateway.Options, stopping));
+            if (!admission.Eviction.IsCancellationRequested)
+            {
+                gateway.Log.HandshakeFailed(client, TlsFailure.Describe(exception, gateway.Options, stopping));
+            }
+
             return null;
         }
     }

@@ -48,6 +48,7 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerAddress)
     public Admission? TryAdmit(IPAddress address, Action abort, out string refusal)
     {
         Action? evict;
+        Admission? evicted;
         var admission = new Admission(address, abort);
         lock (_lock)
         {
@@ -62,7 +63,7 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerAddress)
             bool isOwnFull = maxPerAddress > 0 && own.Count >= maxPerAddress;
             // An address with many connections must not replace those that came in through the spare part.
             bool replacesOwn = isOwnFull || (spare > 0 && _count > maxConnections - spare);
-            Admission? evicted = replacesOwn ? own.Silent.First?.Value : isFull ? _silent.First?.Value : null;
+            evicted = replacesOwn ? own.Silent.First?.Value : isFull ? _silent.First?.Value : null;
             if (evicted is null && (isFull || isOwnFull))
             {
                 refusal = isOwnFull
@@ -93,6 +94,7 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerAddress)
 
         refusal = "";
         evict?.Invoke();
+        _ = evicted?.Eviction.CancelAsync();
         return admission;
     }
 
@@ -167,7 +169,12 @@ internal sealed class Admission(IPAddress address, Action abort)
     /// <summary>The client's address.</summary>
     public IPAddress Address { get; } = address;
 
-    /// <summary>Whether it was removed. Only the table sets it.</summary>
+    /// <summary>
+    /// Cancelled if another connection replaces it. No limit counts it then, so it must stop waiting for anything.
+    /// </summary>
+    public CancellationTokenSource Eviction { get; } = new();
+
+    /// <summary>Whether it was removed. Only the table uses it.</summary>
     public bool HasLeft { get; set; }
 
     /// <summary>Its place among the silent connections. Only the table uses it.</summary>

@@ -52,6 +52,19 @@ internal static class KernelQueue
     /// <summary>Lets the queue grow as far as the system's settings allow.</summary>
     public static void LiftLimit(Socket socket) => SetLimit(socket, 0);
 
+    /// <summary>Sets whether closing the socket resets the connection, which frees the queue.</summary>
+    public static void DropAtClose(Socket socket, bool drops)
+    {
+        try
+        {
+            socket.LingerState = new LingerOption(drops, seconds: 0);
+        }
+        catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
+        {
+            // The connection is over already.
+        }
+    }
+
     /// <summary>
     /// Waits until the queue is empty, or the server stops. Returns false if that takes too long. The caller then
     /// resets the connection, which frees the memory.

@@ -204,10 +204,11 @@ internal sealed class OutputChannel(
     }
 
     // Hundreds of clients may read a large znode at the same moment. Their replies would exceed the shared limit before
-    // they can read them. So the kernel takes a whole buffer when memory is short, but not a second one.
+    // they can read them. So the kernel takes a whole buffer when memory is short, but not a second one. It never
+    // takes the last one, because a stranger could leave that behind on one connection after the other.
     private void SizeKernelQueue(int bytes)
     {
-        bool lifts = bytes > KernelQueue.MaxBytes && shared.IsHigh && !KernelQueue.HasBytes(wire.Socket);
+        bool lifts = bytes > KernelQueue.MaxBytes && shared.IsHigh && !_last && !KernelQueue.HasBytes(wire.Socket);
         if (lifts)
         {
             KernelQueue.LiftLimit(wire.Socket);

@@ -7,7 +7,7 @@ internal static class AllFigures
     public static async Task<(IReadOnlyList<Figure> Figures, IReadOnlyList<TimesFigure> Times)> ReadAsync(
         IServerReport? report, GatewayCounters counters, ConnectionTable connections, SharedIntake intake)
     {
-        ServerStatistics? server = await report.TryReadAlwaysAsync(ReportParts.None);
+        ServerStatistics? server = await report.TryReadAlwaysAsync(ReportParts.Quotas);
         IEnumerable<Figure> figures = GatewayFigures.OfClients(counters, connections, intake)
             .Concat(GatewayFigures.OfProcess());
         if (server is not null)

@@ -83,6 +83,7 @@ internal static class AllReports
         new("leader", "lead") { Json = AdminText.AddLeader },
         new("monitor", "mntr")
         {
+            Parts = ReportParts.Quotas,
             Text = static (text, from) => MonitorText.Append(text, FiguresOf(from)),
             Json = static (answer, from) =>
             {

@@ -23,7 +23,7 @@ public interface IServerReport
 [Flags]
 public enum ReportParts
 {
-    /// <summary>Only the figures.</summary>
+    /// <summary>Only the cheap figures.</summary>
     None = 0,
 
     /// <summary><see cref="ServerStatistics.Sessions"/>.</summary>
@@ -40,4 +40,7 @@ public enum ReportParts
 
     /// <summary><see cref="ServerStatistics.SlowRequests"/>.</summary>
     SlowRequests = 16,
+
+    /// <summary>The figures of the quotas, in <see cref="ServerStatistics.Figures"/>.</summary>
+    Quotas = 32,
 }

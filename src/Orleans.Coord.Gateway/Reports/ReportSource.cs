@@ -12,6 +12,9 @@ internal sealed record ReportSource(
 {
     private static readonly ServerStatistics _unasked = new() { Mode = "" };
 
+    /// <summary>The line for lists of connections, sessions or watches, on all ports.</summary>
+    public AnswerLine Lists { get; } = AnswerLine.ForLists();
+
     /// <summary>The replica's figures, as far as the report needs them.</summary>
     public ServerStatistics Server { get; private init; } = _unasked;
 

@@ -6,15 +6,15 @@ namespace Orleans.Coord.Gateway;
 internal sealed class FourLetterAnswers(ReportSource source)
 {
     // An answer to mntr takes a millisecond or more. Thousands at once would fill the pool, which new clients need.
-    private static readonly SemaphoreSlim _figures = new(8);
+    private readonly AnswerLine _figures = new();
 
     private readonly HashSet<string> _allowed = FourLetterWord.Parse(source.Options.FourLetterWords);
 
     /// <summary>The answer to a word. Never fails: a server that cannot tell says that it is not serving.</summary>
     /// <param name="word">The word.</param>
     /// <param name="argument">What followed it; 0 for most.</param>
-    /// <param name="asker">Its connection's place.</param>
-    public async ValueTask<string> AnswerAsync(string word, long argument, Admission asker)
+    /// <param name="evicted">Cancelled if a new connection replaces the asker's.</param>
+    public async ValueTask<string> AnswerAsync(string word, long argument, CancellationToken evicted)
     {
         if (!_allowed.Contains(word))
         {
@@ -22,33 +22,20 @@ internal sealed class FourLetterAnswers(ReportSource source)
         }
 
         Report report = AllReports.ByWord[word];
-        if (word == "mntr")
+        if (!report.IsLong && !report.HasAllFigures)
         {
-            await _figures.WaitAsync();
-            try
-            {
-                return await ComposeAsync(report, argument, asker);
-            }
-            finally
-            {
-                _figures.Release();
-            }
+            return await ComposeAsync(report, argument);
         }
 
-        if (!report.IsLong)
-        {
-            return await ComposeAsync(report, argument, asker);
-        }
-
-        string answer = LongAnswers.Refusal + ".\n";
-        await LongAnswers.TryRunAsync(async () => answer = await ComposeAsync(report, argument, asker));
+        string answer = AnswerLine.Refusal + ".\n";
+        await (report.IsLong ? source.Lists : _figures).TryRunAsync(
+            async () => answer = await ComposeAsync(report, argument), evicted);
         return answer;
     }
 
-    private async Task<string> ComposeAsync(Report report, long argument, Admission asker)
+    private async Task<string> ComposeAsync(Report report, long argument)
     {
-        // New connections may have replaced this one while it waited. Answers for all such would pile up without limit.
-        if (asker.HasLeft || await source.AskAsync(report, argument) is not { } found)
+        if (await source.AskAsync(report, argument) is not { } found)
         {
             return report.NotServing;
         }

@@ -30,13 +30,17 @@ internal static class WatchText
     {
         foreach (IGrouping<string, string> lines in watches.GroupBy(group, item))
         {
-            text.Append(lines.Key).Append('\n');
+            text.Append(Printable(lines.Key)).Append('\n');
             foreach (string line in lines.Distinct(StringComparer.Ordinal))
             {
-                text.Append('\t').Append(line).Append('\n');
+                text.Append('\t').Append(Printable(line)).Append('\n');
             }
         }
 
         text.Append('\n');
     }
+
+    // A client may watch any text. It must not be able to forge lines, or to control the operator's terminal.
+    private static string Printable(string path) =>
+        path.Any(char.IsControl) ? string.Concat(path.Select(static c => char.IsControl(c) ? '?' : c)) : path;
 }

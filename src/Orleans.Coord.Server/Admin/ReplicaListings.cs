@@ -85,8 +85,8 @@ internal sealed class ReplicaListings(ReplicaPump pump, MemoryScale memory)
     private async Task<T> AskAsync<T>(Func<Replica, T> question, CancellationToken patience) =>
         await pump.LookAsync(question).WaitAsync(patience);
 
-    // JSON may take six characters for a byte.
-    private static long SizeOf(byte[] path) => path.Length
+    /// <summary>What a path counts for in a report. JSON may take six characters for a byte.</summary>
+    public static long SizeOf(byte[] path) => path.Length
         + (5L * path.Count(static b => !char.IsAsciiLetterOrDigit((char)b) && !"/-_.:"u8.Contains(b)));
 
     // Each step reads the replica's state, so it must run in a turn.

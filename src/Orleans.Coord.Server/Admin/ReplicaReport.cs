@@ -109,7 +109,7 @@ internal sealed class ReplicaReport(ReplicaHost host, CoordSettings settings, Si
             [
                 .. ReplicaFigures.OfGroup(replica, host.Watch),
                 .. ReplicaFigures.OfWork(replica, _pump, host.Watch, host.Meters.Service),
-                .. ReplicaFigures.OfQuotas(replica),
+                .. parts.HasFlag(ReportParts.Quotas) ? ReplicaFigures.OfQuotas(replica.Machine.Quotas) : [],
                 .. ReplicaFigures.OfElection(replica.IsAlone ? null : host.Elections.Measured),
             ],
             Times = host.Meters.Times,

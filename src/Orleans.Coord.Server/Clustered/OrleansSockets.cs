@@ -18,6 +18,9 @@ internal static class OrleansSockets
     // A client's unsent answers wait here. When it is full, they wait in Orleans' queue.
     private const int OutputBytes = 256 << 10;
 
+    // Kestrel's default is a megabyte. A thousand strangers could each fill that while their handshakes wait.
+    private const int ReadAheadBytes = 64 << 10;
+
     /// <summary>
     /// Replaces the sockets for connections of clients and of other silos, unless an application has chosen others.
     /// <see cref="SocketConnectionOptions"/> applies to them too.
@@ -43,6 +46,7 @@ internal static class OrleansSockets
         Options.Create(new SocketTransportOptions
         {
             MaxWriteBufferSize = OutputBytes,
+            MaxReadBufferSize = ReadAheadBytes,
             NoDelay = chosen.NoDelay,
             IOQueueCount = chosen.IOQueueCount,
             CreateBoundListenSocket = endPoint =>

@@ -1,7 +1,9 @@
 using System.Diagnostics;
+using System.Text;
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Replication;
+using Orleans.Coord.Server.Admin;
 using Orleans.Coord.Server.Silo;
 using Orleans.Coord.Tcp;
 using Orleans.Coord.Tree;
@@ -125,10 +127,18 @@ internal static class ReplicaFigures
     }
 
     /// <summary>What the quotas allow and what is used, for each znode below the root that has any.</summary>
-    public static IEnumerable<Figure> OfQuotas(Replica replica)
+    public static IEnumerable<Figure> OfQuotas(IEnumerable<QuotaReport> quotas)
     {
-        foreach (IGrouping<string, QuotaReport> space in replica.Machine.Quotas.GroupBy(static one => one.Space))
+        long bytes = 0;
+        foreach (IGrouping<string, QuotaReport> space in
+            quotas.GroupBy(static one => one.Space).OrderBy(static space => space.Key.Length))
         {
+            bytes += ReplicaListings.SizeOf(Encoding.UTF8.GetBytes(space.Key));
+            if (bytes > CoordLimits.MaxQuotaLabelBytes)
+            {
+                yield break;
+            }
+
             // Clients write these numbers, so their sum may be too large for a long.
             Figure Of(string key, string help, Func<QuotaReport, double> value) => new(
                 key + "_per_namespace", Gauge, help, space.Sum(value))

@@ -16,7 +16,7 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
     private readonly ConcurrentDictionary<ReplicaId, NumberedLink> _links = new();
     private readonly ConcurrentDictionary<NetworkStream, Task> _serving = new();
     private readonly Lock _registering = new();
-    private readonly Strangers<NetworkStream> _strangers = new(context.Options.MaxStrangers);
+    private readonly Strangers<Newcomer> _strangers = new(context.Options.MaxStrangers);
     private readonly Dictionary<ReplicaId, string> _blamed = [];
     private long _accepted;
 
@@ -27,13 +27,14 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
     public void Accept(Socket socket, CancellationToken stopping)
     {
         var newcomer = new Newcomer(context.Options.OpenStream(socket), socket.RemoteEndPoint, ++_accepted);
-        if (_strangers.Add(newcomer.Stream, newcomer.Remote) is { } evicted)
+        if (_strangers.Add(newcomer, newcomer.Remote) is { } evicted)
         {
             context.Counters.AddRefused();
             _log.Refused(
                 newcomer.Remote,
                 $"{context.Options.MaxStrangers} connections have not identified themselves yet; the oldest is closed");
-            evicted.Dispose();
+            evicted.Stream.Dispose();
+            _ = evicted.Eviction.CancelAsync();
         }
 
         var registered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -145,7 +146,7 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
 
     private async Task<(Stream Stream, Hello Hello)?> GreetAsync(Newcomer newcomer, CancellationToken stopping)
     {
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(stopping);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(stopping, newcomer.Eviction.Token);
         deadline.CancelAfter(context.Options.HandshakeTimeout);
         try
         {
@@ -161,7 +162,7 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
             exception is OperationCanceledException or AuthenticationException or InvalidDataException or IOException
                 or SocketException or ObjectDisposedException)
         {
-            if (!stopping.IsCancellationRequested)
+            if (!stopping.IsCancellationRequested && !newcomer.Eviction.IsCancellationRequested)
             {
                 context.Counters.AddMalformed();
                 _log.Malformed(newcomer.Remote, Describe(exception));
@@ -169,7 +170,7 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
         }
         finally
         {
-            _strangers.Remove(newcomer.Stream);
+            _strangers.Remove(newcomer);
         }
 
         return null;
@@ -224,7 +225,11 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
         _ => exception.Message,
     };
 
-    private sealed record Newcomer(NetworkStream Stream, EndPoint? Remote, long Number);
+    private sealed record Newcomer(NetworkStream Stream, EndPoint? Remote, long Number)
+    {
+        // A TLS handshake that waits for its turn does not notice a closed socket.
+        public CancellationTokenSource Eviction { get; } = new();
+    }
 
     private sealed record NumberedLink(long Number, PeerConnection Connection);
 }

@@ -8,8 +8,9 @@ internal static class Failures
     {
         CliException cli => (cli.Message, cli.Code),
         OutcomeUnknownException unknown => (
-            $"The connection was lost before the answer came, so {unknown.Path} may or may not have changed. Check "
-            + $"with `coord stat {unknown.Path}` before you try again.",
+            (unknown.InnerException is null ? "The connection was lost before the answer came" : "No valid answer came")
+            + $", so {unknown.Path} may or may not have changed. "
+            + $"Check with `coord stat {unknown.Path}` before you try again.",
             ExitCode.Unreachable),
         TransactionFailedException { Code: CoordErrorCode.Ok or CoordErrorCode.RuntimeInconsistency } => (
             "The server refused the changes as a whole. Nothing was changed.", ExitCode.Failed),

@@ -11,8 +11,8 @@ namespace Orleans.Coord.Gateway;
 /// the header <c>Coord-Identity: digest BASE64</c>. It does nothing until a page asks.
 /// </summary>
 internal sealed class Dashboard(
-    AdminAccess access, IServerReport? report, ITreeReader tree, TreeWriter writer, GatewayCounters counters,
-    ConnectionTable connections, SharedIntake intake)
+    AdminAccess access, AdminAnswers answers, IServerReport? report, ITreeReader tree, TreeWriter writer,
+    GatewayCounters counters, ConnectionTable connections, SharedIntake intake)
 {
     private const string Root = "/dashboard";
     private const string Api = Root + "/api/";
@@ -61,6 +61,7 @@ internal sealed class Dashboard(
             return;
         }
 
+        AdminServer.AllowBody(context, AdminServer.MaxBodyBytes);
         string znode = context.Request.Query["path"].ToString();
         if (CallerOf(context) is not { } caller
             || await ZnodeChange.TryReadAsync(znode, context.Request.Body, context.RequestAborted) is not { } change)
@@ -103,29 +104,23 @@ internal sealed class Dashboard(
         }
 
         string path = context.Request.Query["path"].ToString();
-        JsonObject? answer = name switch
+        Task Send(JsonObject answer) => AdminServer.WriteAsync(context, answer);
+        await (name switch
         {
-            "overview" => DashboardOverview.Compose(
+            "overview" => Send(DashboardOverview.Compose(
                 await report.TryReadAlwaysAsync(ReportParts.Elections | ReportParts.SlowRequests),
-                counters, connections, intake),
-            "elections" => Elections(await report.TryReadAlwaysAsync(ReportParts.Elections)),
-            "sessions" => DashboardSessions.Compose(
-                await report.TryReadAsync(ReportParts.Sessions | ReportParts.Watches), connections),
-            "znode" when CallerOf(context) is { } caller =>
-                await new DashboardTree(tree, caller, context.RequestAborted).ReadAsync(path),
-            "locks" when CallerOf(context) is { } caller =>
+                counters, connections, intake)),
+            "elections" => Send(Elections(await report.TryReadAlwaysAsync(ReportParts.Elections))),
+            "sessions" => answers.SendListAsync(context, name, async () => DashboardSessions.Compose(
+                await report.TryReadAsync(ReportParts.Sessions | ReportParts.Watches), connections)),
+            "znode" when CallerOf(context) is { } caller => answers.SendListAsync(
+                context, name, () => new DashboardTree(tree, caller, context.RequestAborted).ReadAsync(path)),
+            "locks" when CallerOf(context) is { } caller => answers.SendListAsync(context, name, async () =>
                 await new DashboardLocks(tree, caller, context.RequestAborted).ReadAsync(
-                    await report.TryReadAsync(ReportParts.Sessions)),
-            "znode" or "locks" => new JsonObject { ["error"] = $"The header {IdentityHeader} cannot be read" },
-            _ => null,
-        };
-        if (answer is null)
-        {
-            await AdminAccess.AnswerAsync(context, name, StatusCodes.Status404NotFound, "There is no such page");
-            return;
-        }
-
-        await AdminServer.WriteAsync(context, answer);
+                    await report.TryReadAsync(ReportParts.Sessions))),
+            "znode" or "locks" => Send(new JsonObject { ["error"] = $"The header {IdentityHeader} cannot be read" }),
+            _ => AdminAccess.AnswerAsync(context, name, StatusCodes.Status404NotFound, "There is no such page"),
+        });
     }
 
     private static JsonObject Elections(ServerStatistics? server) => new()

@@ -41,6 +41,7 @@ async function ask(url, options) {
   if (response.status === 401 || response.status === 403) {
     throw new LoginNeeded('The token is wrong, or the user is not the super user.');
   }
+  if (response.status === 503) throw new Error('The silo is busy. Try again in a moment.');
   return response.json();
 }
 

@@ -17,6 +17,9 @@ internal sealed record ChangeLimits
     /// <summary>Bytes of all blocks except the newest.</summary>
     public int MaxBytes { get; init; } = 8 * 1024 * 1024;
 
+    /// <summary>Bytes of the access control lists that these blocks keep alive.</summary>
+    public int MaxListBytes { get; init; } = 8 * 1024 * 1024;
+
     /// <summary>
     /// Changes that one call looks at, so that it ends within a millisecond. One write's changes stay together.
     /// </summary>
@@ -42,7 +45,7 @@ internal sealed class ChangeHistory
     /// <summary>Bytes that a change takes without its path.</summary>
     public const int RecordBytes = 32;
 
-    // A block is full once its access control lists take this part of the whole history.
+    // A block is full once its access control lists take this part of their limit.
     private const int PartForLists = 8;
 
     private readonly ChangeLimits _limits;
@@ -53,6 +56,7 @@ internal sealed class ChangeHistory
     private readonly List<long> _times = [];
     private Block? _newest;
     private long _bytes;
+    private long _listBytes;
 
     /// <param name="since">The zxid of the state that the history begins with.</param>
     /// <param name="limits">How much history to keep.</param>
@@ -75,14 +79,14 @@ internal sealed class ChangeHistory
     /// <param name="acl">Who may read the znode.</param>
     public void Add(long zxid, long time, WatchEventType type, ReadOnlySpan<byte> path, AclList acl)
     {
-        if (_newest is null || !_newest.HasRoom(time, path.Length, _limits.MaxBytes / PartForLists))
+        if (_newest is null || !_newest.HasRoom(time, path.Length, _limits.MaxListBytes / PartForLists))
         {
             _newest = NewBlock(path.Length);
             _blocks.Enqueue(_newest);
             _bytes += _newest.Size;
         }
 
-        _bytes += _newest.Add(zxid, time, type, path, acl);
+        _listBytes += _newest.Add(zxid, time, type, path, acl);
     }
 
     /// <summary>
@@ -219,10 +223,11 @@ internal sealed class ChangeHistory
 
     private Block NewBlock(int pathLength)
     {
-        while (_bytes > _limits.MaxBytes)
+        while (_bytes > _limits.MaxBytes || _listBytes > _limits.MaxListBytes)
         {
             Block oldest = _blocks.Dequeue();
             _bytes -= oldest.Size;
+            _listBytes -= oldest.ListBytes;
             Horizon = oldest.LastZxid;
             oldest.Clear();
             if (oldest.PathBytes == _limits.BlockBytes)
@@ -281,7 +286,9 @@ internal sealed class ChangeHistory
 
         public int PathBytes => _paths.Length;
 
-        public long Size => _paths.Length + (_records.Length * RecordBytes) + _listBytes;
+        public int Size => _paths.Length + (_records.Length * RecordBytes);
+
+        public long ListBytes => _listBytes;
 
         public int UsedBytes => _used + (_count * RecordBytes);
 
@@ -308,7 +315,7 @@ internal sealed class ChangeHistory
 
         public long TimeOf(in Record record) => _time + record.Ms;
 
-        /// <summary>Adds a change. Returns by how much the history has grown.</summary>
+        /// <summary>Adds a change. Returns by how much the history's lists have grown.</summary>
         public long Add(long zxid, long time, WatchEventType type, ReadOnlySpan<byte> path, AclList acl)
         {
             _time = _count == 0 ? time : _time;

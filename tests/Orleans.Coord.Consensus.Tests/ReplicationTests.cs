@@ -66,13 +66,16 @@ public sealed class ReplicationTests
         Assert.Equal(last, group.Member(3).Machine.Index);
     }
 
-    [Fact]
-    public void AVeryLargeEntryIsNotSentAgainWithEachHeartbeat()
+    [Theory]
+    [InlineData(100_000)]
+    [InlineData(1_000_000)]
+    [InlineData(3 << 20)]
+    public void ALargeEntryIsNotSentAgainWithEachHeartbeat(int bytes)
     {
         Group group = Group.Led(2);
         // It is on its way for a long time.
         group.Loses = message => message is Append { Entries.IsEmpty: false };
-        group.Member(1).Propose(new byte[3 << 20]);
+        group.Member(1).Propose(new byte[bytes]);
         group.Settle();
         group[1].PeerUnreachable(new ReplicaId(2));
         group.Loses = message => message is Append or AppendResponse;

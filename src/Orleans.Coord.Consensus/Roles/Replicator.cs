@@ -6,8 +6,8 @@ namespace Orleans.Coord.Consensus;
 /// </summary>
 internal sealed class Replicator(RaftCore core, Outbox outbox, SnapshotSender snapshots)
 {
-    // Takes longer than a heartbeat on a slow network.
-    private const int LargeBytes = 2 << 20;
+    // Each read round has a heartbeat. So a client's syncs can repeat a probe thousands of times a second.
+    private const int MostProbeBytes = 16 << 10;
 
     /// <summary>
     /// Sends every follower the entries that it lacks, as far as flow control allows. Called once per turn.
@@ -125,10 +125,10 @@ internal sealed class Replicator(RaftCore core, Outbox outbox, SnapshotSender sn
 
         Entry[] entries = EntriesFrom(peer.Next, ref shared);
         int bytes = PayloadBytes(entries);
-        if (peer.State == ProgressState.Probe && bytes > LargeBytes)
+        if (peer.State == ProgressState.Probe && bytes > MostProbeBytes)
         {
-            // Each answer to a heartbeat repeats the probe. Copies of a very large entry would pile up, and none would
-            // arrive. So the follower first says where the logs match.
+            // Each answer to a heartbeat repeats the probe. Copies of large entries would pile up while the follower
+            // waits for its disk. So the follower first says where the logs match.
             Ask(peer);
             return false;
         }

@@ -82,7 +82,7 @@ public static partial class CoordLimits
     /// </summary>
     [Limit(
         LimitTopic.State, "bytes",
-        "`THROTTLEDOP` for sessions with more than an equal share; at twice as much, if a result may exceed 4 KiB")]
+        "`THROTTLEDOP` for sessions with more than an equal share; at twice as much, if theirs may exceed 4 KiB")]
     public const long MaxResultBytes = 256 << 20;
 
     /// <summary>How far the number of a session's write may be above its lowest unanswered one.</summary>

@@ -277,6 +277,25 @@ public sealed class LoadLimitTests
     }
 
     [Fact]
+    public void Connections_that_take_an_equal_share_one_after_the_other_hold_bounded_memory()
+    {
+        const int Limit = 16 << 20;
+        var shared = new SharedIntake(maxRequests: 0, largeRequestBytes: 128 << 10, maxLargeBytes: Limit);
+        long held = 0;
+        for (int connections = 2; connections < 1000; connections++)
+        {
+            int length = Limit / connections;
+            if (shared.TryAdmit(length, connections))
+            {
+                shared.Enter(shared.ShareOf(sizeof(int) + length, frames: 1));
+                held += length;
+            }
+        }
+
+        Assert.InRange(held, 3L * Limit, 4L * Limit);
+    }
+
+    [Fact]
     public async Task The_room_of_a_large_request_that_never_came_whole_is_given_back()
     {
         await using GatewayFixture gateway = await GatewayFixture.StartAsync(new GatewayOptions

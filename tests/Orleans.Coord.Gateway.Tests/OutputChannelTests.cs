@@ -185,6 +185,17 @@ public sealed class OutputChannelTests : IDisposable
     }
 
     [Fact]
+    public async Task A_channel_lets_go_of_its_unread_buffer_when_the_client_hangs_up()
+    {
+        Write(8_000_000, 1);
+        _channel.EndTurn(last: false);
+        _channel.Flush();
+        Assert.True(_channel.IsStalled);
+        _far.Close(timeout: 0);
+        await Eventually.TrueAsync(() => !_channel.IsStalled, "the buffer to be dropped");
+    }
+
+    [Fact]
     public void What_a_dead_channel_had_counts_no_more()
     {
         Write(100, 1);

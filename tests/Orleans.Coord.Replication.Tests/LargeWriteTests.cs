@@ -63,6 +63,44 @@ public sealed class LargeWriteTests
         Assert.Equal(CoordErrorCode.Ok, Write(clients[0], checks: 2_000));
     }
 
+    // Each new session once got an equal share, and the earlier ones kept their larger shares.
+    [Theory]
+    [InlineData(1)]
+    [InlineData(100)]
+    public void Sessions_that_hoard_small_results_one_after_the_other_take_bounded_memory(int pipeline)
+    {
+        const int Limit = 500_000;
+        var silo = new TestSilo(TestSilo.DefaultOptions with
+        {
+            Memory = new MemoryScale(MemoryScale.AmpleBytes / 16),
+            EntryLimits = new() { ResultBytes = 16 * Limit },
+        });
+        for (int session = 0; session < 30; session++)
+        {
+            TestClient client = silo.Join();
+            long before = silo.Replica.Machine.Sessions.ResultBytes;
+            for (int number = 1; number <= 100; number++)
+            {
+                client.Add(OpCode.Numbered, w =>
+                {
+                    w.WriteLong(number);
+                    w.WriteLong(1);
+                    w.WriteInt((int)OpCode.Create);
+                    TestClient.WriteCreate(w, $"/{session}-{number}{new string('x', 1_500)}", "");
+                });
+                if (number % pipeline == 0)
+                {
+                    client.Send();
+                }
+            }
+
+            Assert.Equal(CoordErrorCode.Ok, client.Next().Code);
+            Assert.InRange(silo.Replica.Machine.Sessions.ResultBytes - before, 1, before < 2 * Limit ? Limit : 4096);
+        }
+
+        Assert.InRange(silo.Replica.Machine.Sessions.ResultBytes, 2 * Limit, 3 * Limit);
+    }
+
     // Such a path ended the estimate of the result early, so that large results passed for small ones.
     [Fact]
     public void A_short_write_with_too_many_slashes_keeps_no_result()

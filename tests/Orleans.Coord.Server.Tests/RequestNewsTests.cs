@@ -150,6 +150,26 @@ public sealed class RequestNewsTests : IDisposable
     }
 
     [Fact]
+    public void The_log_does_not_keep_the_long_identities_of_many_sessions()
+    {
+        var lines = new AuditLines();
+        WeakReference[] identities = [.. Enumerable.Range(1, 1000).Select(session =>
+        {
+            Tree.CallerIdentities caller = new(new string('a', 16_000));
+            lines.Add(new Replication.AnsweredRequest
+            {
+                Connection = null!, Frames = null!, SessionId = session, Identities = caller, Op = Jute.OpCode.Delete,
+                Body = [], Code = CoordErrorCode.Ok,
+            });
+            lines.Drop();
+            return new WeakReference(caller.Encoded);
+        })];
+        GC.Collect();
+        Assert.InRange(identities.Count(static one => one.IsAlive), 1, 150);
+        GC.KeepAlive(lines);
+    }
+
+    [Fact]
     public void A_path_in_the_log_is_short_and_on_one_line()
     {
         var request = new Jute.JuteWriter();

@@ -104,6 +104,21 @@ def kept_results(crowd):
     crowd.each(150, hoard)
 
 
+def small_results(crowd):
+    """one session after the other sends a pipeline of numbered writes, and never confirms their small answers"""
+    writes = [hostile.numbered(number, zkwire.multi(*[zkwire.put("/", b"")] * 42)) for number in range(1, 101)]
+
+    def hoard(client, _):
+        crowd.callback(client.close)
+        client.send(*writes)
+        kept.extend(not client.receive_reply().error for _ in writes)
+
+    kept = []
+    crowd.each(500, hoard)
+    # Each takes 3,300 bytes, and the bound is four times MaxResultBytes.
+    assert 500 < sum(kept) < crowd.heap // 6 // 3300, sum(kept)
+
+
 def connections(crowd):
     """clients take all connections, each with long identities and requests that wait"""
     def burden(client, number):
@@ -199,6 +214,8 @@ def events(crowd):
 
 HOARDS = [events, watches, kept_results, rewritten_tree, reports, unfinished_requests, unread_replies, long_replies,
           large_writes, connections]
+# These need room that the hoards would take.
+OTHERS = [figures, small_results]
 
 
 def attack_of(*hoards):
@@ -281,7 +298,7 @@ def main():
               together if options.long else map(attack_of, (watches, kept_results, long_replies, figures)))]
     if options.long:
         cases += [("three members", servers.ensemble, 3, 512,
-                   [*map(attack_of, (*HOARDS, figures)), catching_up, *together, attack_of(sessions)]),
+                   [*map(attack_of, (*HOARDS, *OTHERS)), catching_up, *together, attack_of(sessions)]),
                   ("three silos", servers.silos, 3, 2048, [catching_up, *together])]
     for name, make, count, mib, attacks in cases:
         name += f" with {mib} MiB"

@@ -241,6 +241,8 @@ internal sealed class OutputChannel(
         catch (Exception exception) when (IsBroken(exception))
         {
             Fail(exception);
+            // The replica may refer to this connection for a while, but no limit counts it any more.
+            Volatile.Write(ref _stalled, null);
             return;
         }
 

@@ -165,10 +165,12 @@ internal sealed class SharedIntake
     /// </summary>
     public bool TryAdmit(int length, int connections)
     {
-        bool isModest = length <= _maxLargeBytes / Math.Max(1, connections);
+        // Shares alone bound nothing, because earlier connections keep their larger ones.
+        long free = IsLarge(length) ? _maxLargeBytes - Volatile.Read(ref _largeBytes) : FreeSmallBytes();
+        bool isModest = length <= _maxLargeBytes / Math.Max(1, connections) && length - free <= _maxLargeBytes / 2;
         if (!IsLarge(length))
         {
-            return isModest || (_smallLine.IsEmpty && length <= FreeSmallBytes());
+            return isModest || (_smallLine.IsEmpty && length <= free);
         }
 
         if ((Interlocked.Add(ref _largeBytes, length) <= _maxLargeBytes || isModest) && _largeLine.IsEmpty)

@@ -31,7 +31,7 @@ internal sealed class SessionWrites(
     private const int BurstBytes = 8 << 10;
     private const int BurstWrites = 32;
 
-    // Each session may keep a result of this size, however many all keep.
+    // Each session may keep results of this size in all, however many all keep.
     private const int SmallResultBytes = 4096;
 
     // An administrator's remedy for a full disk may have this size. The longest path fits.
@@ -45,8 +45,13 @@ internal sealed class SessionWrites(
     // Sessions that have no write under way, and whose next one counts as one znode but is not tiny.
     private readonly WriteLine _smallLine = new();
 
+    private readonly long _maxResultBytes =
+        core.Options.Memory.Fit(core.Options.EntryLimits?.ResultBytes ?? CoordLimits.MaxResultBytes);
+
     /// <summary>The lines in which sessions wait, the one for the lightest writes first.</summary>
     public WriteLine[] Lines => field ??= [_smallLine, _line, _heavyLine, credits.Line];
+
+    private bool AreResultsFull => core.Machine.Sessions.ResultBytes / 2 >= _maxResultBytes;
 
     /// <summary>Notes that a session has sent this many bytes. None of its requests waits before them.</summary>
     public static void NoteBurst(ClientSession session, int bytes)
@@ -67,6 +72,12 @@ internal sealed class SessionWrites(
         if (session.Pending.Count > 0 && IsRepeat(session, op, body))
         {
             // Its weight is that of the first answer, which is not known yet.
+            return true;
+        }
+
+        if (op == OpCode.Numbered && session.PendingWrites > 0 && AreResultsFull)
+        {
+            // A whole pipeline would pass before its first result counts.
             return true;
         }
 
@@ -312,20 +323,20 @@ internal sealed class SessionWrites(
 
     // The log keeps a session's first result whatever its size, and a client can open thousands of sessions.
     // The log also enforces equal shares, but only at the full limit. A member with little memory must do so sooner.
+    // Equal shares alone bound nothing, because earlier sessions keep their larger ones.
     private bool HasNoRoomForResult(ClientSession session, ReadOnlySpan<byte> body)
     {
         SessionTable sessions = core.Machine.Sessions;
-        long most = core.Options.Memory.Fit(core.Options.EntryLimits?.ResultBytes ?? CoordLimits.MaxResultBytes);
-        if (sessions.ResultBytes < most || core.Machine.HasRun(session.Id, body, out _))
+        if (sessions.ResultBytes < _maxResultBytes || core.Machine.HasRun(session.Id, body, out _))
         {
             return false;
         }
 
         var reader = new JuteReader(body);
         long lowest = WrappedRequest.Read(OpCode.Numbered, ref reader).LowestUnanswered;
-        return (core.Options.Memory.IsSmall && sessions.ResultBytesOf(session.Id, lowest) * sessions.Count > most)
-            || (sessions.ResultBytes / 2 >= most
-                && WriteShape.Measure(OpCode.Numbered, body).AnswerBytes > SmallResultBytes);
+        long own = sessions.ResultBytesOf(session.Id, lowest);
+        return (core.Options.Memory.IsSmall && own * sessions.Count > _maxResultBytes)
+            || (AreResultsFull && WriteShape.Measure(OpCode.Numbered, body).AnswerBytes > SmallResultBytes - own);
     }
 
     // Deletes and the ends of sessions free space, and a reconfig can replace a full member. A setACL can allow a

@@ -15,8 +15,9 @@ internal sealed class AuditLines
 {
     private const int KeptBytes = 4 << 20;
 
-    // Callers beyond these are described anew.
-    private const int MostCallers = 4096;
+    // Callers beyond this size are described anew. Each keeps its identities alive, even after its session has ended.
+    private const int MostCallerBytes = 2 << 20;
+    private const int BytesPerCaller = 256;
 
     // The log keeps the order of a multi's first operations. It leaves out the others only if the multi has failed.
     private const int MostOperations = 1000;
@@ -40,6 +41,7 @@ internal sealed class AuditLines
     private readonly Dictionary<OpCode, byte[]> _operations = [];
     private readonly byte[] _time = new byte["2026-01-01T00:00:00.0000000Z".Length];
     private readonly JuteWriter _text = new();
+    private int _callerBytes;
     private bool _hasTime;
 
     // The newest line, while further znodes may join it. It lacks its end.
@@ -325,8 +327,10 @@ internal sealed class AuditLines
                 CultureInfo.InvariantCulture,
                 $"\tsession=0x{request.SessionId:x}\tuser={RequestText.Clean(users, MostUserChars)}\tip={address}");
             caller = new Caller(encoded, Encoding.UTF8.GetBytes(fields));
-            if (_callers.Count >= MostCallers)
+            _callerBytes += BytesPerCaller + encoded.Length + caller.Fields.Length;
+            if (_callerBytes > MostCallerBytes)
             {
+                _callerBytes = 0;
                 _callers.Clear();
             }
 

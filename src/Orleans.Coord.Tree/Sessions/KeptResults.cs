@@ -21,7 +21,7 @@ internal sealed record KeptState(long Lowest, long Last, KeptResult[] Results);
 internal sealed class KeptResults
 {
     private const int BytesPerResult = 64;
-    private const int FewResults = 16;
+    private const int FewResults = 64;
 
     // Each keeps its hash, because one tiny write can drop megabytes of them.
     private readonly Queue<(KeptResult Result, ulong Hash)> _results;
@@ -86,8 +86,9 @@ internal sealed class KeptResults
             _bytes -= oldest.Result.Body.Length;
         }
 
-        // Clients with a few writes under way empty it all the time.
-        if (Sparse.Is(_results.Count + FewResults, _results.EnsureCapacity(0)))
+        // Clients with a few writes under way empty it all the time. Otherwise, a result counts for too few bytes to
+        // pay for many empty places.
+        if (_results.EnsureCapacity(0) > Math.Max(FewResults, _results.Count * 5 / 2))
         {
             _results.TrimExcess();
         }

@@ -43,4 +43,7 @@ internal enum ReplicaFaults
 
     /// <summary>Closes every connection if one client watches too much.</summary>
     CutAll = 1 << 11,
+
+    /// <summary>Admits numbered writes however many results are kept. The tree has a switch for its own rule.</summary>
+    KeepAllResults = 1 << 12,
 }

@@ -277,6 +277,25 @@ public sealed class LoadLimitTests
     }
 
     [Fact]
+    public void Later_requests_do_not_pass_one_that_waits_although_it_is_within_its_share()
+    {
+        var shared = new SharedIntake(maxRequests: 0, largeRequestBytes: 100_000, maxLargeBytes: 400_000);
+        IntakeShare share = shared.ShareOf(40_000, frames: 1);
+        for (int i = 0; i < 100 && shared.TryAdmit(40_000, connections: 10); i++)
+        {
+            shared.Enter(share);
+        }
+
+        using (shared.Join(shared.Line.NewReader("first"), 40_000))
+        {
+            shared.Leave(share);
+            Assert.False(shared.TryAdmit(40_000, connections: 10));
+        }
+
+        Assert.True(shared.TryAdmit(40_000, connections: 10));
+    }
+
+    [Fact]
     public void Connections_that_take_an_equal_share_one_after_the_other_hold_bounded_memory()
     {
         const int Limit = 16 << 20;

@@ -149,7 +149,7 @@ public sealed class AmplifierTests
     public void The_history_of_changes_does_not_keep_long_lists_alive_without_counting_them()
     {
         var grid = new Harness();
-        grid.Machine.LimitHistory(new ChangeLimits { MaxBytes = 1 << 20 });
+        grid.Machine.LimitHistory(new ChangeLimits { MaxBytes = 1 << 20, MaxListBytes = 1 << 20 });
         for (int i = 0; i < 500; i++)
         {
             Assert.Equal(Ok, grid.Create($"/{i}", acl: Digests(500, $"u{i}.")));

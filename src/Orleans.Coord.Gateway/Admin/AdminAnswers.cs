@@ -13,7 +13,7 @@ internal sealed class AdminAnswers(AnswerLine lists, AdminWire wire)
 {
     private const int MostReadSeconds = 30;
 
-    // A caller that reads less than this for so long gives way to one that waits.
+    // A caller that reads less than this for so long gives way to one that waits. Only Linux tells us that.
     private const int LeastBytes = 64 << 10;
     private const int IdleSeconds = 2;
 
@@ -52,7 +52,8 @@ internal sealed class AdminAnswers(AnswerLine lists, AdminWire wire)
         {
             long bytes = KernelQueue.Delivered(socket);
             progress = bytes - progress.Bytes >= LeastBytes ? (seconds, bytes) : progress;
-            if (seconds >= MostReadSeconds || (lists.IsWanted && seconds - progress.Second >= IdleSeconds))
+            bool isIdle = OperatingSystem.IsLinux() && seconds - progress.Second >= IdleSeconds;
+            if (seconds >= MostReadSeconds || (isIdle && lists.IsWanted))
             {
                 wire.NoteOverLimit(
                     new IPEndPoint(context.Connection.RemoteIpAddress!, context.Connection.RemotePort),

@@ -28,6 +28,9 @@ internal sealed class SharedIntake
     private long _waits;
     private long _rejectedLarge;
 
+    // A small request within its share is in the line. It could wait for ever if later ones passed it.
+    private volatile bool _hasModestWaiter;
+
     public SharedIntake(int maxRequests, int largeRequestBytes, long maxLargeBytes)
     {
         (_maxRequests, _largeRequestBytes) = (maxRequests, largeRequestBytes);
@@ -167,13 +170,16 @@ internal sealed class SharedIntake
     {
         // Shares alone bound nothing, because earlier connections keep their larger ones.
         long free = IsLarge(length) ? _maxLargeBytes - Volatile.Read(ref _largeBytes) : FreeSmallBytes();
-        bool isModest = length <= _maxLargeBytes / Math.Max(1, connections) && length - free <= _maxLargeBytes / 2;
+        bool isModest = length <= _maxLargeBytes / Math.Max(1, connections);
+        bool isTooMuch = length - free > _maxLargeBytes / 2;
         if (!IsLarge(length))
         {
-            return isModest || (_smallLine.IsEmpty && length <= free);
+            _hasModestWaiter = (isModest && isTooMuch) || (_hasModestWaiter && !_smallLine.IsEmpty);
+            return (isModest && !isTooMuch && !_hasModestWaiter) || (_smallLine.IsEmpty && length <= free);
         }
 
-        if ((Interlocked.Add(ref _largeBytes, length) <= _maxLargeBytes || isModest) && _largeLine.IsEmpty)
+        bool fits = Interlocked.Add(ref _largeBytes, length) <= _maxLargeBytes || (isModest && !isTooMuch);
+        if (fits && _largeLine.IsEmpty)
         {
             return true;
         }

@@ -51,7 +51,8 @@ internal sealed class SessionWrites(
     /// <summary>The lines in which sessions wait, the one for the lightest writes first.</summary>
     public WriteLine[] Lines => field ??= [_smallLine, _line, _heavyLine, credits.Line];
 
-    private bool AreResultsFull => core.Machine.Sessions.ResultBytes / 2 >= _maxResultBytes;
+    private bool AreResultsFull => core.Machine.Sessions.ResultBytes / 2 >= _maxResultBytes
+        && !(Plants.Built && core.Has(ReplicaFaults.KeepAllResults));
 
     /// <summary>Notes that a session has sent this many bytes. None of its requests waits before them.</summary>
     public static void NoteBurst(ClientSession session, int bytes)

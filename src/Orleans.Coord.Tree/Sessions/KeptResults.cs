@@ -24,7 +24,7 @@ internal sealed class KeptResults
     private const int FewResults = 64;
 
     // Each keeps its hash, because one tiny write can drop megabytes of them.
-    private readonly Queue<(KeptResult Result, ulong Hash)> _results;
+    private Queue<(KeptResult Result, ulong Hash)> _results;
     private ulong _sum;
     private int _bytes;
 
@@ -90,7 +90,13 @@ internal sealed class KeptResults
         // pay for many empty places.
         if (_results.EnsureCapacity(0) > Math.Max(FewResults, _results.Count * 5 / 2))
         {
-            _results.TrimExcess();
+            // Without some room, the next result would double it again.
+            Queue<(KeptResult, ulong)> old = _results;
+            _results = new(old.Count * 3 / 2);
+            foreach ((KeptResult, ulong) kept in old)
+            {
+                _results.Enqueue(kept);
+            }
         }
     }
 

@@ -13,7 +13,7 @@ internal sealed class AdminAnswers(AnswerLine lists, AdminWire wire)
 {
     private const int MostReadSeconds = 30;
 
-    // A caller that reads less than this for so long gives way to one that waits. Only Linux tells us that.
+    // A caller is idle if it reads fewer than LeastBytes in IdleSeconds. Only Linux reports its progress.
     private const int LeastBytes = 64 << 10;
     private const int IdleSeconds = 2;
 

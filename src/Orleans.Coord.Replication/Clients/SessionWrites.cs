@@ -31,7 +31,7 @@ internal sealed class SessionWrites(
     private const int BurstBytes = 8 << 10;
     private const int BurstWrites = 32;
 
-    // Each session may keep results of this size in all, however many all keep.
+    // Each session may always keep this many bytes of results.
     private const int SmallResultBytes = 4096;
 
     // An administrator's remedy for a full disk may have this size. The longest path fits.

@@ -86,8 +86,7 @@ internal sealed class KeptResults
             _bytes -= oldest.Result.Body.Length;
         }
 
-        // Clients with a few writes under way empty it all the time. Otherwise, a result counts for too few bytes to
-        // pay for many empty places.
+        // No limit counts empty places, so a long queue shrinks. A short one stays, because it soon fills again.
         if (_results.EnsureCapacity(0) > Math.Max(FewResults, _results.Count * 5 / 2))
         {
             // Without some room, the next result would double it again.

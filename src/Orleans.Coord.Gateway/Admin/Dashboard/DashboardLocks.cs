@@ -24,7 +24,7 @@ internal sealed class DashboardLocks(ITreeReader tree, TreeCaller caller, Cancel
     /// <summary>Finds all of them.</summary>
     public async Task<JsonObject> ReadAsync(ServerStatistics? server)
     {
-        // The list takes several turns. So it has a path twice if a client has created that again meanwhile.
+        // The list takes several turns. A znode that is created again meanwhile may appear twice.
         string[] paths = [.. (server?.Sessions ?? []).SelectMany(static session => session.Ephemerals).Distinct()];
         string[] chosen = [.. paths.Where(static path => path.Length <= MaxPathCharacters).Take(MaxEphemerals)];
         if (server is null || await PeopleAsync(chosen) is not { } people)

@@ -55,7 +55,7 @@ internal sealed class CallGuard(LocalReplicas replicas, Serializer serializer) :
     }
 
     /// <summary>Estimates the memory of the present call's request context, in bytes.</summary>
-    /// <param name="serializer">Measures values of other types than texts and credentials; null to skip them.</param>
+    /// <param name="serializer">Measures values of unusual types; null to skip them.</param>
     public static long SizeOfContext(Serializer? serializer)
     {
         long bytes = 0;
@@ -67,10 +67,16 @@ internal sealed class CallGuard(LocalReplicas replicas, Serializer serializer) :
                 byte[] data => data.Length,
                 CallerCredential[] shown =>
                     shown.Sum(static one => (long)EntryBytes + (one?.Scheme?.Length ?? 0) + (one?.Secret?.Length ?? 0)),
+                IReadOnlyCollection<int> numbers => (long)sizeof(int) * numbers.Count,
+                IReadOnlyCollection<string?> texts => texts.Sum(SizeOf),
+                IReadOnlyCollection<KeyValuePair<string, string>> pairs =>
+                    pairs.Sum(static pair => SizeOf(pair.Key) + SizeOf(pair.Value)),
                 _ => serializer?.SerializeToArray(value).Length ?? 0,
             };
         }
 
         return bytes;
     }
+
+    private static long SizeOf(string? text) => EntryBytes + (sizeof(char) * (text?.Length ?? 0L));
 }

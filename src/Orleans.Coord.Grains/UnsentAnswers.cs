@@ -37,6 +37,9 @@ internal sealed class UnsentAnswers(long maxBytes)
     /// <summary>Whether so many answers are still to come that further calls should wait.</summary>
     public bool HasManyCalls => Volatile.Read(ref _calls) > ManyCalls;
 
+    /// <summary>Whether answers that nobody has asked for yet may stay in memory.</summary>
+    public bool HasSpare => maxBytes == 0 || Volatile.Read(ref _bytes) <= maxBytes / 4;
+
     /// <summary>Whether clients that do not read must be disconnected soon.</summary>
     public bool IsHigh => IsAbove(maxBytes / 2);
 

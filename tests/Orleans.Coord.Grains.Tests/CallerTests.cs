@@ -44,7 +44,12 @@ public sealed class CallerTests(TestGrid grid)
             () => Znode("/").GetAsync(), () => Batch.ReadAsync([ZnodeRead.Stat("/")]),
             () => stream.ReadAsync("/", ZnodeScope.Znode, 0).FirstAsync().AsTask(),
         ];
-        object[] values = [new string('x', TooMuch), new byte[TooMuch], new List<int>(new int[TooMuch])];
+        object[] values =
+        [
+            new string('x', TooMuch), new byte[TooMuch], new List<int>(new int[TooMuch]), new int[TooMuch / 3],
+            Enumerable.Range(0, 2_000).Select(static i => $"{i}").ToArray(),
+            Enumerable.Range(0, 1_000).ToDictionary(static i => $"{i}", static _ => ""),
+        ];
         foreach (object large in values)
         {
             RequestContext.Set("baggage", large);
@@ -60,6 +65,32 @@ public sealed class CallerTests(TestGrid grid)
         await grid.Silo(0).GetRequiredService<IGrainFactory>().GetGrain<IZnodeGrain>("/").GetAsync();
         RequestContext.Set("baggage", new string('x', 8_192));
         await Znode("/").GetAsync();
+    }
+
+    [Fact]
+    public async Task Changes_that_nobody_takes_free_their_memory_and_are_read_again()
+    {
+        var replicas = new LocalReplicas(grid.Members[0].Id) { MaxUnreadBytes = 8 << 20 };
+        replicas.Add(grid.Members[0].Replicas.Own);
+        using var session = new SiloSession(replicas, []);
+        long zxid = (await session.AskAsync(ZnodeRequest.Ensure("/not-taken", []))).Zxid;
+        replicas.Unsent.Add(session, 3 << 20);
+        using var stream = new ChangeStream(session, replicas.Unsent, "/not-taken", ZnodeScope.Znode, zxid - 1);
+        Func<ZnodeChanges> take = await stream.NextAsync(default);
+        await Eventually.TrueAsync(() =>
+        {
+            GC.Collect();
+            return take() is ([], _);
+        }, "the changes are freed");
+        Assert.True(take() is (_, long position) && position == zxid - 1);
+
+        ZnodeChange[] again = [];
+        for (int attempt = 0; attempt < 10 && again.Length == 0; attempt++)
+        {
+            (again, _) = (await stream.NextAsync(default))();
+        }
+
+        Assert.Equal(zxid, Assert.Single(again).Zxid);
     }
 
     [Fact]

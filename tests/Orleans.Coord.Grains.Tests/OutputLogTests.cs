@@ -12,13 +12,11 @@ public sealed class OutputLogTests
     public OutputLogTests() => _log = new OutputLog(_all, Evicted);
 
     [Fact]
-    public void A_stream_does_not_take_a_large_output_before_it_needs_it()
+    public void An_output_that_was_dropped_is_never_reported_as_delivered()
     {
-        _log.TryAdd(new byte[20]);
-        _log.TryAdd(new byte[1_000_000]);
-        _log.End();
-        Assert.True(_log.ReadAfter(0) is { Outputs: [{ Number: 1 }], Ended: false });
-        Assert.True(_log.ReadAfter(1) is { Outputs: [{ Number: 2 }], Ended: true });
+        Add(2);
+        _log.Drop();
+        Assert.True(_log.Read(2) is { Number: 1, Frames: [] });
     }
 
     [Fact]
@@ -36,26 +34,26 @@ public sealed class OutputLogTests
         Add(3);
         _log.Forget(2);
         Assert.Equal([3L], Numbers(2));
-        Assert.Null(_log.ReadAfter(1));
+        Assert.Null(_log.After(1));
     }
 
     [Fact]
     public void A_number_that_never_was_cannot_be_resumed_from()
     {
         Add(1);
-        Assert.Null(_log.ReadAfter(2));
+        Assert.Null(_log.After(2));
     }
 
     [Fact]
     public void A_waiting_reader_is_told_of_the_next_output_and_of_the_end()
     {
-        Task changed = _log.ReadAfter(0)!.Value.Changed;
+        Task changed = _log.After(0)!.Value.Changed;
         Add(1);
         Assert.True(changed.IsCompleted);
-        changed = _log.ReadAfter(1)!.Value.Changed;
+        changed = _log.After(1)!.Value.Changed;
         _log.End();
         Assert.True(changed.IsCompleted);
-        Assert.True(_log.ReadAfter(1)!.Value.Ended);
+        Assert.True(_log.After(1)!.Value.Ended);
         Assert.False(_log.TryAdd([1]));
     }
 
@@ -127,5 +125,6 @@ public sealed class OutputLogTests
         }
     }
 
-    private IEnumerable<long> Numbers(long after) => _log.ReadAfter(after)!.Value.Outputs.Select(o => o.Number);
+    private IEnumerable<long> Numbers(long after) =>
+        Enumerable.Range(1, (int)(_log.After(after)!.Value.Newest - after)).Select(i => _log.Read(after + i).Number);
 }

@@ -124,6 +124,40 @@ public sealed class SessionGrainTests(TestGrid grid)
     }
 
     [Fact]
+    public async Task Few_calls_of_a_client_wait_for_room()
+    {
+        ISessionGrain grain = NewGrain();
+        await grain.SendAsync(1, 0, ConnectFrame());
+        await Factory(0).GetGrain<IZnodeGrain>("/few-wait").CreateAsync(new byte[500_000]);
+        byte[] get = Frame(writer =>
+        {
+            writer.WriteInt(1);
+            writer.WriteInt((int)OpCode.GetData);
+            WatchedPathRequest.Write(writer, "/few-wait", watch: false);
+        });
+        Task first = grain.SendAsync(2, 0, [.. Enumerable.Repeat(get, 40_000).SelectMany(static frame => frame)]);
+        Task[] sent = [.. Enumerable.Range(3, 100).Select(number => grain.SendAsync(number, 0, get))];
+        await Task.WhenAll(sent[20..]);
+        Assert.False(first.IsCompletedSuccessfully);
+        await grain.CloseAsync();
+    }
+
+    [Fact]
+    public async Task A_stream_that_nobody_reads_keeps_no_confirmed_output()
+    {
+        ISessionGrain grain = NewGrain();
+        await grain.SendAsync(1, 0, ConnectFrame());
+        await using IAsyncEnumerator<SessionOutput> parked = grain.ReceiveAsync(0).GetAsyncEnumerator();
+        Assert.True(await parked.MoveNextAsync());
+        await grain.SendAsync(2, 1, CreateFrame(1, "/parked-"));
+        await ReadFramesAsync(grain, 1, 1);
+        await grain.SendAsync(0, 2, []);
+        Exception? refusal = await Record.ExceptionAsync(() => parked.MoveNextAsync().AsTask());
+        Assert.True(refusal is ReplicaRefusedException || parked.Current.Number == 1);
+        await grain.CloseAsync();
+    }
+
+    [Fact]
     public async Task The_output_can_be_read_again_from_any_number_not_confirmed()
     {
         ISessionGrain grain = NewGrain();

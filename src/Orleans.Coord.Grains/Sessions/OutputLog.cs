@@ -11,11 +11,9 @@ internal sealed class OutputLog(SharedMemory<OutputLog> all, Action evicted) : I
     /// <summary>Above this, nothing more is produced until the client has confirmed half of it.</summary>
     public const long PauseBytes = 4L << 20;
 
-    private const int ReadAheadBytes = 64 << 10;
-
     private readonly Lock _lock = new();
     private readonly Action _evicted = evicted;
-    private readonly Queue<SessionOutput> _kept = [];
+    private readonly Dictionary<long, byte[]> _kept = [];
     private TaskCompletionSource _changed = NewSource();
     private long _last;
     private long _bytes;
@@ -46,7 +44,8 @@ internal sealed class OutputLog(SharedMemory<OutputLog> all, Action evicted) : I
                 return false;
             }
 
-            _kept.Enqueue(new SessionOutput(++_last, frames.ToArray()));
+            _kept.Add(_last + 1, frames.ToArray());
+            _last++;
             Hold(bytes);
             Signal();
         }
@@ -84,10 +83,9 @@ internal sealed class OutputLog(SharedMemory<OutputLog> all, Action evicted) : I
     {
         lock (_lock)
         {
-            while (_kept.TryPeek(out SessionOutput oldest) && oldest.Number <= upTo)
+            for (long next = _last - _kept.Count + 1; next <= upTo && _kept.Remove(next, out byte[]? frames); next++)
             {
-                _kept.Dequeue();
-                Hold(_bytes - oldest.Frames.Length);
+                Hold(_bytes - frames.Length);
             }
 
             bool isDrained = _toldFull && !MustWait(PauseBytes / 2);
@@ -97,26 +95,23 @@ internal sealed class OutputLog(SharedMemory<OutputLog> all, Action evicted) : I
     }
 
     /// <summary>
-    /// The next outputs after a number, whether they are the last, and a task that completes when more has come. Null
-    /// if outputs after that number were dropped, or the number was never given.
+    /// The newest output's number, whether it is the last, and a task that completes when more has come. Null if
+    /// outputs after the given number were dropped, or that number was never given.
     /// </summary>
-    public (SessionOutput[] Outputs, bool Ended, Task Changed)? ReadAfter(long number)
+    public (long Newest, bool Ended, Task Changed)? After(long number)
     {
         lock (_lock)
         {
-            if (number > _last || number < _last - _kept.Count)
-            {
-                return null;
-            }
+            return number > _last || number < _last - _kept.Count ? null : (_last, _ended, _changed.Task);
+        }
+    }
 
-            // The stream keeps these alive, even if the client confirms them and no limit counts them any more.
-            long bytes = 0;
-            SessionOutput[] some =
-            [
-                .. _kept.Skip((int)(number - (_last - _kept.Count))).TakeWhile(
-                    (output, i) => (bytes += output.Frames.Length) <= ReadAheadBytes || i == 0),
-            ];
-            return (some, _ended && number + some.Length == _last, _changed.Task);
+    /// <summary>The output with this number. If it was dropped, the result is only a sign of life.</summary>
+    public SessionOutput Read(long number)
+    {
+        lock (_lock)
+        {
+            return _kept.TryGetValue(number, out byte[]? frames) ? new(number, frames) : new(number - 1, []);
         }
     }
 

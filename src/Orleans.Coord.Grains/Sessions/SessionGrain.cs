@@ -17,6 +17,9 @@ namespace Orleans.Coord.Grains.Sessions;
 [CollectionAgeLimit(Minutes = 2)]
 internal sealed class SessionGrain : IGrainBase, ISessionGrain, ICountedGrain, IDisposable
 {
+    // A waiting call keeps its whole message, which no limit counts. A client with more calls does not wait anyway.
+    private const int MostWaitingCalls = 16;
+
     // Shows the reader that the stream is alive. Orleans drops a stream that nobody has read for half a minute.
     private static readonly TimeSpan _keepAlive = TimeSpan.FromSeconds(10);
 
@@ -26,6 +29,7 @@ internal sealed class SessionGrain : IGrainBase, ISessionGrain, ICountedGrain, I
     private Guid? _secret;
     private long _taken;
     private long _streams;
+    private int _waitingCalls;
 
     public SessionGrain(IGrainContext context, LocalReplicas replicas)
     {
@@ -85,47 +89,11 @@ internal sealed class SessionGrain : IGrainBase, ISessionGrain, ICountedGrain, I
             hoarder.Abort();
         }
 
-        return room;
+        return room.IsCompleted || _waitingCalls >= MostWaitingCalls ? Task.CompletedTask : WaitAsync(room);
     }
 
-    public async IAsyncEnumerable<SessionOutput> ReceiveAsync(
-        long after, [EnumeratorCancellation] CancellationToken cancellationToken = default)
-    {
-        RequirePlace();
-        RequireOwner();
-        if (++_streams > CoordLimits.MaxSessionStreams)
-        {
-            _replicas.Refusals.Add($"its stream has broken too often ({nameof(CoordLimits.MaxSessionStreams)})");
-            throw new ReplicaRefusedException("This connection's stream has broken too often. Open another one.");
-        }
-
-        while (true)
-        {
-            (SessionOutput[] outputs, bool ended, Task changed) = _output.ReadAfter(after)
-                ?? throw new ReplicaRefusedException($"This silo does not have output {after}. Open another one.");
-            foreach (SessionOutput next in outputs)
-            {
-                after = next.Number;
-                yield return next;
-            }
-
-            if (ended)
-            {
-                yield break;
-            }
-
-            if (outputs.Length == 0)
-            {
-                await changed.WaitAsync(_keepAlive, cancellationToken).ConfigureAwait(
-                    ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-                cancellationToken.ThrowIfCancellationRequested();
-                if (!changed.IsCompleted)
-                {
-                    yield return new SessionOutput(after, []);
-                }
-            }
-        }
-    }
+    public IAsyncEnumerable<SessionOutput> ReceiveAsync(long after, CancellationToken cancellationToken = default) =>
+        new LazyStream<SessionOutput>(FollowAsync(after, cancellationToken));
 
     public Task CloseAsync()
     {
@@ -143,6 +111,51 @@ internal sealed class SessionGrain : IGrainBase, ISessionGrain, ICountedGrain, I
 
     /// <summary>Orleans does this at the end of every grain, even if it never became active.</summary>
     public void Dispose() => Place.Dispose();
+
+    private async IAsyncEnumerable<Func<SessionOutput>> FollowAsync(
+        long after, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        RequirePlace();
+        RequireOwner();
+        if (++_streams > CoordLimits.MaxSessionStreams)
+        {
+            _replicas.Refusals.Add($"its stream has broken too often ({nameof(CoordLimits.MaxSessionStreams)})");
+            throw new ReplicaRefusedException("This connection's stream has broken too often. Open another one.");
+        }
+
+        Func<SessionOutput> read = () => _output.Read(after);
+        while (true)
+        {
+            (long newest, bool ended, Task changed) = _output.After(after)
+                ?? throw new ReplicaRefusedException($"This silo does not have output {after}. Open another one.");
+            if (after < newest)
+            {
+                after++;
+                yield return read;
+                continue;
+            }
+
+            if (ended)
+            {
+                yield break;
+            }
+
+            await changed.WaitAsync(_keepAlive, cancellationToken).ConfigureAwait(
+                ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            cancellationToken.ThrowIfCancellationRequested();
+            if (!changed.IsCompleted)
+            {
+                yield return () => new SessionOutput(after, []);
+            }
+        }
+    }
+
+    private async Task WaitAsync(Task room)
+    {
+        _waitingCalls++;
+        await room;
+        _waitingCalls--;
+    }
 
     private void RequirePlace()
     {

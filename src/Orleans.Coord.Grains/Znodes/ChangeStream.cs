@@ -7,7 +7,8 @@ namespace Orleans.Coord.Grains.Znodes;
 /// watch says that something changed, and the history says what. So it does not matter what happened between two
 /// connections.
 /// </summary>
-internal sealed class ChangeStream(SiloSession session, string path, ZnodeScope scope, long since) : IDisposable
+internal sealed class ChangeStream(SiloSession session, UnsentAnswers unsent, string path, ZnodeScope scope, long since)
+    : IDisposable
 {
     private const int MinChangeBytes = 16;
 
@@ -19,10 +20,10 @@ internal sealed class ChangeStream(SiloSession session, string path, ZnodeScope 
     private long _since = since;
     private bool _mayBeBehind = true;
 
-    /// <summary>The next changes; empty after some seconds without any.</summary>
+    /// <summary>A function that returns the next changes. They are empty after some seconds without any.</summary>
     /// <exception cref="ZnodeException">The caller was refused, or the history no longer has the changes.</exception>
     /// <exception cref="ReplicaRefusedException">The replica does not serve now.</exception>
-    public async Task<ZnodeChanges> NextAsync(CancellationToken cancellationToken)
+    public async Task<Func<ZnodeChanges>> NextAsync(CancellationToken cancellationToken)
     {
         long due = Environment.TickCount64 + (long)_keepAlive.TotalMilliseconds;
         while (true)
@@ -34,9 +35,10 @@ internal sealed class ChangeStream(SiloSession session, string path, ZnodeScope 
             }
             else if (_mayBeBehind)
             {
+                long before = _since;
                 if (await ReadAsync(connection) is { Length: > 0 } changes)
                 {
-                    return new ZnodeChanges(changes, _since);
+                    return unsent.HasSpare ? Keep(changes) : KeepWeakly(new(changes), before);
                 }
             }
             else
@@ -48,13 +50,26 @@ internal sealed class ChangeStream(SiloSession session, string path, ZnodeScope 
                 _since = Math.Max(_since, upTo);
                 if (!_mayBeBehind && !cancellationToken.IsCancellationRequested && Environment.TickCount64 >= due)
                 {
-                    return new ZnodeChanges([], _since);
+                    return Keep([]);
                 }
             }
         }
     }
 
     public void Dispose() => _connection?.Unwatch(_signal);
+
+    private Func<ZnodeChanges> Keep(ZnodeChange[] changes) => () => new ZnodeChanges(changes, _since);
+
+    // The client may never take these changes. If they are gone when it does, the stream reads them again.
+    private Func<ZnodeChanges> KeepWeakly(WeakReference<ZnodeChange[]> kept, long before) => () =>
+    {
+        if (!kept.TryGetTarget(out ZnodeChange[]? changes))
+        {
+            (changes, _since, _mayBeBehind) = ([], before, true);
+        }
+
+        return new ZnodeChanges(changes, _since);
+    };
 
     private async Task WatchAsync()
     {

@@ -51,10 +51,10 @@ internal sealed class ZnodeWatchGrain(IGrainContext context, CallerSessions call
 
         _isUsed = true;
         // Read here, because the request context belongs to the call. Code that runs later may have another one.
-        return ReadAsync(CallerSessions.Shown(), path, scope, since, cancellationToken);
+        return new LazyStream<ZnodeChanges>(ReadAsync(CallerSessions.Shown(), path, scope, since, cancellationToken));
     }
 
-    private async IAsyncEnumerable<ZnodeChanges> ReadAsync(
+    private async IAsyncEnumerable<Func<ZnodeChanges>> ReadAsync(
         CallerCredential[] credentials,
         string path,
         ZnodeScope scope,
@@ -64,7 +64,7 @@ internal sealed class ZnodeWatchGrain(IGrainContext context, CallerSessions call
         try
         {
             using CallerLease caller = callers.Lease(credentials);
-            using var stream = new ChangeStream(caller.Watches, path, scope, since);
+            using var stream = new ChangeStream(caller.Watches, replicas.Unsent, path, scope, since);
             while (true)
             {
                 yield return await stream.NextAsync(cancellationToken);

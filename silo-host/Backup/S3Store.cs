@@ -69,20 +69,19 @@ internal sealed class S3Store : IBackupStore
     }
 
     /// <inheritdoc/>
-    public Task<IReadOnlyList<string>> ListAsync(CancellationToken cancellationToken) => DoingAsync(async () =>
+    public Task ListAsync(Action<string> found, CancellationToken cancellationToken) => DoingAsync(async () =>
     {
-        List<string> names = [];
         var request = new ListObjectsV2Request { BucketName = _bucket, Prefix = _prefix };
         bool more = true;
         while (more)
         {
             ListObjectsV2Response page = await _client.ListObjectsV2Async(request, cancellationToken);
-            names.AddRange((page.S3Objects ?? []).Select(one => one.Key[_prefix.Length..]));
+            page.S3Objects?.ForEach(one => found(one.Key[_prefix.Length..]));
             request.ContinuationToken = page.NextContinuationToken;
             more = page.IsTruncated == true;
         }
 
-        return (IReadOnlyList<string>)names;
+        return true;
     });
 
     /// <inheritdoc/>

@@ -87,13 +87,20 @@ public static partial class CoordLimits
     [Limit(LimitTopic.Clients, "", "The stream is refused, and the client opens another connection")]
     public const int MaxSessionStreams = 64;
 
+    /// <summary>
+    /// New sessions of one address in one period, after a flood of connects on a nearly full disk. As many sessions may
+    /// return, once each. A period serves 100 addresses. It begins at a second and grows until a snapshot fits.
+    /// </summary>
+    [Limit(LimitTopic.Disk, "", "The connection is closed, and the client tries again")]
+    public const int MaxFullDiskConnects = 8;
+
     /// <summary>Unread output of one session over Orleans: the largest reply, and what a turn may add.</summary>
     [Limit(LimitTopic.Clients, "bytes", "The connection is closed")]
     public const long MaxGrainOutputBytes = 96 << 20;
 
     /// <summary>
-    /// The request context of an Orleans client's call, with its credentials. A character counts as two bytes. A
-    /// grain's key counts too, unless it is a path.
+    /// The request context of an Orleans client's call, with its credentials. A character counts as two bytes, and a
+    /// text in a collection as 32 more. A grain's key counts too, unless it is a path.
     /// </summary>
     [Limit(LimitTopic.Clients, "bytes", "`BADARGUMENTS`")]
     public const int MaxCallContextBytes = 48 << 10;

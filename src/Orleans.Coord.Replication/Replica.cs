@@ -179,6 +179,9 @@ public sealed class Replica
     /// <summary>The snapshot that this member is writing of its own tree; null for none.</summary>
     public SnapshotMetadata? OwnSnapshot => _snapshots.Own;
 
+    /// <summary>Whether a snapshot of its own was asked for or begun, and has neither finished nor failed.</summary>
+    public bool IsSnapshotPending => _snapshots.IsPending;
+
     /// <summary>The last restore that was decided, and its outcome; null if there was none since the start.</summary>
     public (long Id, CoordErrorCode Code)? LastRestore => _restore.Last;
 
@@ -350,16 +353,7 @@ public sealed class Replica
     public void KeepLogFrom(LogIndex? first) => _snapshots.KeepFrom = first;
 
     /// <summary>Free disk space fell below the reserve, or is above it again.</summary>
-    public void DiskLow(bool low)
-    {
-        if (low)
-        {
-            // After another snapshot, the log before the previous one can be deleted.
-            _snapshots.TakeSoon();
-        }
-
-        _core.IsDiskLow = low;
-    }
+    public void DiskLow(bool low) => _snapshots.DiskLow(low);
 
     /// <summary>An envelope came from another member.</summary>
     /// <exception cref="DivergenceException">It shows that one of the members has lost writes.</exception>
@@ -525,8 +519,7 @@ public sealed class Replica
 
         Machine.Apply(zxid, command, _core.Result);
         _committed.Applied();
-        _core.Disks.Applied(entry.Payload.Length, command);
-        _snapshots.Applied(entry.Payload.Length, _core.Result.Work);
+        _snapshots.Applied(entry.Payload.Length, command);
         bool isRestored = Machine.Successor is not null;
         if (isRestored)
         {

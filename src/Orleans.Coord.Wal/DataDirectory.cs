@@ -30,9 +30,9 @@ public sealed class DataDirectory : IDisposable
         Path = path;
         _lock = ownership;
         _old = new OldFiles(path, options, disk, () => _space!.IsAmple());
-        _snapshots = new SnapshotStore(path, options, disk, _old, WakeBackground);
         _space = new SpaceMonitor(
-            path, disk, options.ReserveBytes, options.QuickSegmentBytes, () => _snapshots.NewestBytes);
+            path, disk, options.ReserveBytes, options.QuickSegmentBytes, () => _snapshots!.NeededBytes);
+        _snapshots = new SnapshotStore(path, options, disk, _old, _space, WakeBackground);
         _factory = new SegmentFactory(path, options, disk, _old, _space);
 
         Manifest manifest = DirectoryRecovery.TakeManifest(disk, path, _old, options.DrawIncarnation);
@@ -242,7 +242,7 @@ public sealed class DataDirectory : IDisposable
 
         try
         {
-            return _snapshots.RunOnce(Observer, _space) | _factory.RunOnce() || _old.RunOnce();
+            return _snapshots.RunOnce(Observer) | _factory.RunOnce() || _old.RunOnce();
         }
         catch (DiskException e)
         {

@@ -96,6 +96,73 @@ public sealed class FullDiskTests : IPeerMemory
         }
     }
 
+    [Theory]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    [InlineData(false, false)]
+    public void A_low_disk_drops_the_log_of_an_intact_snapshot_unless_a_backup_needs_it(bool isIntact, bool hasBackup)
+    {
+        _follower.Store.ReplacesOldest = isIntact;
+        _follower.Replica.KeepLogFrom(hasBackup ? new LogIndex(1) : null);
+        _follower.Turn(static replica => replica.DiskLow(true));
+        _group.Run(1_000);
+        LogIndex first = isIntact && !hasBackup ? _follower.Store.Latest!.Index.Next : new LogIndex(1);
+        Assert.Equal(first, _follower.Store.FirstIndex);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_member_without_room_takes_no_more_log_and_returns_when_the_tree_has_shrunk(bool leads)
+    {
+        TestMember small = leads ? _leader : _follower;
+        TestClient client = Outgrow(small, leads ? _follower : _leader);
+        Assert.NotEqual(small, _group.Leader);
+        _group.Run(30_000);
+        Assert.InRange(small.Replica.Machine.MemoryBytes, 0, 36_000_000);
+        Assert.False(small.Replica.CanServe);
+        for (int i = 0; i < 50; i++)
+        {
+            client.AddDelete($"/{i}");
+        }
+
+        client.Send();
+        _group.Run(60_000);
+        Assert.InRange(small.Store.AbortedCount, 3, 8);
+        small.Store.IsFull = false;
+        _group.Run(70_000);
+        Assert.True(small.Replica.CanServe);
+        Assert.InRange(small.Store.ReadChunks(small.Store.Latest!).Sum(static chunk => chunk.Length), 1, 10_000);
+    }
+
+    [Fact]
+    public void A_restart_does_not_let_a_member_without_room_take_all_the_log()
+    {
+        Outgrow(_follower, _leader, megabytes: 120);
+        _follower.Crash();
+        _follower.Start();
+        _follower.Turn(static replica => replica.DiskLow(true));
+        _group.Run(10_000);
+        Assert.InRange(_follower.Replica.Machine.MemoryBytes, 0, 90_000_000);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_member_without_room_takes_the_log_again_when_the_group_needs_it(bool knowsWhy)
+    {
+        Outgrow(_follower, _leader);
+        TestMember away = _group.Members.Single(member => member != _leader && member != _follower);
+        away.Crash();
+        _group.Run(100);
+        if (knowsWhy)
+        {
+            _follower.Turn(replica => replica.PeerUnreachable(away.Id));
+        }
+
+        Assert.Equal(CoordErrorCode.Ok, Answer(() => _writer.Add(OpCode.CloseSession)));
+    }
+
     [Fact]
     public void A_voter_that_is_away_has_no_room_to_offer_but_can_be_replaced()
     {
@@ -160,6 +227,22 @@ public sealed class FullDiskTests : IPeerMemory
         _group.Heal();
         _group.Run(10_000);
         Assert.False(_follower.Replica.IsReadOnly || _follower.Replica.CanServe);
+    }
+
+    private TestClient Outgrow(TestMember small, TestMember roomy, int megabytes = 50)
+    {
+        TestClient client = _group.Join(roomy, timeoutMs: 40_000);
+        small.Store.IsFull = true;
+        small.Turn(static replica => replica.DiskLow(true));
+        for (int i = 0; i < megabytes; i++)
+        {
+            client.AddCreate($"/{i}", new string('x', 1_000_000));
+            client.Send();
+            Assert.Equal(CoordErrorCode.Ok, _group.Next(client).Code);
+            _group.Run(20);
+        }
+
+        return client;
     }
 
     // The leader sends only so much that is not acknowledged.

@@ -57,6 +57,15 @@ internal sealed class MemoryStore : ILogStore, ISnapshotStore
     /// <summary>Whether a new snapshot has to wait for the check of the newest one.</summary>
     public bool IsChecking { get; set; }
 
+    /// <summary>What each append takes on the disk, besides its entries.</summary>
+    public int PaddingBytes { get; set; }
+
+    public long OverheadBytes => (long)Appends * PaddingBytes;
+
+    public long ExpectedBytes { get; private set; }
+
+    public void Expect(long bytes) => ExpectedBytes = bytes;
+
     public bool TryPrepare(out bool hasDroppedOldest)
     {
         hasDroppedOldest = ReplacesOldest && !IsChecking;

@@ -57,6 +57,79 @@ public sealed class NoRoomTests
     }
 
     [Fact]
+    public void A_delete_counts_with_the_padding_of_its_sector()
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { LowDiskLogBytes = 10_000 });
+        silo.Store.PaddingBytes = 440;
+        TestClient client = silo.Join();
+        silo.Turn(static replica => replica.DiskLow(true));
+        silo.Pass(1_000);
+        IEnumerable<CoordErrorCode> codes =
+            Enumerable.Range(0, 100).Select(_ => Answer(client, () => client.AddDelete("/none")));
+        Assert.InRange(codes.Count(static code => code == CoordErrorCode.NoNode), 18, 22);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_flood_of_connects_neither_fills_a_low_disk_nor_keeps_others_out(bool returns)
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { LowDiskLogBytes = 10_000 });
+        (silo.Store.PaddingBytes, silo.Store.IsFull) = (4_000, true);
+        (TestClient flooder, TestClient other) = (silo.Join(timeoutMs: 40_000), silo.Join(timeoutMs: 40_000));
+        silo.Turn(static replica => replica.DiskLow(true));
+        Assert.InRange(Flood(), 60, 80);
+        Assert.True(new TestClient(silo).Hello(other.SessionId, other.Password).Welcomed());
+        Assert.True(new TestClient(silo) { RemoteEndPoint = new(0x0200000A, 1) }.Hello().Welcomed());
+
+        int later = 0;
+        for (int second = 0; second < 600; second++)
+        {
+            silo.Pass(1_000);
+            later += Flood(3);
+        }
+
+        Assert.InRange(later, 50, 150);
+        silo.Turn(static replica => replica.DiskLow(false));
+        Assert.Equal(500, Flood());
+
+        int Flood(int count = 500) => Enumerable.Range(0, count).Count(
+            _ => new TestClient(silo).Hello(returns ? flooder.SessionId : 12345, flooder.Password).HasFrame);
+    }
+
+    [Fact]
+    public void The_store_learns_the_size_of_the_next_snapshot_before_it_is_taken()
+    {
+        var silo = new TestSilo();
+        TestClient client = silo.Join();
+        string parent = "/" + new string('p', 1_000);
+        client.AddCreate(parent);
+        for (int i = 0; i < 300; i++)
+        {
+            string path = $"{parent}/{i}{new string('n', 500)}";
+            client.AddCreate(path, new string('x', 100));
+            client.AddSet(path, new string('x', 500));
+            client.Add(OpCode.SetAcl, w =>
+            {
+                w.WriteString(path);
+                w.WriteInt(1);
+                w.WriteInt((int)Permissions.All);
+                w.WriteString("digest");
+                w.WriteString($"{i}:{new string('a', 500)}");
+                w.WriteInt(-1);
+            });
+            client.AddDelete(i % 2 == 0 ? path : "/none");
+        }
+
+        client.Send();
+        long expected = silo.Store.ExpectedBytes;
+        silo.Turn(static replica => replica.SnapshotSoon());
+        silo.Pass(1_000);
+        long bytes = silo.Store.ReadChunks(silo.Store.Latest!).Sum(static chunk => chunk.Length);
+        Assert.InRange(expected, bytes * 0.95, bytes * 1.05);
+    }
+
+    [Fact]
     public void A_full_tree_lets_an_owner_open_a_list_and_an_administrator_close_one()
     {
         var silo = new TestSilo(WithSuperUser with { MaxTreeBytes = 10_000 });

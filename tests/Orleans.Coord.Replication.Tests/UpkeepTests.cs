@@ -331,6 +331,25 @@ public sealed class UpkeepTests
     }
 
     [Fact]
+    public void Empty_containers_wait_while_the_disk_has_no_room_for_deletes()
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { LowDiskLogBytes = 100, ContainerCheckMs = 1_000 });
+        TestClient client = silo.Join();
+        AddContainer(client, "/c");
+        client.AddCreate("/c/child");
+        client.AddDelete("/c/child");
+        client.Send();
+        silo.Turn(static replica => replica.DiskLow(true));
+        client.AddDelete("/" + new string('x', 200));
+        client.Send();
+        int count = silo.Replica.Machine.ZnodeCount;
+        silo.Pass(5_000);
+        Assert.Equal(count, silo.Replica.Machine.ZnodeCount);
+        silo.Pass(10_000);
+        Assert.Equal(count - 1, silo.Replica.Machine.ZnodeCount);
+    }
+
+    [Fact]
     public void Thousands_of_empty_containers_do_not_wait_for_one_check_after_the_other()
     {
         var silo = new TestSilo();

@@ -94,6 +94,37 @@ public sealed class ArchiveTests
     }
 
     [Fact]
+    public void A_member_keeps_few_names_of_a_large_archive_and_can_continue_and_prune_it()
+    {
+        const int Count = 2 * ArchiveOutline.MostOld;
+        ArchiveFile[] files =
+        [
+            new("a", 0, Count - 5, _time, 1),
+            .. Enumerable.Range(1, Count).Select(static i => new ArchiveFile("a", i, i, _time, 1)),
+            .. Enumerable.Range(1, 100).Select(static i => new ArchiveFile("dead", i, i, _time, 1)),
+        ];
+        new Random(1).Shuffle(files);
+        var outline = new ArchiveOutline("a");
+        Array.ForEach(files, file => outline.Add(file.Name));
+        IReadOnlyList<ArchiveLine> lines = outline.ToLines();
+        Assert.Equal((Count, ArchiveOutline.MostOld + 2), (lines[0].LogEnd, lines[0].Files.Count));
+        Assert.Equal(
+            Enumerable.Range(1, ArchiveOutline.MostOld),
+            lines[0].NotNeededSince(_time).Select(static file => (int)file.Last).Order());
+        Assert.Equal(100, Assert.Single(lines[1].Files).Last);
+    }
+
+    [Fact]
+    public void The_way_on_is_the_piece_that_reaches_furthest_however_pieces_overlap()
+    {
+        var random = new Random(1);
+        ArchiveLine line = ArchiveLine.OfFiles(Enumerable.Range(0, 300).Select(_ => random.Next(1, 1_000))
+            .Select(first => new ArchiveFile("a", first, first + random.Next(15), _time, 1)))[0];
+        Assert.All(Enumerable.Range(0, 1_020), entry => Assert.Equal(
+            line.Pieces.LastOrDefault(piece => piece.First <= entry + 1 && piece.Last > entry), line.After(entry)));
+    }
+
+    [Fact]
     public void A_state_that_no_history_or_more_than_one_contains_is_refused_with_the_reason()
     {
         ArchiveFile[] files =

@@ -205,6 +205,35 @@ public sealed class FailureTests
     }
 
     [Fact]
+    public void A_tree_that_outgrows_its_disk_is_reported_without_any_write()
+    {
+        _rig.Options = _rig.Options with { ReserveBytes = 1000 };
+        _rig.Disk.CapacityBytes = 20 << 20;
+        _rig.Reopen().Directory.Snapshots.Expect(6 << 20);
+        Assert.Empty(_rig.Settle().Recorder.Low);
+        _rig.Directory.Snapshots.Expect(11 << 20);
+        Assert.Equal([true], _rig.Settle().Recorder.Low);
+    }
+
+    [Fact]
+    public void A_snapshot_that_uses_its_own_room_does_not_make_the_disk_low()
+    {
+        _rig.Options = _rig.Options with { ReserveBytes = 1000 };
+        _rig.Reopen().AppendEach(1, 5).Snapshot(4);
+        _rig.Disk.CapacityBytes = _rig.Disk.UsedBytes + 1000 + _rig.Disk.LengthOf(_rig.SnapshotFiles[0]);
+        _rig.Directory.Snapshots.Create(Make.Metadata(5)).Write(new byte[3000]);
+        _rig.Settle().Directory.CheckSpace();
+        Assert.Empty(_rig.Recorder.Low);
+    }
+
+    [Fact]
+    public void The_log_reports_what_padding_takes()
+    {
+        _rig.AppendEach(1, 5);
+        Assert.InRange(_rig.Log.OverheadBytes, 5 * 256, 5 * 512);
+    }
+
+    [Fact]
     public void A_spare_segment_does_not_take_the_room_for_the_next_snapshot()
     {
         _rig.Options = _rig.Options with { ReserveBytes = 1000 };

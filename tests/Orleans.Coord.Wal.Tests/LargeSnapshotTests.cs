@@ -31,6 +31,21 @@ public sealed class LargeSnapshotTests
         Assert.Equal(2, _rig.SnapshotFiles.Length);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_low_disk_keeps_only_the_newest_one_however_small(bool hasOlder)
+    {
+        _rig.Options = _rig.Options with { ReserveBytes = 2 << 20 };
+        _rig.Disk.CapacityBytes = 2 << 20;
+        _rig.Reopen().AppendEach(1, 300);
+        (hasOlder ? _rig.Snapshot(90, chunks: 2) : _rig).Snapshot(190, chunks: 2).Directory.CheckSpace();
+        Assert.True(BeginNext().HasDroppedOldest);
+        Assert.Contains("0190-", Assert.Single(_rig.SnapshotFiles));
+        Assert.InRange(_rig.Log.FirstIndex.Value, 92, 191);
+        _rig.Reopen(CrashKind.PowerLoss).AssertHolds(_rig.Log.FirstIndex.Value, 300);
+    }
+
     [Fact]
     public void The_only_one_is_never_written_over()
     {

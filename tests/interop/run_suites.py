@@ -64,6 +64,7 @@ SUITES = {
     "site": ("docs_site.py", 30),
     "crowds": ("crowds.py", 20),
     "bursts": ("bursts.py", 20),
+    "disks": ("disks.py", 20),
     "floods": ("floods.py", 20),
     "neighbours": ("neighbours.py", 40),
 }
@@ -80,7 +81,7 @@ ALONE = MEASURING | {"import", "packages", "shipping", "production", "kubernetes
 # Only with `--long`, or when named.
 LONG_ONLY = {"others", "applications", "upgrade", "shipping", "kubernetes", "production", "site", "packages", "samples",
              "dashboard", "operating", "recovery", "backup", "chaos", "diskless", "dotnet-orleans", "kazoo-orleans",
-             "zkcli-orleans", "cclient-orleans", "neighbours", "crowds", "floods", "bursts"}
+             "zkcli-orleans", "cclient-orleans", "neighbours", "crowds", "floods", "bursts", "disks"}
 # What `--long` adds.
 LONGER = {
     "kill9": ["--rounds", "100"],

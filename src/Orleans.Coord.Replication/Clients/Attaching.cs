@@ -75,6 +75,10 @@ internal sealed class Attaching(
             case LocalAttach.Unknown:
                 TurnAway(session);
                 break;
+            case LocalAttach.AskLog when limit.RefuseEntry(connection, known) is { } reason:
+                connection.Attachment = null;
+                connection.Close(reason, ClosingKind.Limit);
+                break;
             case LocalAttach.AskLog when !ProposeAttach(session):
                 connection.Attachment = null;
                 connection.Close("the log accepts no more writes at the moment");

@@ -88,7 +88,8 @@ internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposa
     /// <summary>Whether the log has no room for another session, so that this one cannot write.</summary>
     public bool IsRefused(ClientSession session)
     {
-        if (table.Upgrading.Contains(session.Id) || limit.Refuse(session.Connection) is not { } reason)
+        if (table.Upgrading.Contains(session.Id)
+            || (limit.Refuse(session.Connection) ?? limit.RefuseEntry(session.Connection, null)) is not { } reason)
         {
             return false;
         }

@@ -13,7 +13,20 @@ internal sealed class SessionLimit(ReplicaCore core, ClientTable table, SessionE
     // address.
     private const int SparePart = 8;
 
-    // Half of that part, divided by the members: clients at one address cannot fill it, even if they connect to all.
+    // On a full disk, sessions take the log in steps. The first steps are free. Each further one doubles the period.
+    private const int LeastStepBytes = 64 << 10;
+    private const int StepsInRoomForDeletes = 16;
+    private const int FreeSteps = 4;
+    private const int MostDoublings = 16;
+    private const long FirstPeriodMs = 1000;
+    private const int MostOrigins = 100;
+
+    // Who has connected in this period.
+    private readonly Dictionary<object, (int New, int Returns)> _origins = [];
+    private readonly HashSet<long> _returned = [];
+    private long _periodBeganMs;
+
+    // Half of the spare part, divided by the members. So one address cannot fill it, even if it connects to all.
     private int MostFromAddress
     {
         get
@@ -43,6 +56,44 @@ internal sealed class SessionLimit(ReplicaCore core, ClientTable table, SessionE
         return count >= limit
             ? $"there are already {limit} sessions (Coord:MaxSessions)"
             : $"nearly all {limit} sessions are taken (Coord:MaxSessions), and its address has many of them";
+    }
+
+    /// <summary>
+    /// Why the log has no room for a connect; null if it has. See <see cref="CoordLimits.MaxFullDiskConnects"/>.
+    /// </summary>
+    /// <param name="connection">The client.</param>
+    /// <param name="known">The session that it returns to; null for a new or unknown one.</param>
+    public string? RefuseEntry(IClientConnection connection, Tree.Session? known)
+    {
+        long stepBytes = Math.Max(LeastStepBytes, core.Options.LowDiskLogBytes / StepsInRoomForDeletes);
+        int doublings = (int)Math.Min((core.Disks.SessionBytes / stepBytes) - FreeSteps, MostDoublings);
+        if (doublings < 0 || core.Now.MonotonicMs - _periodBeganMs >= FirstPeriodMs << doublings)
+        {
+            _periodBeganMs = core.Now.MonotonicMs;
+            _origins.Clear();
+            _returned.Clear();
+        }
+
+        if (doublings < 0 || TryCount(connection.Origin, known))
+        {
+            return null;
+        }
+
+        core.Counters.RefusedSessions++;
+        return "the disk is nearly full, and clients connect too often (MaxFullDiskConnects)";
+    }
+
+    private bool TryCount(object origin, Tree.Session? known)
+    {
+        bool fits = _origins.TryGetValue(origin, out (int New, int Returns) own) || _origins.Count < MostOrigins;
+        if (!fits || (known is null ? ++own.New : ++own.Returns) > CoordLimits.MaxFullDiskConnects
+            || (known is not null && !_returned.Add(known.Id)))
+        {
+            return false;
+        }
+
+        _origins[origin] = own;
+        return true;
     }
 
     private bool TryEndLeft() => table.TakeLeft() is { } left && expiry.TryEnd(left);

@@ -170,15 +170,16 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
 
     /// <summary>
     /// Takes the next step from the present group to the wanted one, if one is possible now. A leader whose disk holds
-    /// up the group hands over first.
+    /// up the group, or is too small for it, hands over first.
     /// </summary>
     public void Reconcile()
     {
-        if (core.Raft.IsDiskBehind && core.Now.MonotonicMs >= _nextHandOverMs)
+        if ((core.Raft.IsDiskBehind || (core.Leads && core.Disks.IsOutgrown))
+            && core.Now.MonotonicMs >= _nextHandOverMs)
         {
             // Each attempt restarts the timer that checks the quorum. The pause lets that check happen.
             _nextHandOverMs = core.Now.MonotonicMs + (3L * core.Options.Raft.ElectionTicks * core.Options.TickMs);
-            HandOver(static _ => true);
+            HandOver(core.Raft.IsDiskBehind ? static _ => true : core.Disks.IsRoomy);
         }
 
         EnsembleConfig wanted = core.Machine.Ensemble;

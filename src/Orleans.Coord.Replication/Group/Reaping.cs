@@ -17,7 +17,9 @@ internal sealed class Reaping(ReplicaCore core, Proposals proposals, WriteCredit
     private long _nextReapMs = core.Now.MonotonicMs + core.Options.ContainerCheckMs;
 
     /// <summary>Whether some wait for the next tick.</summary>
-    public bool IsBehind => core.Leads && _proposed < _reapable.Count;
+    public bool IsBehind => core.Leads && _proposed < _reapable.Count && HasRoom;
+
+    private bool HasRoom => core.Disks.HasRoomForDelete(isAdministrator: false);
 
     /// <summary>This member now leads. What it found in an earlier term is out of date.</summary>
     public void BeginLeading()
@@ -35,7 +37,7 @@ internal sealed class Reaping(ReplicaCore core, Proposals proposals, WriteCredit
         }
 
         // The rest waits for a later tick. It may be out of date by then, but each entry checks its znode again.
-        while (_proposed < _reapable.Count && TryPropose(_reapable[_proposed]))
+        while (_proposed < _reapable.Count && HasRoom && TryPropose(_reapable[_proposed]))
         {
             _proposed++;
         }

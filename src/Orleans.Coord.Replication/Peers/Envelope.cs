@@ -55,6 +55,9 @@ internal enum EnvelopeKind : byte
 
     /// <summary>The sender's last applied index, then sessions with the events of their most expensive write.</summary>
     Credit = 16,
+
+    /// <summary>The leader cannot commit. The receiver must take entries, even if that fills its disk.</summary>
+    Needed = 17,
 }
 
 /// <summary>

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Orleans.Coord.Consensus;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Tree;
 
@@ -26,6 +27,9 @@ internal sealed class PeerDisks(ReplicaCore core)
 {
     private const int EveryMs = 500;
     private const int ValidMs = 5000;
+    private const int StalledMs = 2000;
+    private const int StrandedMs = 15_000;
+    private const int SnapshotAgainMs = 60_000;
 
     private readonly Dictionary<ReplicaId, Report> _heard = [];
     private (DiskState State, bool IsTreeFull, long AtMs) _told;
@@ -34,7 +38,18 @@ internal sealed class PeerDisks(ReplicaCore core)
     private long _groupTreeBytes = long.MaxValue;
     private long _roomyResultBytes;
     private long _spentBytes;
+    private long _sessionBytes;
+    private long _overheadBytes;
     private bool _hasServed;
+    private long _nextRescueMs;
+    private long _neededUntilMs = long.MinValue;
+    private (LogIndex Commit, long SinceMs) _progress;
+
+    // The end of the log at the start; null before the first turn has ended.
+    private long? _replayEnd;
+
+    // The leader's last snapshot that did not fit.
+    private (LogIndex Index, long AgainMs) _tooLarge;
 
     // What entries have taken of the room for deletes.
     private long _lowBytes;
@@ -47,8 +62,19 @@ internal sealed class PeerDisks(ReplicaCore core)
     public DiskState Own => !core.IsDiskLow ? DiskState.Roomy
         : _lowBytes > core.Options.LowDiskLogBytes ? DiskState.Spent : DiskState.Low;
 
+    /// <summary>
+    /// Whether the others go on writing, although this member has no room. It must then neither lead nor take entries.
+    /// With a disk that is completely full, it could never vote or store a snapshot again.
+    /// </summary>
+    /// <remarks>After a start, the other followers seem to be away. Then only the leader can judge the group.</remarks>
+    public bool IsOutgrown => Own == DiskState.Spent && core.Now.MonotonicMs >= _neededUntilMs
+        && (_group != DiskState.Spent || !(_hasServed || core.Leads));
+
     /// <summary>Whether entries have taken half of the room that this member's low disk has for deletes.</summary>
     public bool IsHalfSpent => _lowBytes > core.Options.LowDiskLogBytes / 2;
+
+    /// <summary>Bytes of log that sessions have taken to come and go since the room for deletes ran out.</summary>
+    public long SessionBytes => Reach(DiskState.Spent) ? _sessionBytes : 0;
 
     /// <summary>The largest tree that this member and a majority of the voters have memory for, in bytes.</summary>
     public long MaxTreeBytes => Math.Min(core.Options.MaxTreeBytes, _groupTreeBytes);
@@ -68,12 +94,48 @@ internal sealed class PeerDisks(ReplicaCore core)
         || core.Machine.Sessions.ResultBytes - _roomyResultBytes
             <= core.Options.LowDiskLogBytes / 2 * (isAdministrator ? 3 : 2);
 
-    /// <summary>An entry of this size was applied.</summary>
-    public void Applied(int bytes, in Command command)
+    /// <summary>Whether the disk has room for what a message brings. If not, the leader repeats it later.</summary>
+    public bool HasRoomFor(Message message) => !core.IsDiskLow || message switch
     {
+        Append => !IsOutgrown,
+        InstallSnapshot piece => piece.Snapshot.Index != _tooLarge.Index || core.Now.MonotonicMs >= _tooLarge.AgainMs,
+        _ => true,
+    };
+
+    /// <summary>Whether a member has not reported a low disk.</summary>
+    public bool IsRoomy(ReplicaId member) => !_heard.TryGetValue(member, out Report report)
+        || report.State == DiskState.Roomy || core.Now.MonotonicMs >= report.UntilMs;
+
+    /// <summary>
+    /// Now and then, returns the members that have been outgrown for a while. Their own snapshots do not help them.
+    /// </summary>
+    public ReplicaId[] TakeStranded()
+    {
+        if (core.Now.MonotonicMs >= _lowUntilMs || core.Now.MonotonicMs < _nextRescueMs || _group == DiskState.Spent)
+        {
+            return [];
+        }
+
+        _nextRescueMs = core.Now.MonotonicMs + StrandedMs;
+        return [.. _heard.Keys.Where(IsStranded)];
+    }
+
+    /// <summary>The leader's snapshot did not fit.</summary>
+    public void ReceivingFailed(LogIndex snapshot) => _tooLarge = (snapshot, core.Now.MonotonicMs + SnapshotAgainMs);
+
+    /// <summary>An entry was applied.</summary>
+    /// <param name="payloadBytes">Its size.</param>
+    /// <param name="overheadBytes">See <see cref="ILogStore.OverheadBytes"/>. A lone entry fills a sector.</param>
+    /// <param name="command">Its command.</param>
+    public void Applied(int payloadBytes, long overheadBytes, in Command command)
+    {
+        long bytes = payloadBytes + overheadBytes - _overheadBytes;
+        _overheadBytes = overheadBytes;
         // Sessions come and go even without room. They must not use up the administrator's share.
         bool isWrite = command is { Kind: CommandKind.Request, Op: not OpCode.CloseSession };
-        _spentBytes = Reach(DiskState.Spent) ? _spentBytes + (isWrite ? bytes : 0) : 0;
+        (_spentBytes, _sessionBytes) = !Reach(DiskState.Spent) ? (0, 0)
+            : isWrite ? (_spentBytes + bytes, _sessionBytes)
+            : (_spentBytes, _sessionBytes + (_hasServed ? bytes : 0));
         (_lowBytes, _unsavedTreeBytes) = core.IsDiskLow ? (_lowBytes + bytes, _unsavedTreeBytes) : (0, null);
     }
 
@@ -91,7 +153,7 @@ internal sealed class PeerDisks(ReplicaCore core)
         _lowBytes -= Math.Clamp(earned, 0, _lowBytes);
         _spentBytes -= Math.Clamp(earned, 0, _spentBytes);
         // The replay of the log after a start must not use up that room.
-        _unsavedTreeBytes = _hasServed ? tree : null;
+        _unsavedTreeBytes = _hasServed || core.Machine.LastApplied > _replayEnd ? tree : null;
     }
 
     /// <summary>Judges the group, and reports a change. While any member is full, all keep reporting.</summary>
@@ -111,6 +173,7 @@ internal sealed class PeerDisks(ReplicaCore core)
         // Results from the replay of the log do not count as growth.
         _roomyResultBytes = Reach(DiskState.Low) && _hasServed ? _roomyResultBytes : core.Machine.Sessions.ResultBytes;
         _hasServed |= core.CanServe;
+        _replayEnd ??= core.Raft.Log.LastIndex.Value;
         bool isNews = Own != _told.State || isTreeFull != _told.IsTreeFull;
         if (!core.IsAlone && (isNews || (isAnyLow && core.Now.MonotonicMs - _told.AtMs >= EveryMs)))
         {
@@ -124,8 +187,18 @@ internal sealed class PeerDisks(ReplicaCore core)
 
             links.SendToOthers(core.Raft.Configuration.Voters);
             links.SendToOthers(core.Raft.Configuration.Learners);
+            links.SendToOthers(core.Raft.Configuration.Outgoing);
+            if (core.Leader != ReplicaId.None && !core.Raft.Configuration.Contains(core.Leader))
+            {
+                links.SendToOthers([core.Leader]);
+            }
+
+            CallIfStalled(links);
         }
     }
+
+    /// <summary>See <see cref="EnvelopeKind.Needed"/>.</summary>
+    public void TakeNeeded() => _neededUntilMs = core.Now.MonotonicMs + ValidMs;
 
     /// <summary>Another member reports.</summary>
     public void Take(ReplicaId from, ReadOnlySpan<byte> body)
@@ -135,13 +208,36 @@ internal sealed class PeerDisks(ReplicaCore core)
         {
             _lowUntilMs = core.Now.MonotonicMs + ValidMs;
             long limit = hasLimit ? Math.Max(0, BinaryPrimitives.ReadInt64BigEndian(body[1..])) : long.MaxValue;
-            _heard[from] = new Report((DiskState)body[0], limit, _lowUntilMs);
+            var state = (DiskState)body[0];
+            bool isSame = _heard.TryGetValue(from, out Report before) && before.State == state;
+            _heard[from] = new Report(state, limit, _lowUntilMs, isSame ? before.SinceMs : core.Now.MonotonicMs);
         }
         else
         {
             _heard.Remove(from);
         }
     }
+
+    // An outgrown member cannot know whether it is needed. It misses changes of the members, and sees only its links.
+    private void CallIfStalled(PeerLinks links)
+    {
+        RaftLog log = core.Raft.Log;
+        if (!core.Leads || log.Commit != _progress.Commit || log.Commit == log.LastIndex)
+        {
+            _progress = (log.Commit, core.Now.MonotonicMs);
+        }
+
+        if (core.Leads && (_group == DiskState.Spent || core.Now.MonotonicMs - _progress.SinceMs >= StalledMs))
+        {
+            links.Begin(EnvelopeKind.Needed);
+            links.SendToOthers(core.Raft.Configuration.Voters);
+            links.SendToOthers(core.Raft.Configuration.Outgoing);
+        }
+    }
+
+    private bool IsStranded(ReplicaId member) =>
+        member != core.Options.Id && _heard[member] is { State: DiskState.Spent } report
+        && core.Now.MonotonicMs < report.UntilMs && core.Now.MonotonicMs - report.SinceMs >= StrandedMs;
 
     // The members compare limits, not states. So a delete makes room at once, before the others have applied it.
     private long TreeBytesOfGroup(PeerLinks links)
@@ -176,5 +272,5 @@ internal sealed class PeerDisks(ReplicaCore core)
         return full > 0 && 2 * (full + away) >= voters.Length;
     }
 
-    private readonly record struct Report(DiskState State, long TreeBytes, long UntilMs);
+    private readonly record struct Report(DiskState State, long TreeBytes, long UntilMs, long SinceMs = 0);
 }

@@ -84,6 +84,9 @@ internal sealed class PeerInbox(
             case EnvelopeKind.Disk when isMember:
                 core.Disks.Take(from, body.Span);
                 break;
+            case EnvelopeKind.Needed when from == core.Leader:
+                core.Disks.TakeNeeded();
+                break;
             case EnvelopeKind.Digest when isMember:
                 divergence.Take(from, body.Span);
                 break;
@@ -142,8 +145,11 @@ internal sealed class PeerInbox(
             return;
         }
 
-        core.Raft.Step(message);
-        core.RaftHasWork = true;
+        if (core.Disks.HasRoomFor(message))
+        {
+            core.Raft.Step(message);
+            core.RaftHasWork = true;
+        }
     }
 
     // Every member applies what is in the log, at each start. So it must be a valid command.

@@ -24,6 +24,9 @@ public interface ILogStore
     /// </summary>
     LogIndex? NoConfigurationAfter => null;
 
+    /// <summary>Bytes of headers and padding that the store has written since it was opened.</summary>
+    long OverheadBytes => 0;
+
     /// <summary>
     /// Lets the store pack entries from now on. Versions before <see cref="Tree.FeatureLevels.PackedEntries"/> cannot
     /// read them.
@@ -116,10 +119,15 @@ public interface ISnapshotStore
     /// <summary>The newest whole snapshot, or null.</summary>
     SnapshotMetadata? Latest { get; }
 
+    /// <summary>Tells the store how many bytes a snapshot would take now, so that it keeps room for one.</summary>
+    void Expect(long bytes)
+    {
+    }
+
     /// <summary>
     /// Lets the store make room for the next snapshot. It may drop its oldest one, but first checks the newest.
     /// </summary>
-    /// <param name="hasDroppedOldest">Whether the oldest one is gone, so that its log is of no use.</param>
+    /// <param name="hasDroppedOldest">Whether the newest one is intact, so that the log before it may go.</param>
     /// <returns>False while the store is at work. The replica asks again in a later turn.</returns>
     bool TryPrepare(out bool hasDroppedOldest)
     {

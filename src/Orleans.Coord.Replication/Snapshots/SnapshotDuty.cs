@@ -61,7 +61,9 @@ internal sealed class SnapshotDuty(
     private bool _snapshotAsked;
     private long _bytesSinceSnapshot;
     private long _appliedMs;
-    private long _lastSnapshotBytes;
+
+    // What the last snapshot of this member took, and what it was expected to take.
+    private (long Bytes, long Estimate) _last = (0, long.MaxValue);
 
     // The log restarts after a leader's snapshot. And a backup must not read a damaged log again.
     private LogIndex _lastUnreadable;
@@ -78,6 +80,9 @@ internal sealed class SnapshotDuty(
 
     /// <summary>The snapshot that this member is writing of its own tree; null for none.</summary>
     public SnapshotMetadata? Own => _own;
+
+    /// <inheritdoc cref="Replica.IsSnapshotPending"/>
+    public bool IsPending => _snapshotAsked || _own is not null;
 
     /// <summary>The first entry that a backup still wants from the log; null for none.</summary>
     public LogIndex? KeepFrom { get; set; }
@@ -129,10 +134,11 @@ internal sealed class SnapshotDuty(
     /// An entry was applied. The entries that a start reads from the log count, too. So restarts do not let it grow.
     /// </summary>
     /// <param name="bytes">Its size.</param>
-    /// <param name="work">See <see cref="ApplyResult.Work"/>.</param>
-    public void Applied(int bytes, long work)
+    /// <param name="command">Its command.</param>
+    public void Applied(int bytes, in Command command)
     {
-        _bytesSinceSnapshot += Math.Max(bytes, work / WorkPerByte);
+        core.Disks.Applied(bytes, log.OverheadBytes, command);
+        _bytesSinceSnapshot += Math.Max(bytes, core.Result.Work / WorkPerByte);
         _appliedMs = core.Now.MonotonicMs;
     }
 
@@ -168,12 +174,20 @@ internal sealed class SnapshotDuty(
     /// <summary>Takes a snapshot as soon as none is under way, however little was logged since the last one.</summary>
     public void TakeSoon() => _snapshotAsked = true;
 
+    /// <summary>The disk has become low, or roomy again. A low one needs a snapshot, so that its log can go.</summary>
+    public void DiskLow(bool low)
+    {
+        _snapshotAsked |= low;
+        core.IsDiskLow = low;
+    }
+
     /// <summary>There was no space for a snapshot. Another one is tried later.</summary>
     public void Aborted(SnapshotMetadata metadata)
     {
         if (IsSame(_inbound, metadata))
         {
             GiveUpInbound();
+            core.Disks.ReceivingFailed(metadata.Index);
             core.Raft.SnapshotAborted();
             core.RaftHasWork = true;
         }
@@ -196,7 +210,18 @@ internal sealed class SnapshotDuty(
     {
         CloseFeedsUnlessLeading();
         GiveUpOvertaken();
+        snapshots.Expect(TreeSnapshot.EstimateBytes(core.Machine));
         bool busy = _own is not null || _inbound is not null || core.Machine.IsCollecting;
+        if (!busy && core.IsDiskLow)
+        {
+            ShedCovered();
+        }
+
+        if (!busy && core.Leads)
+        {
+            Rescue(core.Disks.TakeStranded());
+        }
+
         if (busy || !(_snapshotAsked || IsDue()))
         {
             return;
@@ -228,7 +253,7 @@ internal sealed class SnapshotDuty(
         _snapshot = core.Machine.BeginSnapshot();
         (_begunMs, _slices) = (core.Now.MonotonicMs, 0);
         _bytesSinceSnapshot = 0;
-        _lastSnapshotBytes = 0;
+        _last = (0, TreeSnapshot.EstimateBytes(core.Machine));
     }
 
     /// <summary>Writes the next slice of the snapshot that is under way.</summary>
@@ -245,7 +270,7 @@ internal sealed class SnapshotDuty(
         if (_chunk.Length > 0)
         {
             _snapshotWriter!.Write(_chunk.Written, rest);
-            _lastSnapshotBytes += _chunk.Length + rest.Length;
+            _last.Bytes += _chunk.Length + rest.Length;
         }
 
         if (!more)
@@ -330,6 +355,34 @@ internal sealed class SnapshotDuty(
         }
     }
 
+    // Frees what the newest snapshot covers. A backup or a member that needs this log has time until the next snapshot.
+    private void ShedCovered()
+    {
+        if (!core.Raft.IsAnyBeforeSnapshot && snapshots.TryPrepare(out bool isIntact) && isIntact)
+        {
+            TrimTo(KeepFrom is { } first ? LogIndex.Min(first - 1, _previousSnapshot) : _previousSnapshot);
+        }
+    }
+
+    // These members have no room for the log that they lack. A snapshot may fit, at least once the tree has shrunk.
+    private void Rescue(ReplicaId[] stranded)
+    {
+        bool isOffered = core.Raft.Log.BaseIndex >= _previousSnapshot;
+        foreach (ReplicaId member in stranded)
+        {
+            bool isBefore = core.Raft.MatchOf(member) < _previousSnapshot;
+            _snapshotAsked |= !isBefore || TreeSnapshot.EstimateBytes(core.Machine) < _last.Estimate / 4 * 3;
+            if (isBefore && !isOffered)
+            {
+                // The store keeps that log, for backups and in case the snapshot is damaged.
+                core.Raft.Compact(_previousSnapshot);
+                core.Raft.SnapshotUnavailable(member);
+                core.Raft.PeerUnreachable(member);
+                core.RaftHasWork = true;
+            }
+        }
+    }
+
     private void TrimTo(LogIndex covered)
     {
         if (KeepFrom is { } first && first <= covered && !core.IsDiskLow)
@@ -344,8 +397,8 @@ internal sealed class SnapshotDuty(
     private bool IsDue()
     {
         long nowMs = core.Now.MonotonicMs;
-        long usual = Math.Max(core.Options.SnapshotLogBytes, _lastSnapshotBytes / 3 * 2);
-        int lowDiskMs = core.Disks.IsHalfSpent ? LowDiskSoonestMs : LowDiskEveryMs;
+        long usual = Math.Max(core.Options.SnapshotLogBytes, _last.Bytes / 3 * 2);
+        int lowDiskMs = core.Disks.IsOutgrown ? 0 : core.Disks.IsHalfSpent ? LowDiskSoonestMs : LowDiskEveryMs;
         if (_bytesSinceSnapshot / MostLogGrowth >= usual
             || (core.IsDiskLow && _bytesSinceSnapshot > 0 && nowMs - _begunMs >= lowDiskMs))
         {

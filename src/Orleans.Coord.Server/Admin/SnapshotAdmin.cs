@@ -13,9 +13,13 @@ internal sealed class SnapshotAdmin(ReplicaPump pump, DataDirectory directory, I
 {
     private const int CopyBytes = 1 << 20;
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan _longestSnapshot = TimeSpan.FromMinutes(30);
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(10);
 
     private int _restoring;
+
+    /// <summary>How long to wait for a snapshot even if none is under way.</summary>
+    public TimeSpan SnapshotPatience { get; init; } = _patience;
 
     public async Task<SnapshotDownload?> TakeAsync(CancellationToken cancellationToken)
     {
@@ -24,9 +28,13 @@ internal sealed class SnapshotAdmin(ReplicaPump pump, DataDirectory directory, I
             replica.SnapshotSoon();
             return replica.Machine.LastApplied;
         }).WaitAsync(cancellationToken);
-        DateTime deadline = DateTime.UtcNow + _patience;
-        while (DateTime.UtcNow < deadline)
+        DateTime began = DateTime.UtcNow;
+        for (bool mayCome = true; mayCome;)
         {
+            // A large tree takes minutes. Another attempt would only ask for a newer snapshot, and fail too.
+            TimeSpan waited = DateTime.UtcNow - began;
+            mayCome = waited < SnapshotPatience || (waited < _longestSnapshot
+                && await pump.AskAsync(static replica => replica.IsSnapshotPending).WaitAsync(cancellationToken));
             if (directory.Snapshots.Latest is { } latest && latest.Index.Value >= wanted)
             {
                 try

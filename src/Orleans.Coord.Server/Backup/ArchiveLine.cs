@@ -5,6 +5,10 @@ namespace Orleans.Coord.Server.Backup;
 /// </summary>
 internal sealed class ArchiveLine
 {
+    // The pieces that no later piece contains, and their first entries. Both ends of these pieces ascend.
+    private readonly List<ArchiveFile> _useful = [];
+    private readonly List<long> _starts = [];
+
     private ArchiveLine(string name, IEnumerable<ArchiveFile> files)
     {
         Name = name;
@@ -12,6 +16,17 @@ internal sealed class ArchiveLine
         Snapshots = [.. Files.Where(static file => file.IsSnapshot).OrderBy(static file => file.Last)];
         Pieces = [.. Files.Where(static file => !file.IsSnapshot).OrderBy(static file => file.Last)];
         Tip = Files.MaxBy(static file => file.Last)!;
+        foreach (ArchiveFile piece in Pieces.Reverse())
+        {
+            if (_starts.Count == 0 || piece.First < _starts[^1])
+            {
+                _useful.Add(piece);
+                _starts.Add(piece.First);
+            }
+        }
+
+        _useful.Reverse();
+        _starts.Reverse();
     }
 
     /// <summary>Its folder.</summary>
@@ -38,9 +53,12 @@ internal sealed class ArchiveLine
     /// <summary>The lines of an archive, oldest first.</summary>
     /// <param name="names">All names in a store. Names of other files are ignored.</param>
     public static IReadOnlyList<ArchiveLine> Of(IEnumerable<string> names) =>
+        OfFiles(names.Select(ArchiveFile.TryParse).OfType<ArchiveFile>());
+
+    /// <summary>The lines of these files, oldest first.</summary>
+    public static IReadOnlyList<ArchiveLine> OfFiles(IEnumerable<ArchiveFile> files) =>
     [
-        .. names.Select(ArchiveFile.TryParse).OfType<ArchiveFile>()
-            .GroupBy(static file => file.Line)
+        .. files.GroupBy(static file => file.Line)
             .Select(static line => new ArchiveLine(line.Key, line))
             .OrderBy(static line => line.Name, StringComparer.Ordinal),
     ];
@@ -48,8 +66,12 @@ internal sealed class ArchiveLine
     /// <summary>
     /// Of the pieces that continue after an entry, the one that reaches furthest; null if there is none.
     /// </summary>
-    public ArchiveFile? After(long entry) =>
-        Pieces.LastOrDefault(piece => piece.First <= entry + 1 && piece.Last > entry);
+    public ArchiveFile? After(long entry)
+    {
+        int found = _starts.BinarySearch(entry + 1);
+        int at = found < 0 ? ~found - 1 : found;
+        return at >= 0 && _useful[at].Last > entry ? _useful[at] : null;
+    }
 
     /// <summary>The files that are not needed to restore any moment since a given time.</summary>
     public IReadOnlyList<ArchiveFile> NotNeededSince(DateTimeOffset time) =>

@@ -35,6 +35,7 @@ internal sealed class Archiver : IAsyncDisposable
     private readonly BackupProgress _progress = new();
     private readonly CancellationTokenSource _stop = new();
     private Task _running = Task.CompletedTask;
+    private string? _ownLine;
     private long _seen;
     private int _quietLooks;
     private bool _isFailing;
@@ -138,8 +139,16 @@ internal sealed class Archiver : IAsyncDisposable
 
     private async Task LookAsync()
     {
-        IReadOnlyList<string> names = await WithinAsync(_patience, _store.ListAsync);
-        IReadOnlyList<ArchiveLine> lines = ArchiveLine.Of(names);
+        var outline = new ArchiveOutline(_ownLine);
+        await WithinAsync(_patience, limit => _store.ListAsync(
+            name =>
+            {
+                // A long listing may take its time, as long as it goes on.
+                limit.CancelAfter(_patience);
+                outline.Add(name);
+            },
+            limit.Token));
+        IReadOnlyList<ArchiveLine> lines = outline.ToLines();
         (Duty duty, ArchiveLine? own, long applied) = await AskAsync(replica => Judge(replica, lines));
         if (duty == Duty.Unknown)
         {
@@ -158,6 +167,7 @@ internal sealed class Archiver : IAsyncDisposable
         await KeepLogFromAsync(own is null || (_isLogLetGo && duty == Duty.Continue) ? null : archived - Kept);
         if (own is not null)
         {
+            _ownLine = own.Name;
             _progress.Reached(archived);
             if (duty != Duty.None)
             {
@@ -209,7 +219,7 @@ internal sealed class Archiver : IAsyncDisposable
         ArchiveFile piece = await PutPieceAsync(line, first)
             ?? throw new BackupException("The log has no entries yet.");
         ArchiveFile snapshot = await PutSnapshotAsync(line, piece.Last);
-        return (ArchiveLine.Of([piece.Name, snapshot.Name])[0], piece.Last);
+        return (ArchiveLine.OfFiles([piece, snapshot])[0], piece.Last);
     }
 
     // Newer entries wait for the next look. Otherwise steady writes would never leave time for a snapshot.
@@ -314,11 +324,7 @@ internal sealed class Archiver : IAsyncDisposable
     private async Task PutAsync(ArchiveFile file, Stream content, TimeSpan patience)
     {
         long length = content.Length;
-        await WithinAsync(patience, async cancelled =>
-        {
-            await _store.PutAsync(file.Name, content, cancelled);
-            return true;
-        });
+        await WithinAsync(patience, limit => _store.PutAsync(file.Name, content, limit.Token));
         _progress.Sent(length);
         _seen = Math.Max(_seen, file.Last);
         _quietLooks = 0;
@@ -332,11 +338,7 @@ internal sealed class Archiver : IAsyncDisposable
             : own.NotNeededSince(DateTimeOffset.UtcNow.AddDays(-_settings.KeepDays));
         foreach (ArchiveFile file in old)
         {
-            await WithinAsync(_patience, async cancelled =>
-            {
-                await _store.DeleteAsync(file.Name, cancelled);
-                return true;
-            });
+            await WithinAsync(_patience, limit => _store.DeleteAsync(file.Name, limit.Token));
         }
 
         if (old.Count > 0)
@@ -374,13 +376,13 @@ internal sealed class Archiver : IAsyncDisposable
     private Task<T> AskAsync<T>(Func<Replica, T> question) => _host.LookAsync(question).WaitAsync(_stop.Token);
 
     // Limits the time, so that somebody notices a store that hangs. Some stores cannot be interrupted.
-    private async Task<T> WithinAsync<T>(TimeSpan patience, Func<CancellationToken, Task<T>> work)
+    private async Task WithinAsync(TimeSpan patience, Func<CancellationTokenSource, Task> work)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
         limit.CancelAfter(patience);
         try
         {
-            return await work(limit.Token).WaitAsync(limit.Token);
+            await work(limit).WaitAsync(limit.Token);
         }
         catch (OperationCanceledException) when (!_stop.IsCancellationRequested)
         {

@@ -13,27 +13,27 @@ internal sealed class FolderStore(string folder) : IBackupStore
     private volatile bool _isWriter;
 
     /// <inheritdoc/>
-    public Task<IReadOnlyList<string>> ListAsync(CancellationToken cancellationToken) => Doing(async () =>
+    public Task ListAsync(Action<string> found, CancellationToken cancellationToken) => Doing(async () =>
     {
         CheckThere();
-        string[] files =
-        [
-            // A mounted disk has a folder that only root may read.
-            .. Directory.EnumerateDirectories(folder).Where(static line => Path.GetFileName(line) != "lost+found")
-                .SelectMany(Directory.EnumerateFiles).Concat(Directory.EnumerateFiles(folder)),
-        ];
-        foreach (string file in files.Where(file => _isWriter && IsAbandoned(file)))
+        // A mounted disk has a folder that only root may read.
+        IEnumerable<string> lines =
+            Directory.EnumerateDirectories(folder).Where(static line => Path.GetFileName(line) != "lost+found");
+        foreach (string file in lines.Append(folder).SelectMany(Directory.EnumerateFiles))
         {
-            // It may belong to another user. That must not stop the backups.
-            await DeletedFile.DeleteAsync(file).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            cancellationToken.ThrowIfCancellationRequested();
+            if (!file.EndsWith(Unfinished, StringComparison.Ordinal))
+            {
+                found(Path.GetRelativePath(folder, file).Replace(Path.DirectorySeparatorChar, '/'));
+            }
+            else if (_isWriter && IsAbandoned(file))
+            {
+                // It may belong to another user. That must not stop the backups.
+                await DeletedFile.DeleteAsync(file).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
         }
 
-        IReadOnlyList<string> names =
-        [
-            .. files.Where(static file => !file.EndsWith(Unfinished, StringComparison.Ordinal))
-                .Select(file => Path.GetRelativePath(folder, file).Replace(Path.DirectorySeparatorChar, '/')),
-        ];
-        return names;
+        return true;
     });
 
     /// <inheritdoc/>
@@ -88,8 +88,8 @@ internal sealed class FolderStore(string folder) : IBackupStore
     }
 
     // A member that crashed during an upload has left this file behind.
-    private static bool IsAbandoned(string file) => file.EndsWith(Unfinished, StringComparison.Ordinal)
-        && Guid.TryParseExact(Path.GetExtension(file[..^Unfinished.Length]).TrimStart('.'), "N", out _)
+    private static bool IsAbandoned(string file) =>
+        Guid.TryParseExact(Path.GetExtension(file[..^Unfinished.Length]).TrimStart('.'), "N", out _)
         && File.GetLastWriteTimeUtc(file) < DateTime.UtcNow - _abandonedAfter;
 
     // Never creates the folder: if a mount is missing, backups would fill this machine's disk instead.

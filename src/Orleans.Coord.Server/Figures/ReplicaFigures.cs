@@ -107,7 +107,7 @@ internal static class ReplicaFigures
             Refusal("replies", "Replies refused because they were too large.", counters.RefusedReplies),
             Refusal("watches", "Watches refused because of a limit.", counters.RefusedWatches),
             Refusal("identities", "Identities refused because of a connection's limit.", counters.RefusedIdentities),
-            Refusal("sessions", "Sessions refused because of the limit.", counters.RefusedSessions),
+            Refusal("sessions", "Sessions refused because of a limit.", counters.RefusedSessions),
             Refusal(
                 "attaches", "Connect requests with an unknown session or a wrong password.",
                 counters.RefusedAttaches),

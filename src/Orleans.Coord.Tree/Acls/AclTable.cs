@@ -23,6 +23,9 @@ internal sealed class AclTable
     /// <summary>The bytes that the lists take in memory, roughly.</summary>
     public long Bytes { get; private set; }
 
+    /// <summary>Bytes that the lists take in a snapshot.</summary>
+    public long EncodedBytes { get; private set; }
+
     /// <summary>The list that znodes name by this number.</summary>
     public AclList this[int place] => place == 0 ? Open : _byPlace[place]!;
 
@@ -74,6 +77,7 @@ internal sealed class AclTable
             {
                 _byPlace.Remove(list.Place);
                 Bytes -= list.Bytes;
+                EncodedBytes -= list.Encoded.Length;
             }
         }
 
@@ -122,6 +126,7 @@ internal sealed class AclTable
         Enter(list);
         _unused.Add(list);
         Bytes += list.Bytes;
+        EncodedBytes += list.Encoded.Length;
         return list;
     }
 

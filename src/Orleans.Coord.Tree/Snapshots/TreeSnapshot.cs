@@ -13,6 +13,11 @@ public sealed class TreeSnapshot
 
     private const int SlotsPerWord = 64;
 
+    // What a record usually takes, besides a name and data.
+    private const int PackedZnodeBytes = 32;
+    private const int PlainZnodeBytes = 89;
+    private const int SessionBytes = 64;
+
     private readonly CoordStateMachine _machine;
     private readonly SnapshotHeader _header;
     private readonly AclList?[] _acls;
@@ -69,6 +74,15 @@ public sealed class TreeSnapshot
         && _asideSessions.Count == 0
         && _results.Count == 0
         && _asideZnodes.Count == 0;
+
+    /// <summary>Estimates the bytes of a snapshot that would begin now. It takes constant time.</summary>
+    public static long EstimateBytes(CoordStateMachine machine)
+    {
+        ArgumentNullException.ThrowIfNull(machine);
+        long znodeBytes = machine.FeatureLevel >= FeatureLevels.Packed ? PackedZnodeBytes : PlainZnodeBytes;
+        return machine.Tree.ContentBytes + (znodeBytes * machine.ZnodeCount) + machine.Tree.Acls.EncodedBytes
+            + machine.Sessions.ResultBytes + ((long)SessionBytes * machine.Sessions.Count);
+    }
 
     /// <summary>Appends the next records to <paramref name="chunk"/>. Each slice is a chunk of its own.</summary>
     /// <param name="chunk">Where to append. The caller clears it between slices.</param>

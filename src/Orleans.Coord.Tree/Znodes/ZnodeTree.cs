@@ -62,6 +62,9 @@ internal sealed partial class ZnodeTree
     /// <summary>See <see cref="CoordStateMachine.MemoryBytes"/>.</summary>
     public long MemoryBytes => DataSize + Acls.Bytes + (BytesPerZnode * ((long)Count + FolderCount));
 
+    /// <summary>Bytes of all names and data. Unlike <see cref="DataSize"/>, it leaves out the parents' paths.</summary>
+    public long ContentBytes { get; private set; }
+
     /// <summary>Number of znodes with children. Each has a table, which takes as much as another znode.</summary>
     public int FolderCount => _store.Tables.Count;
 
@@ -418,6 +421,7 @@ internal sealed partial class ZnodeTree
         if (more != 0)
         {
             DataSize += more;
+            ContentBytes += more;
             CountAbove(fields, 0, more, nameBytes: 0);
         }
 
@@ -457,6 +461,7 @@ internal sealed partial class ZnodeTree
         ChildTable? table = _store.Tables[fields.Table];
         table?.HasLongNames |= name.Length > byte.MaxValue;
         DataSize += (table?.PathLength ?? 0) + 1 + name.Length + data.Length;
+        ContentBytes += name.Length + data.Length;
         Digest += StatHash(fields, path) + DataHashOf(slot, data, path);
         if (fields.Kind == ZnodeKind.Ephemeral)
         {
@@ -499,6 +504,7 @@ internal sealed partial class ZnodeTree
         Digest -= StatHash(fields, path) + DataHashOf(node.Slot, data, path);
         CountAbove(fields, -1, -data.Length, name.Length);
         DataSize -= node.PathLength + data.Length;
+        ContentBytes -= name.Length + data.Length;
         Acls.Release(Acls[fields.Acl]);
         _store.Tables[fields.Table]!.Remove(node.Slot, path);
         _folders.Forget(_store.Tables[fields.Children]);

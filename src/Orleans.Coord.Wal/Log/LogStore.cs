@@ -38,6 +38,9 @@ internal sealed class LogStore(
     public LogIndex? NoConfigurationAfter { get; init; }
 
     /// <inheritdoc/>
+    public long OverheadBytes => writer.OverheadBytes;
+
+    /// <inheritdoc/>
     public void AllowPacking() => writer.AllowPacking();
 
     /// <inheritdoc/>

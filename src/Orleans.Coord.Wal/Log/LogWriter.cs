@@ -43,6 +43,7 @@ internal sealed class LogWriter(
     private volatile bool _failed;
     private volatile bool _mayPack;
     private long _writtenBytes;
+    private long _overheadBytes;
 
     /// <summary>The newest durable hard state. The replica reads it while the writer changes it.</summary>
     internal HardState HardState
@@ -60,6 +61,9 @@ internal sealed class LogWriter(
 
     /// <summary>What it has written since the start.</summary>
     internal long WrittenBytes => Interlocked.Read(ref _writtenBytes);
+
+    /// <inheritdoc cref="ILogStore.OverheadBytes"/>
+    internal long OverheadBytes => Volatile.Read(ref _overheadBytes);
 
     /// <summary>Bugs to plant; for tests only.</summary>
     internal WalFaults Faults { get; init; }
@@ -205,6 +209,7 @@ internal sealed class LogWriter(
         map.Add(segment, segment.End, header);
         segment.End += header.FramedBytes;
         Interlocked.Add(ref _writtenBytes, header.FramedBytes);
+        Volatile.Write(ref _overheadBytes, _overheadBytes + header.FramedBytes - header.BodyBytes);
         _sequence++;
         queue.Release();
         _inHand = false;

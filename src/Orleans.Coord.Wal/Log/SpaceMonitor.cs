@@ -10,25 +10,31 @@ namespace Orleans.Coord.Wal;
 /// <param name="disk">The disk.</param>
 /// <param name="reserveBytes">The space to keep free.</param>
 /// <param name="neededBytes">The space for a new segment.</param>
-/// <param name="snapshotBytes">Returns the size of the newest snapshot.</param>
+/// <param name="snapshotBytes">Returns the room that snapshots need.</param>
 internal sealed class SpaceMonitor(
     string directory, IDisk disk, long reserveBytes, long neededBytes, Func<long> snapshotBytes)
 {
     private readonly Lock _gate = new();
-    private bool _low;
+    private volatile bool _low;
     private volatile bool _full;
 
     /// <summary>The bytes to keep free: the reserve, and room for another snapshot.</summary>
     internal long Reserve => reserveBytes + snapshotBytes();
 
+    /// <summary>Whether the observer was last told that space is short.</summary>
+    internal bool IsLow => _low;
+
     /// <summary>Looks at the disk.</summary>
     internal void Check(ILogStoreObserver observer)
     {
-        // After a failed write there must be room for a new segment, or the next attempt would fail as well.
-        long wanted = _full ? Math.Max(Reserve, neededBytes) : Reserve;
-        bool low = disk.FreeBytes(directory) < wanted;
-        _full &= low;
-        Report(low, observer);
+        // Two threads check. An older figure must not replace a newer one.
+        lock (_gate)
+        {
+            // After a failed write there must be room for a new segment, or the next attempt would fail as well.
+            bool low = disk.FreeBytes(directory) < (_full ? Math.Max(Reserve, neededBytes) : Reserve);
+            _full &= low;
+            Report(low, observer);
+        }
     }
 
     /// <summary>Whether there is so much free space that files may stay that nobody needs.</summary>

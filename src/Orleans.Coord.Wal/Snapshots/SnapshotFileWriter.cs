@@ -86,6 +86,7 @@ internal sealed class SnapshotFileWriter(SnapshotStore store, SnapshotMetadata m
         if (_queue.TryDequeue(out Chunk chunk))
         {
             WriteChunk(chunk.Bytes.AsSpan(0, chunk.Length), chunk.Rest.Span);
+            store.UnfinishedBytes = _offset;
             Done(chunk);
             return true;
         }

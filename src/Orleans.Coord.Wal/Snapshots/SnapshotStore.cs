@@ -5,14 +5,20 @@ namespace Orleans.Coord.Wal;
 
 /// <summary>The snapshots of a data directory.</summary>
 internal sealed class SnapshotStore(
-    string directory, WalOptions options, IDisk disk, OldFiles old, Action wakeBackground)
+    string directory, WalOptions options, IDisk disk, OldFiles old, SpaceMonitor space, Action wakeBackground)
     : ISnapshotStore, IDisposable
 {
+    // A tree can grow much faster than its log. So the store checks the free space after each such step.
+    private const int GrowthStepBytes = 4 << 20;
+
     private readonly Lock _gate = new();
     private readonly List<SnapshotMetadata> _whole = [];
     private readonly Dictionary<LogIndex, long> _bytes = [];
     private readonly int _kept = Math.Max(1, options.SnapshotsKept);
     private long _newestBytes;
+    private long _expectedBytes;
+    private long _nextStepBytes = GrowthStepBytes;
+    private volatile bool _hasGrown;
 
     // The check before the next snapshot, while it runs and once it is over.
     private volatile SnapshotCheck? _checking;
@@ -36,6 +42,16 @@ internal sealed class SnapshotStore(
 
     /// <summary>Size of the newest snapshot's file; 0 without one.</summary>
     internal long NewestBytes => Interlocked.Read(ref _newestBytes);
+
+    /// <summary>
+    /// The room for the next snapshot. Growth counts twice, because the newest one then frees too little for the
+    /// snapshot after the next. What an unfinished snapshot has written needs no more room.
+    /// </summary>
+    internal long NeededBytes => Math.Max(
+        0, NewestBytes + (2 * Math.Max(0, Volatile.Read(ref _expectedBytes) - NewestBytes)) - UnfinishedBytes);
+
+    /// <summary>What the snapshot under way has written.</summary>
+    internal long UnfinishedBytes { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>Size of all that are kept.</summary>
     internal long Bytes
@@ -73,13 +89,25 @@ internal sealed class SnapshotStore(
     private string TemporaryPath => Path.Combine(directory, "snapshot" + FileNames.Temporary);
 
     /// <inheritdoc/>
+    public void Expect(long bytes)
+    {
+        Volatile.Write(ref _expectedBytes, bytes);
+        _nextStepBytes = Math.Min(_nextStepBytes, bytes + GrowthStepBytes);
+        if (bytes >= _nextStepBytes)
+        {
+            (_nextStepBytes, _hasGrown) = (bytes + GrowthStepBytes, true);
+            wakeBackground();
+        }
+    }
+
+    /// <inheritdoc/>
     public bool TryPrepare(out bool hasDroppedOldest)
     {
         lock (_gate)
         {
             hasDroppedOldest = _checked is { IsIntact: true };
-            if (_checked is null && _checking is null
-                && _whole.Count >= Math.Max(2, _kept) && NewestBytes >= options.LargeSnapshotBytes)
+            bool isLarge = _whole.Count >= Math.Max(2, _kept) && NewestBytes >= options.LargeSnapshotBytes;
+            if (_checked is null && _checking is null && (isLarge || (space.IsLow && _whole.Count > 0)))
             {
                 _checking = new SnapshotCheck(disk, _whole[^1], PathOf(_whole[^1]));
                 wakeBackground();
@@ -194,8 +222,14 @@ internal sealed class SnapshotStore(
     }
 
     /// <summary>Does one step of writing. Returns false if there is nothing to do.</summary>
-    internal bool RunOnce(ILogStoreObserver observer, SpaceMonitor space)
+    internal bool RunOnce(ILogStoreObserver observer)
     {
+        if (_hasGrown)
+        {
+            _hasGrown = false;
+            space.Check(observer);
+        }
+
         if (_checking is { } check)
         {
             Continue(check, observer);
@@ -244,11 +278,16 @@ internal sealed class SnapshotStore(
         return old.TryTake(TemporaryPath, bytes => bytes != options.SegmentBytes, out _) ?? disk.Create(TemporaryPath);
     }
 
-    internal void DeleteTemporary() => disk.Delete(TemporaryPath);
+    internal void DeleteTemporary()
+    {
+        UnfinishedBytes = 0;
+        disk.Delete(TemporaryPath);
+    }
 
     /// <summary>Gives the written file its name, durably, and deletes snapshots that are too old.</summary>
     internal void Publish(SnapshotMetadata metadata, long bytes)
     {
+        UnfinishedBytes = 0;
         disk.Rename(TemporaryPath, PathOf(metadata));
         if (!(Plants.Built && (Faults & WalFaults.SkipDirectorySync) != 0))
         {
@@ -305,7 +344,7 @@ internal sealed class SnapshotStore(
     }
 
     // The oldest snapshot and its log serve only if the newest one is damaged. With a large tree, they would take a
-    // third of the directory while the next one is written.
+    // third of the directory while the next one is written. On a low disk, they could take the next one's room.
     private void Continue(SnapshotCheck check, ILogStoreObserver observer)
     {
         if (check.Continue())
@@ -315,17 +354,19 @@ internal sealed class SnapshotStore(
 
         check.Dispose();
         SnapshotMetadata oldest;
+        bool drops;
         lock (_gate)
         {
             (oldest, _checked, _checking) = (_whole[0], check, null);
-            if (check.IsIntact)
+            drops = check.IsIntact && _whole.Count > 1;
+            if (drops)
             {
                 _whole.RemoveAt(0);
                 _bytes.Remove(oldest.Index);
             }
         }
 
-        if (check.IsIntact)
+        if (drops)
         {
             old.Add(PathOf(oldest));
         }

@@ -1,5 +1,6 @@
 using System.Text;
 using Orleans.Coord.Jute;
+using Orleans.Coord.Server.Admin;
 using Orleans.Coord.Server.Backup;
 using Orleans.Coord.SiloHost.Backup;
 using Orleans.Coord.Tree;
@@ -273,6 +274,23 @@ public sealed class BackupTests : IDisposable
     }
 
     [Fact]
+    public async Task A_snapshot_that_takes_longer_than_usual_is_still_delivered()
+    {
+        RunningSilo? running = null;
+        await using var silo = new TestEnsemble(1) { WhileStarting = started => Task.FromResult(running = started) };
+        await silo.StartAndServeAsync();
+        using var client = Writer.Connect(silo, 1);
+        long last = client.Create("/a", 1_000_000);
+        var admin = new SnapshotAdmin(running!.Replica.Pump, running.Replica.Directory, new Wal.NativeDisk(), new())
+        {
+            SnapshotPatience = TimeSpan.Zero,
+        };
+        Gateway.SnapshotDownload? snapshot = await admin.TakeAsync(default);
+        Assert.True(snapshot?.Zxid >= last);
+        await snapshot.Content.DisposeAsync();
+    }
+
+    [Fact]
     public async Task The_mark_of_a_log_costs_one_entry_however_large_those_before_it_are()
     {
         RunningSilo? running = null;
@@ -413,10 +431,10 @@ public sealed class BackupTests : IDisposable
 
         public void GoOn() => _goOn.TrySetResult();
 
-        public Task<IReadOnlyList<string>> ListAsync(CancellationToken cancellationToken)
+        public Task ListAsync(Action<string> found, CancellationToken cancellationToken)
         {
             Looks++;
-            return _folder.ListAsync(cancellationToken);
+            return _folder.ListAsync(found, cancellationToken);
         }
 
         public async Task PutAsync(string name, Stream content, CancellationToken cancellationToken)

@@ -15,6 +15,8 @@ internal sealed class ObservedLog(ILogStore log, ObservedLog.Appended appended) 
 
     public LogIndex FirstIndex => log.FirstIndex;
 
+    public long OverheadBytes => log.OverheadBytes;
+
     public LogIndex LastIndex => log.LastIndex;
 
     public LogIndex? NoConfigurationAfter => log.NoConfigurationAfter;

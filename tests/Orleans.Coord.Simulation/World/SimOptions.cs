@@ -322,6 +322,7 @@ public sealed record SimOptions
         MinSessionTimeoutMs = SimTimes.SessionMs,
         MaxSessionTimeoutMs = 2 * SimTimes.SessionMs,
         SnapshotLogBytes = SnapshotBytes,
+        LowDiskLogBytes = 8 << 10,
         LateTickMs = 500,
         TickMs = SimTimes.TickMs,
     };

@@ -1,0 +1,163 @@
+#!/usr/bin/env python3
+"""Clients fill small, real disks. The group must take writes again without more space and without a restart.
+
+Each member gets a file system of its own, so the suite needs root.
+"""
+
+import contextlib
+import os
+import shutil
+import subprocess
+import sys
+import unittest
+
+import hostile
+import machines
+import servers
+import suite
+import zkwire
+
+SYSTEM_ERROR = -1
+# A quarter of the default, so that the disks fill sooner.
+RESERVE_MIB = 16
+# An entry that is written alone takes a sector of 512 bytes. So many of them take twice the reserve.
+FLOOD = 2 * (RESERVE_MIB << 20) // 512
+
+
+@contextlib.contextmanager
+def on_disks(*sizes_mib):
+    if os.getpid() != 1:
+        raise unittest.SkipTest("namespaces are not permitted")
+    settings = [servers.LONG_SESSIONS, f"Coord:DiskReserveBytes={RESERVE_MIB << 20}", f"Coord:SegmentBytes={1 << 20}"]
+    members = servers.ensemble(len(sizes_mib), settings) if sizes_mib[1:] else [servers.Server("coord", settings)]
+    with contextlib.ExitStack() as ends:
+        for member, mib in zip(members, sizes_mib):
+            ends.callback(member.destroy)
+            subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={mib}m", "disk", member.data], check=True)
+            ends.callback(subprocess.run, ["umount", "--lazy", member.data], check=True)
+            member.launch()
+        for member in members:
+            member.wait_ready()
+        yield members
+
+
+def free_mib(member):
+    return shutil.disk_usage(member.data).free >> 20
+
+
+def leave_free(member, mib):
+    (member.data / "foreign").write_bytes(bytes((free_mib(member) - mib) << 20))
+
+
+def create_megabytes(client, count):
+    for number in range(count):
+        client.must(zkwire.create(f"/{number}", os.urandom(1_000_000)))
+
+
+def await_success(client, request, what):
+    suite.eventually(lambda: client.call(request).error == zkwire.OK, what)
+
+
+def test_tiny_writes():
+    """Tiny writes go on although their log is larger than the disks."""
+    with on_disks(64, 64, 64) as members:
+        client = zkwire.Client(members[0].port)
+        create_megabytes(client, 14)
+        for _ in range(2 * FLOOD):
+            await_success(client, zkwire.put("/", b"x"), "the group has made room")
+        for member in members:
+            member.kill()
+        for member in members:
+            member.launch()
+        for member in members:
+            member.wait_ready()
+            assert zkwire.read_stat(zkwire.Client(member.port).must(zkwire.exists("/"))).version == 2 * FLOOD
+
+
+def test_large_lists():
+    """Short requests cannot make a tree whose snapshot does not fit."""
+    with on_disks(100) as [member]:
+        client = zkwire.Client(member.port)
+        client.send(hostile.auth(b"u" * 10_000 + b":secret"))
+        assert client.receive_reply().error == zkwire.OK
+        for number in range(3000):
+            # The server replaces each of these entries with the long identity.
+            entries = hostile.acl([(number << 8 | rights, "auth", "") for rights in range(5)])
+            body = zkwire.text(f"/{number}") + zkwire.buffer(b"") + entries + zkwire.integer(0)
+            reply = client.call((zkwire.CREATE, body))
+            if reply.error != zkwire.OK:
+                break
+        assert reply.error == SYSTEM_ERROR, reply.error
+        suite.eventually(lambda: any(member.data.glob("*.snap")), "a snapshot fits")
+        return f"refused after {number} znodes"
+
+
+def outgrows(mode):
+    with on_disks(900, 900, 900) as members:
+        small = next(member for member in members if f"Mode: {mode}" in servers.four_letter_word(member.port, "srvr"))
+        leave_free(small, 100)
+        client = zkwire.Client(next(member for member in members if member is not small).port)
+        create_megabytes(client, 150)
+        for number in range(10, 150):
+            client.must(zkwire.delete(f"/{number}"))
+        suite.eventually(lambda: client.must(zkwire.exists("/")) and takes_writes(small), "the member has caught up")
+
+
+def takes_writes(member):
+    with contextlib.suppress(zkwire.Disconnected, OSError):
+        with contextlib.closing(zkwire.Client(member.port, deadline=10)) as client:
+            return client.call(zkwire.put("/", b"")).error == zkwire.OK
+    return False
+
+
+def test_small_follower():
+    """A follower whose disk was too small for the tree serves again once the tree has shrunk."""
+    outgrows("follower")
+
+
+def test_small_leader():
+    """A leader whose disk was too small for the tree serves again once the tree has shrunk."""
+    outgrows("leader")
+
+
+def survives(flood):
+    """Another program leaves most of the reserve, but no room for a snapshot. The flood must not use up the rest."""
+    with on_disks(160) as [member]:
+        client = zkwire.Client(member.port)
+        create_megabytes(client, 30)
+        leave_free(member, RESERVE_MIB - 1)
+        suite.eventually(lambda: client.call(zkwire.put("/", b"")).error == SYSTEM_ERROR, "the disk is low")
+        for _ in range(FLOOD):
+            flood(member, client)
+        zkwire.Client(member.port, address="127.0.0.2").must(zkwire.exists("/0"))
+        zkwire.Client(member.port, session=client.session).must(zkwire.exists("/0"))
+        return f"{free_mib(member)} MiB are free"
+
+
+def test_deletes():
+    """After a flood of failing deletes on a nearly full disk, sessions can begin and return."""
+    return survives(lambda _, client: client.call(zkwire.delete("/none")))
+
+
+def test_connects():
+    """After a flood of connects on a nearly full disk, sessions can begin and return."""
+    def connect(member, _):
+        connection = zkwire.Connection(member.port)
+        connection.send_bytes(zkwire.connect_request(session=(12345, bytes(16))))
+        with contextlib.suppress(zkwire.Disconnected):
+            connection.receive_frame()
+        connection.abort()
+
+    return survives(connect)
+
+
+def main():
+    options = suite.arguments(__doc__.splitlines()[0]).parse_args()
+    machines.contain()
+    report = suite.Report("disks")
+    suite.run_tests(report, options.match, suite.tests_of(sys.modules[__name__]))
+    sys.exit(report.finish())
+
+
+if __name__ == "__main__":
+    main()

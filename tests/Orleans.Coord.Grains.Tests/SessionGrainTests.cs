@@ -128,6 +128,7 @@ public sealed class SessionGrainTests(TestGrid grid)
     {
         ISessionGrain grain = NewGrain();
         await grain.SendAsync(1, 0, ConnectFrame());
+        var welcome = new Welcome(Assert.Single(await ReadFramesAsync(grain, 0, 1)));
         await Factory(0).GetGrain<IZnodeGrain>("/few-wait").CreateAsync(new byte[500_000]);
         byte[] get = Frame(writer =>
         {
@@ -139,7 +140,12 @@ public sealed class SessionGrainTests(TestGrid grid)
         Task[] sent = [.. Enumerable.Range(3, 100).Select(number => grain.SendAsync(number, 0, get))];
         await Task.WhenAll(sent[20..]);
         Assert.False(first.IsCompletedSuccessfully);
-        await grain.CloseAsync();
+
+        // This frees the waiting requests. Other tests count the memory of the same silo.
+        ISessionGrain next = NewGrain();
+        await next.SendAsync(1, 0, ConnectFrame(welcome.SessionId, welcome.Password));
+        await ReadFramesAsync(next, 0, 1);
+        await Task.WhenAll(grain.CloseAsync(), next.CloseAsync());
     }
 
     [Fact]
@@ -147,6 +153,8 @@ public sealed class SessionGrainTests(TestGrid grid)
     {
         ISessionGrain grain = NewGrain();
         await grain.SendAsync(1, 0, ConnectFrame());
+        // Orleans advances a stream early only if its first item is ready.
+        await ReadFramesAsync(grain, 0, 1);
         await using IAsyncEnumerator<SessionOutput> parked = grain.ReceiveAsync(0).GetAsyncEnumerator();
         Assert.True(await parked.MoveNextAsync());
         await grain.SendAsync(2, 1, CreateFrame(1, "/parked-"));

@@ -152,6 +152,8 @@ public sealed class FullDiskTests : IPeerMemory
     public void A_member_without_room_takes_the_log_again_when_the_group_needs_it(bool knowsWhy)
     {
         Outgrow(_follower, _leader);
+        _group.Run(60_000);
+        TestClient client = _group.Join(_leader, timeoutMs: 40_000);
         TestMember away = _group.Members.Single(member => member != _leader && member != _follower);
         away.Crash();
         _group.Run(100);
@@ -160,7 +162,29 @@ public sealed class FullDiskTests : IPeerMemory
             _follower.Turn(replica => replica.PeerUnreachable(away.Id));
         }
 
-        Assert.Equal(CoordErrorCode.Ok, Answer(() => _writer.Add(OpCode.CloseSession)));
+        client.Add(OpCode.CloseSession);
+        client.Send();
+        Assert.Equal(CoordErrorCode.Ok, _group.Next(client).Code);
+    }
+
+    [Fact]
+    public void A_leader_without_room_hands_over_even_if_all_disks_are_low()
+    {
+        _leader.Store.IsFull = true;
+        Array.ForEach(_group.Members, static member => member.Turn(static replica => replica.DiskLow(true)));
+        for (int i = 0; i < 8; i++)
+        {
+            TestClient client = _group.Join(_follower);
+            for (int delete = 0; delete < 5; delete++)
+            {
+                client.AddDelete("/" + new string('x', 1_000_000));
+            }
+
+            client.Send();
+            _group.Run(11_000);
+        }
+
+        Assert.NotEqual(_leader, _group.WaitForLeader());
     }
 
     [Fact]

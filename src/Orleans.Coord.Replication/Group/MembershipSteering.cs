@@ -179,7 +179,7 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
         {
             // Each attempt restarts the timer that checks the quorum. The pause lets that check happen.
             _nextHandOverMs = core.Now.MonotonicMs + (3L * core.Options.Raft.ElectionTicks * core.Options.TickMs);
-            HandOver(core.Raft.IsDiskBehind ? static _ => true : core.Disks.IsRoomy);
+            HandOver(core.Raft.IsDiskBehind ? static _ => true : core.Disks.TakesEntries);
         }
 
         EnsembleConfig wanted = core.Machine.Ensemble;

@@ -27,8 +27,10 @@ internal sealed class PeerDisks(ReplicaCore core)
 {
     private const int EveryMs = 500;
     private const int ValidMs = 5000;
-    private const int StalledMs = 2000;
+    private const int StalledMs = 5000;
+    private const int NeededMs = 3 * EveryMs;
     private const int StrandedMs = 15_000;
+    private const int LongStrandedMs = 600_000;
     private const int SnapshotAgainMs = 60_000;
 
     private readonly Dictionary<ReplicaId, Report> _heard = [];
@@ -102,9 +104,9 @@ internal sealed class PeerDisks(ReplicaCore core)
         _ => true,
     };
 
-    /// <summary>Whether a member has not reported a low disk.</summary>
-    public bool IsRoomy(ReplicaId member) => !_heard.TryGetValue(member, out Report report)
-        || report.State == DiskState.Roomy || core.Now.MonotonicMs >= report.UntilMs;
+    /// <summary>Whether another member still has room for entries, as far as this one knows.</summary>
+    public bool TakesEntries(ReplicaId member) => !_heard.TryGetValue(member, out Report report)
+        || report.State != DiskState.Spent || core.Now.MonotonicMs >= report.UntilMs;
 
     /// <summary>
     /// Now and then, returns the members that have been outgrown for a while. Their own snapshots do not help them.
@@ -198,7 +200,11 @@ internal sealed class PeerDisks(ReplicaCore core)
     }
 
     /// <summary>See <see cref="EnvelopeKind.Needed"/>.</summary>
-    public void TakeNeeded() => _neededUntilMs = core.Now.MonotonicMs + ValidMs;
+    public void TakeNeeded()
+    {
+        _tooLarge = core.Now.MonotonicMs < _neededUntilMs ? _tooLarge : default;
+        _neededUntilMs = core.Now.MonotonicMs + NeededMs;
+    }
 
     /// <summary>Another member reports.</summary>
     public void Take(ReplicaId from, ReadOnlySpan<byte> body)
@@ -210,7 +216,9 @@ internal sealed class PeerDisks(ReplicaCore core)
             long limit = hasLimit ? Math.Max(0, BinaryPrimitives.ReadInt64BigEndian(body[1..])) : long.MaxValue;
             var state = (DiskState)body[0];
             bool isSame = _heard.TryGetValue(from, out Report before) && before.State == state;
-            _heard[from] = new Report(state, limit, _lowUntilMs, isSame ? before.SinceMs : core.Now.MonotonicMs);
+            _heard[from] = isSame
+                ? before with { TreeBytes = limit, UntilMs = _lowUntilMs }
+                : new Report(state, limit, _lowUntilMs, core.Now.MonotonicMs, TreeSnapshot.EstimateBytes(core.Machine));
         }
         else
         {
@@ -235,9 +243,12 @@ internal sealed class PeerDisks(ReplicaCore core)
         }
     }
 
+    // A rescue takes the log away from the member, which may need it to keep a quorum. So it waits for a smaller tree.
+    // It does not wait for ever, because the tree may have shrunk before the first report came.
     private bool IsStranded(ReplicaId member) =>
         member != core.Options.Id && _heard[member] is { State: DiskState.Spent } report
-        && core.Now.MonotonicMs < report.UntilMs && core.Now.MonotonicMs - report.SinceMs >= StrandedMs;
+        && core.Now.MonotonicMs < report.UntilMs && core.Now.MonotonicMs - report.SinceMs
+            >= (TreeSnapshot.EstimateBytes(core.Machine) < report.SnapshotBytes / 4 * 3 ? StrandedMs : LongStrandedMs);
 
     // The members compare limits, not states. So a delete makes room at once, before the others have applied it.
     private long TreeBytesOfGroup(PeerLinks links)
@@ -272,5 +283,7 @@ internal sealed class PeerDisks(ReplicaCore core)
         return full > 0 && 2 * (full + away) >= voters.Length;
     }
 
-    private readonly record struct Report(DiskState State, long TreeBytes, long UntilMs, long SinceMs = 0);
+    // The last two say when the member first reported this state, and how large a snapshot was then.
+    private readonly record struct Report(
+        DiskState State, long TreeBytes, long UntilMs, long SinceMs = 0, long SnapshotBytes = 0);
 }

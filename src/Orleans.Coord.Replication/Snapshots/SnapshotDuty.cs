@@ -398,7 +398,8 @@ internal sealed class SnapshotDuty(
     {
         long nowMs = core.Now.MonotonicMs;
         long usual = Math.Max(core.Options.SnapshotLogBytes, _last.Bytes / 3 * 2);
-        int lowDiskMs = core.Disks.IsOutgrown ? 0 : core.Disks.IsHalfSpent ? LowDiskSoonestMs : LowDiskEveryMs;
+        int lowDiskMs = core.Disks.IsOutgrown && !core.Leads ? 0
+            : core.Disks.IsHalfSpent ? LowDiskSoonestMs : LowDiskEveryMs;
         if (_bytesSinceSnapshot / MostLogGrowth >= usual
             || (core.IsDiskLow && _bytesSinceSnapshot > 0 && nowMs - _begunMs >= lowDiskMs))
         {

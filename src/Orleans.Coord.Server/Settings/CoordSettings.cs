@@ -361,7 +361,7 @@ internal sealed class CoordSettings
     public long SnapshotLogBytes { get; set; } = UsualSnapshotLogBytes;
 
     [Setting(
-        "Minimum free disk space, on top of the size of one snapshot. Below it, the silo refuses writes, except "
+        "Minimum free disk space, on top of the room for the next snapshot. Below it, the silo refuses writes, except "
         + "deletes, until there is space again (`mntr`: `zk_coord_disk_low`)",
         Min = 0, Max = 1L << 40, Unit = "bytes")]
     [Limit(LimitTopic.Disk, "bytes", "`SYSTEMERROR` for writes until there is room; for deletes only in a flood")]

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Clients fill small, real disks. The group must take writes again without more space and without a restart.
+"""Clients fill small, real disks. The group must go on without more space and without a restart.
 
 Each member gets a file system of its own, so the suite needs root.
 """
@@ -127,8 +127,11 @@ def survives(flood):
         create_megabytes(client, 30)
         leave_free(member, RESERVE_MIB - 1)
         suite.eventually(lambda: client.call(zkwire.put("/", b"")).error == SYSTEM_ERROR, "the disk is low")
-        for _ in range(FLOOD):
+        for number in range(FLOOD):
             flood(member, client)
+            if number % 1000 == 0:
+                # On a busy machine, the flood outlasts a silent session.
+                client.must(zkwire.exists("/"))
         zkwire.Client(member.port, address="127.0.0.2").must(zkwire.exists("/0"))
         zkwire.Client(member.port, session=client.session).must(zkwire.exists("/0"))
         return f"{free_mib(member)} MiB are free"

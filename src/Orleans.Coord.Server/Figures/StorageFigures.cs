@@ -85,8 +85,8 @@ internal static class StorageFigures
             long free = surroundings.Storage.Disk.FreeBytes(surroundings.Storage.Path);
             figures.Add(new("coord_disk_free_bytes", Gauge, "Free space on the disk of the data directory.", free));
             figures.Add(new(
-                "coord_disk_reserve_bytes", Gauge, "Free space below which writes are refused, on top of the size of "
-                    + "one snapshot.",
+                "coord_disk_reserve_bytes", Gauge, "Free space below which writes are refused, on top of the room for "
+                    + "the next snapshot.",
                 settings.DiskReserveBytes));
         }
         catch (DiskException)

@@ -16,6 +16,7 @@ public interface ISessionGrain : IGrainWithGuidKey
     /// <summary>
     /// Takes whole frames, each after its length of four bytes. The very first frame is the connect request. Returns
     /// when there is room for more. The grain ignores a batch that it already has, so you can repeat a failed call.
+    /// Await each call: if 16 calls already wait for room, further ones return at once.
     /// </summary>
     /// <param name="number">1 for the first batch, then one more each time. 0 only confirms what was received.</param>
     /// <param name="received">The newest output that the client has. Outputs up to it are dropped.</param>

@@ -20,7 +20,7 @@ import zkwire
 SYSTEM_ERROR = -1
 # A quarter of the default, so that the disks fill sooner.
 RESERVE_MIB = 16
-# An entry that is written alone takes a sector of 512 bytes. So many of them take twice the reserve.
+# Enough entries to fill the reserve twice. An entry that is written alone takes a sector of 512 bytes.
 FLOOD = 2 * (RESERVE_MIB << 20) // 512
 
 

@@ -13,7 +13,7 @@ internal sealed class SessionLimit(ReplicaCore core, ClientTable table, SessionE
     // address.
     private const int SparePart = 8;
 
-    // On a full disk, sessions take the log in steps. The first steps are free. Each further one doubles the period.
+    // A step is an amount of log that connects take on a full disk. After the free steps, each doubles the period.
     private const int LeastStepBytes = 64 << 10;
     private const int StepsInRoomForDeletes = 16;
     private const int FreeSteps = 4;

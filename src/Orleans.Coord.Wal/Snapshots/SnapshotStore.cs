@@ -44,8 +44,8 @@ internal sealed class SnapshotStore(
     internal long NewestBytes => Interlocked.Read(ref _newestBytes);
 
     /// <summary>
-    /// The room for the next snapshot. Growth counts twice, because the newest one then frees too little for the
-    /// snapshot after the next. What an unfinished snapshot has written needs no more room.
+    /// The room for the next snapshot. The tree's growth counts twice, so that the snapshot after it fits too.
+    /// Bytes that an unfinished snapshot has already written do not count.
     /// </summary>
     internal long NeededBytes => Math.Max(
         0, NewestBytes + (2 * Math.Max(0, Volatile.Read(ref _expectedBytes) - NewestBytes)) - UnfinishedBytes);

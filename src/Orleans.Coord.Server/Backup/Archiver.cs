@@ -140,7 +140,7 @@ internal sealed class Archiver : IAsyncDisposable
     private async Task LookAsync()
     {
         var outline = new ArchiveOutline(_ownLine);
-        await WithinAsync(_patience, limit => _store.ListAsync(
+        Task listing = WithinAsync(_patience, limit => _store.ListAsync(
             name =>
             {
                 // A long listing may take its time, as long as it goes on.
@@ -148,6 +148,8 @@ internal sealed class Archiver : IAsyncDisposable
                 outline.Add(name);
             },
             limit.Token));
+        // The listing may show that the archive has the backlog already. So the check comes late.
+        await LimitLogDuringAsync(listing, _progress.Zxid, _patience);
         IReadOnlyList<ArchiveLine> lines = outline.ToLines();
         (Duty duty, ArchiveLine? own, long applied) = await AskAsync(replica => Judge(replica, lines));
         if (duty == Duty.Unknown)
@@ -303,20 +305,15 @@ internal sealed class Archiver : IAsyncDisposable
 
     private async Task<ArchiveFile> PutSnapshotAsync(string line, long archived)
     {
-        SnapshotDownload snapshot = await _snapshots.TakeAsync(_stop.Token)
+        Task<SnapshotDownload?> taking = _snapshots.TakeAsync(_stop.Token);
+        await LimitLogDuringAsync(taking, archived, _logCheck);
+        SnapshotDownload snapshot = await taking
             ?? throw new BackupException("No snapshot could be taken: the disk may be full, or too slow.");
         await using Stream content = snapshot.Content;
         LogMark mark = await AskAsync(replica => LogMark.At(replica, snapshot.Zxid));
         var file = new ArchiveFile(line, 0, snapshot.Zxid, mark.Time, mark.Hash);
         long length = content.Length;
-        Task upload = PutAsync(file, content, _snapshotPatience);
-        // The log keeps what is written meanwhile, and this may take an hour.
-        while (await Task.WhenAny(upload, Task.Delay(_logCheck)) != upload)
-        {
-            await TryReleaseLogAsync(archived);
-        }
-
-        await upload;
+        await LimitLogDuringAsync(PutAsync(file, content, _snapshotPatience), archived, _logCheck);
         BackupLog.SnapshotSent(_logger, file.Last, file.Name, length);
         return file;
     }
@@ -345,6 +342,17 @@ internal sealed class Archiver : IAsyncDisposable
         {
             BackupLog.Removed(_logger, old.Count, _settings.KeepDays);
         }
+    }
+
+    // The log keeps what is written during this work, which may take an hour.
+    private async Task LimitLogDuringAsync(Task work, long archived, TimeSpan every)
+    {
+        while (await Task.WhenAny(work, Task.Delay(every)) != work)
+        {
+            await TryReleaseLogAsync(archived);
+        }
+
+        await work;
     }
 
     // Stops keeping the log if too much of it is not in the archive. Returns whether that is so.

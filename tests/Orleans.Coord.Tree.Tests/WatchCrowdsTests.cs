@@ -119,6 +119,14 @@ public sealed class WatchCrowdsTests
     }
 
     [Fact]
+    public void One_watcher_does_not_keep_the_estimate_of_a_crowd_that_has_left()
+    {
+        Watch("/r/2/3/4/5/6/7/8/9", WatchKinds.PersistentRecursive, sessions: 60);
+        Array.ForEach([.. _table.SessionIds.Skip(1)], _table.Forget);
+        Assert.Equal(1, _table.Crowds.EventsOf(_machine, OpCode.RemoveRecursive, Body.PathInt("/r", 1), 100));
+    }
+
+    [Fact]
     public void One_session_with_many_watches_below_the_deepest_folder_is_no_crowd()
     {
         string folder = string.Concat(Enumerable.Repeat("/n", CoordLimits.MaxPathNames + 1));

@@ -14,7 +14,7 @@ internal sealed class CrowdGroups(Action<ulong, int> add)
     private const int MostNames = 8;
     private const ulong KeysOfKind = 512;
 
-    // The largest crowd is forgotten only when all watchers are gone.
+    // The largest crowd may have left. It counts until the whole group has fewer watchers than it had.
     private readonly Dictionary<(ulong Key, int Depth), (int All, int Largest)> _watchers = [];
 
     /// <summary>The key of the crowds below a folder.</summary>
@@ -62,7 +62,7 @@ internal sealed class CrowdGroups(Action<ulong, int> add)
         ref (int All, int Largest) group =
             ref CollectionsMarshal.GetValueRefOrAddDefault(_watchers, (key, depth), out _);
         group.All += more;
-        int largest = group.All == 0 ? 0 : Math.Max(group.Largest, crowd);
+        int largest = Math.Min(group.All, Math.Max(group.Largest, crowd));
         add(key, largest - group.Largest);
         group.Largest = largest;
     }

@@ -41,6 +41,9 @@ internal sealed class Progress(ReplicaId id, LogIndex next)
     /// </summary>
     public bool IsProbeOut { get; set; }
 
+    /// <summary>The entries from this index on were too large for a probe, so a repeat need not read them.</summary>
+    public LogIndex TooLargeToProbe { get; set; }
+
     /// <summary>The commit index last sent to it.</summary>
     public LogIndex CommitSent { get; set; }
 

@@ -109,7 +109,7 @@ internal sealed class Replicator(RaftCore core, Outbox outbox, SnapshotSender sn
             return false;
         }
 
-        if (peer.Next > core.Log.LastIndex)
+        if (peer.Next > core.Log.LastIndex || (peer.State == ProgressState.Probe && peer.Next == peer.TooLargeToProbe))
         {
             if (peer.State == ProgressState.Probe)
             {
@@ -129,6 +129,7 @@ internal sealed class Replicator(RaftCore core, Outbox outbox, SnapshotSender sn
         {
             // Each answer to a heartbeat repeats the probe. Copies of large entries would pile up while the follower
             // waits for its disk. So the follower first says where the logs match.
+            peer.TooLargeToProbe = peer.Next;
             Ask(peer);
             return false;
         }

@@ -186,6 +186,7 @@ internal sealed class NumberingClient(TestGroup group, Journal journal, int numb
                 Take(_connection.Next());
             }
 
+            _connection.ForgetOutput();
             if (mayAsk && _connection.Closed is null && _unanswered.Count < Window)
             {
                 Ask(random);

@@ -169,6 +169,13 @@ internal sealed class TestClient(ITurns silo) : IClientConnection
         return new Reply(xid, zxid, code, reader.Rest.ToArray());
     }
 
+    /// <summary>Empties the output, as a socket does. Otherwise the replica pauses this client after 1 MiB.</summary>
+    public void ForgetOutput()
+    {
+        Output.Clear();
+        _read = 0;
+    }
+
     private ReadOnlySpan<byte> NextFrame()
     {
         Assert.True(HasFrame, $"a frame was expected; closed: {Closed ?? "no"}");

@@ -44,6 +44,27 @@ public static partial class CoordLimits
     [Limit(LimitTopic.Members, "bytes", "Writes wait, and the leader hands over to another member")]
     public const long MaxUnsyncedBytes = 128 << 20;
 
+    /// <summary>
+    /// How far the group's log may run ahead of a member that has clients. An expensive write counts for more than its
+    /// size: about 35 ms of work reach this limit too. A member without clients counts once it is 1 s behind. One that
+    /// does not serve counts after <c>MaxLagMs</c>.
+    /// </summary>
+    [Limit(
+        LimitTopic.Members, "bytes",
+        "Writes slow down to that member's speed, and small ones pass. A member that is silent for 1 s does not count")]
+    public const int MaxLeadBytes = 2 << 20;
+
+    /// <summary>
+    /// What each member still accepts in a second while the group waits for a slow one. Writes of one znode and larger
+    /// writes each have this rate. All heavy writes of the group share a third one.
+    /// </summary>
+    [Limit(LimitTopic.Members, "bytes", "Further writes wait. A member that is even slower falls behind")]
+    public const int LeastWriteRate = 4 << 20;
+
+    /// <summary>How far a member may be behind the leader and still serve clients.</summary>
+    [Limit(LimitTopic.Members, "ms", "Its clients lose their connections, and take their sessions to other members")]
+    public const int MaxLagMs = 10_000;
+
     /// <summary>Connections to the port for members that have not authenticated yet.</summary>
     [Limit(LimitTopic.Members, "", "The oldest connection of the address with the most connections is closed")]
     public const int MaxStrangers = 64;

@@ -113,9 +113,9 @@ public static partial class CoordLimits
     /// <summary>
     /// Total size of concurrent small writes of one member's clients: those of a single znode and at most 4 KiB, with
     /// the client's identities. A write counts for at least 256 bytes. Each read that waits before it adds 64 bytes.
-    /// Sessions with no write under way may use as much again, and never wait with a write of up to 1 KiB. An idle
-    /// session may send a burst of up to 8 KiB and 32 such writes. All bursts share a separate room as large as this
-    /// limit. In a group of several members, each has half of it.
+    /// Sessions with no write under way may use as much again. An idle session may send a burst of up to 8 KiB and 32
+    /// such writes. All bursts share a separate room as large as this limit. In a group of several members, each has
+    /// half of these rooms. Lone writes of up to 1 KiB have one more room, and those of up to 256 bytes need none.
     /// </summary>
     [Limit(LimitTopic.Clients, "bytes", "Further writes wait")]
     public const int MaxPendingWriteBytes = 512 << 10;

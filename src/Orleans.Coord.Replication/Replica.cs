@@ -275,6 +275,7 @@ public sealed class Replica
         _heartbeats.SendTouches();
         _divergence.Send();
         _core.Disks.EndTurn(_links);
+        _core.Pace.Report(_links, hasClients: _table.Count + _table.Attaching.Count > 0);
         _core.Peers?.Flush();
         _snapshots.StartIfDue();
         _snapshots.Continue();
@@ -290,7 +291,7 @@ public sealed class Replica
         bool waits = _snapshots.IsWriting || _expiry.IsBehind || _local.IsBehind || _committed.WantsTick || (!IsAlone
             && ((!_core.Leads && _heartbeats.HasUnacknowledged) || _table.Attaching.Count > 0
                 || _confirmations.PendingBarriers > 0 || _resending.IsDue || !CanServe
-                || _core.IsPaused));
+                || _core.IsPaused || _core.Pace.IsAhead));
         return waits || _reaping.IsBehind || _output.Credits.WantsTick ? 1
             : IsAlone ? most : Math.Min(most, Raft.TicksUntilDue);
     }
@@ -437,6 +438,7 @@ public sealed class Replica
         _links.Lanes!.Tick(Now.MonotonicMs);
         _leader.ForgetWhatIsLost();
         _reports?.ReportIfDue(_core, _links);
+        _core.Lag.Update();
         _gate.OpenIfDue();
         _attaching.DropStuck();
         if (_core.Leader != ReplicaId.None)
@@ -518,7 +520,7 @@ public sealed class Replica
         }
 
         Machine.Apply(zxid, command, _core.Result);
-        _committed.Applied();
+        _committed.Applied(entry.Payload.Length);
         _snapshots.Applied(entry.Payload.Length, command);
         bool isRestored = Machine.Successor is not null;
         if (isRestored)

@@ -34,6 +34,8 @@ internal sealed class ReplicaCore
         Peers = peers;
         Now = now;
         _lastTicket = firstTicket;
+        Pace = new GroupPace(this);
+        Lag = new Lag(this);
     }
 
     /// <summary>What the host decides.</summary>
@@ -99,6 +101,12 @@ internal sealed class ReplicaCore
 
     /// <summary>How full the disks of all members are.</summary>
     public PeerDisks Disks => field ??= new PeerDisks(this);
+
+    /// <summary>Whether this member is too far ahead of another one.</summary>
+    public GroupPace Pace { get; }
+
+    /// <summary>How far this member is behind the leader.</summary>
+    public Lag Lag { get; }
 
     /// <summary>Whether the tree is so large that only writes that free space are accepted.</summary>
     public bool IsTreeFull => Machine.MemoryBytes > Disks.MaxTreeBytes;

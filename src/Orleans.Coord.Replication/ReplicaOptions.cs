@@ -167,6 +167,9 @@ public sealed record ReplicaOptions
     /// <summary>See <see cref="CoordLimits.CreditEvents"/>. Tests set less.</summary>
     internal int CreditEvents { get; init; } = CoordLimits.CreditEvents;
 
+    /// <summary>See <see cref="CoordLimits.MaxLeadBytes"/>. Tests set less.</summary>
+    internal int MaxLeadBytes { get; init; } = CoordLimits.MaxLeadBytes;
+
     /// <summary>Members compare their states each time after this many entries.</summary>
     internal int DigestEvery { get; init; } = 128;
 

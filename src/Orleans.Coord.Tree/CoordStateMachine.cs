@@ -239,6 +239,7 @@ public sealed partial class CoordStateMachine
         }
 
         result.Refusal = Budget.Refusal;
+        result.CommonWork = ReadWork.OfEntry(Budget, events: 0);
         _sessions.EndWatches(result);
         Budget.Visits += Watches.Firing.EndEntry();
         result.Work = ReadWork.OfEntry(Budget, result.EventCost)

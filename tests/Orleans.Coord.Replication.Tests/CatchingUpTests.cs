@@ -124,6 +124,23 @@ public sealed class CatchingUpTests
         Assert.InRange(copies, 3, Ms / (group.Options.Raft.ElectionTicks * 50) / 2);
     }
 
+    [Fact]
+    public void A_probe_that_is_not_answered_reads_the_log_only_once()
+    {
+        var group = new TestGroup(3, options: TestSilo.DefaultOptions with { Raft = new() { MaxWindowBytes = 0 } });
+        TestMember leader = group.StartAll();
+        TestMember behind = group.Follower(leader);
+        TestClient client = group.Join(leader);
+        group.Loses = (_, to, bytes) => to == behind.Id && TestGroup.IsAppend(bytes);
+        client.AddSet("/", new string('x', 100_000));
+        client.Send();
+        group.Run(100);
+        int before = leader.Store.Reads;
+        leader.Turn(replica => replica.PeerUnreachable(behind.Id));
+        group.Run(2000);
+        Assert.Equal(before + 1, leader.Store.Reads);
+    }
+
     // A group with a member that is down, and that needs a snapshot to catch up.
     private static (TestGroup Group, TestMember Behind) LeaveBehind(
         int znodes, int dataBytes, ReplicaOptions? options = null)

@@ -257,26 +257,29 @@ public sealed class CrowdedTurnTests
     [Fact]
     public void Lost_writes_that_need_several_turns_are_sent_again_only_once()
     {
+        // Only the smallest writes can be under way in such numbers.
         var group = new TestGroup(3);
         TestMember leader = group.StartAll();
         TestMember follower = group.Follower(leader);
-        TestClient[] clients = [.. Enumerable.Range(0, 5000).Select(_ => new TestClient(follower).Hello())];
+        TestClient[] clients = [.. Enumerable.Range(0, 16_000).Select(_ => new TestClient(follower).Hello())];
         group.RunUntil(() => clients.All(static client => client.HasFrame), "the welcomes");
         long before = leader.Replica.Raft.Log.LastIndex.Value;
         group.Loses = static (_, _, _) => true;
         foreach (TestClient client in clients)
         {
             Assert.True(client.Welcomed());
-            client.AddSet("/", new string('x', 900));
+            client.AddSet("/", new string('x', 215));
             client.Send();
         }
 
         // While the disks stand still, no write is answered.
-        group.Loses = null;
+        long forwarded = 0;
+        group.Loses = (_, _, bytes) => (forwarded += bytes[0] == (byte)EnvelopeKind.Forward ? bytes.Length : 0) < 0;
         Array.ForEach(group.Members, static member => member.IsDiskStuck = true);
         follower.Turn(replica => replica.PeerUnreachable(leader.Id));
         group.Run(300);
         Assert.Equal(before + clients.Length, leader.Replica.Raft.Log.LastIndex.Value);
+        Assert.InRange(forwarded, (4 << 20) + 100_000, 5 << 20);
         Array.ForEach(group.Members, static member => member.IsDiskStuck = false);
         Assert.All(clients, client => Assert.Equal(CoordErrorCode.Ok, group.Next(client).Code));
     }

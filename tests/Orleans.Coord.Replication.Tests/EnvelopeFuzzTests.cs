@@ -66,7 +66,7 @@ public sealed class EnvelopeFuzzTests
         sent.AddRange([Made(EnvelopeKind.PieceAck, 1, Offset), Made(EnvelopeKind.Note, 1), Made(EnvelopeKind.Pause)]);
         sent.AddRange([Made(EnvelopeKind.Ended, 0, 1000, 1 << 24, 1), [.. Made(EnvelopeKind.Disk), 1]]);
         sent.AddRange([Made(EnvelopeKind.Crowds, 7, 7, 16), Made(EnvelopeKind.CreditRequest, 0, 5)]);
-        sent.Add(Made(EnvelopeKind.Needed));
+        sent.AddRange([Made(EnvelopeKind.Needed), Made(EnvelopeKind.Applied, 0, 5)]);
         sent.Add(Made(EnvelopeKind.Credit, 0, 5, 1 << 24, 1, 100));
         Corpus.Update(sent.DistinctBy(static bytes => (bytes[0], bytes.Length))
             .Select(static bytes => (((EnvelopeKind)bytes[0]).ToString(), bytes)));
@@ -101,12 +101,5 @@ public sealed class EnvelopeFuzzTests
         envelope.WriteRaw([(byte)kind, FeatureLevels.Newest]);
         Array.ForEach(numbers, envelope.WriteInt);
         return envelope.Written.ToArray();
-    }
-
-    private sealed class NoMemory : IPeerMemory
-    {
-        public void Committed(ReplicaId member, long index)
-        {
-        }
     }
 }

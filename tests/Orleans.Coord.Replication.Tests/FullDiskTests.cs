@@ -4,7 +4,7 @@ using Orleans.Coord.Jute;
 namespace Orleans.Coord.Replication.Tests;
 
 /// <summary>Groups in which the disks of some members are full, or hang.</summary>
-public sealed class FullDiskTests : IPeerMemory
+public sealed class FullDiskTests
 {
     private readonly TestGroup _group = new(3, options: TestSilo.DefaultOptions with { ReadOnlyMode = true });
     private readonly TestMember _leader;
@@ -13,14 +13,10 @@ public sealed class FullDiskTests : IPeerMemory
 
     public FullDiskTests()
     {
-        Array.ForEach(_group.Members, member => member.Memory = this);
+        Array.ForEach(_group.Members, member => member.Memory = new NoMemory());
         _leader = _group.StartAll();
         _follower = _group.Follower(_leader);
         _writer = _group.Join(_leader, timeoutMs: 40_000);
-    }
-
-    void IPeerMemory.Committed(ReplicaId member, long index)
-    {
     }
 
     [Fact]

@@ -104,11 +104,4 @@ public sealed class GroupClockTests
         group.Join(leader);
         Assert.InRange(leader.Replica.Machine.LastTime, Wall + Year, Wall + (2 * Year));
     }
-
-    private sealed class NoMemory : IPeerMemory
-    {
-        public void Committed(ReplicaId member, long index)
-        {
-        }
-    }
 }

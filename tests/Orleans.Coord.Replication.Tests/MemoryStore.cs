@@ -49,6 +49,8 @@ internal sealed class MemoryStore : ILogStore, ISnapshotStore
 
     public int Appends { get; private set; }
 
+    public int Reads { get; private set; }
+
     public bool MayPack { get; private set; }
 
     /// <summary>Whether a new snapshot is written over the oldest one.</summary>
@@ -66,9 +68,9 @@ internal sealed class MemoryStore : ILogStore, ISnapshotStore
 
     public void Expect(long bytes) => ExpectedBytes = bytes;
 
-    public bool TryPrepare(out bool hasDroppedOldest)
+    public bool TryPrepare(out bool isNewestIntact)
     {
-        hasDroppedOldest = ReplacesOldest && !IsChecking;
+        isNewestIntact = ReplacesOldest && !IsChecking;
         return !IsChecking;
     }
 
@@ -134,6 +136,7 @@ internal sealed class MemoryStore : ILogStore, ISnapshotStore
 
     public void Read(LogIndex from, LogIndex to, int maxBytes, List<Entry> entries)
     {
+        Reads++;
         long budget = Math.Max(1, maxBytes);
         for (LogIndex at = from; at <= to && budget > 0; at = at.Next)
         {

@@ -57,6 +57,23 @@ public sealed class SmallWriteTests
         Assert.All(greedy, client => Assert.Equal(4, Enumerable.Range(0, 4).Count(_ => client.Next().Zxid > 0)));
     }
 
+    [Fact]
+    public void Thousands_of_lone_tiny_writes_do_not_all_go_at_once()
+    {
+        const int DataBytes = 1_000;
+        var silo = new TestSilo();
+        TestClient[] greedy = [.. Enumerable.Range(0, 3_000).Select(_ => silo.Join())];
+        TestClient other = silo.Join();
+        long first = silo.Replica.Raft.Log.LastIndex.Value;
+        Flood(silo, greedy, writes: 1, DataBytes);
+        other.AddCreate("/a");
+        other.Send();
+        silo.AutoSync = true;
+        silo.Sync();
+        Assert.InRange(other.Next().Zxid - first, 1_000, 4 * CoordLimits.MaxPendingWriteBytes / DataBytes);
+        Assert.All(greedy, static client => Assert.Equal(CoordErrorCode.Ok, client.Next().Code));
+    }
+
     [Theory]
     [InlineData(20, 20)]
     [InlineData(100, 32)]

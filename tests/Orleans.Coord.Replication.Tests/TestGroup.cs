@@ -9,6 +9,7 @@ internal sealed class TestGroup
     private readonly SplitMix64 _random;
     private readonly List<(long At, ReplicaId From, ReplicaId To, byte[] Bytes)> _network = [];
     private readonly HashSet<(ReplicaId From, ReplicaId To)> _cut = [];
+    private readonly Dictionary<ReplicaId, double> _busyUntilMs = [];
 
     public TestGroup(int members, ulong seed = 1, ReplicaOptions? options = null)
     {
@@ -48,6 +49,9 @@ internal sealed class TestGroup
     /// <summary>How much longer messages from and to some members take, milliseconds each way.</summary>
     public Dictionary<ReplicaId, int> FarMs { get; } = [];
 
+    /// <summary>How much some members can receive in a millisecond. Further messages queue.</summary>
+    public Dictionary<ReplicaId, int> BytesPerMs { get; } = [];
+
     /// <summary>Which messages are lost besides; asked once for each, from, to and bytes.</summary>
     public Func<ReplicaId, ReplicaId, byte[], bool>? Loses { get; set; }
 
@@ -66,6 +70,9 @@ internal sealed class TestGroup
         member.Start();
         return member;
     }
+
+    public static bool IsAppend(byte[] envelope) => envelope[0] == (byte)EnvelopeKind.Raft
+        && MessageCodec.TryRead(envelope.AsMemory(Envelope.HeaderBytes), out Message? message) && message is Append;
 
     public TestMember Member(ReplicaId id) => Members[id.Value - 1];
 
@@ -108,7 +115,9 @@ internal sealed class TestGroup
         if (!lost && Loses?.Invoke(from, to, copy) != true)
         {
             int far = FarMs.GetValueOrDefault(from) + FarMs.GetValueOrDefault(to);
-            _network.Add((NowMs + 1 + far + _random.Below(MaxDelayMs), from, to, copy));
+            double leavesMs = _busyUntilMs[to] = Math.Max(NowMs, _busyUntilMs.GetValueOrDefault(to))
+                + (BytesPerMs.TryGetValue(to, out int rate) ? (double)copy.Length / rate : 0);
+            _network.Add(((long)leavesMs + 1 + far + _random.Below(MaxDelayMs), from, to, copy));
         }
     }
 

@@ -85,11 +85,11 @@ public sealed class LargeSnapshotTests
     private (ISnapshotWriter Writer, bool HasDroppedOldest) BeginNext()
     {
         _rig.Directory.Snapshots.TryPrepare(out _);
-        Assert.True(_rig.Settle().Directory.Snapshots.TryPrepare(out bool hasDroppedOldest));
+        Assert.True(_rig.Settle().Directory.Snapshots.TryPrepare(out bool isNewestIntact));
         ISnapshotWriter writer = _rig.Directory.Snapshots.Create(Make.Metadata(290));
         writer.Write(new byte[1000]);
         _rig.Settle().Log.TrimTo(new LogIndex(190), mayOverwrite: true);
         _rig.Settle();
-        return (writer, hasDroppedOldest);
+        return (writer, isNewestIntact);
     }
 }

@@ -10,11 +10,11 @@ internal sealed class Heartbeats
 {
     private const int LongestTouchMs = 200;
 
+    // Each batch repeats all unacknowledged touches. So a ping's batch waits while so many may be under way.
+    private const int MostTouchesUnderWay = 8192;
+
     // A group elects another leader within this many election time-outs, even if the first try fails.
     private const int ElectionsToWait = 3;
-
-    /// <summary>A member that is behind and applies nothing for so long has a disk that is full or hangs.</summary>
-    public const int FrozenMs = 5000;
 
     private readonly ReplicaCore _core;
     private readonly PeerLinks _links;
@@ -35,9 +35,6 @@ internal sealed class Heartbeats
     // had counted all touches, or there were none and the leader was heard.
     private long _vouchedAtRanMs;
     private bool _touchNow;
-
-    // When this member last applied an entry or had none to apply, and its newest entry then.
-    private (long RanMs, long Applied) _progress;
 
     /// <param name="core">What the parts share.</param>
     /// <param name="links">The ways to the other members.</param>
@@ -64,16 +61,13 @@ internal sealed class Heartbeats
     /// <summary>Whether this member has touches that the leader has not acknowledged.</summary>
     public bool HasUnacknowledged => _touchesSent.Count > 0 || _touched.Count > 0;
 
-    /// <summary>What the leader last reported as committed. Raft tells a member only of entries that it has.</summary>
-    public long LeaderCommit { get; set; }
-
     // A busy client sends no pings, so its touches must reach the leader several times in each time-out.
     private int TouchMs => Math.Min(LongestTouchMs, _core.Options.MinSessionTimeoutMs / 4);
 
     /// <summary>Starts to measure the leader's silence from now.</summary>
     public void BeginVouching()
     {
-        (LeaderCommit, _progress) = (0, default);
+        _core.Lag.Clear();
         _touchesSent.Clear();
         _vouchedAtRanMs = _core.RanMs;
     }
@@ -86,7 +80,7 @@ internal sealed class Heartbeats
         _touchRounds.Clear();
 
         // The new leader may be lost just as quickly, so this member needs its confirmation at once.
-        _touchNow = true;
+        (_touchNow, _lastTouchMs) = (true, _core.Now.MonotonicMs - TouchMs);
     }
 
     /// <summary>All sessions have ended.</summary>
@@ -160,8 +154,9 @@ internal sealed class Heartbeats
     public void SendTouches()
     {
         bool follows = _core.Leader != ReplicaId.None && !_core.Leads && _core.CanServe;
-        bool wants = _touched.Count > 0 || _touchesSent.Count > 0;
-        bool due = _touchNow || (wants && _core.Now.MonotonicMs - _lastTouchMs >= TouchMs);
+        bool wants = _touchNow || _touched.Count > 0 || _touchesSent.Count > 0;
+        bool hasRoom = (long)_touchesSent.Count * _touched.Count <= MostTouchesUnderWay;
+        bool due = (_touchNow && hasRoom) || (wants && _core.Now.MonotonicMs - _lastTouchMs >= TouchMs);
         if (!follows || !due)
         {
             return;
@@ -221,18 +216,6 @@ internal sealed class Heartbeats
                 _table.Close(session, "the session has expired");
             }
         }
-    }
-
-    /// <summary>Time has passed. Returns whether this member's tree has stood still while the group went on.</summary>
-    public bool IsFrozen()
-    {
-        long applied = _core.Machine.LastApplied;
-        if (applied >= LeaderCommit || applied != _progress.Applied)
-        {
-            _progress = (_core.RanMs, applied);
-        }
-
-        return _core.RanMs - _progress.RanMs > FrozenMs + RoundTripMs;
     }
 
     /// <summary>The leader has counted touches.</summary>

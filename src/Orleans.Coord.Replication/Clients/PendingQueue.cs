@@ -33,6 +33,9 @@ internal struct PendingRequest
     /// <summary>Whether it is a write that uses the room for short bursts.</summary>
     public bool IsInBurst;
 
+    /// <summary>Whether it is a write that uses the extra room for lone, tiny ones.</summary>
+    public bool IsTiny;
+
     /// <summary>Whether its frame has a trace parent before it.</summary>
     public bool IsTraced;
     public ulong Ticket;

@@ -50,7 +50,9 @@ internal sealed class Resending(
         ResendInLine();
     }
 
-    private long PatienceWith(ClientSession session) => heartbeats.RoundTripMs
+    // A member that is behind sees every answer late. A repeated write would only add to its backlog, and a repeated
+    // sync would start over.
+    private long PatienceWith(ClientSession session) => heartbeats.RoundTripMs + core.Lag.Ms
         + (session.Pending.Head.Length > PieceSender.MaxWholeBytes ? LargeResendMs : ResendMs);
 
     /// <summary>Asks again for everything that waits for the leader, as far as this turn has room.</summary>

@@ -45,10 +45,10 @@ internal sealed class ServiceGate(
 
         bool lags = core.IsReadOnly && !core.Leads && core.Leader != ReplicaId.None;
         _laggingSinceRanMs = lags ? _laggingSinceRanMs ?? core.RanMs : null;
-        if ((!core.Leads && core.CanServe && heartbeats.IsFrozen())
-            || core.RanMs - _laggingSinceRanMs > Heartbeats.FrozenMs)
+        if ((!core.Leads && core.CanServe && core.Lag.IsTooLong(heartbeats.RoundTripMs))
+            || core.RanMs - _laggingSinceRanMs > Lag.FrozenMs)
         {
-            Close("this member cannot follow the group, so its tree is out of date; check its disk");
+            Close("this member cannot follow the group, so its tree is out of date; check its disk and its network");
         }
     }
 

@@ -80,7 +80,7 @@ internal sealed class SessionLimit(ReplicaCore core, ClientTable table, SessionE
         }
 
         core.Counters.RefusedSessions++;
-        return "the disk is nearly full, and clients connect too often (MaxFullDiskConnects)";
+        return "the disk is nearly full, and clients connect too often (MaxFullDiskConnects); free space on it";
     }
 
     private bool TryCount(object origin, Tree.Session? known)

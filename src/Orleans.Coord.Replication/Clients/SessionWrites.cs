@@ -24,7 +24,7 @@ internal sealed class SessionWrites(
     // Each read that waits before a write counts for this. The replica must answer it before it applies the write.
     private const int BytesPerRead = 64;
 
-    // Even if there is no room, a session that has nothing under way may send a write of this size.
+    // A session that has nothing under way has extra room for a write of this size.
     private const int TinyBytes = 1024;
 
     // An idle session that sends no more than this at once is not part of a flood.
@@ -44,6 +44,10 @@ internal sealed class SessionWrites(
 
     // Sessions that have no write under way, and whose next one counts as one znode but is not tiny.
     private readonly WriteLine _smallLine = new();
+
+    // One for the writes of one znode, and one for those of several. The leader paces the heavy ones.
+    private readonly WriteAllowance _smallAllowance = new(core);
+    private readonly WriteAllowance _allowance = new(core);
 
     private readonly long _maxResultBytes =
         core.Options.Memory.Fit(core.Options.EntryLimits?.ResultBytes ?? CoordLimits.MaxResultBytes);
@@ -121,7 +125,9 @@ internal sealed class SessionWrites(
 
     private bool MustWait(ClientSession session, int znodes, ReadOnlySpan<byte> body) =>
         MustBeAlone(session, znodes, body.Length)
-        || (znodes == 1 ? MustWaitForRoom(session, BytesOf(session, body)) : !TryPassLine(session, znodes));
+        || (znodes == 1
+            ? MustWaitForRoom(session, BytesOf(session, body))
+            : !TryPassLine(session, znodes, BytesOf(session, body)));
 
     // Large reads that wait before a write count too. The replica must answer them before it applies the write.
     private int Weigh(ClientSession session, OpCode op, ReadOnlySpan<byte> body)
@@ -156,15 +162,27 @@ internal sealed class SessionWrites(
     private bool MayBePassed(ClientSession session, int znodes, int bytes) =>
         IsHeavy(znodes) || bytes > core.Options.MaxEntryBytes - CommandBytes - session.Identities.Encoded.Length;
 
-    private bool MustWaitForRoom(ClientSession session, int bytes) =>
-        session.PendingWrites > 0
-            ? !HasRoom(session, bytes) && !HasRoomForBurst(session, bytes)
-            : (bytes > TinyBytes || _smallLine.Has(session))
-                && !_smallLine.TryPass(session, bytes, HasRoom(session, bytes));
+    private bool MustWaitForRoom(ClientSession session, int bytes)
+    {
+        if (session.PendingWrites > 0)
+        {
+            return !(HasRoom(session, bytes) && _smallAllowance.Allows(bytes, isAlone: false))
+                && !HasRoomForBurst(session, bytes);
+        }
+
+        bool isAllowed = _smallAllowance.Allows(bytes, isAlone: true);
+        bool passes = isAllowed && HasRoomForTiny(bytes);
+        return (!passes || _smallLine.Has(session))
+            && !_smallLine.TryPass(session, bytes, passes || (isAllowed && HasRoom(session, bytes)));
+    }
 
     // Sessions that send one write after the other have room of their own. The others cannot use it up.
     private bool HasRoom(ClientSession session, int bytes) => (!core.IsPaused || session.PendingWrites == 0)
         && table.Writes.Bytes + bytes <= Share(CoordLimits.MaxPendingWriteBytes) * (session.PendingWrites == 0 ? 2 : 1);
+
+    // Ten thousand sessions could otherwise put 10 MB on a link at once. The smallest writes need no room.
+    private bool HasRoomForTiny(int bytes) => bytes <= MinBytes
+        || (bytes <= TinyBytes && table.Writes.TinyBytes + bytes <= CoordLimits.MaxPendingWriteBytes);
 
     // Short bursts of tiny writes have their own room too. So they take none from larger writes.
     private bool HasRoomForBurst(ClientSession session, int bytes) =>
@@ -175,7 +193,7 @@ internal sealed class SessionWrites(
     // that asked for it does not fall behind again.
     private long Share(long limit) => core.IsAlone ? limit : limit / (core.WasPausedLately ? 32 : 2);
 
-    private bool TryPassLine(ClientSession session, int znodes)
+    private bool TryPassLine(ClientSession session, int znodes, int bytes)
     {
         if (IsHeavy(znodes))
         {
@@ -184,8 +202,12 @@ internal sealed class SessionWrites(
         }
 
         long most = core.IsPaused ? 0 : Share(core.Options.HeavyWriteZnodes);
-        return _line.TryPass(session, znodes, table.Writes.Znodes == 0 || table.Writes.Znodes + znodes <= most);
+        bool hasRoom = table.Writes.Znodes == 0 || table.Writes.Znodes + znodes <= most;
+        return _line.TryPass(
+            session, znodes, hasRoom && _allowance.Allows(TokensOf(znodes, bytes), session.PendingWrites == 0));
     }
+
+    private static int TokensOf(int znodes, int bytes) => Math.Max(bytes, znodes * WriteAllowance.BytesPerZnode);
 
     // The identities go into the log with each write.
     private static int BytesOf(ClientSession session, ReadOnlySpan<byte> body) =>
@@ -244,9 +266,11 @@ internal sealed class SessionWrites(
 
         int bytes = BytesOf(session, body);
         bool isSmall = session.NextWrite.Znodes == 1;
+        (isSmall ? _smallAllowance : _allowance).Spend(request.IsHeavy ? 0 : TokensOf(request.Znodes, bytes));
         bool hasRoom = isSmall && HasRoom(session, bytes);
         request.IsInBurst = isSmall && !hasRoom && HasRoomForBurst(session, bytes);
-        request.Bytes = hasRoom || request.IsInBurst ? bytes : 0;
+        request.IsTiny = isSmall && !hasRoom && !request.IsInBurst && bytes > MinBytes;
+        request.Bytes = hasRoom || request.IsInBurst || request.IsTiny ? bytes : 0;
         (session.NextWrite.Znodes, session.NextWrite.ReadsBefore) = (0, default);
         session.NextWrite.BurstLeft = Math.Max(0, session.NextWrite.BurstLeft - 1);
         session.NextWrite.CameAlone = false;

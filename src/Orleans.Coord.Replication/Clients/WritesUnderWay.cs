@@ -26,6 +26,9 @@ internal sealed class WritesUnderWay
     /// <summary>Bytes of further ones that belong to short bursts.</summary>
     public long BurstBytes => _load.BurstBytes;
 
+    /// <summary>Bytes of further ones that are tiny, and their sessions' only ones.</summary>
+    public long TinyBytes => _load.TinyBytes;
+
     /// <summary>Znodes of those that count as several, and are not heavy.</summary>
     public long Znodes => _load.Znodes;
 
@@ -101,22 +104,25 @@ internal sealed class WritesUnderWay
 
     private readonly record struct Rest(long LastPosition, Load Load, long SinceMs);
 
-    private readonly record struct Load(long Bytes, long BurstBytes, long Znodes, int Heavy)
+    private readonly record struct Load(long Bytes, long BurstBytes, long TinyBytes, long Znodes, int Heavy)
     {
         public static Load Of(in PendingRequest write) =>
-            write.IsHeavy ? new(0, 0, 0, 1)
-            : write.IsInBurst ? new(0, write.Bytes, 0, 0)
-            : new(write.Bytes, 0, write.Znodes, 0);
+            write.IsHeavy ? new() { Heavy = 1 }
+            : write.IsInBurst ? new() { BurstBytes = write.Bytes }
+            : write.IsTiny ? new() { TinyBytes = write.Bytes }
+            : new() { Bytes = write.Bytes, Znodes = write.Znodes };
 
-        public Load Plus(Load other) =>
-            new(Bytes + other.Bytes, BurstBytes + other.BurstBytes, Znodes + other.Znodes, Heavy + other.Heavy);
+        public Load Plus(Load other) => new(
+            Bytes + other.Bytes, BurstBytes + other.BurstBytes, TinyBytes + other.TinyBytes, Znodes + other.Znodes,
+            Heavy + other.Heavy);
 
         public Load Minus(Load other)
         {
-            Invariant.Check(
-                other.Bytes <= Bytes && other.BurstBytes <= BurstBytes && other.Znodes <= Znodes
-                && other.Heavy <= Heavy);
-            return new(Bytes - other.Bytes, BurstBytes - other.BurstBytes, Znodes - other.Znodes, Heavy - other.Heavy);
+            Load rest = new(
+                Bytes - other.Bytes, BurstBytes - other.BurstBytes, TinyBytes - other.TinyBytes, Znodes - other.Znodes,
+                Heavy - other.Heavy);
+            Invariant.Check(rest is { Bytes: >= 0, BurstBytes: >= 0, TinyBytes: >= 0, Znodes: >= 0, Heavy: >= 0 });
+            return rest;
         }
     }
 }

@@ -58,6 +58,7 @@ internal sealed class CommittedEntries(ReplicaCore core, Proposals proposals, Re
             ApplySome();
         }
 
+        core.Pace.Judge();
         proposals.Continue();
     }
 
@@ -82,9 +83,10 @@ internal sealed class CommittedEntries(ReplicaCore core, Proposals proposals, Re
     /// <summary>More entries are committed.</summary>
     public void Add(IndexRange committed) => _last = LogIndex.Max(_last, committed.Last);
 
-    /// <summary>An entry was applied.</summary>
-    public void Applied()
+    /// <summary>An entry of so many bytes was applied.</summary>
+    public void Applied(int bytes)
     {
+        core.Pace.Applied(bytes, core.Result.CommonWork);
         _spent += Plants.Built && core.Has(ReplicaFaults.ApplyAll) ? 0 : core.Result.Work;
         // A snapshot can begin only between two large commands, and not in the middle of a turn.
         _isPutOff |= !core.Machine.Joined.IsEmpty;

@@ -17,6 +17,7 @@ internal sealed class LargeCommands(ReplicaCore core)
     private readonly List<(LargeBytes Command, bool InParts)> _waiting = [];
     private readonly HashSet<(long Session, int Generation, long Position)> _waitingKeys = [];
     private readonly Queue<LogIndex> _underWay = new();
+    private readonly WriteAllowance _allowance = new(core);
     private long _waitingBytes;
     private int _sentBytes;
     private byte[] _part = [];
@@ -34,6 +35,10 @@ internal sealed class LargeCommands(ReplicaCore core)
     public bool IsResting => _waiting.Count > 0 && core.Now.MonotonicMs < _restEndMs;
 
     private int PartBytes => core.Options.MaxEntryBytes / PartsOfSmallest;
+
+    private int NextBytes => _waiting[0].InParts
+        ? PartBytes
+        : Math.Max(_waiting[0].Command.Length, core.Options.HeavyWriteZnodes * WriteAllowance.BytesPerZnode);
 
     /// <summary>A turn begins.</summary>
     public void BeginTurn()
@@ -81,7 +86,8 @@ internal sealed class LargeCommands(ReplicaCore core)
             _underWay.Dequeue();
         }
 
-        if (_waiting.Count == 0 || _underWay.Count >= MostUnderWay || !TryChoose())
+        if (_waiting.Count == 0 || _underWay.Count >= MostUnderWay || !TryChoose()
+            || !_allowance.Allows(NextBytes, isAlone: true))
         {
             return false;
         }
@@ -107,6 +113,7 @@ internal sealed class LargeCommands(ReplicaCore core)
     public void Accepted(LogIndex index)
     {
         _underWay.Enqueue(index);
+        _allowance.Spend(NextBytes);
         _sentBytes += PartBytes;
         (LargeBytes command, bool inParts) = _waiting[0];
         if (!inParts || _sentBytes >= command.Length)

@@ -58,6 +58,11 @@ internal enum EnvelopeKind : byte
 
     /// <summary>The leader cannot commit. The receiver must take entries, even if that fills its disk.</summary>
     Needed = 17,
+
+    /// <summary>
+    /// The sender's last applied index, or the largest number if nobody need wait. See <see cref="GroupPace"/>.
+    /// </summary>
+    Applied = 18,
 }
 
 /// <summary>

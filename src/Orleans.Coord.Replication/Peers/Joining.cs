@@ -34,14 +34,14 @@ internal sealed class Joining(ReplicaCore core, Heartbeats heartbeats)
 
     /// <summary>
     /// A question was answered, and this member has applied all entries up to the answer. Returns false if it was not
-    /// one of these questions. Any of them may be answered first, because over a slow link the next one is asked long
-    /// before an answer comes.
+    /// one of these questions, or if the member is far behind again. Any question may be answered first, because over a
+    /// slow link the next one is asked long before an answer comes.
     /// </summary>
     public bool TryPass(ulong ticket)
     {
         foreach ((ulong asked, long sentMs) in _asked)
         {
-            if (asked == ticket)
+            if (asked == ticket && IsNear())
             {
                 heartbeats.NoteRoundTrip(sentMs);
                 // The first touches are sent only now.
@@ -55,4 +55,11 @@ internal sealed class Joining(ReplicaCore core, Heartbeats heartbeats)
 
     /// <summary>This member serves, so it need not ask again.</summary>
     public void Clear() => _asked.Clear();
+
+    // Beside a flood, the group may have run far ahead again since the question.
+    private bool IsNear()
+    {
+        core.Lag.Update();
+        return core.Lag.Ms <= JoinRetryMs;
+    }
 }

@@ -52,6 +52,7 @@ internal sealed class LeaderWatch(
     public void Unreachable(ReplicaId peer)
     {
         links.Unreachable(peer);
+        core.Pace.Forget(peer);
         Lost(peer);
     }
 

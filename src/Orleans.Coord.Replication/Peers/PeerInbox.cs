@@ -96,6 +96,9 @@ internal sealed class PeerInbox(
             case EnvelopeKind.Note when isMember && core.Options.Notes is { } notes:
                 TakeNote(from, notes, body.Span);
                 break;
+            case EnvelopeKind.Applied when isMember:
+                core.Pace.Take(from, body.Span);
+                break;
             case EnvelopeKind.Pause when isMember:
                 core.Pause();
                 break;
@@ -264,7 +267,7 @@ internal sealed class PeerInbox(
             core.HeardClock(from, wallMs);
             if (from == core.Leader)
             {
-                heartbeats.LeaderCommit = BinaryPrimitives.ReadInt64BigEndian(body);
+                core.Lag.Take(BinaryPrimitives.ReadInt64BigEndian(body));
             }
         }
         else

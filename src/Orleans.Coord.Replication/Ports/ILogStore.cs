@@ -127,11 +127,11 @@ public interface ISnapshotStore
     /// <summary>
     /// Lets the store make room for the next snapshot. It may drop its oldest one, but first checks the newest.
     /// </summary>
-    /// <param name="hasDroppedOldest">Whether the newest one is intact, so that the log before it may go.</param>
+    /// <param name="isNewestIntact">Whether the newest one is intact, so that the log before it may go.</param>
     /// <returns>False while the store is at work. The replica asks again in a later turn.</returns>
-    bool TryPrepare(out bool hasDroppedOldest)
+    bool TryPrepare(out bool isNewestIntact)
     {
-        hasDroppedOldest = false;
+        isNewestIntact = false;
         return true;
     }
 

@@ -235,13 +235,13 @@ internal sealed class SnapshotDuty(
             return;
         }
 
-        if (!snapshots.TryPrepare(out bool hasDroppedOldest))
+        if (!snapshots.TryPrepare(out bool isNewestIntact))
         {
             _snapshotAsked = true;
             return;
         }
 
-        if (hasDroppedOldest)
+        if (isNewestIntact)
         {
             TrimTo(_previousSnapshot);
         }
@@ -338,6 +338,7 @@ internal sealed class SnapshotDuty(
             }
 
             _inboundWriter.Write(chunk.Data.Span);
+            core.Pace.Applied(chunk.Data.Length, work: 0);
             if (chunk.Done)
             {
                 _inboundWriter.Commit();

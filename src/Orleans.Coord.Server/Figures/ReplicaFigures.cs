@@ -115,6 +115,9 @@ internal static class ReplicaFigures
             Refusal("writes", "Writes refused because of a limit, a full tree or a low disk.", counters.RefusedWrites),
             new("coord_request_pauses", Counter, "Requests that continued in a later turn.", counters.Pauses),
             new(
+                "coord_write_slowdowns", Counter, "Times that writes slowed down for a member that could not follow.",
+                counters.Slowdowns),
+            new(
                 "coord_request_faults", Counter, "Requests that failed because of a bug or a forged write.",
                 counters.Faults),
             new(

@@ -62,6 +62,9 @@ public sealed class ApplyResult
     /// <summary>The cost of applying the entry, in units of about a nanosecond.</summary>
     public long Work { get; internal set; }
 
+    /// <summary>The part of <see cref="Work"/> that every member has, whatever its clients watch or read.</summary>
+    public long CommonWork { get; internal set; }
+
     /// <summary>Clears everything, but keeps buffers of ordinary size.</summary>
     public void Reset()
     {
@@ -75,7 +78,7 @@ public sealed class ApplyResult
         Generation = 0;
         TimeoutMs = 0;
         IsEndUnfinished = false;
-        Work = 0;
+        Work = CommonWork = 0;
     }
 
     private void ClearEvents()

@@ -101,11 +101,11 @@ internal sealed class SnapshotStore(
     }
 
     /// <inheritdoc/>
-    public bool TryPrepare(out bool hasDroppedOldest)
+    public bool TryPrepare(out bool isNewestIntact)
     {
         lock (_gate)
         {
-            hasDroppedOldest = _checked is { IsIntact: true };
+            isNewestIntact = _checked is { IsIntact: true };
             bool isLarge = _whole.Count >= Math.Max(2, _kept) && NewestBytes >= options.LargeSnapshotBytes;
             if (_checked is null && _checking is null && (isLarge || (space.IsLow && _whole.Count > 0)))
             {

@@ -307,6 +307,7 @@ public sealed record SimOptions
         // A session that is a member's only watcher may have one more, and a write has at most 16.
         MaxEntryEvents = Hostiles > 0 ? 14 : null,
         CreditEvents = HasTinyCredits ? 3 : CoordLimits.CreditEvents,
+        MaxLeadBytes = HasTinyCredits ? 512 : CoordLimits.MaxLeadBytes,
         ApplyWork = Hostiles > 0 ? TinyApplyWork : long.MaxValue,
         TurnWork = Hostiles > 0 ? TinyTurnWork : ReadBudget.DefaultTurnWork,
         MaxReplyBytes = Hostiles > 0 ? TinyReplyBytes : 64 << 20,

@@ -1,0 +1,227 @@
+using Orleans.Coord.Jute;
+
+namespace Orleans.Coord.Replication.Tests;
+
+/// <summary>A member that is slower than the majority, and its clients. All times are the test group's own.</summary>
+public sealed class SlowMemberTests
+{
+    private const int Lead = CoordLimits.MaxLeadBytes;
+    private const int BytesPerMs = 10_000;
+
+    // Messages keep their order, as on a real link.
+    private readonly TestGroup _group = new(3) { MaxDelayMs = 1 };
+    private readonly TestMember _leader;
+    private readonly TestMember _slow;
+
+    public SlowMemberTests()
+    {
+        Array.ForEach(_group.Members, static member => member.Memory = new NoMemory());
+        _leader = _group.StartAll();
+        _slow = _group.Follower(_leader);
+    }
+
+    [Theory]
+    [InlineData(1, 500_000, true)]
+    [InlineData(4, 50_000, false)]
+    [InlineData(60, 3_000, true)]
+    [InlineData(200, 900, false)]
+    public void A_flood_stays_close_to_a_member_with_a_slow_link(int writers, int bytes, bool atLeader)
+    {
+        _group.Join(_slow);
+        _group.BytesPerMs[_slow.Id] = BytesPerMs;
+        TestMember fast = atLeader ? _leader : _group.Members.Last(member => member != _leader);
+        Assert.InRange(Flood(fast, writers, bytes, ms: 300), 300 * BytesPerMs, (300 * BytesPerMs) + (Lead * 3 / 2));
+    }
+
+    [Fact]
+    public void A_small_write_passes_between_the_parts_of_a_large_one_on_a_slow_link()
+    {
+        (TestClient neighbour, TestClient writer) = (_group.Join(_slow), _group.Join(_leader));
+        _group.BytesPerMs[_slow.Id] = BytesPerMs;
+        Write(writer, new string('x', 4 * Lead));
+        _group.Run(100);
+        Write(neighbour, "x");
+        Assert.True(_group.Next(neighbour).Zxid < _group.Next(writer).Zxid);
+    }
+
+    [Fact]
+    public void Short_but_expensive_writes_count_for_their_work()
+    {
+        var core = new ReplicaCore(_group.Options, _leader.Replica.Raft, _leader.Replica.Machine, _leader, 0, default);
+        core.Pace.Take(_slow.Id, new byte[sizeof(long)]);
+        foreach (bool isAhead in (bool[])[false, true])
+        {
+            core.Pace.Applied(bytes: 100, work: 20_000_000);
+            core.Pace.Judge();
+            Assert.Equal(isAhead, core.Pace.IsAhead);
+        }
+    }
+
+    [Fact]
+    public void Nobody_waits_for_a_member_whose_clients_have_left()
+    {
+        TestClient gone = _group.Join(_slow);
+        _slow.Turn(replica => replica.Disconnected(gone));
+        _group.BytesPerMs[_slow.Id] = BytesPerMs;
+        Assert.InRange(Flood(_leader, writers: 1, bytes: 500_000, ms: 100), 3 * Lead, long.MaxValue);
+    }
+
+    [Fact]
+    public void A_frozen_member_slows_a_flood_for_a_second_and_delays_no_small_write()
+    {
+        _group.Join(_slow);
+        TestClient other = _group.Join(_leader);
+        _group.Isolate(_slow);
+        long least = CoordLimits.LeastWriteRate / 2;
+        Assert.InRange(Flood(_leader, writers: 1, bytes: 500_000, ms: 500), Lead + (least / 2), Lead + (2 * least));
+
+        Write(other, new string('x', 50_000));
+        _group.Run(20);
+        Assert.True(other.HasFrame);
+
+        _group.Run(600);
+        Assert.InRange(Flood(_leader, writers: 1, bytes: 500_000, ms: 100), 3 * Lead, long.MaxValue);
+    }
+
+    [Fact]
+    public void A_flood_does_not_fill_the_window_of_a_member_with_a_slow_disk()
+    {
+        TestClient neighbour = _group.Join(_slow);
+        _slow.IsDiskStuck = true;
+        Flood(_leader, writers: 1, bytes: 500_000, ms: 300);
+        Write(neighbour, "x");
+        _group.Run(20);
+        Assert.True(neighbour.HasFrame);
+    }
+
+    [Fact]
+    public void A_flood_at_the_leader_stays_close_to_its_own_slow_disk()
+    {
+        _leader.IsDiskStuck = true;
+        Assert.InRange(Flood(_leader, writers: 1, bytes: 500_000, ms: 300), Lead, 3 * Lead);
+        _leader.IsDiskStuck = false;
+        Assert.InRange(Flood(_leader, writers: 1, bytes: 500_000, ms: 100), 3 * Lead, long.MaxValue);
+    }
+
+    [Fact]
+    public void A_member_that_stays_behind_answers_a_sync_and_forwards_a_write_once()
+    {
+        (TestClient syncing, TestClient writing) = (_group.Join(_slow, 40_000), _group.Join(_slow, 40_000));
+        syncing.AddSync("/");
+        int forwards = RunBehind(ms: 8000, delayOf: static _ => 3000, halfway: () =>
+        {
+            syncing.Send();
+            Write(writing, "x");
+        });
+        Assert.Equal((true, true, 1), (syncing.HasFrame, writing.HasFrame, forwards));
+    }
+
+    [Fact]
+    public void A_member_that_falls_ever_further_behind_sends_its_clients_away()
+    {
+        TestClient client = _group.Join(_slow, 40_000);
+        RunBehind(2 * CoordLimits.MaxLagMs, delayOf: static ms => 3 * ms, halfway: () => Assert.Null(client.Closed));
+        Assert.Contains("cannot follow", client.Closed, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(false, 2_000)]
+    [InlineData(true, CoordLimits.MaxLagMs + 2_000)]
+    public void A_member_without_clients_that_stays_behind_asks_the_group_to_wait(bool restarts, int ms)
+    {
+        if (restarts)
+        {
+            _slow.Crash();
+            _slow.Start();
+        }
+
+        RunBehind(2 * ms, delayOf: static now => 1000 + (5 * now), halfway: static () => { });
+        Assert.Equal(!restarts, _slow.Replica.CanServe);
+        Flood(_leader, writers: 1, bytes: 500_000, ms: 100);
+        Assert.Equal(1, _leader.Replica.Counters.Slowdowns);
+    }
+
+    [Fact]
+    public void Pings_of_many_sessions_do_not_flood_a_long_link()
+    {
+        TestClient[] clients = [.. Enumerable.Range(0, 1000).Select(_ => _group.Join(_slow, 40_000))];
+        _group.FarMs[_slow.Id] = 25;
+        long sent = 0;
+        _group.Loses = (_, _, bytes) =>
+        {
+            sent += bytes[0] == (byte)EnvelopeKind.Touch ? bytes.Length : 0;
+            return false;
+        };
+        foreach (TestClient client in clients)
+        {
+            client.Add(OpCode.Ping, xid: WireFrames.PingXid);
+            client.Send();
+        }
+
+        _group.Run(150);
+        Assert.All(clients, static client => Assert.True(client.HasFrame));
+        Assert.InRange(sent, 0, 100 * clients.Length);
+    }
+
+    private static void Write(TestClient client, string data)
+    {
+        client.AddSet("/", data);
+        client.Send();
+    }
+
+    // Returns the bytes that were acknowledged.
+    private long Flood(TestMember member, int writers, int bytes, int ms)
+    {
+        string data = new('x', bytes);
+        TestClient[] clients = [.. Enumerable.Range(0, writers).Select(_ => _group.Join(member))];
+        Array.ForEach(clients, client => Write(client, data));
+        long written = 0;
+        for (int i = 0; i < ms; i++)
+        {
+            _group.Step();
+            foreach (TestClient client in clients.Where(static client => client.HasFrame))
+            {
+                Assert.Equal(CoordErrorCode.Ok, client.Next().Code);
+                written += bytes;
+                Write(client, data);
+            }
+        }
+
+        return written;
+    }
+
+    // Entries reach the slow member late, and other messages at once. Returns how often it has forwarded writes.
+    private int RunBehind(int ms, Func<long, long> delayOf, Action halfway)
+    {
+        TestClient writer = _group.Join(_leader);
+        Queue<(long DueMs, byte[] Bytes)> late = [];
+        (int forwards, int now) = (0, 0);
+        _group.Loses = (_, to, bytes) =>
+        {
+            forwards += bytes[0] == (byte)EnvelopeKind.Forward ? 1 : 0;
+            bool isLate = to == _slow.Id && TestGroup.IsAppend(bytes);
+            if (isLate)
+            {
+                late.Enqueue((now + delayOf(now), bytes));
+            }
+
+            return isLate;
+        };
+        for (; now < ms; now += 100)
+        {
+            if (now == ms / 2)
+            {
+                halfway();
+            }
+
+            Write(writer, "x");
+            _group.Run(100);
+            while (late.TryPeek(out var next) && next.DueMs <= now)
+            {
+                _slow.Receive(_leader.Id, late.Dequeue().Bytes);
+            }
+        }
+
+        return forwards;
+    }
+}

@@ -60,7 +60,7 @@ public sealed class SmallWriteTests
     [Fact]
     public void Thousands_of_lone_tiny_writes_do_not_all_go_at_once()
     {
-        const int DataBytes = 1_000;
+        const int DataBytes = 900;
         var silo = new TestSilo();
         TestClient[] greedy = [.. Enumerable.Range(0, 3_000).Select(_ => silo.Join())];
         TestClient other = silo.Join();

@@ -788,6 +788,17 @@ def ask(server, method, path, headers=None):
     return response.status
 
 
+def attack_dump_of_ending_sessions(group):
+    """`dump` leaves out the sessions that end while it is written"""
+    for _ in range(10):
+        clients = [group.client() for _ in range(20)]
+        for client in clients:
+            client.send((zkwire.CLOSE, b""))
+            dump = servers.four_letter_word(group.port(), "dump")
+            assert "SessionTracker" in dump and "\t0ms" not in dump, dump
+            client.abort()
+
+
 def attack_broken_frames(group):
     """frames with a wrong length, unknown operations and truncated records end only their own connection"""
     for payload in (b"", b"\xff" * 200, struct.pack(">i", -5), struct.pack(">i", 1 << 30), b"GET / HTTP/1.1\r\n\r\n"):

@@ -56,6 +56,8 @@ internal sealed class ReplicaListings(ReplicaPump pump, MemoryScale memory)
             }
         }
 
+        // These sessions have ended between two turns.
+        reports.RemoveAll(static report => report.TimeoutMs == 0);
         IsCutShort |= bytes >= _maxBytes;
         return reports;
     }

@@ -246,7 +246,7 @@ internal sealed class Archiver : IAsyncDisposable
             await PutSnapshotAsync(own.Name, archived);
         }
 
-        await RemoveOldAsync(own);
+        await LimitLogDuringAsync(RemoveOldAsync(own), archived, _logCheck);
     }
 
     // Returns null if there is nothing new.

@@ -46,8 +46,8 @@ public static partial class CoordLimits
 
     /// <summary>
     /// How far the group's log may run ahead of a member that has clients. An expensive write counts for more than its
-    /// size: about 35 ms of work reach this limit too. A member without clients counts once it is 1 s behind. One that
-    /// does not serve counts after <c>MaxLagMs</c>.
+    /// size: about 35 ms of work reach this limit too. A member without clients counts once it has been behind for a
+    /// second, or for <c>MaxLagMs</c> if it does not serve. It counts until a minute after it has caught up.
     /// </summary>
     [Limit(
         LimitTopic.Members, "bytes",

@@ -135,7 +135,7 @@ public sealed class SlowMemberTests
             _slow.Start();
         }
 
-        RunBehind(2 * ms, delayOf: static now => 1000 + (5 * now), halfway: static () => { });
+        RunBehind(2 * ms, delayOf: static _ => 2000, halfway: static () => { });
         Assert.Equal(!restarts, _slow.Replica.CanServe);
         Flood(_leader, writers: 1, bytes: 500_000, ms: 100);
         Assert.Equal(1, _leader.Replica.Counters.Slowdowns);

@@ -53,25 +53,34 @@ def choose(group):
     return slow, [member for member in group.members if member is not slow]
 
 
+def write_beside(slow, fast, connections, size):
+    """Floods the fast members. Returns the bytes that were written, and those that the slow one lacked at the end."""
+    ahead, behind = zkwire.Client(fast[0].port), zkwire.Client(slow.port)
+    writers = [zkwire.Client(fast[number % 2].port) for number in range(connections)]
+    batch = ahead.encode(*[zkwire.put("/", os.urandom(size))] * (1_000_000 // size))
+    before = version_at(ahead)
+    with slow_links(slow):
+        floods.send_for_a_while(dict.fromkeys(writers, batch))
+        after = version_at(ahead)
+        lacking = after - version_at(behind)
+        behind.must(zkwire.sync("/"))
+    ahead.close()
+    behind.close()
+    return (after - before) * size, lacking * size
+
+
 def flood(connections, size):
     def attack(group):
         slow, fast = choose(group)
-        ahead, behind = zkwire.Client(fast[0].port), zkwire.Client(slow.port)
-        writers = [zkwire.Client(fast[number % 2].port) for number in range(connections)]
-        batch = ahead.encode(*[zkwire.put("/", os.urandom(size))] * (1_000_000 // size))
+        # The neighbours are forked, so they must not inherit the writers' sockets.
         group.neighbour.end()
         group.neighbour = hostile.Neighbour(slow.port)
         other = hostile.Neighbour(fast[0].port, floods.ERRANDS)
-        before = version_at(ahead)
-        with slow_links(slow):
-            floods.send_for_a_while(dict.fromkeys(writers, batch))
-            after = version_at(ahead)
-            lag = (after - version_at(behind)) * size
-            behind.must(zkwire.sync("/"))
-        note = f"{(after - before) * size >> 20} MiB written, {lag >> 20} behind; at a fast member, {other.take_worst()}"
-        other.end()
-        for client in (ahead, behind):
-            client.close()
+        try:
+            written, lag = write_beside(slow, fast, connections, size)
+        finally:
+            other.end()
+        note = f"{written >> 20} MiB written, {lag >> 20} behind; at a fast member, {other.take_worst()}"
         assert lag < MOST_BEHIND_BYTES, f"{note}; {group.neighbour.take_worst()}"
         return note
     attack.__doc__ = f"a member with {MEGABITS} Mbit/s follows {connections} x {size:,} bytes, again and again"

@@ -75,7 +75,7 @@ ORLEANS = [name for name, (_, _, *options) in SUITES.items() if "--orleans" in o
 AT_ONCE = 4
 LONG_AT_ONCE = 3
 # With `--long` these report waits. So silos must run as they do for users, without the shortcuts of `tests/run`.
-MEASURING = {"hostile", "crowds", "floods", "neighbours", "bursts", "memory"}
+MEASURING = {"hostile", "crowds", "floods", "neighbours", "bursts", "memory", "lagging"}
 SHORTCUTS = {"DOTNET_TieredPGO", "DOTNET_EnableWriteXorExecute", "Coord__WarmUp"}
 # With `--long` these have the machine to themselves. They measure, or they build and so change the others' programs.
 ALONE = MEASURING | {"import", "packages", "shipping", "production", "kubernetes", "site"}

@@ -21,7 +21,10 @@ internal sealed class GroupPace(ReplicaCore core)
     private const int WorkPerByte = 16;
 
     // A member that serves may get clients at any moment, so it must not fall far behind without them either.
-    private const int MostIdleLagMs = 1000;
+    private const int MostIdleLagMs = 700;
+
+    // A member that has caught up still counts for so long. Otherwise the flood would leave it behind again at once.
+    private const int CaughtUpMs = 60_000;
 
     private const int SilenceMs = 1000;
     private const long NeedsNothing = long.MaxValue;
@@ -32,7 +35,7 @@ internal sealed class GroupPace(ReplicaCore core)
     private readonly int _stepBytes = core.Options.MaxLeadBytes / StepsOfLead;
     private long _steps;
     private long _bytes;
-    private bool _isCatchingUp;
+    private long _catchingUpUntilRanMs;
     private (long Index, long Steps, bool IsOfDisk, long AtMs) _told = (NeedsNothing, 0, false, 0);
 
     /// <summary>Whether a member is too far behind. Writes then need a <see cref="WriteAllowance"/>.</summary>
@@ -82,8 +85,8 @@ internal sealed class GroupPace(ReplicaCore core)
             return;
         }
 
-        _isCatchingUp = core.Lag.Ms > (_isCatchingUp ? 0 : core.CanServe ? MostIdleLagMs : CoordLimits.MaxLagMs);
-        long index = (hasClients && core.CanServe) || _isCatchingUp ? core.Machine.LastApplied : NeedsNothing;
+        bool isCatchingUp = KeepsCatchingUp();
+        long index = (hasClients && core.CanServe) || isCatchingUp ? core.Machine.LastApplied : NeedsNothing;
         long stable = core.Raft.Log.Stable.Value;
         if (index == NeedsNothing || stable >= EndOf(StepsOfDisk))
         {
@@ -97,6 +100,16 @@ internal sealed class GroupPace(ReplicaCore core)
             // A slow disk reports each sync, so only one that hangs is silent.
             Tell(links, stable, isOfDisk: true);
         }
+    }
+
+    private bool KeepsCatchingUp()
+    {
+        if (core.Lag.FarMs > (core.CanServe ? MostIdleLagMs : CoordLimits.MaxLagMs))
+        {
+            _catchingUpUntilRanMs = core.RanMs + CaughtUpMs;
+        }
+
+        return core.RanMs < _catchingUpUntilRanMs;
     }
 
     private void Note(ReplicaId id, long applied)

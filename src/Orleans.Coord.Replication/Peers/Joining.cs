@@ -60,6 +60,6 @@ internal sealed class Joining(ReplicaCore core, Heartbeats heartbeats)
     private bool IsNear()
     {
         core.Lag.Update();
-        return core.Lag.Ms <= JoinRetryMs;
+        return core.Lag.IsNear;
     }
 }

@@ -9,6 +9,8 @@ internal sealed class Lag(ReplicaCore core)
     /// <summary>A member that is behind and applies nothing for so long has a disk that is full or hangs.</summary>
     public const int FrozenMs = 5000;
 
+    private const int NearMs = 300;
+
     // More than a leader sends within MaxLagMs.
     private const int MostReports = 64;
 
@@ -17,9 +19,16 @@ internal sealed class Lag(ReplicaCore core)
 
     // When this member last applied an entry or had none to apply, and its newest entry then.
     private (long RanMs, long Applied) _progress;
+    private long _nearRanMs;
 
     /// <summary>The age of the oldest report that this member had not reached at the last update; 0 for none.</summary>
     public long Ms => _reports.Count == 0 ? 0 : core.RanMs - _reports[0].RanMs;
+
+    /// <summary>Whether this member is close enough to begin to serve.</summary>
+    public bool IsNear => Ms <= NearMs;
+
+    /// <summary>For how long it has not been so close.</summary>
+    public long FarMs => IsNear ? 0 : core.RanMs - _nearRanMs;
 
     /// <summary>The leader reports what it has committed. That corrects any higher report before it.</summary>
     public void Take(long commit)
@@ -48,6 +57,7 @@ internal sealed class Lag(ReplicaCore core)
             _reports.RemoveAt(0);
         }
 
+        _nearRanMs = IsNear ? core.RanMs : _nearRanMs;
         if (_reports.Count == 0 || applied != _progress.Applied)
         {
             _progress = (core.RanMs, applied);

@@ -21,7 +21,7 @@ import zkwire
 OWN_NETWORK = ["unshare", "--net"]
 INSIDE = "--inside"
 MEGABITS = 200
-# The lead that members allow each other, a write from each, and what the test itself cannot see at one moment.
+# MaxLeadBytes, the writes under way, and a margin for a busy machine.
 MOST_BEHIND_BYTES = 12 << 20
 
 
@@ -81,6 +81,7 @@ def flood(connections, size):
         finally:
             other.end()
         note = f"{written >> 20} MiB written, {lag >> 20} behind; at a fast member, {other.take_worst()}"
+        assert written > 0, "the flood wrote nothing"
         assert lag < MOST_BEHIND_BYTES, f"{note}; {group.neighbour.take_worst()}"
         return note
     attack.__doc__ = f"a member with {MEGABITS} Mbit/s follows {connections} x {size:,} bytes, again and again"

@@ -42,6 +42,12 @@ public sealed record PeerTransportOptions
     /// <summary>Whether this member's data directory was empty when it started this time.</summary>
     public bool IsFirstRun { get; init; }
 
+    /// <summary>
+    /// Whether the host still looks for the peers that it could not list at the start. Meanwhile, any peer can keep
+    /// this member out because its directory was empty. Later, only <see cref="Founders"/> and <see cref="Peers"/> can.
+    /// </summary>
+    public Func<bool> IsDiscovering { get; init; } = static () => false;
+
     /// <summary>Where the other members connect. Port 0 takes a free one.</summary>
     public required IPEndPoint Listen { get; init; }
 

@@ -43,7 +43,7 @@ public sealed partial class TcpPeerTransport : IPeerTransport, IAsyncDisposable
 
         _context = new PeerContext(
             options,
-            new Handshake(options, registry, AdmissionOf),
+            new Handshake(options, registry, AdmissionOf) { LinkedAs = id => _incoming?.LinkedAs(id) },
             new PeerCounters(),
             loggers.CreateLogger("Orleans.Coord.Tcp"));
     }

@@ -368,6 +368,69 @@ public sealed class HandshakeTests
         await Eventually.TrueAsync(() => second.Log.Has(212, "start it with its own"), "the advice");
     }
 
+    [Theory]
+    [InlineData(0, "another process is still linked as member 2")]
+    [InlineData(100, "is an old copy")]
+    public async Task A_clone_is_refused_as_long_as_the_real_member_is_linked(long committed, string reason)
+    {
+        PeerTransportOptions[] options = Member.Configure(2);
+        await using Member first = new Member(options[0]).Start();
+        await using var clone =
+            new Member(options[1] with { Generation = 8, Listen = new IPEndPoint(IPAddress.Loopback, 0) });
+        await using (Member real = new Member(options[1] with { Generation = 7, LastIndex = () => 100 }).Start())
+        {
+            await real.TalkToAsync(first);
+            first.Registry.Needed = committed;
+            clone.Start();
+            await Eventually.TrueAsync(() => clone.Log.Has(212, reason), "the clone is told");
+            Assert.Equal(7, first.Registry.Last.Generation);
+            await real.TalkToAsync(first);
+        }
+
+        first.Registry.Needed = 0;
+        await clone.TalkToAsync(first);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task An_empty_member_believes_an_unlisted_peer_only_while_it_discovers_peers(bool isDiscovering)
+    {
+        PeerTransportOptions[] options = Member.Configure(2);
+        await using var leftover = new Member(options[1]);
+        leftover.Registry.Judge(options[0].Self, new PeerIdentity(Incarnation, 0, 0, 0));
+        leftover.Start();
+        await using Member empty = new Member(options[0] with
+        {
+            IsFirstRun = true,
+            Peers = new Dictionary<ReplicaId, DnsEndPoint>(),
+            IsDiscovering = () => isDiscovering,
+        }).Start();
+        empty.Transport.SetPeers(options[0].Peers, new HashSet<ReplicaId>());
+        await Eventually.TrueAsync(() => empty.Log.Has(212, "another data directory"), "the refusal");
+        Assert.Equal(isDiscovering, empty.Registry.RefusedBy.Count > 0);
+    }
+
+    [Fact]
+    public async Task A_clone_sends_nothing_to_a_member_that_has_not_met_the_real_one()
+    {
+        PeerTransportOptions[] options = Member.Configure(3);
+        await using Member first = new Member(options[0]).Start();
+        await using Member real =
+            new Member(options[1] with { Peers = options[1].Peers.Take(1).ToDictionary() }).Start();
+        await using Member third = new Member(options[2]).Start();
+        await real.TalkToAsync(first);
+        await using Member clone = new Member(options[1] with { Listen = new(IPAddress.Loopback, 0) }).Start();
+        await clone.LinkedToAsync(3);
+        await Eventually.TrueAsync(
+            () =>
+            {
+                clone.Send(3, "vote for me");
+                return clone.Counters.EnvelopesDropped > 0;
+            },
+            "the clone stays out");
+    }
+
     [Fact]
     public async Task A_member_that_joins_later_needs_no_imported_tree()
     {

@@ -18,6 +18,9 @@ namespace Orleans.Coord.Server.Clustered;
 /// </summary>
 internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
 {
+    // How long the silos of a cluster may take to meet, once the membership names the first of them.
+    private const int DiscoveryMs = 60_000;
+
     private static readonly TimeSpan _checkPeriod = TimeSpan.FromSeconds(5);
 
     private readonly CoordSettings _settings;
@@ -34,6 +37,7 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
     private volatile HashSet<ReplicaId> _known;
     private IReadOnlySet<ReplicaId> _refused = new HashSet<ReplicaId>();
     private Task _watch = Task.CompletedTask;
+    private long _discoveryEndMs = long.MaxValue;
 
     private SiloLinks(
         CoordSettings settings, PeerSecurity security, ReplicaHost replica, PeerMemory memory, Beginning beginning,
@@ -57,6 +61,7 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
                 Founders = beginning.Founders,
                 FirstTree = beginning.FirstTree,
                 IsFirstRun = beginning.IsFirstRun,
+                IsDiscovering = () => Environment.TickCount64 < Volatile.Read(ref _discoveryEndMs),
                 Tls = security.Tls,
                 Key = security.Key,
                 Listen = OwnAddress(),
@@ -149,6 +154,11 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
         {
             await foreach (IReadOnlyDictionary<ReplicaId, IPEndPoint> links in silos.LinksAsync(_stop.Token))
             {
+                if (links.Count > 0 && _discoveryEndMs == long.MaxValue)
+                {
+                    Volatile.Write(ref _discoveryEndMs, Environment.TickCount64 + DiscoveryMs);
+                }
+
                 Announced(links);
                 foreach (ReplicaId member in silos.ActiveMembers.Except(links.Keys).Where(told.Add))
                 {

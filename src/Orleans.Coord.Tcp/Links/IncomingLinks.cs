@@ -45,6 +45,9 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
     /// <summary>Whether there is a link from the member.</summary>
     public bool IsLinkedFrom(ReplicaId peer) => _links.ContainsKey(peer);
 
+    /// <summary>See <see cref="Handshake.LinkedAs"/>.</summary>
+    public PeerIdentity? LinkedAs(ReplicaId peer) => _links.GetValueOrDefault(peer)?.Data;
+
     /// <summary>
     /// Closes a member's link, because one of its messages is impossible. Logs each reason once, and counts every
     /// message.
@@ -125,12 +128,12 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
                     context.Counters,
                     (envelope, hasMore) =>
                     {
-                        if (context.Handshake.Accuser == ReplicaId.None)
+                        if (!context.Handshake.StaysOut)
                         {
                             observer.Received(peer, envelope, hasMore);
                         }
                     });
-                await ReadAsync(new NumberedLink(newcomer.Number, connection), hello, newcomer.Remote);
+                await ReadAsync(new NumberedLink(newcomer.Number, connection, hello.Data), hello, newcomer.Remote);
             }
         }
 #pragma warning disable CA1031 // An error of one connection must not harm the others.
@@ -231,5 +234,5 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
         public CancellationTokenSource Eviction { get; } = new();
     }
 
-    private sealed record NumberedLink(long Number, PeerConnection Connection);
+    private sealed record NumberedLink(long Number, PeerConnection Connection, PeerIdentity Data);
 }

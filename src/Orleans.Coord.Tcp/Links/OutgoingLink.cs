@@ -47,7 +47,7 @@ internal sealed class OutgoingLink(ReplicaId peer, DnsEndPoint address, PeerCont
     public void Send(ReadOnlySpan<byte> envelope)
     {
         PeerConnection? connection = Volatile.Read(ref _connection);
-        if (connection is null || context.Handshake.Accuser != ReplicaId.None)
+        if (connection is null || context.Handshake.StaysOut)
         {
             context.Counters.AddDropped(1);
             return;

@@ -26,6 +26,9 @@ internal sealed class PeerRefusedException(string message) : Exception(message);
 internal sealed class Handshake(
     PeerTransportOptions options, IPeerRegistry registry, Func<ReplicaId, Admission> admissionOf)
 {
+    // Longer than the pause between two attempts to link.
+    private const int SuspectedMs = 3000;
+
     private readonly PeerTls? _tls = options.Tls is null ? null : new PeerTls(options.Tls);
     private readonly Founders _founders = Founders.Of(options.Founders);
     private readonly ulong _run = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))) | 1;
@@ -44,8 +47,14 @@ internal sealed class Handshake(
     // Not a Lock, because .NET 8 has none that can wait with a time-out.
     private readonly object _registryLock = new();
 
+    // The last member that took this one for a clone, and until when that counts.
+    private volatile Suspicion? _suspicion;
+
     /// <summary>The address where this member listens, once it does.</summary>
     public ushort Port { get; set; }
+
+    /// <summary>What a member has shown on its open link to this one; null if it has none.</summary>
+    public Func<ReplicaId, PeerIdentity?> LinkedAs { get; init; } = static _ => null;
 
     /// <summary>
     /// A peer that takes this member for an old copy; <see cref="ReplicaId.None"/> if there is none. This member then
@@ -54,6 +63,13 @@ internal sealed class Handshake(
     public ReplicaId Accuser => registry.RefusedBy is { Count: > 0 } all
         ? all.FirstOrDefault(MayAccuse)
         : ReplicaId.None;
+
+    /// <summary>
+    /// Whether this member must exchange no envelopes: it has an <see cref="Accuser"/>, or it may be a clone. A clone
+    /// and the real member could each form a majority with different members.
+    /// </summary>
+    public bool StaysOut =>
+        Accuser != ReplicaId.None || (_suspicion is { } last && Environment.TickCount64 < last.UntilMs);
 
     /// <summary>Greets a member that this one dialled, and checks its answer.</summary>
     /// <returns>The stream for the rest of the link.</returns>
@@ -207,20 +223,32 @@ internal sealed class Handshake(
         // A low generation alone proves too little: the newest directory has one after a copy has run in its place.
         // Data cannot become an old copy while this process has them open. So a refusal after a welcome is a mistake.
         // An empty directory lacks the entries that a known id or a restore implies. Several would form a second group.
-        // But a guest may be left over from a group that was emptied on purpose, and must not stop the new one.
         bool hasLost = answer.Verdict == Verdict.LostEntries
             || (answer.Verdict is Verdict.OtherIncarnation or Verdict.OtherFirstTree && options.IsFirstRun
-                && (admissionOf(expected) == Admission.Peer || options.IsOnlyVoter()));
+                && (MayCallEmpty(expected) || options.IsOnlyVoter()));
         if ((hasLost || answer.Verdict == Verdict.Welcome) && !_hasWelcomed[expected.Value])
         {
             WithRegistry(() => registry.NoteAnswer(expected, isRefused: hasLost));
             _hasWelcomed[expected.Value] = answer.Verdict == Verdict.Welcome;
         }
 
+        if (answer.Verdict == Verdict.RunsAlready && !_hasWelcomed[expected.Value] && MayAccuse(expected))
+        {
+            _suspicion = new(expected, Environment.TickCount64 + SuspectedMs);
+        }
+        else if (answer.Verdict == Verdict.Welcome && _suspicion?.By == expected)
+        {
+            _suspicion = null;
+        }
+
         return answer.Verdict != Verdict.Welcome ? Verdict.Welcome
             : admissionOf(expected) != Admission.Peer ? JudgeGuest(answer, isAnswer: true)
             : JudgeData(answer, isAnswer: true);
     }
+
+    // Any other member may be left over from a group that was emptied on purpose, and must not stop the new one.
+    private bool MayCallEmpty(ReplicaId member) => admissionOf(member) == Admission.Peer
+        && (options.Founders.Contains(member) || options.Peers.ContainsKey(member) || options.IsDiscovering());
 
     private Verdict JudgeEnsemble(Hello hello) =>
         !Hello.IsSpoken(hello.Version) ? Verdict.OtherVersion
@@ -254,6 +282,12 @@ internal sealed class Handshake(
             return verdict;
         }
 
+        if (LinkedAs(hello.From) is { Run: not 0 } linked && hello.Data.Run != 0 && hello.Data.Run != linked.Run
+            && hello.Data.Incarnation == linked.Incarnation && registry.Knows(hello.From))
+        {
+            return JudgeClone(hello, linked);
+        }
+
         WithRegistry(() => verdict = AskRegistry(hello.From, hello.Data, isAnswer) switch
         {
             PeerJudgement.Welcome => Verdict.Welcome,
@@ -262,6 +296,15 @@ internal sealed class Handshake(
             _ => Verdict.OtherIncarnation,
         });
         return verdict;
+    }
+
+    // A clone has a higher generation, so the registry would prefer it and refuse the real member from then on. With
+    // the real member's generation, it records nothing. It still tells whether the clone lacks entries.
+    private Verdict JudgeClone(Hello hello, PeerIdentity linked)
+    {
+        PeerJudgement judgement = default;
+        WithRegistry(() => judgement = registry.Judge(hello.From, hello.Data with { Generation = linked.Generation }));
+        return judgement == PeerJudgement.LostEntries ? Verdict.LostEntries : Verdict.RunsAlready;
     }
 
     // While a member's answer is under way, its own link may report newer commits. So the answer of a welcome run
@@ -308,8 +351,13 @@ internal sealed class Handshake(
             + "members with the same list. To add this member to that ensemble, start it with an empty directory "
             + "and Coord:Join=true",
         Verdict.OtherFirstTree => DescribeFirstTrees(answer),
+        Verdict.RunsAlready => DescribeClone(options.Self),
         _ => $"it refuses this member ({answer.Verdict}); its log says more",
     };
+
+    private static string DescribeClone(ReplicaId member) =>
+        $"another process is still linked as member {member}. After a crash, that ends within seconds. If it lasts, "
+        + "one of the two runs on a copy of the data directory. Stop the copy";
 
     private string DescribeFirstTrees(Hello other) =>
         $"member {other.From} began with {NameOfTree(other.FirstTree)}, but this member with "
@@ -336,9 +384,12 @@ internal sealed class Handshake(
             + $"{_founders}. Start all members with the same list. To add that member to this ensemble, start it "
             + "with an empty directory and Coord:Join=true",
         Verdict.OtherFirstTree => DescribeFirstTrees(hello),
+        Verdict.RunsAlready => DescribeClone(hello.From),
         _ =>
             $"member {hello.From} was known with another data directory. If it was given the wrong directory, start "
             + "it with its own, and nothing is lost. Only if its data are lost for good, remove it and add it "
             + "under a new id",
     };
+
+    private sealed record Suspicion(ReplicaId By, long UntilMs);
 }

@@ -39,6 +39,9 @@ internal enum Verdict : byte
 
     /// <summary>The sender began with another imported or restored tree, or with none. From version 4 on.</summary>
     OtherFirstTree,
+
+    /// <summary>Another process with the sender's data is linked. Older releases call this answer malformed.</summary>
+    RunsAlready,
 }
 
 /// <summary>

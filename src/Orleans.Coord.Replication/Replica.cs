@@ -82,7 +82,8 @@ public sealed class Replica
         _confirmations = new Confirmations(core, barriers, _heartbeats, joining, _server, _gate, _resending);
 
         _reports = core.Options.PeerMemory is { } memory ? new CommitReports(memory) : null;
-        _leader = new LeaderWatch(core, _links, _expiry, _heartbeats, _attaching, _forwarding, _resending, _gate);
+        _leader = new LeaderWatch(
+            core, _links, _expiry, _heartbeats, _attaching, _forwarding, _resending, _gate, _table.Writes);
         _inbox = new PeerInbox(
             core, _links, proposals, _membership, _expiry.Leases, _heartbeats, _divergence, _reports, _output.Credits);
         _snapshots = new SnapshotDuty(core, _links, log, snapshots, _gate);

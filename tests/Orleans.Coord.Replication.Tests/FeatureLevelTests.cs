@@ -18,6 +18,18 @@ public sealed class FeatureLevelTests
         Assert.Equal(CoordErrorCode.Ok, WriteNumbered(client, 1));
     }
 
+    [Theory]
+    [InlineData(New, Old, Old)]
+    [InlineData(Old, New, Old)]
+    [InlineData(Old, Old, New)]
+    public void A_new_group_begins_at_the_level_of_its_older_members(byte first, byte second, byte third)
+    {
+        Start(first, second, third);
+        _group.Join(_group.WaitForLeader());
+        _group.Run(100);
+        Assert.All(Levels(), level => Assert.Equal(Old, level));
+    }
+
     [Fact]
     public void The_level_rises_once_the_last_old_member_is_replaced()
     {

@@ -163,6 +163,61 @@ public sealed class SlowMemberTests
         Assert.InRange(sent, 0, 100 * clients.Length);
     }
 
+    [Fact]
+    public void A_tiny_least_session_time_out_causes_no_endless_touches()
+    {
+        var group = new TestGroup(3, options: TestSilo.DefaultOptions with { MinSessionTimeoutMs = 1 });
+        int touches = 0;
+        group.Loses = (_, _, bytes) => bytes[0] == (byte)EnvelopeKind.Touch && ++touches > 1000;
+        TestClient client = group.Join(group.Follower(group.StartAll()));
+        client.Add(OpCode.Ping, xid: WireFrames.PingXid);
+        client.Send();
+        group.Run(500);
+        Assert.InRange(touches, 1, 20);
+    }
+
+    [Fact]
+    public void A_member_sends_its_clients_away_when_a_snapshot_begins_to_arrive()
+    {
+        TestClient client = _group.Join(_slow, 40_000);
+        _slow.IsStarved = true;
+        _group.Isolate(_slow);
+        TestClient writer = _group.Join(_leader);
+        _group.Run(2000);
+        for (int i = 0; i < 3; i++)
+        {
+            writer.AddCreate($"/{i}", new string('x', 900_000));
+            writer.Send();
+            _group.Next(writer);
+            _leader.Turn(static replica => replica.SnapshotSoon());
+            _group.Run(100);
+        }
+
+        _slow.IsStarved = false;
+        _group.Heal();
+        _group.RunUntil(() => client.Closed is not null, "the client to be sent away");
+        Assert.InRange(_slow.Replica.Machine.MemoryBytes, 0, 900_000);
+        _group.Join(_slow);
+    }
+
+    [Fact]
+    public void A_heavy_write_that_was_lost_with_its_client_and_the_leader_holds_up_nobody()
+    {
+        var group = new TestGroup(3, options: TestSilo.DefaultOptions with { HeavyWriteZnodes = 2 });
+        TestMember leader = group.StartAll();
+        TestMember member = group.Follower(leader);
+        (TestClient gone, TestClient next) = (group.Join(member), group.Join(member));
+        string heavy = new('x', 500_000);
+        leader.Crash();
+        Write(gone, heavy);
+        member.Turn(replica => replica.Disconnected(gone));
+
+        group.WaitForLeader();
+        Write(next, heavy);
+        group.Run(500);
+        Assert.True(next.HasFrame);
+    }
+
     private static void Write(TestClient client, string data)
     {
         client.AddSet("/", data);

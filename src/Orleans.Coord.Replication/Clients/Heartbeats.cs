@@ -8,6 +8,8 @@ namespace Orleans.Coord.Replication;
 /// </summary>
 internal sealed class Heartbeats
 {
+    // Each batch causes messages, and so further turns. Without a pause, these would send batches for ever.
+    private const int ShortestTouchMs = 20;
     private const int LongestTouchMs = 200;
 
     // Each batch repeats all unacknowledged touches. So a ping's batch waits while so many may be under way.
@@ -62,7 +64,7 @@ internal sealed class Heartbeats
     public bool HasUnacknowledged => _touchesSent.Count > 0 || _touched.Count > 0;
 
     // A busy client sends no pings, so its touches must reach the leader several times in each time-out.
-    private int TouchMs => Math.Min(LongestTouchMs, _core.Options.MinSessionTimeoutMs / 4);
+    private int TouchMs => Math.Clamp(_core.Options.MinSessionTimeoutMs / 4, ShortestTouchMs, LongestTouchMs);
 
     /// <summary>Starts to measure the leader's silence from now.</summary>
     public void BeginVouching()
@@ -279,7 +281,7 @@ internal sealed class Heartbeats
         // A leader that is heard but does not answer is late, and would be late for any other member too. Clients stay
         // until a session is in danger.
         return silence > patience
-            && (!hears || (silence > 2 * patience && silence > ShortestTimeoutMs() * 2 / 3));
+            && (!hears || (silence > 2 * patience && silence > ShortestTimeoutMs() * 2L / 3));
     }
 
     /// <summary>The leader has answered what was sent to it at that time.</summary>

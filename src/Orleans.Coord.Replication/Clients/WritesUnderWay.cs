@@ -96,6 +96,15 @@ internal sealed class WritesUnderWay
         }
     }
 
+    /// <summary>Stops counting all writes of clients that are gone, because this member may never apply them.</summary>
+    public void ForgetLeft()
+    {
+        foreach ((var session, Rest rest) in _left)
+        {
+            Forget(session, rest);
+        }
+    }
+
     private void Forget((long Session, int Generation) session, in Rest rest)
     {
         _left.Remove(session);

@@ -10,14 +10,9 @@ namespace Orleans.Coord.Replication;
 internal sealed class FeatureAgreement(ReplicaCore core, PeerLinks links)
 {
     private Term _term;
-    private bool _isNewGroup;
 
     /// <summary>Everything committed before this term is applied. Only now is the group's agreement known.</summary>
-    public void BeginTerm()
-    {
-        _term = core.Raft.Term;
-        _isNewGroup = core.Machine.LastTime == 0;
-    }
+    public void BeginTerm() => _term = core.Raft.Term;
 
     /// <summary>Stops a member that does not know an entry's level.</summary>
     /// <exception cref="FeatureLevelException">It does not know the level.</exception>
@@ -38,8 +33,7 @@ internal sealed class FeatureAgreement(ReplicaCore core, PeerLinks links)
             return agreed;
         }
 
-        // A new group has nobody to wait for: an old member has no state that could differ.
-        return _isNewGroup ? core.Options.FeatureLevel : Math.Max(agreed, LevelOfAll());
+        return Math.Max(agreed, LevelOfAll());
     }
 
     private byte LevelOfAll()
@@ -53,7 +47,10 @@ internal sealed class FeatureAgreement(ReplicaCore core, PeerLinks links)
         byte level = core.Options.FeatureLevel;
         foreach (ReplicaId member in members)
         {
-            level = member == core.Options.Id ? level : Math.Min(level, links.FeatureLevelOf(member));
+            // A new group waits for no absent member, because that one has no state that could differ.
+            byte known = links.FeatureLevelOf(member);
+            bool counts = member != core.Options.Id && (known > 0 || core.Machine.LastTime != 0);
+            level = counts ? Math.Min(level, known) : level;
         }
 
         return level;

@@ -337,6 +337,12 @@ internal sealed class SnapshotDuty(
                 continue;
             }
 
+            if (core.CanServe && !(Plants.Built && core.Has(ReplicaFaults.KeepClients)))
+            {
+                // It can answer no write before the snapshot is installed, and that closes all connections anyway.
+                gate.Close("this member is far behind and is catching up from a snapshot");
+            }
+
             _inboundWriter.Write(chunk.Data.Span);
             core.Pace.Applied(chunk.Data.Length, work: 0);
             if (chunk.Done)

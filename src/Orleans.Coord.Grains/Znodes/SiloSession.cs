@@ -84,9 +84,9 @@ internal sealed class SiloSession : IDisposable
         Task<Answer> asked = connection.WatchAsync(signal);
         lock (_lock)
         {
-            if (connection == _current && !_disposed)
+            if (connection == _current && !_disposed && _periodMs > 0)
             {
-                _heart.Change(WatchedPeriodMs, Timeout.Infinite);
+                _heart.Change(Math.Min(_periodMs, WatchedPeriodMs), Timeout.Infinite);
             }
         }
 

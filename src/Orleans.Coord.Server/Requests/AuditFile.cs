@@ -16,7 +16,7 @@ internal sealed class AuditFile : IDisposable
     private const int ManyBytes = 256 << 10;
     private const int MostAtOnce = 1 << 20;
 
-    // Nobody else can write the file while this is open.
+    // No other silo can write the file while this is open.
     private readonly FileStream _file;
     private IDiskFile? _pastCache;
     private Memory<byte> _blocks;
@@ -43,6 +43,20 @@ internal sealed class AuditFile : IDisposable
         {
             file.Dispose();
             throw new IOException("it is a pipe or a terminal, but must be a regular file");
+        }
+
+        try
+        {
+            if (OperatingSystem.IsLinux())
+            {
+                // Sharing modes keep no writer out here. Two would overwrite each other's lines.
+                file.Lock(0, 1);
+            }
+        }
+        catch (IOException e)
+        {
+            file.Dispose();
+            throw new IOException("it cannot be locked, probably because another silo writes to it", e);
         }
 
         return new AuditFile(file);

@@ -12,6 +12,7 @@ internal sealed class RaftCore
         Invariant.Check(start.Id != ReplicaId.None);
         Id = start.Id;
         Options = options;
+        HeartbeatTicks = options.HeartbeatTicks;
         Snapshot = start.Snapshot;
         Tracker = new ProgressTracker(Id);
         Configurations = new ConfigurationHistory(
@@ -28,6 +29,9 @@ internal sealed class RaftCore
     public ReplicaId Id { get; }
 
     public RaftOptions Options { get; }
+
+    /// <summary>Ticks between two heartbeats while this member leads.</summary>
+    public int HeartbeatTicks { get; set; }
 
     public RaftLog Log { get; }
 

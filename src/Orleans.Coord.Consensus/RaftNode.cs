@@ -100,6 +100,10 @@ public sealed class RaftNode
     /// </summary>
     public int TicksUntilDue => _core.Leads ? _leadership.TicksUntilDue : _elections.TicksUntilDue;
 
+    /// <summary>Changes how often this member sends heartbeats while it leads, for impatient followers.</summary>
+    /// <param name="ticks">The interval. It is kept between 1 and <see cref="RaftOptions.HeartbeatTicks"/>.</param>
+    public void BeatEvery(int ticks) => _core.HeartbeatTicks = Math.Clamp(ticks, 1, _core.Options.HeartbeatTicks);
+
     /// <summary>Reports time that has passed. Only time in which this member could receive messages counts.</summary>
     /// <param name="ticks">How many ticks have passed.</param>
     public void Tick(int ticks = 1)

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Server.Figures;
 using Orleans.Coord.Server.Requests;
@@ -22,13 +23,18 @@ public sealed class DecoderFuzzTests
         };
         var traces = new LeaderTraces();
         traces.Add(5, default);
+        var peers = new PeerSettings(new(), NullLogger.Instance);
         byte[][] whole =
-            [[1, .. ElectionNote.Write([election, election with { Term = 8 }])], [2, .. traces.TakeNews().Span]];
-        var notes = new MemberNotes(new ElectionWatch(), new RequestWitness(null, null));
+        [
+            [1, .. ElectionNote.Write([election, election with { Term = 8 }])], [2, .. traces.TakeNews().Span],
+            [3, .. peers.NoteIfDue(new ReplicaId(2), 0).Span],
+        ];
+        var notes = new MemberNotes(new ElectionWatch(), new RequestWitness(null, null), peers);
         Assert.All(whole, note => Assert.True(notes.Take(note)));
 
-        int taken = Enumerable.Range(0, Rounds).Count(i => notes.Take(Corpus.Damage(_random, whole[i % 2])));
+        int taken = Enumerable.Range(0, Rounds).Count(i => notes.Take(Corpus.Damage(_random, whole[i % 3])));
         Assert.InRange(taken, Rounds / 10, Rounds * 9 / 10);
-        Assert.True(new MemberNotes(new ElectionWatch(), new RequestWitness(null, null)).Take(notes.Greeting.Span));
+        var next = new MemberNotes(new ElectionWatch(), new RequestWitness(null, null), peers);
+        Assert.True(next.Take(notes.Greeting.Span));
     }
 }

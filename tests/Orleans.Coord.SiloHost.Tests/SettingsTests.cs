@@ -155,6 +155,7 @@ public sealed partial class SettingsTests
     [InlineData("ReadOnlyMode", "perhaps", "true or false")]
     [InlineData("Dashboard", "true", "false unless AdminPort is set")]
     [InlineData("MaxLargeRequestsBytes", "0", "a number of at least 1")]
+    [InlineData("MaxLargeRequestsBytes", "1000000", "at least twice MaxFrameBytes")]
     public void A_value_out_of_bounds_is_refused_with_what_is_allowed(string name, string value, string allowed)
     {
         StartupException refusal = Assert.Throws<StartupException>(() => Bound(name, value));

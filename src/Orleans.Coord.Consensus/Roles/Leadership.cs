@@ -15,7 +15,7 @@ internal sealed class Leadership(
 
     /// <summary>Ticks until <see cref="Tick"/> has something to do.</summary>
     public int TicksUntilDue => Math.Max(
-        1, Math.Min(core.Options.HeartbeatTicks - _sinceHeartbeat, core.Options.ElectionTicks - _sinceCount));
+        1, Math.Min(core.HeartbeatTicks - _sinceHeartbeat, core.Options.ElectionTicks - _sinceCount));
 
     /// <summary>This member has won an election.</summary>
     public void Begin()
@@ -60,7 +60,7 @@ internal sealed class Leadership(
             }
         }
 
-        if (_sinceHeartbeat >= core.Options.HeartbeatTicks)
+        if (_sinceHeartbeat >= core.HeartbeatTicks)
         {
             BroadcastHeartbeat();
         }

@@ -8,8 +8,8 @@ using Orleans.Coord.Wal;
 namespace Orleans.Coord.Server.Admin;
 
 /// <summary>Takes snapshots for the admin server, and restores them through the log.</summary>
-internal sealed class SnapshotAdmin(ReplicaPump pump, DataDirectory directory, IDisk disk, CoordSettings settings)
-    : ISnapshotAdmin
+internal sealed class SnapshotAdmin(
+    ReplicaPump pump, DataDirectory directory, IDisk disk, CoordSettings settings, PeerSettings peers) : ISnapshotAdmin
 {
     private const int CopyBytes = 1 << 20;
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(2);
@@ -117,6 +117,15 @@ internal sealed class SnapshotAdmin(ReplicaPump pump, DataDirectory directory, I
         if (ForeignTree.FaultOf(machine) is { } fault)
         {
             return new RestoreResult(0, $"What was sent cannot be restored. {fault}");
+        }
+
+        ReplicaId[] small =
+            await pump.AskAsync(replica => peers.TooSmallFor(machine.MemoryBytes, replica.Raft.Configuration));
+        if (small.Length > 0)
+        {
+            return new RestoreResult(0, $"The snapshot's tree takes {machine.MemoryBytes >> 20} MiB. These members "
+                + $"have no room for it: {string.Join(", ", small)}. Give them more memory, or raise their "
+                + "Coord:MaxTreeBytes. Nothing was restored.");
         }
 
         (bool leads, ReplicaId leader, bool fits) = await pump.AskAsync(replica => (

@@ -108,6 +108,12 @@ internal static partial class SiloLog
     public static partial void OldLevel(ILogger logger, byte level);
 
     [LoggerMessage(
+        344, LogLevel.Warning,
+        "Member {Member} has other values for {Settings} than this member. That is expected during a rolling change. "
+        + "Otherwise, give all members the same values")]
+    public static partial void SettingsDiffer(ILogger logger, ReplicaId member, string settings);
+
+    [LoggerMessage(
         350, LogLevel.Warning,
         "A sync of the log has taken {Milliseconds} ms and is still running. Writes may wait until it ends. "
         + "The disk of {Path} is busy, slow or broken: check its load and the kernel's messages")]

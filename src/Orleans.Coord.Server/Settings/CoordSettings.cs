@@ -328,7 +328,7 @@ internal sealed class CoordSettings
     [Setting(
         "The total size of all large requests in progress. Requests that wait for room or for their client may take "
         + "as much again. Small requests in progress may take twice as much. Above a quarter or "
-        + "MaxReadAheadBytes, they are read more slowly",
+        + "MaxReadAheadBytes, they are read more slowly. At least twice MaxFrameBytes",
         Min = 1, Unit = "bytes", ZooKeeper = "largeRequestMaxBytes")]
     [Limit(
         LimitTopic.Requests, "bytes",
@@ -475,6 +475,9 @@ internal sealed class CoordSettings
         Require(
             MaxReplyBytes >= MaxFrameBytes, nameof(MaxReplyBytes), MaxReplyBytes.ToString(),
             $"at least MaxFrameBytes, which is {MaxFrameBytes}: what was written must be readable");
+        Require(
+            MaxLargeRequestsBytes >= 2L * MaxFrameBytes, nameof(MaxLargeRequestsBytes), $"{MaxLargeRequestsBytes}",
+            $"at least twice MaxFrameBytes, which is {MaxFrameBytes}: the largest request must have room");
         Require(
             MaxFrameBytes < SegmentBytes || !IsInGrainStorage, nameof(MaxFrameBytes), MaxFrameBytes.ToString(),
             $"less than SegmentBytes, which is {SegmentBytes}, with Storage=GrainStorage");

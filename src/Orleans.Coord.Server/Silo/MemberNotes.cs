@@ -5,15 +5,17 @@ using Orleans.Coord.Server.Requests;
 namespace Orleans.Coord.Server.Silo;
 
 /// <summary>
-/// The notes that members send each other for their operators: about elections, and about the leader's part of traces.
+/// The notes that members send each other about elections, the leader's part of traces, and their settings.
 /// A note's first byte says which. Only the replica's turns use it.
 /// </summary>
 /// <param name="elections">Measures and remembers elections.</param>
 /// <param name="witness">Makes traces.</param>
-internal sealed class MemberNotes(ElectionWatch elections, RequestWitness witness) : IMemberNotes
+/// <param name="settings">Compares the members' settings.</param>
+internal sealed class MemberNotes(ElectionWatch elections, RequestWitness witness, PeerSettings settings) : IMemberNotes
 {
     private const byte Elections = 1;
     private const byte Traces = 2;
+    private const byte Settings = 3;
 
     /// <inheritdoc/>
     public ReadOnlyMemory<byte> Greeting => Of(Elections, elections.Greeting);
@@ -23,6 +25,7 @@ internal sealed class MemberNotes(ElectionWatch elections, RequestWitness witnes
     {
         Elections => elections.Take(note[1..]),
         Traces => witness.TakeTraces(note[1..]),
+        Settings => settings.Take(note[1..]),
         // A newer version may send other kinds of notes.
         _ => true,
     };
@@ -34,6 +37,11 @@ internal sealed class MemberNotes(ElectionWatch elections, RequestWitness witnes
     {
         Send(replica, Elections, elections.AfterTurn(replica.Raft, begun));
         Send(replica, Traces, witness.EndTurn(replica.Raft));
+        if (!replica.IsAlone && settings.NoteIfDue(replica.Raft.Id, replica.Now.MonotonicMs) is { IsEmpty: false } note)
+        {
+            Send(replica, Settings, note);
+            replica.Raft.BeatEvery(settings.HeartbeatTicks(replica.Raft.Configuration));
+        }
     }
 
     private static void Send(Replica replica, byte kind, ReadOnlyMemory<byte> news)

@@ -22,8 +22,11 @@ internal sealed record ReplicaStorage(IDisk Disk, string Path);
 /// <summary>One replica that this process runs: its data, its mailbox and its clock.</summary>
 internal sealed class ReplicaHost : IAsyncDisposable
 {
-    // A heartbeat takes this many ticks. Elections need a finer clock than heartbeats, and count in ticks.
+    // A heartbeat takes at least this many ticks. Elections need a finer clock than heartbeats, and count in ticks.
     private const int TicksPerHeartbeat = 5;
+
+    // Sessions expire and slowed writes go on only with a tick, so a slow heartbeat must not stretch it.
+    private const int LongestTickMs = 20;
 
     // If the process does not run during a sleep, that sleep still counts as time. So members sleep at most half an
     // election time-out. A silo alone only expires sessions.
@@ -57,7 +60,8 @@ internal sealed class ReplicaHost : IAsyncDisposable
             settings.SlowRequestMs == 0
                 ? null : new SlowRequests(requests, TimeSpan.FromMilliseconds(settings.SlowRequestMs)),
             audit);
-        _notes = new MemberNotes(Elections, _witness);
+        PeerSettings = new PeerSettings(settings, loggers.CreateLogger("Orleans.Coord.Replica"));
+        _notes = new MemberNotes(Elections, _witness, PeerSettings);
         Pump = new ReplicaPump(
             loggers.CreateLogger("Orleans.Coord.Storage"), directory, meters, Watch, Elections, _witness, _notes);
         Sockets = new SocketPoller(Pump);
@@ -80,6 +84,9 @@ internal sealed class ReplicaHost : IAsyncDisposable
 
     /// <summary>Measures its group's elections. Only the replica's turns use it.</summary>
     public ElectionWatch Elections { get; } = new();
+
+    /// <summary>The other members' settings. Only the replica's turns use it.</summary>
+    public PeerSettings PeerSettings { get; }
 
     /// <summary>The newest slow requests, oldest first. Only the replica's turns use it.</summary>
     public IReadOnlyList<SlowRequestReport> SlowRequests => _witness.Slow;
@@ -124,7 +131,9 @@ internal sealed class ReplicaHost : IAsyncDisposable
     /// <summary>Starts the replica.</summary>
     /// <param name="options">See <see cref="OptionsOf"/>.</param>
     /// <param name="links">The links to the other members; null for a group of one.</param>
-    public void Start(ReplicaOptions options, IPeerTransport? links)
+    /// <param name="joins">Whether the settings say that this member joins an existing group.</param>
+    /// <exception cref="StartupException">It should join, but its data are those of a group of its own.</exception>
+    public void Start(ReplicaOptions options, IPeerTransport? links, bool joins = false)
     {
         byte[] seed = RandomNumberGenerator.GetBytes(sizeof(ulong));
         // A pause within a sleep goes unnoticed, so the sleep must be short beside any session time-out.
@@ -143,6 +152,15 @@ internal sealed class ReplicaHost : IAsyncDisposable
             Directory.Snapshots, links is null ? null : Pump.BehindReplies(links),
             new SplitMix64(BinaryPrimitives.ReadUInt64LittleEndian(seed)), _clock.Now(),
             () => tree.GetAwaiter().GetResult());
+        if (joins && options.Voters.Count == 1 && replica.Raft.Configuration.Equals(QuorumConfig.Create([options.Id])))
+        {
+            // Two unrelated logs may agree in index and term, so Raft would not tell them apart.
+            throw new StartupException(
+                $"{Directory.Path} holds a group of its own, so this silo cannot join another one. To join, give it an "
+                + "empty directory and a new id. To serve these data, remove Coord:Join, or name only this member in "
+                + "Coord:Voters.");
+        }
+
         Meters.Service.Opened(replica, _openTicks, Stopwatch.GetTimestamp() - begun);
         Directory.Start(Pump);
         IsLinked = links is not null;
@@ -240,6 +258,10 @@ internal sealed class ReplicaHost : IAsyncDisposable
         FeatureLevel = settings.FeatureLevel == 0 ? FeatureLevels.Newest : (byte)settings.FeatureLevel,
     };
 
+    /// <summary>The length of a replica's tick, in milliseconds.</summary>
+    public static int TickMsOf(CoordSettings settings) =>
+        Math.Min(LongestTickMs, settings.HeartbeatIntervalMs / TicksPerHeartbeat);
+
     private async Task<T> UnlessFailedAsync<T>(Task<T> answer) => await Task.WhenAny(answer, Pump.Failure) == answer
         ? await answer
         : throw new StorageException((await Pump.Failure).Message, await Pump.Failure);
@@ -259,15 +281,13 @@ internal sealed class ReplicaHost : IAsyncDisposable
         return full with
         {
             ElectionTicks = settings.ElectionTimeoutMs / TickMsOf(settings),
-            HeartbeatTicks = TicksPerHeartbeat,
+            HeartbeatTicks = settings.HeartbeatIntervalMs / TickMsOf(settings),
             // Another owner may take over the records at any time.
             ConfirmReadsByWrite = settings.IsInGrainStorage,
             MaxUnsyncedBytes = settings.Memory.Fit(full.MaxUnsyncedBytes, leastUnsynced),
             MaxUnappliedBytes = settings.Memory.Fit(full.MaxUnappliedBytes, full.MaxInflightBytes),
         };
     }
-
-    private static int TickMsOf(CoordSettings settings) => settings.HeartbeatIntervalMs / TicksPerHeartbeat;
 
     private static WalOptions WalOptionsOf(CoordSettings settings) => new()
     {

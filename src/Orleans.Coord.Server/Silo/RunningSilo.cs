@@ -95,7 +95,7 @@ internal sealed class RunningSilo : IAsyncDisposable
             memory = new PeerMemory(storage);
             // It takes snapshots for operators and backups. They are files, so they need a disk.
             SnapshotAdmin? snapshots = storage.Disk is NativeDisk
-                ? new(replica.Pump, replica.Directory, storage.Disk, settings)
+                ? new(replica.Pump, replica.Directory, storage.Disk, settings, replica.PeerSettings)
                 : null;
             GatewayServer? gateway = environment.HasGateway
                 ? SiloGateway.Create(settings, host, replica, storage, snapshots, folder, loggers)
@@ -110,7 +110,7 @@ internal sealed class RunningSilo : IAsyncDisposable
             IPeerTransport? links = host.OpenLinks(
                 replica, memory, new Beginning(voters, isFirstRun, FirstTree.Read(storage.Path, storage.Disk)));
             host.Prepare();
-            replica.Start(options, links);
+            replica.Start(options, links, joins: host.Voters.Count == 0);
             replica.Pump.Inspect(static replica => replica.Reachable(false));
             replica.Archiver = backups is null ? null : Archiver.Start(
                 replica, snapshots!, backups, settings.Backup, loggers.CreateLogger("Orleans.Coord.Backup"));

@@ -281,7 +281,8 @@ public sealed class BackupTests : IDisposable
         await silo.StartAndServeAsync();
         using var client = Writer.Connect(silo, 1);
         long last = client.Create("/a", 1_000_000);
-        var admin = new SnapshotAdmin(running!.Replica.Pump, running.Replica.Directory, new Wal.NativeDisk(), new())
+        var admin = new SnapshotAdmin(
+            running!.Replica.Pump, running.Replica.Directory, new Wal.NativeDisk(), new(), running.Replica.PeerSettings)
         {
             SnapshotPatience = TimeSpan.Zero,
         };

@@ -1,0 +1,88 @@
+using System.Security.Cryptography;
+using System.Text;
+using Microsoft.Extensions.Logging;
+using Orleans.Coord.Consensus;
+using Orleans.Coord.Jute;
+using Orleans.Coord.Server.Figures;
+
+namespace Orleans.Coord.Server.Silo;
+
+/// <summary>
+/// The other members' settings. They differ during a rolling change, or by mistake. Only the replica's turns use this.
+/// </summary>
+/// <param name="own">This member's settings.</param>
+/// <param name="logger">Receives the differences.</param>
+internal sealed class PeerSettings(CoordSettings own, ILogger logger)
+{
+    private const int EveryMs = 1000;
+    private const int HashBytes = 8;
+
+    // Settings that should be equal. A newer version may add more at the end.
+    private readonly (string Name, byte[] Hash)[] _shared =
+    [
+        Hashed(nameof(own.ElectionTimeoutMs), $"{own.ElectionTimeoutMs}"),
+        Hashed(nameof(own.HeartbeatIntervalMs), $"{own.HeartbeatIntervalMs}"),
+        Hashed(nameof(own.MaxFrameBytes), $"{own.MaxFrameBytes}"),
+        Hashed(nameof(own.AuthProviders), own.AuthProviders),
+        Hashed("Backup:To", own.Backup.To),
+    ];
+
+    private readonly Dictionary<ReplicaId, (long TreeBytes, int HeartbeatMs, string Differences)> _heard = [];
+    private byte[]? _note;
+    private long _nextNoteMs = long.MinValue;
+
+    /// <summary>This member's note if it is due; otherwise empty. It is repeated, because notes may be lost.</summary>
+    public ReadOnlyMemory<byte> NoteIfDue(ReplicaId self, long nowMs)
+    {
+        if (nowMs < _nextNoteMs)
+        {
+            return default;
+        }
+
+        _nextNoteMs = nowMs + EveryMs;
+        return _note ??= Write(self);
+    }
+
+    /// <summary>Takes another member's note, and logs new differences. Returns false if it is malformed.</summary>
+    public bool Take(ReadOnlySpan<byte> note)
+    {
+        var reader = new JuteReader(note);
+        (int id, long treeBytes, int heartbeatMs) = (reader.ReadInt(), reader.ReadLong(), reader.ReadInt());
+        if (reader.Failed || id is < 1 or > byte.MaxValue || treeBytes <= 0 || heartbeatMs <= 0)
+        {
+            return false;
+        }
+
+        var member = new ReplicaId((byte)id);
+        string differences = string.Join(", ", _shared.Zip(reader.Rest.ToArray().Chunk(HashBytes))
+            .Where(static pair => !pair.First.Hash.SequenceEqual(pair.Second))
+            .Select(static pair => $"Coord:{pair.First.Name}"));
+        if (differences.Length > 0 && differences != _heard.GetValueOrDefault(member).Differences)
+        {
+            SiloLog.SettingsDiffer(logger, member, differences);
+        }
+
+        _heard[member] = (treeBytes, heartbeatMs, differences);
+        return true;
+    }
+
+    /// <summary>The shortest interval of heartbeats that a member expects, in ticks of this one.</summary>
+    public int HeartbeatTicks(QuorumConfig group) => _heard.Where(one => group.Contains(one.Key))
+        .Select(static one => one.Value.HeartbeatMs).Append(own.HeartbeatIntervalMs).Min() / ReplicaHost.TickMsOf(own);
+
+    /// <summary>The other members that are known to have no room for a tree of so many bytes.</summary>
+    public ReplicaId[] TooSmallFor(long treeBytes, QuorumConfig group) =>
+        [.. _heard.Keys.Where(id => group.Contains(id) && _heard[id].TreeBytes < treeBytes).OrderBy(id => id.Value)];
+
+    private static (string Name, byte[] Hash) Hashed(string name, string? value) =>
+        (name, SHA256.HashData(Encoding.UTF8.GetBytes(value ?? ""))[..HashBytes]);
+
+    private byte[] Write(ReplicaId self)
+    {
+        var writer = new JuteWriter();
+        writer.WriteInt(self.Value);
+        writer.WriteLong(own.UsableTreeBytes);
+        writer.WriteInt(own.HeartbeatIntervalMs);
+        return [.. writer.Written, .. _shared.SelectMany(static one => one.Hash)];
+    }
+}

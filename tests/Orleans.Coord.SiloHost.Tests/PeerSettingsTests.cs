@@ -1,0 +1,51 @@
+using Orleans.Coord.Consensus;
+using Orleans.Coord.Server.Silo;
+
+namespace Orleans.Coord.SiloHost.Tests;
+
+/// <summary>Members of one group have different settings.</summary>
+public sealed class PeerSettingsTests : IDisposable
+{
+    private static readonly ReplicaId _other = new(2);
+    private static readonly QuorumConfig _both = QuorumConfig.Create([new ReplicaId(1), _other]);
+    private static readonly QuorumConfig _alone = QuorumConfig.Create([new ReplicaId(1)]);
+
+    private readonly TestLog _log = new();
+
+    [Fact]
+    public void A_difference_is_logged_once()
+    {
+        var peers = new PeerSettings(new(), _log);
+        Tell(peers, new());
+        Tell(peers, new() { MaxFrameBytes = 4096 });
+        Tell(peers, new() { MaxFrameBytes = 4096 });
+        Assert.StartsWith(
+            "Member 2 has other values for Coord:MaxFrameBytes than", Assert.Single(_log.Lines).Text,
+            StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_heartbeat_suits_the_least_patient_member()
+    {
+        var own = new CoordSettings { HeartbeatIntervalMs = 20_000 };
+        var peers = new PeerSettings(own, _log);
+        Tell(peers, new() { HeartbeatIntervalMs = 100 });
+        Assert.Equal(100, peers.HeartbeatTicks(_both) * ReplicaHost.TickMsOf(own));
+        Assert.Equal(20_000, peers.HeartbeatTicks(_alone) * ReplicaHost.TickMsOf(own));
+    }
+
+    [Fact]
+    public void A_tree_must_fit_each_current_member()
+    {
+        var peers = new PeerSettings(new(), _log);
+        Tell(peers, new() { MaxTreeBytes = 1000 });
+        Assert.Equal([_other], peers.TooSmallFor(1001, _both));
+        Assert.Empty(peers.TooSmallFor(1000, _both));
+        Assert.Empty(peers.TooSmallFor(1001, _alone));
+    }
+
+    public void Dispose() => _log.Dispose();
+
+    private void Tell(PeerSettings peers, CoordSettings others) =>
+        Assert.True(peers.Take(new PeerSettings(others, _log).NoteIfDue(_other, 0).Span));
+}

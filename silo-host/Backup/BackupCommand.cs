@@ -137,6 +137,11 @@ internal static class BackupCommand
         ArchiveLine line = Choose(lines, parsed.GetValue(Line), point);
         string scratch = isCheck ? Path.GetTempFileName() : data.Beside(".restore");
         Directory.CreateDirectory(Path.GetDirectoryName(scratch)!);
+        if (lines.Count > 1)
+        {
+            await Console.Error.WriteLineAsync($"coord: the backup has {lines.Count} lines; reading {line.Name}");
+        }
+
         var reader = new ArchiveReader(store, line, scratch, static text => Console.Error.WriteLine("coord: " + text));
         CoordStateMachine old = await reader.ReadAsync(point, cancelled);
         string report = Report(reader, line, old);

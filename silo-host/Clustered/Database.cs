@@ -26,6 +26,8 @@ internal static class Database
     // Without this right, old blocks would fill the database, and nobody would notice.
     private const string EmptyDelete = "DELETE FROM coord_record WHERE false";
 
+    private const string HasRecords = "SELECT EXISTS (SELECT FROM coord_record WHERE service_id = $1 AND key LIKE $2)";
+
     private const string Forgetful =
         "SELECT min(name) FROM pg_settings WHERE name IN ('fsync', 'synchronous_commit') AND setting = 'off'";
 
@@ -124,6 +126,28 @@ internal static class Database
         catch (DbException e)
         {
             throw Cannot(e);
+        }
+    }
+
+    /// <summary>Whether the database has this silo's replica.</summary>
+    /// <exception cref="StartupException">The database cannot be reached or used.</exception>
+    public static async Task<bool> HasReplicaAsync(CoordSettings settings)
+    {
+        try
+        {
+            await using NpgsqlDataSource source = NpgsqlDataSource.Create(settings.Database);
+            await using NpgsqlCommand command = source.CreateCommand(HasRecords);
+            command.Parameters.AddWithValue(settings.ClusterId);
+            command.Parameters.AddWithValue($"{settings.Replica}/%");
+            return await command.ExecuteScalarAsync() is true;
+        }
+        catch (PostgresException e) when (e.SqlState == PostgresErrorCodes.UndefinedTable)
+        {
+            return false;
+        }
+        catch (Exception e) when (e is ArgumentException or DbException)
+        {
+            throw e is ArgumentException malformed ? Malformed(malformed) : Cannot(e);
         }
     }
 

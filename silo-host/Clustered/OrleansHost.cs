@@ -154,6 +154,13 @@ internal sealed partial class OrleansHost : ISiloHost
 
     public async Task<ReplicaStorage?> OpenStorageAsync()
     {
+        if (_settings.Database.Length > 0)
+        {
+            await DatabaseWait.UntilItAnswersAsync(
+                () => ReplicaClaim.RequireSameStorageAsync(_settings).WaitAsync(_stop.Token),
+                _loggers.CreateLogger("Orleans.Coord.Storage"), _stop.Token);
+        }
+
         if (!_settings.IsInGrainStorage)
         {
             return null;
@@ -339,6 +346,13 @@ internal sealed partial class OrleansHost : ISiloHost
                 await EndedSilos.DeclareDeadAsync(
                     host.Services.GetRequiredService<PatientMembership>().Stored,
                     IPAddress.Parse(_settings.SiloAddress), _stop.Token);
+            }
+
+            if (_settings.IsInGrainStorage)
+            {
+                await ReplicaClaim.WaitForIdAsync(
+                    host.Services.GetRequiredService<PatientMembership>().Stored, _settings.Replica,
+                    _loggers.CreateLogger("Orleans.Coord.Silo"), _stop.Token);
             }
 
             Task started = StartOrDiscardAsync(host, attempt.Token);

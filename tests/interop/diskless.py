@@ -167,6 +167,30 @@ def test_mistakes(_, database):
         assert code == 1 and reason in text, text
 
 
+def test_taken_id(silos, database):
+    """a second silo with the id of a running member waits, and that member goes on"""
+    twin = servers.Server(
+        "coord", [database.setting(), "Coord:Host=orleans", "Coord:Storage=GrainStorage", "Coord:Voters=1,2,3"])
+    with twin.launched():
+        silos.wait(lambda: "already runs as member 1" in twin.log_tail() or silos.processes[1].poll() is not None,
+                   "one of the two to give way")
+        assert silos.processes[1].poll() is None, "the real member has ended"
+        zkwire.Client(silos.ports[0]).must(zkwire.create("/beside-a-twin"))
+
+
+def test_other_storage(_, database):
+    """a silo whose Storage was changed refuses to start, and serves no empty tree"""
+    for before, after in (("Disk", "GrainStorage"), ("GrainStorage", "Disk")):
+        same = [database.setting(), "Coord:Host=orleans", f"Coord:ClusterId=was-{before}"]
+        with servers.Server("coord", [*same, f"Coord:Storage={before}"]) as first:
+            first.stop()
+            second = servers.Server("coord", [*same, f"Coord:Storage={after}"])
+            second.data = first.data
+            with second.launched():
+                suite.eventually(lambda: not second.running or "ready " in second.log_tail(), "its answer")
+                assert "The setting moves no data" in second.log_tail(), second.log_tail()
+
+
 def test_rolled_back(silos, database):
     """a replica whose rows are put back to an old copy is refused by name, and serves again with its newest rows"""
     def restart(sql):

@@ -408,7 +408,7 @@ def _roll_back(group, openings=(1, 5)):
         write(group.leader(), f"/acknowledged-{i}")
     last = _ask(silo, lambda client: client.call(zkwire.sync("/")).zxid)
     others = [other for other in group.silos.values() if other is not silo]
-    group.wait(lambda: all(_shown(other, silo) >= last for other in others), "the others to remember its data")
+    group.wait(lambda: all(shown(other, silo) >= last for other in others), "the others to remember its data")
     silo.stop()
     silo.data.rename(newest)
     for opened in openings:
@@ -443,7 +443,7 @@ def test_refused_copy():
         group.wait(lambda: {copy.mode(), witness.mode()} == {"leader", "follower"}, "two members")
         write(witness, "/acknowledged")
         last = _ask(copy, lambda client: client.call(zkwire.sync("/")).zxid)
-        group.wait(lambda: _shown(witness, copy) >= last, "the other member to remember its data")
+        group.wait(lambda: shown(witness, copy) >= last, "the other member to remember its data")
         copy.stop()
         shutil.rmtree(copy.data)
         (group.folder / "old").rename(copy.data)
@@ -475,7 +475,7 @@ def test_copy_of_only_voter():
         group.serve()
         others = [group.join(2), group.join(3)]
         write(first, "/acknowledged")
-        group.wait(lambda: all(_shown(silo, first) for silo in others), "the others to remember its data")
+        group.wait(lambda: all(shown(silo, first) for silo in others), "the others to remember its data")
         for silo in group.silos.values():
             silo.stop()
         shutil.rmtree(first.data)
@@ -497,7 +497,7 @@ def test_missing_mounts():
     with Keyed().begin() as group:
         *wiped, whole = group.silos.values()
         write(whole, "/acknowledged")
-        group.wait(lambda: all(_shown(whole, silo) for silo in wiped), "it to remember the others")
+        group.wait(lambda: all(shown(whole, silo) for silo in wiped), "it to remember the others")
         for silo in wiped:
             silo.stop()
             silo.data.rename(group.folder / f"unmounted-{silo.number}")
@@ -524,7 +524,7 @@ def test_missing_mount_of_founder():
         group.serve()
         others = [group.join(2), group.join(3)]
         write(first, "/acknowledged")
-        group.wait(lambda: all(_shown(silo, first) for silo in others), "the others to remember its data")
+        group.wait(lambda: all(shown(silo, first) for silo in others), "the others to remember its data")
         first.stop()
         shutil.rmtree(first.data)
         assert "or mount it" in refused(first, alone)
@@ -537,7 +537,7 @@ def test_leftover():
         founders = list(group.silos.values())
         members = "Coord:Members=" + ",".join(silo.member for silo in founders)
         leftover = group.join(4)
-        group.wait(lambda: (leftover.data / "SHOWN").exists() and all(_shown(leftover, silo) for silo in founders),
+        group.wait(lambda: (leftover.data / "SHOWN").exists() and all(shown(leftover, silo) for silo in founders),
                    "it to remember the others")
         for silo in group.silos.values():
             silo.kill()
@@ -567,7 +567,7 @@ def test_other_loopbacks():
                     f"Coord:PeerTls:CaFile={group.folder / 'root.pem'}")
 
 
-def _shown(silo, other):
+def shown(silo, other):
     """Up to where a member has noted on its disk that another one has committed entries."""
     lines = [line.split() for line in (silo.data / "SHOWN").read_text().splitlines()]
     return next((int(line[-1]) for line in lines if line[0] == str(other.number)), 0)

@@ -65,6 +65,7 @@ SUITES = {
     "crowds": ("crowds.py", 20),
     "bursts": ("bursts.py", 20),
     "disks": ("disks.py", 20),
+    "mistakes": ("mistakes.py", 20),
     "lagging": ("lagging.py", 10),
     "floods": ("floods.py", 20),
     "neighbours": ("neighbours.py", 40),
@@ -82,7 +83,8 @@ ALONE = MEASURING | {"import", "packages", "shipping", "production", "kubernetes
 # Only with `--long`, or when named.
 LONG_ONLY = {"others", "applications", "upgrade", "shipping", "kubernetes", "production", "site", "packages", "samples",
              "dashboard", "operating", "recovery", "backup", "chaos", "diskless", "dotnet-orleans", "kazoo-orleans",
-             "zkcli-orleans", "cclient-orleans", "neighbours", "crowds", "floods", "bursts", "disks", "lagging"}
+             "zkcli-orleans", "cclient-orleans", "neighbours", "crowds", "floods", "bursts", "disks", "lagging",
+             "mistakes"}
 # What `--long` adds.
 LONGER = {
     "kill9": ["--rounds", "100"],

@@ -1,0 +1,157 @@
+#!/usr/bin/env python3
+"""An operator clones a member, reuses a directory, or gives the members different settings. The group goes on.
+
+Some tests pause to give a fault time to show. On a slow machine they may miss it, but they do not fail.
+"""
+
+import os
+import shutil
+import sys
+import time
+
+import admin
+import membership
+import servers
+import suite
+import zkwire
+from hostile_peers import Keyed, Silos, read, refused, shown, write
+
+CHANGEABLE = ["Coord:ReconfigEnabled=true", f"Coord:SuperDigest={membership.SUPER_DIGEST}"]
+
+
+def members_of(silos):
+    return "Coord:Members=" + ",".join(silo.member for silo in silos)
+
+
+def test_clones():
+    """copies of two running members are refused, and the real members go on"""
+    with Keyed([servers.PATIENT_ELECTIONS]).begin() as group:
+        members = list(group.silos.values())
+        write(members[0], "/before")
+        # The copies must have all entries. Otherwise they are refused as old.
+        time.sleep(1)
+        for real in members[:2]:
+            clone = group.silos[10 + real.number] = group.silo(group, real.number)
+            clone.data, clone.log = group.folder / f"clone{real.number}", group.folder / f"clone-log{real.number}"
+            shutil.copytree(real.data, clone.data, ignore=shutil.ignore_patterns("*.pid"))
+            clone.start(members_of(clone if silo is real else silo for silo in members))
+            group.wait(lambda: clone.says("another process") or real.says("seen newer data") or clone.says("old copy"),
+                       "one of the two to be refused")
+            assert not real.says("seen newer data"), "the clone has displaced the real member"
+        for silo in members:
+            write(silo, f"/after-{silo.number}")
+
+
+def _start_over(group, leftover, *settings):
+    """Empties the first members, and starts them as a new group. Returns them."""
+    founders = [silo for silo in group.silos.values() if silo is not leftover]
+    group.wait(lambda: (leftover.data / "SHOWN").exists() and all(shown(leftover, silo) for silo in founders),
+               "it to remember the others")
+    for silo in group.silos.values():
+        silo.stop()
+    for silo in founders:
+        shutil.rmtree(silo.data)
+        silo.start(*settings)
+    write(founders[0], "/new")
+    return founders
+
+
+def _survive_refusal(group, founders):
+    group.wait(lambda: all(silo.says("it knows this member with another data") for silo in founders), "its refusal")
+    # A silo is only a guest until the others have read the list of silos.
+    time.sleep(15)
+    assert not any((silo.data / "REFUSED").exists() for silo in founders), "the new group has stopped"
+    assert all(read(silo, "/new") == b"x" for silo in founders)
+
+
+def test_added_leftover():
+    """a member that is added with the directory of an earlier group does not stop the new group"""
+    with Keyed(CHANGEABLE).begin() as group:
+        members = members_of(group.silos.values())
+        leftover = group.join(4)
+        founders = _start_over(group, leftover, members)
+        group.command("add", f"4={servers.HOST}:{leftover.peer_port}", "--clients", str(leftover.port),
+                      "--observer", "--wait", "1s", code=1)
+        leftover.start("Coord:Join=true")
+        _survive_refusal(group, founders)
+
+
+def test_returning_leftover():
+    """an Orleans silo that returns with the directory of an earlier group does not stop an established group"""
+    with Silos(key=True).begin() as group:
+        leftover = group.add(4)
+        founders = _start_over(group, leftover)
+        # In their first minute, empty members believe such a silo.
+        group.wait(lambda: all(silo.log.read_text().count("\nready ") == 2 for silo in founders), "all to join")
+        time.sleep(60)
+        leftover.start()
+        _survive_refusal(group, founders)
+
+
+def test_used_directory():
+    """a silo that has run alone refuses to join a group, and keeps its data"""
+    with Keyed() as group:
+        silo = group.add(4)
+        write(silo, "/own")
+        silo.stop()
+        assert "a group of its own" in refused(silo, members_of([group.silo(group, 1), silo]), "Coord:Join=true")
+        silo.start()
+        assert read(silo, "/own") == b"x"
+
+
+def test_rolling_heartbeat():
+    """while the heartbeat is made slower member by member, the last member keeps its idle client"""
+    with Keyed(CHANGEABLE).begin("Coord:ElectionTimeoutMs=9000", "Coord:HeartbeatIntervalMs=3000") as group:
+        hasty = group.follower()
+        hasty.stop()
+        hasty.start()
+        group.serve()
+        time.sleep(3)
+        client = zkwire.Client(hasty.port)
+        time.sleep(7)
+        client.must(zkwire.create("/kept", b""))
+        assert hasty.says("other values for Coord:ElectionTimeoutMs, Coord:HeartbeatIntervalMs")
+
+
+def test_restore_on_unequal_members():
+    """a snapshot that fits only the leader's memory is refused, and no member ends"""
+    members = servers.ensemble(3, [admin.FREELY], super_digest=admin.DIGEST)
+    with admin.running(members):
+        leader, *others = sorted(members, key=lambda one: "leader" not in servers.four_letter_word(one.port, "srvr"))
+        client = zkwire.Client(leader.port)
+        for number in range(250):
+            client.must(zkwire.create(f"/{number}", os.urandom(1_000_000)))
+        content, _ = admin.take(leader)
+        for number in range(250):
+            client.must(zkwire.delete(f"/{number}"))
+        for member in others:
+            zkwire.Client(member.port).must(zkwire.sync("/"))
+            admin.take(member)
+            member.stop()
+            member.heap_limit = 192 << 20
+            member.start()
+        # Members report their limits once a second.
+        time.sleep(5)
+        status, answer = admin.restore(leader, content)
+        assert status == 409 and "have no room for it" in answer["error"], answer
+        assert all(zkwire.Client(member.port).call(zkwire.get("/0")).error == -101 for member in members)
+
+
+def test_shared_audit_log():
+    """a second silo refuses an audit log that another one writes"""
+    with Keyed() as group:
+        shared = f"Coord:AuditLog={group.folder / 'audit.log'}"
+        write(group.add(1, shared), "/audited")
+        second = group.silos[2] = group.silo(group, 2)
+        assert "another silo writes to it" in refused(second, shared)
+
+
+def main():
+    options = suite.arguments(__doc__).parse_args()
+    report = suite.Report("mistakes")
+    suite.run_tests(report, options.match, suite.tests_of(sys.modules[__name__], True))
+    sys.exit(report.finish())
+
+
+if __name__ == "__main__":
+    main()

@@ -9,7 +9,9 @@ public sealed class PeerTlsFilesTests : IDisposable
 {
     private readonly string _file = Path.GetTempFileName();
 
-    public void Dispose() => File.Delete(_file);
+    private string Authorities => _file + ".ca";
+
+    public void Dispose() => Array.ForEach([_file, Authorities], File.Delete);
 
     [Theory]
     [InlineData(-1, false, "is only valid from")]
@@ -26,6 +28,22 @@ public sealed class PeerTlsFilesTests : IDisposable
         Assert.Equal("CN=old", SubjectOf(certificates));
         Write("CN=new", 1, isClient: false);
         await Eventually.TrueAsync(() => SubjectOf(certificates) == "CN=new", "the good one is used");
+    }
+
+    [Fact]
+    public async Task A_running_member_keeps_its_certificate_until_it_trusts_the_new_one()
+    {
+        Write("CN=old", 1, isClient: false);
+        File.Copy(_file, Authorities);
+        PeerCertificates certificates = PeerTlsFiles.Open(new() { CertificateFile = _file, CaFile = Authorities })!;
+        var log = new TestLog();
+        certificates.Logger = log;
+        Write("CN=new", 1, isClient: false);
+        await Eventually.TrueAsync(
+            () => SubjectOf(certificates) != "CN=old" || log.Has(228, "does not lead to"), "the next look");
+        Assert.Equal("CN=old", SubjectOf(certificates));
+        File.Copy(_file, Authorities, overwrite: true);
+        await Eventually.TrueAsync(() => SubjectOf(certificates) == "CN=new", "the new one is used");
     }
 
     [Fact]

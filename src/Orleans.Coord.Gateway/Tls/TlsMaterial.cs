@@ -62,13 +62,23 @@ internal sealed class TlsMaterial
         {
             if (Print() != _state.Print)
             {
-                _state = Load();
+                _state = RequireValid(Load());
             }
         }
         catch (Exception exception) when (exception is ArgumentException or IOException or UnauthorizedAccessException)
         {
             _complain(exception.Message);
         }
+    }
+
+    private State RequireValid(State next)
+    {
+        X509Certificate2 certificate = next.Certificate.TargetCertificate;
+        (DateTime from, DateTime to) =
+            (certificate.NotBefore.ToUniversalTime(), certificate.NotAfter.ToUniversalTime());
+        bool isSame = certificate.Equals(_state.Certificate.TargetCertificate);
+        return isSame || (DateTime.UtcNow >= from && DateTime.UtcNow <= to) ? next : throw new ArgumentException(
+            $"ClientTls:Certificate: {_options.CertificateFile} is only valid from {from:u} to {to:u}.");
     }
 
     private State Load()

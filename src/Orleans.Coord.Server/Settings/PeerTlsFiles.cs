@@ -19,6 +19,8 @@ internal static class PeerTlsFiles
         }
 
         string used = Print(settings);
+        Checked(settings, first, renew: null);
+        bool trustsItself = TrustsItself(first);
         return Checked(settings, first, () =>
         {
             string print = Print(settings);
@@ -38,10 +40,21 @@ internal static class PeerTlsFiles
                     $"The certificate in {settings.CertificateFile} is only valid from {from:u} to {to:u}.");
             }
 
+            if (trustsItself && !TrustsItself(next))
+            {
+                throw new StartupException(
+                    $"The certificate in {settings.CertificateFile} does not lead to an authority in "
+                    + $"{settings.CaFile}. Add the authority there first, on all members, or complete the chain.");
+            }
+
             used = print;
             return next;
         });
     }
+
+    // Members usually share their authorities. Then the others refuse what this member would refuse.
+    private static bool TrustsItself(PeerTlsOptions options) =>
+        new PeerTrust(options).Refuse(options.Certificate, sent: null) is null;
 
     private static PeerCertificates Checked(
         PeerTlsSettings settings, PeerTlsOptions options, Func<PeerTlsOptions?>? renew)

@@ -69,7 +69,7 @@ internal static partial class ReplicaClaim
         foreach ((MembershipEntry silo, _) in (await table.ReadAllAsync(cancelled)).Members)
         {
             if (silo.Status == SiloStatus.Active && ReplicaSilos.IdOf(silo.SiloName) == id
-                && DateTime.UtcNow - silo.IAmAliveTime < _longestSilence
+                && (DateTime.UtcNow - silo.IAmAliveTime).Duration() < _longestSilence
                 && await ListensAsync(silo.SiloAddress.Endpoint))
             {
                 return silo.SiloAddress.Endpoint;

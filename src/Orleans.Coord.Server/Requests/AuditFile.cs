@@ -16,6 +16,9 @@ internal sealed class AuditFile : IDisposable
     private const int ManyBytes = 256 << 10;
     private const int MostAtOnce = 1 << 20;
 
+    // Linux's EAGAIN.
+    private const int LockIsHeld = 11;
+
     // No other silo can write the file while this is open.
     private readonly FileStream _file;
     private IDiskFile? _pastCache;
@@ -53,10 +56,14 @@ internal sealed class AuditFile : IDisposable
                 file.Lock(0, 1);
             }
         }
-        catch (IOException e)
+        catch (IOException e) when (e.HResult == LockIsHeld)
         {
             file.Dispose();
-            throw new IOException("it cannot be locked, probably because another silo writes to it", e);
+            throw new IOException("another silo writes to it", e);
+        }
+        catch (IOException)
+        {
+            // This file system has no locks.
         }
 
         return new AuditFile(file);

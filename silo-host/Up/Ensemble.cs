@@ -88,6 +88,7 @@ internal sealed class Ensemble
 
         RefuseBusyPorts(settings, count);
         string data = Path.GetFullPath(settings.DataDirectory);
+        RefuseOtherCount(data, count);
         string host = Hosts.Choose(settings);
         Console.WriteLine($"coord: {count} silos of one ensemble, {host} host; data in {data}/1 to {data}/{count}");
         var ensemble = new Ensemble(host, count, settings, data, [.. options, .. KeyOptions(settings, data)], given);
@@ -107,6 +108,25 @@ internal sealed class Ensemble
             throw new StartupException(
                 $"--nodes configures the group itself, and cannot use the setting Coord:{chosen.Path}. Remove the "
                 + "setting, or start each silo separately without --nodes.");
+        }
+    }
+
+    // The old members would refuse the new ones, which could then form a second, empty group.
+    private static void RefuseOtherCount(string data, int count)
+    {
+        try
+        {
+            if (Wal.FirstVoters.Read(Path.Combine(data, "1"), new Wal.NativeDisk()) is { Count: > 1 } first
+                && first.Count != count)
+            {
+                throw new StartupException(
+                    $"--nodes is {count}, but the ensemble in {data} began with {first.Count} members. Use --nodes "
+                    + $"{first.Count}, or another --data.");
+            }
+        }
+        catch (IOException)
+        {
+            // That member reports what is wrong with its directory.
         }
     }
 

@@ -11,6 +11,26 @@ namespace Orleans.Coord.Wal;
 public static class DirectoryOwner
 {
     /// <summary>
+    /// Sets the times of the small files to now, so that a job that deletes old files spares them. A running member
+    /// replaces a lost log or snapshot, but not most of these. Throws nothing.
+    /// </summary>
+    /// <param name="directory">An owned data directory on this machine.</param>
+    public static void KeepYoung(string directory)
+    {
+        foreach (string name in FileNames.Small)
+        {
+            try
+            {
+                File.SetLastWriteTimeUtc(Path.Combine(directory, name), DateTime.UtcNow);
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                // Not every member has every file.
+            }
+        }
+    }
+
+    /// <summary>
     /// Makes sure that the directory belongs to a member. If nobody owns it yet, the member claims it.
     /// </summary>
     /// <param name="directory">An owned data directory.</param>

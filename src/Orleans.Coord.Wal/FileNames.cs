@@ -21,6 +21,8 @@ internal static class FileNames
     private const string SnapshotPrefix = "snapshot-";
     private const string SnapshotSuffix = ".snap";
 
+    internal static readonly string[] Small = [Lock, Manifest, Peers, Shown, Refused, Voters, Imported, Member, Links];
+
     internal static string Segment(long number) =>
         string.Create(CultureInfo.InvariantCulture, $"{LogPrefix}{number:D12}{LogSuffix}");
 

@@ -11,8 +11,14 @@ public static class FirstVoters
 {
     /// <summary>Whether the directory already remembers what it began with.</summary>
     /// <exception cref="StorageException">The file is damaged, or cannot be read.</exception>
-    public static bool IsSettled(string directory, IDisk disk) =>
-        TextFile.Read(disk, directory, FileNames.Voters) is not null;
+    public static bool IsSettled(string directory, IDisk disk) => Read(directory, disk) is not null;
+
+    /// <summary>The voters that the directory began with; null before its first start.</summary>
+    /// <exception cref="StorageException">The file is damaged, or cannot be read.</exception>
+    public static IReadOnlyList<ReplicaId>? Read(string directory, IDisk disk) =>
+        TextFile.Read(disk, directory, FileNames.Voters) is { } text
+            ? Parse(Path.Combine(directory, FileNames.Voters), text)
+            : null;
 
     /// <summary>The voters that the directory began with. At its first start these are the ones asked for.</summary>
     /// <param name="directory">An owned data directory.</param>
@@ -21,9 +27,9 @@ public static class FirstVoters
     /// <exception cref="StorageException">The file is damaged, or cannot be read or written.</exception>
     public static IReadOnlyList<ReplicaId> Settle(string directory, IDisk disk, IReadOnlyList<ReplicaId> asked)
     {
-        if (TextFile.Read(disk, directory, FileNames.Voters) is { } text)
+        if (Read(directory, disk) is { } first)
         {
-            return Parse(Path.Combine(directory, FileNames.Voters), text);
+            return first;
         }
 
         TextFile.Write(disk, directory, FileNames.Voters, Format(asked));

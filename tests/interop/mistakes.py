@@ -14,7 +14,7 @@ import membership
 import servers
 import suite
 import zkwire
-from hostile_peers import Keyed, Silos, read, refused, shown, write
+from hostile_peers import Keyed, Silos, coord, read, refused, shown, write
 
 CHANGEABLE = ["Coord:ReconfigEnabled=true", f"Coord:SuperDigest={membership.SUPER_DIGEST}"]
 
@@ -144,6 +144,26 @@ def test_shared_audit_log():
         write(group.add(1, shared), "/audited")
         second = group.silos[2] = group.silo(group, 2)
         assert "another silo writes to it" in refused(second, shared)
+
+
+def test_other_number_of_nodes():
+    """--nodes refuses the folder of an ensemble of another size"""
+    with Keyed().begin() as group:
+        said = coord("up", "--nodes", 7, "--port", servers.free_port(7), "--data", group.folder, code=1)
+        assert "began with 3 members" in said, said
+
+
+def test_cleaning_job():
+    """a job that deletes old files spares those that a running member cannot replace"""
+    with Keyed() as group:
+        silo = group.add(1)
+        write(silo, "/kept")
+        silo.stop()
+        small = [silo.data / name for name in ("LOCK", "VOTERS", "MEMBER")]
+        for file in small:
+            os.utime(file, (0, 0))
+        silo.start()
+        group.wait(lambda: all(file.stat().st_mtime > 0 for file in small), "the files to look new")
 
 
 def main():

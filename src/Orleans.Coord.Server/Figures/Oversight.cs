@@ -29,6 +29,7 @@ internal sealed class Oversight : IAsyncDisposable
     private DateTimeOffset _nextSlowLine;
     private DateTimeOffset _nextCertificates;
     private DateTimeOffset _nextClocks;
+    private DateTimeOffset _nextHour;
     private Dictionary<ReplicaId, int> _wrongChecks = [];
 
     /// <param name="logger">Receives the problems.</param>
@@ -47,6 +48,9 @@ internal sealed class Oversight : IAsyncDisposable
     /// <summary>Other work that is due once a second.</summary>
     public Action? EachSecond { get; init; }
 
+    /// <summary>Work that is due at the start and once an hour. It may wait for the disk.</summary>
+    public Action? EachHour { get; init; }
+
     /// <summary>Starts to check once a second.</summary>
     public void Start() => _looking = RunAsync();
 
@@ -55,6 +59,12 @@ internal sealed class Oversight : IAsyncDisposable
     {
         DateTimeOffset now = _time.GetUtcNow();
         LookAtDisk(now);
+        if (now >= _nextHour && EachHour is not null)
+        {
+            _nextHour = now.AddHours(1);
+            _ = Task.Run(EachHour);
+        }
+
         if (now >= _nextCertificates)
         {
             _nextCertificates = now + _betweenCertificates;

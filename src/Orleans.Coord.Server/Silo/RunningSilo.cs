@@ -289,6 +289,7 @@ internal sealed class RunningSilo : IAsyncDisposable
             ClocksFarOff = () => replica.AskAsync(WrongClocksToReport),
             // An application's heap is its own business.
             EachSecond = isEmbedded ? null : HeapTrimmer.OfProcess().PassSecond,
+            EachHour = storage.Disk is NativeDisk ? () => DirectoryOwner.KeepYoung(storage.Path) : null,
         };
         oversight.Start();
         return oversight;

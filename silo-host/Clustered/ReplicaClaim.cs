@@ -35,7 +35,7 @@ internal static partial class ReplicaClaim
         }
     }
 
-    /// <summary>Waits while another silo runs with this id. Opening the replica would end that one.</summary>
+    /// <summary>Waits while another silo runs with this id. Otherwise this silo would take its replica.</summary>
     public static async Task WaitForIdAsync(
         IMembershipTable table, ReplicaId id, ILogger logger, CancellationToken cancelled)
     {

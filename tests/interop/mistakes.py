@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """An operator clones a member, reuses a directory, or gives the members different settings. The group goes on.
 
-Some tests pause to give a fault time to show. On a slow machine they may miss it, but they do not fail.
+Some tests pause to give a fault time to show. On a slow machine they may miss it.
 """
 
 import os

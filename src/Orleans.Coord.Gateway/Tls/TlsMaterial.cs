@@ -76,9 +76,11 @@ internal sealed class TlsMaterial
         X509Certificate2 certificate = next.Certificate.TargetCertificate;
         (DateTime from, DateTime to) =
             (certificate.NotBefore.ToUniversalTime(), certificate.NotAfter.ToUniversalTime());
+        // New authorities must still be loaded after the certificate in use has expired.
         bool isSame = certificate.Equals(_state.Certificate.TargetCertificate);
         return isSame || (DateTime.UtcNow >= from && DateTime.UtcNow <= to) ? next : throw new ArgumentException(
-            $"ClientTls:Certificate: {_options.CertificateFile} is only valid from {from:u} to {to:u}.");
+            $"ClientTls:Certificate: {_options.CertificateFile} is only valid from {from:u} to {to:u}. Replace it, "
+            + "or check this machine's clock.");
     }
 
     private State Load()

@@ -19,6 +19,7 @@ internal static class PeerTlsFiles
         }
 
         string used = Print(settings);
+        // This comes first, so that an unusable certificate is reported with its file.
         Checked(settings, first, renew: null);
         bool trustsItself = TrustsItself(first);
         return Checked(settings, first, () =>

@@ -246,7 +246,7 @@ internal sealed class Handshake(
             : JudgeData(answer, isAnswer: true);
     }
 
-    // Any other member may be left over from a group that was emptied on purpose, and must not stop the new one.
+    // An unlisted member may be left over from a group that was emptied on purpose. It must not stop the new one.
     private bool MayCallEmpty(ReplicaId member) => admissionOf(member) == Admission.Peer
         && (options.Founders.Contains(member) || options.Peers.ContainsKey(member) || options.IsDiscovering());
 

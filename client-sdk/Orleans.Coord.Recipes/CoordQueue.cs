@@ -226,7 +226,7 @@ public sealed class CoordQueue : ICoordQueue
             entries = await client.ListAsync(_entries, cancellationToken).ConfigureAwait(false);
         }
 
-        foreach (string name in (entries?.Names ?? []).Except(taken?.Names ?? []).Order(StringComparer.Ordinal))
+        foreach (string name in InTurn([.. (entries?.Names ?? []).Except(taken?.Names ?? [])]))
         {
             try
             {
@@ -247,6 +247,22 @@ public sealed class CoordQueue : ICoordQueue
 
         // A bad entry must not block the others, but it must not stay unnoticed either.
         return refusal is null ? null : throw refusal;
+    }
+
+    // By priority, then by age. After 2^31 entries the server's number overflows, and the names no longer show the age.
+    private static IOrderedEnumerable<string> InTurn(string[] names)
+    {
+        int start = PrefixOf(0).Length;
+        int negative = names.Select(NumberOf).FirstOrDefault(static number => number < 0);
+        return negative == 0
+            ? names.Order(StringComparer.Ordinal)
+            : names.OrderBy(name => name[..Math.Min(start, name.Length)], StringComparer.Ordinal)
+                .ThenBy(name => unchecked(NumberOf(name) - negative));
+
+        int NumberOf(string name) =>
+            name.Length > start && int.TryParse(name.AsSpan(start), CultureInfo.InvariantCulture, out int number)
+                ? number
+                : 0;
     }
 
     private async Task<QueueItem?> ClaimAsync(ICoordClient client, string name)

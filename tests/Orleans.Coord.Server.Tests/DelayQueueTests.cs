@@ -72,6 +72,26 @@ public sealed class DelayQueueTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Entries_keep_their_order_when_the_servers_number_overflows()
+    {
+        string[] names =
+        [
+            "entries/entry-001--2147483646", "entries/entry-100-2147483647", "entries/entry-100--2147483648",
+            "entries/entry-100--2147483647", "delayed/at-0000000000000001-200--2147483648",
+        ];
+        await using CoordClient client = await _server.ConnectAsync(PatientClient.Configure);
+        foreach (string name in (string[])["", "entries", "delayed", .. names])
+        {
+            await client.CreateAsync($"/q/{name}".TrimEnd('/'), Bytes(name));
+        }
+
+        foreach (string name in names)
+        {
+            Assert.Equal(name, await TakeAsync(_source.CreateQueue("/q")).Soon());
+        }
+    }
+
+    [Fact]
     public async Task Of_those_due_lower_numbers_come_first_and_each_is_taken_once()
     {
         await using CoordDataSource another = _server.CreateDataSource(Slow);

@@ -61,7 +61,8 @@ internal sealed class DelayedEntries(ICoordClient client, string path, string en
     /// <summary>Reads an entry's due time, Unix time in milliseconds, and its priority.</summary>
     public static bool TryParse(string name, out long dueMs, out int priority)
     {
-        string[] parts = name.Split('-');
+        // The server's number at the end is negative once it has overflowed.
+        string[] parts = name.Split('-', 4);
         dueMs = 0;
         priority = 0;
         return parts is ["at", { Length: 16 } due, { Length: 3 } order, _]

@@ -102,6 +102,25 @@ public sealed class AdminCommandsTests : IDisposable
         Assert.Equal([file], Directory.EnumerateFiles(_folder, "*.snap*"));
     }
 
+    [Theory]
+    [InlineData("none", "--client", "silo")]
+    [InlineData("none", "app")]
+    [InlineData("none", "ca-key")]
+    [InlineData("ca.pem", "new")]
+    public async Task Only_a_renewal_replaces_a_key(string lost, params string[] slip)
+    {
+        for (int i = 0; i < 2; i++)
+        {
+            Assert.Equal(ExitCode.Ok, await _coord.RunAsync("cert", _folder, "silo"));
+            Assert.Equal(ExitCode.Ok, await _coord.RunAsync("cert", _folder, "--client", "app"));
+        }
+
+        File.Delete(FileOf(lost));
+        Dictionary<string, string> before = Directory.GetFiles(_folder).ToDictionary(file => file, File.ReadAllText);
+        Assert.NotEqual(ExitCode.Ok, await _coord.RunAsync(["cert", _folder, .. slip]));
+        Assert.All(before, file => Assert.Equal(file.Value, File.ReadAllText(file.Key)));
+    }
+
     [Fact]
     public async Task The_archive_for_a_bug_report_has_no_secrets_in_it()
     {

@@ -206,6 +206,27 @@ public sealed class RunningServersTests : IDisposable
     }
 
     [Fact]
+    public async Task A_dump_that_fails_keeps_the_old_file_and_cannot_be_loaded()
+    {
+        await using CoordTestServer server = await CoordTestServer.StartAsync();
+        _coord.Environment["COORD_SERVERS"] = server.ConnectionString;
+        await using CoordClient client = await server.ConnectAsync(_patient);
+        await client.CreateAsync("/a");
+        await client.CreateAsync("/a/z", new byte[3]);
+        (string old, string cut) = (Path.Combine(_folder, "old.tar"), Path.Combine(_folder, "cut.tar"));
+        await File.WriteAllTextAsync(old, "to be replaced");
+        Assert.Equal(ExitCode.Ok, await RunAsync("dump", "/a", "-o", old));
+        await client.CreateAsync("/a/.znode");
+        Assert.Equal(ExitCode.Failed, await RunAsync("dump", "/a", "-o", old));
+        Assert.Equal(ExitCode.Failed, await RunAsync("dump", "/a", "-o", cut));
+
+        Assert.Equal(ExitCode.Failed, await RunAsync("load", cut, "--overwrite"));
+        Assert.Equal(ExitCode.Ok, await RunAsync("load", old, "--overwrite"));
+        Assert.Equal(3, (await client.GetAsync("/a/z")).Data.Length);
+        Assert.Empty(Directory.GetFiles(_folder, "*.part"));
+    }
+
+    [Fact]
     public async Task A_snapshots_file_is_checked_and_described()
     {
         await using CoordTestServer server = await CoordTestServer.StartAsync(options =>

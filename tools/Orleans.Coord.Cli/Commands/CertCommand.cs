@@ -12,6 +12,7 @@ internal sealed class CertCommand : CliCommand
     private const int DefaultDays = 365;
     private const int AuthorityYears = 10;
     private const int SerialBytes = 16;
+    private const string ServerUsage = "1.3.6.1.5.5.7.3.1";
 
     private readonly Argument<string> _folder = new("folder") { Description = "The folder for the files" };
     private readonly Argument<string[]> _names = new("names")
@@ -91,7 +92,7 @@ internal sealed class CertCommand : CliCommand
     {
         string file = Path.Combine(folder, "ca.pem");
         string keyFile = Path.Combine(folder, "ca-key.pem");
-        if (File.Exists(file))
+        if (File.Exists(file) || File.Exists(keyFile))
         {
             try
             {
@@ -124,6 +125,8 @@ internal sealed class CertCommand : CliCommand
             throw CliException.Usage($"'{first}' is not a host name, an address or a client's name.");
         }
 
+        string file = first.Replace(':', '-');
+        RefuseOthersFile(Path.Combine(folder, file + ".pem"), isClient);
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest("CN=" + first, key, HashAlgorithmName.SHA256);
         var alternatives = new SubjectAlternativeNameBuilder();
@@ -143,7 +146,7 @@ internal sealed class CertCommand : CliCommand
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(false, false, 0, true));
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature, true));
         // A member is both a server and a client. Other members refuse a certificate that is for clients only.
-        (Oid server, Oid client) = (new("1.3.6.1.5.5.7.3.1"), new("1.3.6.1.5.5.7.3.2"));
+        (Oid server, Oid client) = (new(ServerUsage), new("1.3.6.1.5.5.7.3.2"));
         request.CertificateExtensions.Add(
             new X509EnhancedKeyUsageExtension(isClient ? [client] : [server, client], false));
         request.CertificateExtensions.Add(
@@ -153,9 +156,36 @@ internal sealed class CertCommand : CliCommand
         DateTimeOffset last = authority.NotAfter.ToUniversalTime();
         using X509Certificate2 made = request.Create(
             authority, now.AddDays(-1), end < last ? end : last, RandomNumberGenerator.GetBytes(SerialBytes));
-        string file = first.Replace(':', '-');
         Write(folder, file, made.ExportCertificatePem(), key);
         return file;
+    }
+
+    // A new certificate may replace only one of its own kind.
+    private static void RefuseOthersFile(string file, bool isClient)
+    {
+        if (file.EndsWith("-key.pem", StringComparison.OrdinalIgnoreCase))
+        {
+            throw CliException.Usage($"{file} is the name of a key's file. Choose a name that does not end in -key.");
+        }
+
+        try
+        {
+            using X509Certificate2? old =
+                File.Exists(file) ? X509CertificateLoader.LoadCertificateFromFile(file) : null;
+            bool? wasSilo = old?.Extensions.OfType<X509EnhancedKeyUsageExtension>()
+                .All(static usage => usage.EnhancedKeyUsages[ServerUsage] is not null);
+            if (wasSilo == isClient)
+            {
+                throw new CliException(
+                    $"{file} belongs to a {(isClient ? "silo" : "client")}. To renew it, "
+                    + $"{(isClient ? "leave out" : "add")} --client. Otherwise, choose another name.",
+                    ExitCode.Conflict);
+            }
+        }
+        catch (CryptographicException)
+        {
+            throw new CliException($"{file} is not a certificate. Move it, or choose another name.", ExitCode.Conflict);
+        }
     }
 
     private static void Write(string folder, string name, string certificate, ECDsa key)

@@ -56,7 +56,7 @@ internal sealed class DumpCommand : CliCommand
         long zxid = (await context.Link.OpenAsync(context.Cancellation)).LastZxid;
         if (context.Get(_output) is { } file)
         {
-            await WriteFileAsync(context, file, root, zxid, read);
+            await PrivateFile.ReplaceAsync(file, output => WriteFileAsync(context, output, file, root, zxid, read));
         }
         else
         {
@@ -76,9 +76,9 @@ internal sealed class DumpCommand : CliCommand
     }
 
     private static async Task WriteFileAsync(
-        CommandContext context, string file, string root, long zxid, List<(TreeNode Node, DumpedZnode Dumped)> read)
+        CommandContext context, Stream output, string file, string root, long zxid,
+        List<(TreeNode Node, DumpedZnode Dumped)> read)
     {
-        await using FileStream output = PrivateFile.Create(file);
         if (TarDump.FormOf(file) is (true, var compress))
         {
             await TarDump.WriteAsync(
@@ -87,7 +87,7 @@ internal sealed class DumpCommand : CliCommand
             return;
         }
 
-        await using var writer = new StreamWriter(output);
+        await using var writer = new StreamWriter(output, leaveOpen: true);
         await WriteAsync(writer, root, zxid, read);
     }
 

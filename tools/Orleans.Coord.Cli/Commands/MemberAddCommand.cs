@@ -114,8 +114,10 @@ internal sealed class MemberReplaceCommand : CliCommand
         // This is one change, so the lost member and the new one never both count as voters.
         await MembershipChange.MakeAsync(context, before, joiner, gone);
         context.Note(
-            $"member {gone.Id} is removed, and its id cannot be used again; member {joiner.Id} is in the "
-            + "configuration; waiting until it serves");
-        return await _joiner.AwaitAsync(context, joiner);
+            $"member {joiner.Id} is in the configuration; waiting until it serves. If member {gone.Id} still runs, "
+            + "keep it running until then: the group may need its vote");
+        int code = await _joiner.AwaitAsync(context, joiner);
+        context.Note($"member {gone.Id} is removed, and its id cannot be used again");
+        return code;
     }
 }

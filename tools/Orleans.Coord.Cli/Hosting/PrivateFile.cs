@@ -14,4 +14,39 @@ internal static class PrivateFile
 
         return new FileStream(path, options);
     }
+
+    /// <summary>Writes a file. An older file of that name stays until the new one is complete.</summary>
+    public static async Task ReplaceAsync(string path, Func<Stream, Task> write)
+    {
+        // Pipes and devices have no length. They must not be replaced, and neither must a link such as /dev/stdout.
+        if (new FileInfo(path) is not { Exists: true, LinkTarget: null, Length: > 0 } old)
+        {
+            await using FileStream direct = Create(path);
+            await write(direct);
+            return;
+        }
+
+        // A file that is protected against writing must not be replaced either.
+        File.OpenHandle(path, access: FileAccess.Write).Dispose();
+        string partial = $"{path}.{Guid.NewGuid():N}.part";
+        try
+        {
+            await using (FileStream output = Create(partial))
+            {
+                await write(output);
+                output.Flush(flushToDisk: true);
+            }
+
+            if (!OperatingSystem.IsWindows())
+            {
+                File.SetUnixFileMode(partial, old.UnixFileMode);
+            }
+
+            File.Move(partial, path, overwrite: true);
+        }
+        finally
+        {
+            File.Delete(partial);
+        }
+    }
 }

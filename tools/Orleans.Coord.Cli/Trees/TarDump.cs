@@ -71,7 +71,7 @@ internal static class TarDump
     /// <returns>
     /// The root that the dump was taken from, or / if the tar does not say; and its znodes, parents first.
     /// </returns>
-    /// <exception cref="CliException">The file is not a tar, or has an entry that cannot be a znode.</exception>
+    /// <exception cref="CliException">The file is not a whole tar, or an entry cannot be a znode.</exception>
     public static async Task<(string Root, List<DumpedZnode> Znodes)> ReadAsync(
         Stream input, bool isCompressed, CancellationToken cancellation)
     {
@@ -106,6 +106,7 @@ internal static class TarDump
             throw new CliException($"This is not a readable dump or tar file: {e.Message}");
         }
 
+        RequireWhole(found.Keys, data.Select(static file => file.Below));
         foreach ((string below, byte[]? bytes) in data)
         {
             AddParents(found, below);
@@ -114,6 +115,24 @@ internal static class TarDump
         }
 
         return (root, [.. found.Values.OrderBy(static znode => znode.Below, Comparer<string>.Create(Znodes.Compare))]);
+    }
+
+    // A dump that was cut short describes all znodes. Loading it would empty those whose files it lacks.
+    private static void RequireWhole(IEnumerable<string> described, IEnumerable<string> files)
+    {
+        var parents = new Dictionary<string, DumpedZnode>(StringComparer.Ordinal);
+        HashSet<string> present = ["", .. files];
+        foreach (string file in present)
+        {
+            AddParents(parents, file);
+        }
+
+        if (described.FirstOrDefault(below => !present.Contains(below) && !parents.ContainsKey(below)) is { } missing)
+        {
+            throw new CliException(
+                $"The dump is incomplete: it describes {missing}, but has no file for it. Dump the subtree again. To "
+                + $"load only the files that are there, remove {Description} from the tar.");
+        }
     }
 
     private static DumpedZnode Plain(string below) =>
@@ -137,6 +156,6 @@ internal static class TarDump
     {
         using var bytes = new MemoryStream();
         await (entry.DataStream?.CopyToAsync(bytes, cancellation) ?? Task.CompletedTask);
-        return bytes.ToArray();
+        return bytes.Length < entry.Length ? throw new EndOfStreamException("It was cut short.") : bytes.ToArray();
     }
 }

@@ -18,12 +18,14 @@ public sealed class CoordServer : IAsyncDisposable
 {
     private readonly RunningSilo _silo;
     private readonly CoordSettings _settings;
+    private readonly QueuedLoggers _loggers;
     private Task? _disposal;
 
-    private CoordServer(RunningSilo silo, CoordSettings settings)
+    private CoordServer(RunningSilo silo, CoordSettings settings, QueuedLoggers loggers)
     {
         _silo = silo;
         _settings = settings;
+        _loggers = loggers;
         Failure = FailAsync();
     }
 
@@ -58,21 +60,24 @@ public sealed class CoordServer : IAsyncDisposable
     {
         _disposal ??= _silo.DisposeAsync().AsTask();
         await _disposal.ConfigureAwait(false);
+        await _loggers.FlushAsync().ConfigureAwait(false);
     }
 
     internal static async Task<CoordServer> StartAsync(
         CoordServerOptions options, MemoryDisk? disk, CancellationToken cancellationToken)
     {
+        var queued = new QueuedLoggers(options.LoggerFactory ?? NullLoggerFactory.Instance);
         CoordServer server;
         try
         {
             CoordSettings settings = options.ToSettings();
             Hosts.Choose(settings);
-            server = new CoordServer(Open(options, settings, disk), settings);
+            server = Open(options, settings, disk, queued);
         }
         catch (Exception e) when (e is StartupException or StorageException or FeatureLevelException
             or ArgumentException)
         {
+            await queued.FlushAsync().ConfigureAwait(false);
             throw new CoordServerException(e.Message, e);
         }
 
@@ -107,7 +112,8 @@ public sealed class CoordServer : IAsyncDisposable
                 + "container.");
     }
 
-    private static RunningSilo Open(CoordServerOptions options, CoordSettings settings, MemoryDisk? disk)
+    private static CoordServer Open(
+        CoordServerOptions options, CoordSettings settings, MemoryDisk? disk, QueuedLoggers queued)
     {
         if (settings.Members.Length > 0 && options.TimeProvider != TimeProvider.System)
         {
@@ -115,10 +121,11 @@ public sealed class CoordServer : IAsyncDisposable
                 "A member of an ensemble uses the system's clock. Do not set TimeProvider, or start a single server.");
         }
 
-        var loggers = new CalmLoggers(options.LoggerFactory ?? NullLoggerFactory.Instance, TimeProvider.System);
-        return RunningSilo.Open(
+        var loggers = new CalmLoggers(queued, TimeProvider.System);
+        RunningSilo silo = RunningSilo.Open(
             settings, new StandaloneHost(settings, loggers), loggers, StorageOf(options.DataDirectory, disk),
             new SiloEnvironment { IsEmbedded = true, Time = options.TimeProvider });
+        return new CoordServer(silo, settings, queued);
     }
 
     private async Task<Exception> FailAsync()

@@ -188,7 +188,8 @@ public sealed class OwnSiloTests : IDisposable
             .Configure<EndpointOptions>(static own => own.SiloListeningEndpoint = new(IPAddress.Any, 1)));
         await using InProcessTestCluster cluster = builder.Build();
         await cluster.DeployAsync();
-        Assert.True(log.Has(434, "Neither PeerTls nor the ensemble's key protects them"));
+        await Eventually.TrueAsync(
+            () => log.Has(434, "Neither PeerTls nor the ensemble's key protects them"), "the warning");
     }
 
     [Fact]

@@ -143,6 +143,8 @@ public sealed class TestServerTests
         });
         await using CoordClient client = await server.ConnectAsync();
         await server.AdvanceAsync(TimeSpan.FromSeconds(70));
+        // This waits for the lines that are still queued.
+        await server.DisposeAsync();
         Assert.Equal(warns, log.Has(343, "feature level " + level));
     }
 

@@ -72,13 +72,15 @@ internal sealed class InstrumentFeed(Histogram<double> instrument, string? kind)
         foreach (long ticks in times)
         {
             double seconds = (double)ticks / Stopwatch.Frequency;
-            if (kind is null)
+            try
             {
-                instrument.Record(seconds);
+                instrument.Record(seconds, kind is null ? [] : new ReadOnlySpan<KeyValuePair<string, object?>>(in tag));
             }
-            else
+#pragma warning disable CA1031 // An application's listener may throw anything. That must not stop the replica.
+            catch (Exception)
+#pragma warning restore CA1031
             {
-                instrument.Record(seconds, tag);
+                return;
             }
         }
     }

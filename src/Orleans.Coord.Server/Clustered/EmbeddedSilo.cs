@@ -24,6 +24,7 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
     private readonly CoordSettings _settings;
     private readonly string? _dataDirectory;
     private readonly bool _hasGateway;
+    private readonly QueuedLoggers _queued;
     private readonly CalmLoggers _loggers;
     private readonly ILogger _logger;
     private readonly CancellationTokenSource _stop = new();
@@ -43,7 +44,8 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
     public EmbeddedSilo(IServiceProvider services, CoordSettings settings, string? dataDirectory, bool hasGateway)
     {
         (_services, _settings, _dataDirectory, _hasGateway) = (services, settings, dataDirectory, hasGateway);
-        _loggers = new CalmLoggers(services.GetRequiredService<ILoggerFactory>(), TimeProvider.System);
+        _queued = new QueuedLoggers(services.GetRequiredService<ILoggerFactory>());
+        _loggers = new CalmLoggers(_queued, TimeProvider.System);
         _logger = _loggers.CreateLogger("Orleans.Coord.Silo");
         _security = settings.IsGrouped
             ? PeerSecurity.OfSilos(settings, "the port for the other replicas")
@@ -100,6 +102,7 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
     {
         SiloLinks? links = Interlocked.Exchange(ref _links, null);
         await (links?.DisposeAsync() ?? default);
+        await _queued.FlushAsync();
         _stop.Dispose();
         _failed.Dispose();
     }

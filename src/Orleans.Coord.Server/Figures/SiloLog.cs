@@ -114,6 +114,12 @@ internal static partial class SiloLog
     public static partial void SettingsDiffer(ILogger logger, ReplicaId member, string settings);
 
     [LoggerMessage(
+        345, LogLevel.Warning,
+        "{Count} lines are missing from this log, because the application's logger was blocked or failed. Check its "
+        + "output")]
+    public static partial void LinesLost(ILogger logger, long count);
+
+    [LoggerMessage(
         350, LogLevel.Warning,
         "A sync of the log has taken {Milliseconds} ms and is still running. Writes may wait until it ends. "
         + "The disk of {Path} is busy, slow or broken: check its load and the kernel's messages")]

@@ -69,7 +69,16 @@ internal static class RequestTraces
             static work =>
             {
                 Interlocked.Decrement(ref _waiting);
-                work();
+                try
+                {
+                    work();
+                }
+#pragma warning disable CA1031 // An application's listener may throw anything.
+                catch (Exception)
+#pragma warning restore CA1031
+                {
+                    // Only this request's spans are lost. On this thread, an exception would end the process.
+                }
             },
             emit, preferLocal: false);
     }

@@ -87,7 +87,7 @@ internal sealed partial class StandIns : IAsyncDisposable
                 await LookAsync();
                 told = null;
             }
-            catch (OperationCanceledException)
+            catch (OperationCanceledException) when (_stop.IsCancellationRequested)
             {
                 return;
             }

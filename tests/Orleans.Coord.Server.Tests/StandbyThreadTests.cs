@@ -5,20 +5,27 @@ namespace Orleans.Coord.Server.Tests;
 public sealed class StandbyThreadTests
 {
     [Fact]
-    public async Task Work_runs_outside_the_pool_even_if_the_thread_is_just_ending()
+    public async Task Work_runs_outside_the_pool_on_one_thread_that_ends_when_it_is_stopped()
     {
-        var standby = new StandbyThread("test", TimeSpan.Zero);
+        var standby = new StandbyThread("test");
+        standby.Start();
+        HashSet<Thread> threads = [];
         for (int i = 0; i < 300; i++)
         {
             var work = new Work();
             standby.Post(work);
-            Assert.False(await work.Task.WaitAsync(Eventually.Patience));
+            threads.Add(await work.Task.WaitAsync(Eventually.Patience));
         }
+
+        Thread only = Assert.Single(threads);
+        Assert.False(only.IsThreadPoolThread);
+        standby.Stop();
+        Assert.True(only.Join(Eventually.Patience));
     }
 
     private sealed class Work()
-        : TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously), IThreadPoolWorkItem
+        : TaskCompletionSource<Thread>(TaskCreationOptions.RunContinuationsAsynchronously), IThreadPoolWorkItem
     {
-        public void Execute() => SetResult(Thread.CurrentThread.IsThreadPoolThread);
+        public void Execute() => SetResult(Thread.CurrentThread);
     }
 }

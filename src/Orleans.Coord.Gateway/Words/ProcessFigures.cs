@@ -1,3 +1,5 @@
+using System.ComponentModel;
+using System.Diagnostics;
 using System.Globalization;
 
 namespace Orleans.Coord.Gateway;
@@ -55,16 +57,23 @@ internal static class ProcessFigures
     }
 
     /// <summary>Processor time that the process has used, in milliseconds.</summary>
-    public static double ProcessorMs()
-    {
-        using var process = System.Diagnostics.Process.GetCurrentProcess();
-        return process.TotalProcessorTime.TotalMilliseconds;
-    }
+    public static double ProcessorMs() => Read(static process => process.TotalProcessorTime);
 
     /// <summary>How long the process has been running.</summary>
-    public static long UptimeMs()
+    public static long UptimeMs() =>
+        (long)Read(static process => DateTime.UtcNow - process.StartTime.ToUniversalTime());
+
+    private static double Read(Func<Process, TimeSpan> time)
     {
-        using var process = System.Diagnostics.Process.GetCurrentProcess();
-        return (long)(DateTime.UtcNow - process.StartTime.ToUniversalTime()).TotalMilliseconds;
+        try
+        {
+            using var process = Process.GetCurrentProcess();
+            return time(process).TotalMilliseconds;
+        }
+        catch (Exception e) when (e is IOException or Win32Exception)
+        {
+            // No descriptor is left to read /proc.
+            return -1;
+        }
     }
 }

@@ -67,7 +67,7 @@ internal sealed partial class Roster : IAsyncDisposable
             {
                 await LookAsync();
             }
-            catch (OperationCanceledException)
+            catch (OperationCanceledException) when (_stop.IsCancellationRequested)
             {
                 return;
             }

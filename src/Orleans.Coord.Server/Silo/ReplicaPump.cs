@@ -52,7 +52,7 @@ internal sealed partial class ReplicaPump(
     private List<Letter> _inbox = [];
     private List<Letter> _reading = [];
     private readonly TurnOutputs _outputs = new();
-    private readonly StandbyThread _standby = new("coord replica", TimeSpan.FromSeconds(5));
+    private readonly StandbyThread _standby = new("coord replica");
     private Replica? _replica;
     private volatile QuorumConfig? _quorum;
     private ReplicaClock? _clock;
@@ -110,6 +110,7 @@ internal sealed partial class ReplicaPump(
     /// <param name="clock">Calls <see cref="Wake"/>. From now on only this object uses it.</param>
     public void Start(Replica replica, ReplicaClock clock)
     {
+        _standby.Start();
         (_replica, _clock, _quorum) = (replica, clock, replica.Raft.Configuration);
         Run();
     }
@@ -131,6 +132,8 @@ internal sealed partial class ReplicaPump(
         {
             idle.SpinOnce();
         }
+
+        _standby.Stop();
     }
 
     /// <summary>Stops starting turns, as if the process stood still. Messages wait.</summary>

@@ -2,27 +2,27 @@ namespace Orleans.Coord.Server.Silo;
 
 /// <summary>
 /// Runs one kind of work that must not wait in the thread pool, where thousands of grain calls may come first. The
-/// thread starts when it is needed, and ends when it has been idle for a while.
+/// thread stays while it is idle, because .NET cannot start one in a process that has no descriptor left.
 /// </summary>
 /// <param name="name">The thread's name.</param>
-/// <param name="idleTime">How long it waits for more work.</param>
-internal sealed class StandbyThread(string name, TimeSpan idleTime)
+internal sealed class StandbyThread(string name)
 {
-    private readonly Queue<IThreadPoolWorkItem> _work = [];
-    private bool _isRunning;
+    // Null ends the thread.
+    private readonly Queue<IThreadPoolWorkItem?> _work = [];
+
+    /// <summary>Starts the thread.</summary>
+    public void Start() => new Thread(Run) { IsBackground = true, Name = name }.UnsafeStart();
+
+    /// <summary>Ends the thread after the work that it has.</summary>
+    public void Stop() => Post(null);
 
     /// <summary>Runs the work after all that came before it.</summary>
-    public void Post(IThreadPoolWorkItem work)
+    public void Post(IThreadPoolWorkItem? work)
     {
         lock (_work)
         {
             _work.Enqueue(work);
             Monitor.Pulse(_work);
-            if (!_isRunning)
-            {
-                new Thread(Run) { IsBackground = true, Name = name }.UnsafeStart();
-                _isRunning = true;
-            }
         }
     }
 
@@ -38,13 +38,12 @@ internal sealed class StandbyThread(string name, TimeSpan idleTime)
     {
         lock (_work)
         {
-            if (_work.Count == 0)
+            while (_work.Count == 0)
             {
-                Monitor.Wait(_work, idleTime);
+                Monitor.Wait(_work);
             }
 
-            _isRunning = _work.TryDequeue(out IThreadPoolWorkItem? work);
-            return work;
+            return _work.Dequeue();
         }
     }
 }

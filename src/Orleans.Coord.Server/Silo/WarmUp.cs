@@ -47,7 +47,7 @@ internal static class WarmUp
 
             Rehearse();
         }
-        catch (OutOfMemoryException)
+        catch (Exception e) when (e is OutOfMemoryException or IOException or ReflectionTypeLoadException)
         {
             // The silo works without a warm-up, so this must not end it.
         }

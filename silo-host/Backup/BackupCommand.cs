@@ -10,10 +10,6 @@ namespace Orleans.Coord.SiloHost.Backup;
 /// <summary><c>coord backup</c>: shows scheduled backups, and restores a new ensemble from them.</summary>
 internal static class BackupCommand
 {
-    // Clients may have seen zxids that never reached the backup. So zxids go on as far above as ZooKeeper's next epoch
-    // is.
-    private const long ZxidLeap = 1L << 32;
-
     private static readonly Option<string> From = new("--from")
     {
         HelpName = "FOLDER|s3://BUCKET/PREFIX",
@@ -147,7 +143,7 @@ internal static class BackupCommand
         string report = Report(reader, line, old);
         if (!isCheck)
         {
-            long zxid = Math.Max(old.LastApplied, lines.Max(static one => one.Tip.Last)) + ZxidLeap;
+            long zxid = Math.Max(old.LastApplied, lines.Max(static one => one.Tip.Last)) + NewData.ZxidLeap;
             CoordStateMachine machine = old.At(zxid, old.LastTime, EnsembleConfig.None, old.FeatureLevel);
             data.Write(machine, static text => Console.Error.WriteLine("coord: " + text));
             report += $"; the new ensemble begins at zxid 0x{zxid:x}, above all that clients have seen";

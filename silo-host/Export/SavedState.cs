@@ -14,6 +14,9 @@ internal sealed record SavedState(CoordStateMachine Machine, QuorumConfig Group,
 {
     private const int ReadBytes = 1 << 20;
 
+    /// <summary>The term of the last entry.</summary>
+    public Term LastTerm { get; init; }
+
     /// <summary>What was left out of the log, for the operator.</summary>
     public IReadOnlyList<string> Notes { get; init; } = [];
 
@@ -43,7 +46,7 @@ internal sealed record SavedState(CoordStateMachine Machine, QuorumConfig Group,
     /// <exception cref="StartupException">It is not a data directory.</exception>
     public static void RequireData(string path)
     {
-        if (!File.Exists(Path.Combine(path, "MANIFEST")))
+        if (!DataDirectory.Exists(path))
         {
             throw new StartupException(Directory.Exists(path)
                 ? $"{path} is not a silo's data directory: it has no file MANIFEST."
@@ -106,7 +109,11 @@ internal sealed record SavedState(CoordStateMachine Machine, QuorumConfig Group,
             }
         }
 
-        return new SavedState(machine, group, last, directory.Log.HardState.Commit) { Notes = directory.Notes };
+        return new SavedState(machine, group, last, directory.Log.HardState.Commit)
+        {
+            LastTerm = entries is [.., var newest] ? newest.Term : directory.Snapshots.Latest?.Term ?? default,
+            Notes = directory.Notes,
+        };
     }
 
     // Without a snapshot, and until the voters change, only the file names them.

@@ -152,11 +152,9 @@ internal static class ImportCommand
         CoordStateMachine saved = SavedState.OfSnapshot(file);
         int ephemerals = saved.EphemeralCount;
         int sessions = saved.Sessions.Count;
+        long zxid = Math.Max(leastZxid, saved.LastApplied + NewData.ZxidLeap);
         return new ImportedTree(
-            saved.At(
-                Math.Max(leastZxid, saved.LastApplied + 1), saved.LastTime, EnsembleConfig.None, saved.FeatureLevel),
-            ephemerals,
-            sessions);
+            saved.At(zxid, saved.LastTime, EnsembleConfig.None, saved.FeatureLevel), ephemerals, sessions);
     }
 
     private static long ParseZxid(System.CommandLine.Parsing.ArgumentResult argument)

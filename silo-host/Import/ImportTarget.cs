@@ -21,9 +21,12 @@ internal sealed class ImportTarget : ILogStoreObserver
     /// <exception cref="StartupException">The folder holds a silo's data.</exception>
     public static void CheckFree(string path)
     {
-        if (Directory.Exists(path) && Directory.EnumerateFiles(path, "snapshot-*").Any())
+        // Does not open it. That would replace files, and their owner might no longer be the silo's user.
+        if (DataDirectory.Exists(path)
+            || (Directory.Exists(path) && Directory.EnumerateFiles(path, "snapshot-*").Any()))
         {
-            throw new StartupException($"{path} holds a silo's data already; import into an empty folder.");
+            throw new StartupException(
+                $"{path} holds a silo's data already, or those of an earlier attempt. Use an empty folder.");
         }
     }
 
@@ -46,6 +49,7 @@ internal sealed class ImportTarget : ILogStoreObserver
             throw new StartupException($"{path} holds a silo's log already; import into an empty folder.");
         }
 
+        FirstTree.Begin(path, disk);
         directory.Log.Append([], new HardState(metadata.Term, ReplicaId.None, metadata.Index), 1);
         target.Fill(directory, machine, metadata);
         ulong digest = CoordStateMachine.Restore(directory.Snapshots.ReadChunks(metadata)).Digest;
@@ -54,9 +58,9 @@ internal sealed class ImportTarget : ILogStoreObserver
             throw new StorageException($"Reading {path} back gave different data than what was written.");
         }
 
-        FirstTree.Write(path, disk, machine.LastApplied, digest);
         // Otherwise a first start with wrong settings would decide this, and the others would refuse the member.
         FirstVoters.Settle(path, disk, [.. voters]);
+        FirstTree.Write(path, disk, machine.LastApplied, digest);
     }
 
     // A new group has zxids of a later epoch, and with them terms above those of the old group: an old member that is

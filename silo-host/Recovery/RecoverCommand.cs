@@ -108,6 +108,7 @@ internal static class RecoverCommand
             $"""
             This starts a new group of member {survivor.Id} alone, in {target}, with the data in {survivor.Path}.
               It has {survivor.ZnodeCount} znodes, up to zxid 0x{survivor.LastZxid:x}. Later writes are lost.
+              Its last entry has term {survivor.LastTerm.Value}. Use the survivor with the highest term, then zxid.
               Its last {survivor.Undecided} entries may or may not have been acknowledged. They are kept.
               The new group continues at zxid 0x{survivor.Zxid:x}, above all that clients have seen.
               All sessions expire, and their {survivor.EphemeralCount} ephemeral znodes are deleted.

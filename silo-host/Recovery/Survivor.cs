@@ -9,10 +9,6 @@ namespace Orleans.Coord.SiloHost.Recovery;
 /// <summary>What one member still has of a group that lost its majority, and the new group made from it.</summary>
 internal sealed class Survivor
 {
-    // Others may have acknowledged entries that this member never had. Clients that have seen their zxids would never
-    // accept a server that is behind them. So zxids continue as far above as ZooKeeper's next epoch would be.
-    private const long ZxidLeap = 1L << 32;
-
     private readonly string _ensemble;
     private readonly CoordStateMachine _machine;
 
@@ -26,9 +22,10 @@ internal sealed class Survivor
             : [];
         Notes = saved.Notes;
         LastZxid = saved.Machine.LastApplied;
+        LastTerm = saved.LastTerm;
         Undecided = Math.Max(0, saved.Last.Value - saved.Committed.Value);
         EphemeralCount = saved.Machine.EphemeralCount;
-        Zxid = LastZxid + ZxidLeap;
+        Zxid = LastZxid + NewData.ZxidLeap;
         EnsembleConfig config = Alone(saved);
         Others = [.. saved.Machine.Ensemble.Members.Where(member => member.Id != id.Value).Select(member => member.Id)];
         _machine = saved.Machine.At(Zxid, saved.Machine.LastTime, config, saved.Machine.FeatureLevel);
@@ -51,6 +48,9 @@ internal sealed class Survivor
 
     /// <summary>The zxid of its last entry.</summary>
     public long LastZxid { get; }
+
+    /// <summary>The term of its last entry. It counts before the zxid: Raft paper, section 5.4.1.</summary>
+    public Term LastTerm { get; }
 
     /// <summary>The zxid at which the new group begins.</summary>
     public long Zxid { get; }

@@ -100,6 +100,9 @@ public sealed class DataDirectory : IDisposable
     /// <summary>Bytes that the entries after an index take on disk, roughly.</summary>
     public long LogBytesAfter(LogIndex index) => _map.BytesFrom(index.Next);
 
+    /// <summary>Bytes that must stay free on the disk, including the room for another snapshot.</summary>
+    public long ReserveBytes => _space.Reserve;
+
     /// <summary>Bytes of the snapshots that are kept.</summary>
     public long SnapshotBytes => _snapshots.Bytes;
 
@@ -115,6 +118,9 @@ public sealed class DataDirectory : IDisposable
 
     /// <summary>What recovery found and did, as sentences for the operator's log. Empty after a clean start.</summary>
     public IReadOnlyList<string> Notes { get; }
+
+    /// <summary>Whether a folder on this machine was ever opened as a data directory.</summary>
+    public static bool Exists(string path) => File.Exists(System.IO.Path.Combine(path, FileNames.Manifest));
 
     /// <summary>Opens a data directory and recovers its content. Makes the directory if it does not exist.</summary>
     /// <exception cref="StorageException">The directory cannot be used or trusted; the message says what to

@@ -17,6 +17,11 @@ internal static class DirectoryRecovery
         string? data = null;
         foreach (string name in disk.List(directory))
         {
+            if (name == FileNames.Unfinished)
+            {
+                throw Refusal.Unfinished(directory);
+            }
+
             if (name.EndsWith(FileNames.Temporary, StringComparison.Ordinal))
             {
                 old.Add(Path.Combine(directory, name));

@@ -13,6 +13,7 @@ internal static class FileNames
     internal const string Refused = "REFUSED";
     internal const string Voters = "VOTERS";
     internal const string Imported = "IMPORTED";
+    internal const string Unfinished = "UNFINISHED";
     internal const string Member = "MEMBER";
     internal const string Links = "LINKS";
     internal const string Temporary = ".tmp";

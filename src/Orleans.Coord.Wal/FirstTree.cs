@@ -19,13 +19,29 @@ public static class FirstTree
             && ulong.TryParse(text.AsSpan(Word.Length), NumberStyles.HexNumber, null, out ulong mark) ? mark
         : throw Refusal.Damaged(Path.Combine(directory, FileNames.Imported), "its content has changed");
 
+    /// <summary>Marks an owned directory as unusable until <see cref="Write"/>.</summary>
+    /// <exception cref="StorageException">The file cannot be written.</exception>
+    public static void Begin(string directory, IDisk disk) => TextFile.Write(disk, directory, FileNames.Unfinished, "");
+
     /// <summary>Marks a directory that holds a tree as its first snapshot.</summary>
     /// <param name="directory">An owned data directory.</param>
     /// <param name="disk">The disk.</param>
     /// <param name="index">The snapshot's index.</param>
     /// <param name="digest">The digest of its state.</param>
     /// <exception cref="StorageException">The file cannot be written.</exception>
-    public static void Write(string directory, IDisk disk, long index, ulong digest) => TextFile.Write(
-        disk, directory, FileNames.Imported,
-        string.Create(CultureInfo.InvariantCulture, $"{Word}{(unchecked(digest + (ulong)index) << 1) | 1:x16}\n"));
+    public static void Write(string directory, IDisk disk, long index, ulong digest)
+    {
+        TextFile.Write(
+            disk, directory, FileNames.Imported,
+            string.Create(CultureInfo.InvariantCulture, $"{Word}{(unchecked(digest + (ulong)index) << 1) | 1:x16}\n"));
+        try
+        {
+            disk.Delete(Path.Combine(directory, FileNames.Unfinished));
+            disk.SyncDirectory(directory);
+        }
+        catch (DiskException e)
+        {
+            throw Refusal.Unusable(directory, e);
+        }
+    }
 }

@@ -73,6 +73,9 @@ internal static class Refusal
 
     internal static StorageException Missing(string file, string why) => new($"{file} is missing: {why}. {Restore}");
 
+    internal static StorageException Unfinished(string directory) =>
+        new($"An import, restore or recovery into {directory} did not finish. Empty the folder, and run it again.");
+
     internal static StorageException TailInDoubt(string file, long offset, string what) => new(
         string.Create(CultureInfo.InvariantCulture, $"{file} is damaged at offset {offset}: {what}. ") +
         "The batch there may have been acknowledged. Restore the file from a backup. To continue without the writes " +

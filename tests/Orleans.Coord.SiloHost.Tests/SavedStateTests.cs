@@ -29,12 +29,34 @@ public sealed class SavedStateTests : IDisposable
     }
 
     [Fact]
+    public void An_import_refuses_a_used_folder_without_opening_it()
+    {
+        DataDirectory.Open(_folder.FullName, new WalOptions { OwnThreads = false }, new NativeDisk()).Dispose();
+        string[] before = Contents();
+        Assert.Throws<StartupException>(ImportEmptyTree);
+        Assert.Equal(before, Contents());
+    }
+
+    [Fact]
+    public void The_folder_of_an_import_that_failed_cannot_be_used()
+    {
+        DirectoryInfo obstacle = _folder.CreateSubdirectory("VOTERS");
+        Assert.Throws<Replication.StorageException>(ImportEmptyTree);
+        obstacle.Delete();
+        var refusal = Assert.Throws<StartupException>(() => SavedState.OfMember(_folder.FullName));
+        Assert.Contains("did not finish", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_folder_that_no_silo_has_used_is_not_an_empty_tree()
     {
         var refusal = Assert.Throws<StartupException>(() => SavedState.OfDirectory(_folder.FullName));
         Assert.Contains("not a silo's data directory", refusal.Message, StringComparison.Ordinal);
         Assert.Empty(_folder.GetFiles());
     }
+
+    private void ImportEmptyTree() =>
+        Import.ImportTarget.Write(_folder.FullName, [new ReplicaId(1)], new Tree.TreeImport().Finish(5));
 
     private string[] Contents() =>
     [

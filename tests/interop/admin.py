@@ -119,7 +119,8 @@ def test_import(folder):
     shutil.rmtree(server.data)
     shutil.copytree(data, server.data)
     with server:
-        check(server, 0)
+        # A client may have seen many writes that came after the snapshot.
+        check(server, 1_000_000_000)
 
 
 def test_ensemble(folder):

@@ -70,6 +70,7 @@ def lose_two_and_recover(group):
         assert "--force-new-group" in recover("--data", survivor.data, "--to", target, code=1)
         said = recover(*words, code=2)
         assert "The members 2, 3 are removed" in said and "nothing was written" in said, said
+        assert re.search(r"last entry has term [1-9]", said), said
         assert not target.exists()
         said = recover(*words, "--yes")
         zxid = int(re.search(r"recovered: .* at zxid 0x([0-9a-f]+)", said)[1], 16)

@@ -6,8 +6,8 @@ namespace Orleans.Coord.SiloHost;
 /// <summary>The silo's command line.</summary>
 internal static class Program
 {
-    // The time for a stop, which transfers leadership, closes clients' connections and syncs.
-    private static readonly TimeSpan _stopTime = TimeSpan.FromSeconds(20);
+    /// <summary>The time for a stop, which transfers leadership, closes clients' connections and syncs.</summary>
+    public static readonly TimeSpan StopTime = TimeSpan.FromSeconds(20);
 
     private static Task<int> Main(string[] arguments)
     {
@@ -26,7 +26,7 @@ internal static class Program
 
         // `dotnet run --project silo-host` without a command means "up".
         ParseResult parsed = root.Parse(arguments.Length == 0 ? ["up"] : arguments);
-        return parsed.InvokeAsync(new InvocationConfiguration { ProcessTerminationTimeout = _stopTime });
+        return parsed.InvokeAsync(new InvocationConfiguration { ProcessTerminationTimeout = StopTime });
     }
 
     /// <summary>Runs a command on another thread, and prints why it cannot start.</summary>
@@ -40,8 +40,12 @@ internal static class Program
         }
         catch (StartupException e)
         {
-            await Console.Error.WriteLineAsync("coord: " + e.Message);
+            Terminal.PrintError("coord: " + e.Message);
             return 1;
+        }
+        finally
+        {
+            await Terminal.FlushAsync();
         }
     }
 }

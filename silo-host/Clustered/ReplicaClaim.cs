@@ -2,10 +2,11 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Grains.Placement;
+using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.SiloHost.Clustered;
 
-/// <summary>What a silo with a database checks before it opens its replica.</summary>
+/// <summary>What a silo checks before it opens its replica, if it has or had a database.</summary>
 internal static partial class ReplicaClaim
 {
     private static readonly TimeSpan _pause = TimeSpan.FromSeconds(1);
@@ -18,7 +19,7 @@ internal static partial class ReplicaClaim
     public static async Task RequireSameStorageAsync(CoordSettings settings)
     {
         string folder = Path.GetFullPath(settings.DataDirectory);
-        bool isOnDisk = File.Exists(Path.Combine(folder, "MANIFEST"));
+        bool isOnDisk = DataDirectory.Exists(folder);
         if (settings.IsInGrainStorage && isOnDisk && !await Database.HasReplicaAsync(settings))
         {
             throw new StartupException(
@@ -32,6 +33,33 @@ internal static partial class ReplicaClaim
                 "This member's data are in the database, but Coord:Storage is Disk. The setting moves no data, so the "
                 + "tree would be empty. Set Coord:Storage=GrainStorage, or use another Coord:ClusterId for a new "
                 + "group.");
+        }
+    }
+
+    /// <summary>Notes that the data are in a database. A later start may lack the settings to ask there.</summary>
+    /// <exception cref="StartupException">This start would hide them, or the folder cannot be written.</exception>
+    public static void RememberStorage(CoordSettings settings)
+    {
+        string folder = Path.GetFullPath(settings.DataDirectory);
+        string mark = Path.Combine(folder, "IN-DATABASE");
+        if (!settings.IsInGrainStorage && File.Exists(mark) && !DataDirectory.Exists(folder))
+        {
+            throw new StartupException(
+                "This member's data are in a database, so the tree would be empty. Set Coord:Storage=GrainStorage and "
+                + $"Coord:Database again. To start a new group instead, delete {mark}.");
+        }
+
+        try
+        {
+            if (settings.IsInGrainStorage && !File.Exists(mark))
+            {
+                Directory.CreateDirectory(folder);
+                File.WriteAllBytes(mark, []);
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new StartupException($"The folder {folder} cannot be written: {e.Message} Choose another --data.", e);
         }
     }
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Net;
+using System.Runtime.InteropServices;
 
 namespace Orleans.Coord.SiloHost;
 
@@ -90,7 +91,7 @@ internal sealed class Ensemble
         string data = Path.GetFullPath(settings.DataDirectory);
         RefuseOtherCount(data, count);
         string host = Hosts.Choose(settings);
-        Console.WriteLine($"coord: {count} silos of one ensemble, {host} host; data in {data}/1 to {data}/{count}");
+        Terminal.Print($"coord: {count} silos of one ensemble, {host} host; data in {data}/1 to {data}/{count}");
         var ensemble = new Ensemble(host, count, settings, data, [.. options, .. KeyOptions(settings, data)], given);
         return await ensemble.RunAsync(cancelled);
     }
@@ -152,7 +153,7 @@ internal sealed class Ensemble
         Task first = await Task.WhenAny([allReady, .. members]);
         if (first == allReady)
         {
-            Console.WriteLine("ready " + string.Join(',', Enumerable.Range(0, _count).Select(
+            Terminal.Print("ready " + string.Join(',', Enumerable.Range(0, _count).Select(
                 i => string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{_firstPort + i}"))));
         }
 
@@ -180,7 +181,7 @@ internal sealed class Ensemble
                     + (_errors[id - 1] ?? $"See the lines that begin with [{id}]."));
             }
 
-            Console.WriteLine($"coord: silo {id} ended with code {code}; starting it again");
+            Terminal.Print($"coord: silo {id} ended with code {code}; starting it again");
             await Task.Delay(_restartDelay, ending.Token).ContinueWith(_ => { }, TaskScheduler.Default);
         }
     }
@@ -190,7 +191,16 @@ internal sealed class Ensemble
         using Process process = new() { StartInfo = StartInfo(id), EnableRaisingEvents = true };
         process.OutputDataReceived += (_, line) => Pass(id, line.Data);
         process.ErrorDataReceived += (_, line) => Pass(id, line.Data);
-        process.Start();
+        try
+        {
+            process.Start();
+        }
+        catch (System.ComponentModel.Win32Exception e)
+        {
+            Pass(id, ErrorMark + e.Message);
+            return 1;
+        }
+
         process.BeginOutputReadLine();
         process.BeginErrorReadLine();
         await using (cancelled.Register(() => Terminate(process)))
@@ -263,7 +273,7 @@ internal sealed class Ensemble
         }
         else
         {
-            Console.WriteLine($"[{id}] {line}");
+            Terminal.Print($"[{id}] {line}");
         }
 
         if (line.StartsWith(ErrorMark, StringComparison.Ordinal))
@@ -275,16 +285,15 @@ internal sealed class Ensemble
     // SIGTERM, so that the member transfers leadership and closes its files. .NET has no portable way to send it.
     private static void Terminate(Process process)
     {
-        try
+        const int SigTerm = 15;
+        if (!process.HasExited && !OperatingSystem.IsWindows())
         {
-            using Process kill = Process.Start("kill", ["-TERM", process.Id.ToString(CultureInfo.InvariantCulture)]);
-            kill.WaitForExit();
-        }
-        catch (Exception e) when (e is InvalidOperationException or System.ComponentModel.Win32Exception)
-        {
-            // It has already ended.
+            _ = SendSignal(process.Id, SigTerm);
         }
     }
+
+    [DllImport("libc", EntryPoint = "kill")]
+    private static extern int SendSignal(int process, int signal);
 
     // The members authenticate each other with a key that is created here, unless the settings say otherwise.
     private static string[] KeyOptions(CoordSettings settings, string data)

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Net.Sockets;
 using Microsoft.Extensions.Hosting.Systemd;
 using Orleans.Coord.Replication;
 
@@ -35,7 +36,7 @@ internal sealed class ServiceManager : IAsyncDisposable
             return;
         }
 
-        _systemd.Notify(ServiceState.Ready);
+        Notify(ServiceState.Ready);
         if (WatchdogTime() is { } time)
         {
             _watch = WatchAsync(probe, time / 3);
@@ -47,12 +48,25 @@ internal sealed class ServiceManager : IAsyncDisposable
     {
         if (_systemd.IsEnabled)
         {
-            _systemd.Notify(ServiceState.Stopping);
+            Notify(ServiceState.Stopping);
         }
 
         await _stop.CancelAsync();
         await _watch;
         _stop.Dispose();
+    }
+
+    private void Notify(ServiceState state)
+    {
+        try
+        {
+            _systemd.Notify(state);
+        }
+        catch (SocketException e)
+        {
+            // The next sign of life may still come in time.
+            Terminal.PrintError($"coord: cannot report {state} to systemd: {e.Message}");
+        }
     }
 
     private async Task WatchAsync(Func<Task> probe, TimeSpan period)
@@ -63,7 +77,7 @@ internal sealed class ServiceManager : IAsyncDisposable
             while (await timer.WaitForNextTickAsync(_stop.Token))
             {
                 await probe().WaitAsync(_stop.Token);
-                _systemd.Notify(_alive);
+                Notify(_alive);
             }
         }
         catch (Exception e) when (e is OperationCanceledException or StorageException)

@@ -49,6 +49,7 @@ internal static class SiloRunner
             return 0;
         }
 
+        Clustered.ReplicaClaim.RememberStorage(settings);
         await using RunningSilo silo = Open(settings, host, loggers, storage);
         await using OtlpExport? export = await OtlpExport.StartAsync(collector, silo.Gateway);
         await using var manager = new ServiceManager();
@@ -111,13 +112,13 @@ internal static class SiloRunner
 
         if (await Task.WhenAny(host.Started, end) != end)
         {
-            Console.WriteLine("ready " + address);
+            Terminal.Print("ready " + address);
         }
 
-        return await ReportEndAsync(await end, log);
+        return ReportEnd(await end, log);
     }
 
-    private static async Task<int> ReportEndAsync(Exception? failure, ILogger log)
+    private static int ReportEnd(Exception? failure, ILogger log)
     {
         if (failure is null)
         {
@@ -128,7 +129,7 @@ internal static class SiloRunner
         // Printed too, for people who read no log.
         string reason = Explain(failure);
         SiloLog.Fails(log, reason);
-        await Console.Error.WriteLineAsync("coord: the silo has to stop. " + reason);
+        Terminal.PrintError("coord: the silo has to stop. " + reason);
         return 1;
     }
 

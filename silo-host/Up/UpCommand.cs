@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Runtime.InteropServices;
 using Microsoft.Extensions.Configuration;
 using static Orleans.Coord.SiloHost.SettingOptions;
 
@@ -65,9 +66,17 @@ internal static class UpCommand
         }
 
         HeapPages.Enlarge();
+        // Not disposed, because a late signal may still use it.
+        var stop = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
+        using var hangUp = PosixSignalRegistration.Create(PosixSignal.SIGHUP, context =>
+        {
+            // The terminal was closed. The process ends when this returns, unless it has stopped in order by then.
+            _ = stop.CancelAsync();
+            Thread.Sleep(Program.StopTime);
+        });
         return parsed.GetValue(Nodes) is { } nodes
-            ? await Ensemble.RunAsync(settings, nodes, ForEveryMember(parsed), [.. Sets(parsed)], cancelled)
-            : await SiloRunner.RunAsync(settings, configuration, cancelled);
+            ? await Ensemble.RunAsync(settings, nodes, ForEveryMember(parsed), [.. Sets(parsed)], stop.Token)
+            : await SiloRunner.RunAsync(settings, configuration, stop.Token);
     }
 
     // For the sockets that .NET polls, such as those of Orleans. It saves a switch between threads for each read. .NET

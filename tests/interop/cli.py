@@ -77,6 +77,9 @@ def test_service(folder):
                 del os.environ[name]
         try:
             assert [manager.recv(100) for _ in range(3)] == [b"READY=1", b"WATCHDOG=1", b"WATCHDOG=1"]
+            (folder / "notify").rename(folder / "away")
+            suite.eventually(lambda: "cannot report WATCHDOG" in server.log_tail(), "a report to fail")
+            (folder / "away").rename(folder / "notify")
             zkwire.Client(server.port).close()
             os.kill(server.pid, signal.SIGTERM)
             while (word := manager.recv(100)) == b"WATCHDOG=1":

@@ -191,6 +191,18 @@ def test_other_storage(_, database):
                 assert "The setting moves no data" in second.log_tail(), second.log_tail()
 
 
+def test_forgotten_database(_, database):
+    """a silo that starts without the settings for its database serves no empty tree"""
+    with servers.Server("coord", [database.setting(), "Coord:Host=orleans", "Coord:ClusterId=forgotten",
+                                  "Coord:Storage=GrainStorage"]) as first:
+        first.stop()
+        second = servers.Server("coord")
+        second.data = first.data
+        with second.launched():
+            suite.eventually(lambda: not second.running or "ready " in second.log_tail(), "its answer")
+            assert "data are in a database" in second.log_tail(), second.log_tail()
+
+
 def test_rolled_back(silos, database):
     """a replica whose rows are put back to an old copy is refused by name, and serves again with its newest rows"""
     def restart(sql):
@@ -269,8 +281,8 @@ def test_stop(silos, _):
     client = zkwire.Client(silos.ports[2])
     client.must(zkwire.get("/kept"))
     client.close()
-    left = [name for number in silos.processes for name in os.listdir(silos.data / str(number))]
-    assert left == ["silo.pid"] * ensemble.MEMBERS, left
+    left = [name for number in silos.processes for name in sorted(os.listdir(silos.data / str(number)))]
+    assert left == ["IN-DATABASE", "silo.pid"] * ensemble.MEMBERS, left
 
 
 def test_little_memory(silos, _):

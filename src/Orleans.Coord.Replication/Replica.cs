@@ -103,6 +103,9 @@ public sealed class Replica
     /// <summary>The time at which the turn began.</summary>
     public TurnTime Now => _core.Now;
 
+    /// <summary>The group's time, in milliseconds since 1970. One wrong clock does not change it.</summary>
+    public long StampMs => _core.StampMs;
+
     /// <summary>What was refused since this replica was opened.</summary>
     public ReplicaCounters Counters => _core.Counters;
 

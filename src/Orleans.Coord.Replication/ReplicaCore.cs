@@ -130,7 +130,7 @@ internal sealed class ReplicaCore
     /// The time for an entry, in milliseconds since 1970. Members report their clocks together with what they have
     /// committed, and only other members' reports count.
     /// </summary>
-    public long StampMs => _clock.StampMs(Now, Raft.Configuration);
+    public long StampMs => _clock.StampMs(Now, Raft.Configuration, Machine.LastTime);
 
     /// <summary>The session time-out that a client gets, milliseconds.</summary>
     public int TimeoutOf(ConnectRequest request) =>
@@ -138,7 +138,7 @@ internal sealed class ReplicaCore
 
     /// <summary>The voters whose clocks are far from the middle one, and by how much.</summary>
     public IReadOnlyList<(ReplicaId Member, long OffsetMs)> ClocksFarOff =>
-        _clock.FarOff(Now, Options.Id, Raft.Configuration);
+        _clock.FarOff(Now, Options.Id, Raft.Configuration, Machine.LastTime);
 
     /// <summary>Another member has shown its clock.</summary>
     public void HeardClock(ReplicaId member, long wallMs) => _clock.Heard(member, wallMs, Now.MonotonicMs);

@@ -52,6 +52,9 @@ public sealed record ReplicaOptions
     /// <summary>Resolution of session expiry, milliseconds.</summary>
     public int TickTimeMs { get; init; } = 2000;
 
+    // Deadlines are rounded up to this. It has a limit, because a leader also ends the other members' short sessions.
+    internal int LeaseStepMs => Math.Clamp(TickTimeMs / 4, 1, 500);
+
     /// <summary>Shortest session time-out granted, milliseconds.</summary>
     public int MinSessionTimeoutMs { get; init; } = 4000;
 

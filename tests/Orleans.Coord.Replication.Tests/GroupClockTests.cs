@@ -82,6 +82,39 @@ public sealed class GroupClockTests
         Assert.InRange(leader.Replica.Machine.LastTime, 1_600_000_000_000, 1_600_000_000_000 + (Year / 2));
     }
 
+    [Theory]
+    [InlineData(-Year, true)]
+    [InlineData(-Year, false)]
+    [InlineData(Year, true)]
+    [InlineData(Year, false)]
+    public void Of_two_clocks_the_one_that_jumps_does_not_count(long jumpMs, bool isLeaders)
+    {
+        var group = new TestGroup(2);
+        foreach (TestMember member in group.Members)
+        {
+            member.Memory = new NoMemory();
+        }
+
+        TestMember leader = group.StartAll();
+        group.Join(leader, timeoutMs: 30_000);
+        long before = leader.Replica.Machine.LastTime;
+        group.Run(5000);
+        (isLeaders ? leader : group.Follower(leader)).WallMs = before + jumpMs;
+        group.Run(5000);
+        group.Join(leader);
+        Assert.InRange(leader.Replica.Machine.LastTime - before, 0, 60_000);
+    }
+
+    [Fact]
+    public void A_long_tick_does_not_delay_the_end_of_a_short_session()
+    {
+        var group = new TestGroup(3, options: TestSilo.DefaultOptions with { TickTimeMs = 3_600_000 });
+        TestMember leader = group.StartAll();
+        group.Join(leader, timeoutMs: 4000);
+        group.Run(6000);
+        Assert.Equal(1, leader.Replica.Counters.Expiries);
+    }
+
     [Fact]
     public void An_idle_group_follows_when_all_its_clocks_jump()
     {

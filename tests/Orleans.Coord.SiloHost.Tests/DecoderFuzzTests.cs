@@ -24,17 +24,18 @@ public sealed class DecoderFuzzTests
         var traces = new LeaderTraces();
         traces.Add(5, default);
         var peers = new PeerSettings(new(), NullLogger.Instance);
+        var from = new ReplicaId(2);
         byte[][] whole =
         [
             [1, .. ElectionNote.Write([election, election with { Term = 8 }])], [2, .. traces.TakeNews().Span],
-            [3, .. peers.NoteIfDue(new ReplicaId(2), 0).Span],
+            [3, .. peers.NoteIfDue(from, 0).Span],
         ];
         var notes = new MemberNotes(new ElectionWatch(), new RequestWitness(null, null), peers);
-        Assert.All(whole, note => Assert.True(notes.Take(note)));
+        Assert.All(whole, note => Assert.True(notes.Take(from, note)));
 
-        int taken = Enumerable.Range(0, Rounds).Count(i => notes.Take(Corpus.Damage(_random, whole[i % 3])));
+        int taken = Enumerable.Range(0, Rounds).Count(i => notes.Take(from, Corpus.Damage(_random, whole[i % 3])));
         Assert.InRange(taken, Rounds / 10, Rounds * 9 / 10);
         var next = new MemberNotes(new ElectionWatch(), new RequestWitness(null, null), peers);
-        Assert.True(next.Take(notes.Greeting.Span));
+        Assert.True(next.Take(from, notes.Greeting.Span));
     }
 }

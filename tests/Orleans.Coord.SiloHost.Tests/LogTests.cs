@@ -152,6 +152,41 @@ public sealed class LogTests : IDisposable
     }
 
     [Fact]
+    public void Checks_and_warnings_go_on_after_the_clock_is_set_back()
+    {
+        var clock = new ShiftedClock(_time) { Days = 365 };
+        ILogger logger = new CalmLoggers(_log, clock).CreateLogger("Orleans.Coord.Replica");
+        var oversight = new Oversight(logger, new SiloMeters(), "/data", () => [("clients", default)], clock);
+        oversight.Look();
+        clock.Days = 0;
+        _time.Advance(TimeSpan.FromDays(1));
+        oversight.Look();
+        Assert.Equal(2, _log.Count(361));
+    }
+
+    [Fact]
+    public async Task A_blocked_output_keeps_a_limited_number_of_lines_and_reports_the_rest()
+    {
+        using var gate = new Barrier(2);
+        long written = 0, lost = 0;
+        var queue = new OutputQueue(count => lost += count);
+        queue.Add(() =>
+        {
+            gate.SignalAndWait();
+            gate.SignalAndWait();
+        });
+        gate.SignalAndWait();
+        for (int i = 0; i < OutputQueue.MostWaiting + 7; i++)
+        {
+            queue.Add(() => written++);
+        }
+
+        gate.SignalAndWait();
+        await Eventually.TrueAsync(() => written >= OutputQueue.MostWaiting, "the lines");
+        Assert.Equal(7, lost);
+    }
+
+    [Fact]
     public void A_process_that_did_not_run_says_so()
     {
         var oversight = new Oversight(_log, new SiloMeters(), "/data", () => [], _time);
@@ -176,7 +211,7 @@ public sealed class LogTests : IDisposable
         };
         while (checks.Count > 0)
         {
-            await oversight.LookAtClocksAsync(_time.GetUtcNow());
+            await oversight.LookAtClocksAsync();
             _time.Advance(TimeSpan.FromSeconds(10));
         }
 

@@ -35,6 +35,13 @@ public sealed class PeerSettingsTests : IDisposable
     }
 
     [Fact]
+    public void A_member_cannot_report_the_settings_of_another()
+    {
+        var peers = new PeerSettings(new(), _log);
+        Assert.False(peers.Take(new ReplicaId(3), peers.NoteIfDue(_other, 0).Span));
+    }
+
+    [Fact]
     public void A_tree_must_fit_each_current_member()
     {
         var peers = new PeerSettings(new(), _log);
@@ -47,5 +54,5 @@ public sealed class PeerSettingsTests : IDisposable
     public void Dispose() => _log.Dispose();
 
     private void Tell(PeerSettings peers, CoordSettings others) =>
-        Assert.True(peers.Take(new PeerSettings(others, _log).NoteIfDue(_other, 0).Span));
+        Assert.True(peers.Take(_other, new PeerSettings(others, _log).NoteIfDue(_other, 0).Span));
 }

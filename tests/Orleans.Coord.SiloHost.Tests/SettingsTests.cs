@@ -156,6 +156,8 @@ public sealed partial class SettingsTests
     [InlineData("Dashboard", "true", "false unless AdminPort is set")]
     [InlineData("MaxLargeRequestsBytes", "0", "a number of at least 1")]
     [InlineData("MaxLargeRequestsBytes", "1000000", "at least twice MaxFrameBytes")]
+    [InlineData("MaxSessionTimeoutMs", "40", "at least 200 milliseconds")]
+    [InlineData("MaxWatches", "0", "from 1 to")]
     public void A_value_out_of_bounds_is_refused_with_what_is_allowed(string name, string value, string allowed)
     {
         StartupException refusal = Assert.Throws<StartupException>(() => Bound(name, value));

@@ -4,12 +4,17 @@
 Some tests pause to give a fault time to show. On a slow machine they may miss it.
 """
 
+import contextlib
+import fcntl
 import os
 import shutil
+import signal
+import subprocess
 import sys
 import time
 
 import admin
+import ensemble
 import membership
 import servers
 import suite
@@ -106,6 +111,8 @@ def test_rolling_heartbeat():
         hasty.stop()
         hasty.start()
         group.serve()
+        group.wait(lambda: all(silo.says("other values for") for silo in group.silos.values()), "their settings")
+        # The leader changes its heartbeat within a second.
         time.sleep(3)
         client = zkwire.Client(hasty.port)
         time.sleep(7)
@@ -164,6 +171,85 @@ def test_cleaning_job():
             os.utime(file, (0, 0))
         silo.start()
         group.wait(lambda: all(file.stat().st_mtime > 0 for file in small), "the files to look new")
+
+
+@contextlib.contextmanager
+def _unread(group, *options):
+    """Runs `./coord up` with an output that is full from the start. Yields the process and its first port."""
+    reader, writer = os.pipe()
+    os.write(writer, bytes(fcntl.fcntl(writer, fcntl.F_GETPIPE_SZ)))
+    port = servers.free_port(3)
+    process = subprocess.Popen(
+        ["./coord", "up", "--host", "standalone", "--port", str(port), "--data", group.folder / "data", *options],
+        cwd=servers.REPOSITORY, stdout=writer, stderr=writer, start_new_session=True)
+    try:
+        group.wait(lambda: _serves(port), "it to serve")
+        yield process, port
+    finally:
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(process.pid, signal.SIGKILL)
+        process.wait()
+        os.close(reader)
+        os.close(writer)
+
+
+def _serves(port):
+    with contextlib.suppress(OSError):
+        return "Mode: " in servers.four_letter_word(port, "srvr")
+    return False
+
+
+def test_unread_failure():
+    """a silo that has to stop ends, although nobody reads its output"""
+    with Keyed() as group, _unread(group) as (process, port):
+        (group.folder / "data").rename(group.folder / "gone")
+        with contextlib.suppress(zkwire.Disconnected, OSError):
+            zkwire.Client(port).call(zkwire.create("/lost", b""))
+        assert process.wait(zkwire.DEADLINE) == 1
+
+
+def test_unread_nodes():
+    """--nodes starts its members, although nobody reads its output"""
+    with Keyed() as group, _unread(group, "--nodes", "3") as (_, port):
+        group.wait(lambda: _serves(port + 1) and _serves(port + 2), "the others to serve")
+
+
+def test_hang_up():
+    """SIGHUP stops --nodes in order, and leaves no member behind"""
+    # Children would inherit an ignored signal, for instance from nohup.
+    before = signal.signal(signal.SIGHUP, signal.SIG_DFL)
+    with ensemble.Ensemble(host="standalone") as group:
+        signal.signal(signal.SIGHUP, before)
+        group.process.send_signal(signal.SIGHUP)
+        code = group.process.wait(servers.STOP_DEADLINE)
+        left = [int(file.parent.name) for file in group.data.glob("*/silo.pid")]
+        group.kill(*left)
+        assert (code, left) == (0, []), (code, left)
+
+
+def test_backups_beside_the_log():
+    """backups on the log's disk stop before they take its reserve, and writes go on"""
+    with Keyed() as group:
+        backups = group.folder / "backups"
+        backups.mkdir()
+        silo = group.add(1, f"Coord:Backup:To={backups}", "Coord:Backup:IntervalMs=100",
+                         f"Coord:DiskReserveBytes={shutil.disk_usage(backups).free * 2 // 3}")
+        write(silo, "/before")
+        group.wait(lambda: silo.says("share a disk with the log") or any(backups.iterdir()), "its attempt")
+        assert not any(backups.iterdir())
+        write(silo, "/after")
+
+
+def test_daily_backups():
+    """a large backlog is backed up early, however long the interval"""
+    with Keyed() as group:
+        backups = group.folder / "backups"
+        backups.mkdir()
+        silo = group.add(1, f"Coord:Backup:To={backups}", "Coord:Backup:IntervalMs=86400000",
+                         f"Coord:Backup:MaxLogBytes={64 << 20}")
+        for number in range(40):
+            write(silo, f"/{number}", os.urandom(1_000_000))
+        suite.eventually(lambda: any(backups.glob("*/*.snap")), "the backup", 60 + zkwire.DEADLINE)
 
 
 def main():

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text.Json;
 
 namespace Orleans.Coord.Grains.Clustering;
@@ -98,7 +99,7 @@ internal sealed class MembershipFile(string folder) : ISiloTableStore, IDisposab
     {
         Directory.CreateDirectory(folder);
         string path = Path.Combine(folder, "silos.lock");
-        DateTime deadline = DateTime.UtcNow + _patience;
+        long began = Stopwatch.GetTimestamp();
         while (true)
         {
             if (Interlocked.Exchange(ref _kept, null) is { } kept)
@@ -110,7 +111,7 @@ internal sealed class MembershipFile(string folder) : ISiloTableStore, IDisposab
             {
                 return new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
             }
-            catch (IOException) when (DateTime.UtcNow < deadline)
+            catch (IOException) when (Stopwatch.GetElapsedTime(began) < _patience)
             {
                 await Task.Delay(_pause);
             }

@@ -29,7 +29,7 @@ internal sealed class ClientTable(ReplicaCore core)
     /// Every session that is served without the leader's confirmation. Local ones stay one time-out longer than their
     /// connection.
     /// </summary>
-    public SessionLeases UnloggedLeases { get; } = new(Math.Max(1, core.Options.TickTimeMs / 4));
+    public SessionLeases UnloggedLeases { get; } = new(core.Options.LeaseStepMs);
 
     /// <summary>
     /// Local sessions that were proposed to the log, and that all members may know by now. Only the log can say whether

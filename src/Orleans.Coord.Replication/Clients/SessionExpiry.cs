@@ -47,7 +47,7 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
     private long? _unreachableSinceMs;
 
     /// <summary>Each session's deadline, while this member leads.</summary>
-    public SessionLeases Leases { get; } = new(Math.Max(1, core.Options.TickTimeMs / 4));
+    public SessionLeases Leases { get; } = new(core.Options.LeaseStepMs);
 
     /// <summary>Whether the next tick has more sessions to end.</summary>
     public bool IsBehind =>

@@ -24,7 +24,8 @@ internal sealed class GroupClock
     /// <summary>The time for an entry, in milliseconds since 1970.</summary>
     /// <param name="now">This member's clocks.</param>
     /// <param name="group">The members whose clocks count.</param>
-    public long StampMs(in TurnTime now, QuorumConfig group)
+    /// <param name="lastMs">The time of the last applied entry; 0 for none.</param>
+    public long StampMs(in TurnTime now, QuorumConfig group, long lastMs = 0)
     {
         if (_clocks.Count == 0)
         {
@@ -34,16 +35,17 @@ internal sealed class GroupClock
         // Each entry of a turn asks for it, and all of them get the same.
         if (now != _turn)
         {
-            (_turn, _stampMs) = (now, Middle(now, group));
+            (_turn, _stampMs) = (now, Middle(now, group, lastMs));
         }
 
         return _stampMs;
     }
 
     /// <summary>The voters whose clocks are far from the middle one, and by how much.</summary>
-    public IReadOnlyList<(ReplicaId Member, long OffsetMs)> FarOff(in TurnTime now, ReplicaId self, QuorumConfig group)
+    public IReadOnlyList<(ReplicaId Member, long OffsetMs)> FarOff(
+        in TurnTime now, ReplicaId self, QuorumConfig group, long lastMs = 0)
     {
-        long middle = Middle(now, group);
+        long middle = Middle(now, group, lastMs);
         List<(ReplicaId, long)> found = [];
         foreach (ReplicaId voter in group.Voters)
         {
@@ -59,7 +61,7 @@ internal sealed class GroupClock
         return found;
     }
 
-    private long Middle(in TurnTime now, QuorumConfig group)
+    private long Middle(in TurnTime now, QuorumConfig group, long lastMs)
     {
         _walls.Clear();
         _walls.Add(now.WallMs);
@@ -71,9 +73,10 @@ internal sealed class GroupClock
             }
         }
 
-        // Of two clocks it takes the earlier: a time that is too late cannot be taken back.
+        // Of two clocks it takes the one nearer to the last entry, because a jump in time deletes znodes with a TTL.
         _walls.Sort();
-        long middle = _walls[(_walls.Count - 1) / 2];
+        (long earlier, long later) = (_walls[(_walls.Count - 1) / 2], _walls[_walls.Count / 2]);
+        long middle = later - lastMs < lastMs - earlier ? later : earlier;
         return Math.Abs(middle - now.WallMs) <= ToleratedMs ? now.WallMs : middle;
     }
 }

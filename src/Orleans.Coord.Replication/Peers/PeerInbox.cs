@@ -254,7 +254,7 @@ internal sealed class PeerInbox(
 
     private void TakeNote(ReplicaId from, IMemberNotes notes, ReadOnlySpan<byte> note)
     {
-        if (note.Length > IMemberNotes.MaxBytes || !notes.Take(note))
+        if (note.Length > IMemberNotes.MaxBytes || !notes.Take(from, note))
         {
             links.Blame(from, "it sent an invalid note");
         }

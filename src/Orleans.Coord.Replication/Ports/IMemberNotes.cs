@@ -13,5 +13,5 @@ public interface IMemberNotes
     ReadOnlyMemory<byte> Greeting { get; }
 
     /// <summary>A member has sent a note. Returns false if it cannot be true.</summary>
-    bool Take(ReadOnlySpan<byte> note);
+    bool Take(ReplicaId from, ReadOnlySpan<byte> note);
 }

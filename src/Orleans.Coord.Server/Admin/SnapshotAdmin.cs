@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Replication;
@@ -28,11 +29,11 @@ internal sealed class SnapshotAdmin(
             replica.SnapshotSoon();
             return replica.Machine.LastApplied;
         }).WaitAsync(cancellationToken);
-        DateTime began = DateTime.UtcNow;
+        long began = Stopwatch.GetTimestamp();
         for (bool mayCome = true; mayCome;)
         {
             // A large tree takes minutes. Another attempt would only ask for a newer snapshot, and fail too.
-            TimeSpan waited = DateTime.UtcNow - began;
+            TimeSpan waited = Stopwatch.GetElapsedTime(began);
             mayCome = waited < SnapshotPatience || (waited < _longestSnapshot
                 && await pump.AskAsync(static replica => replica.IsSnapshotPending).WaitAsync(cancellationToken));
             if (directory.Snapshots.Latest is { } latest && latest.Index.Value >= wanted)
@@ -179,8 +180,8 @@ internal sealed class SnapshotAdmin(
 
     private async Task<string?> OfferAsync(long id, int number, int parts, ReadOnlyMemory<byte> part)
     {
-        DateTime deadline = DateTime.UtcNow + _patience;
-        while (DateTime.UtcNow < deadline)
+        long began = Stopwatch.GetTimestamp();
+        while (Stopwatch.GetElapsedTime(began) < _patience)
         {
             switch (await pump.AskAsync(replica => replica.OfferPart(id, number, parts, part.Span)))
             {
@@ -201,8 +202,8 @@ internal sealed class SnapshotAdmin(
 
     private async Task<RestoreResult> AwaitEndAsync(long id)
     {
-        DateTime deadline = DateTime.UtcNow + _patience;
-        while (DateTime.UtcNow < deadline)
+        long began = Stopwatch.GetTimestamp();
+        while (Stopwatch.GetElapsedTime(began) < _patience)
         {
             (long done, CoordErrorCode code, long zxid) = await pump.AskAsync(replica => (
                 replica.LastRestore?.Id ?? 0, replica.LastRestore?.Code ?? default, replica.Machine.LastApplied));

@@ -16,6 +16,7 @@ namespace Orleans.Coord.Server.Backup;
 internal sealed class Archiver : IAsyncDisposable
 {
     private const int PieceBytes = 8 << 20;
+    private const int BacklogCheckMs = 60_000;
 
     // How much of the log one turn of the replica may read: as much as for a follower that is behind.
     private const int TurnBytes = 256 << 10;
@@ -95,17 +96,28 @@ internal sealed class Archiver : IAsyncDisposable
             await KeepLogFromAsync(0);
             // Members that start together take turns.
             int first = _host.IsLinked ? Random.Shared.Next(_settings.IntervalMs) : 0;
-            await Task.Delay(first, _stop.Token);
+            await PauseAsync(first);
             while (true)
             {
                 await TryLookAsync();
-                await Task.Delay(_settings.IntervalMs, _stop.Token);
+                await PauseAsync(_settings.IntervalMs);
             }
         }
         catch (Exception e) when (e is OperationCanceledException or StorageException)
         {
             // The silo is stopping, or its replica has stopped and reported the reason itself.
         }
+    }
+
+    // The log grows meanwhile. So a long pause ends early if the backlog is large.
+    private async Task PauseAsync(int ms)
+    {
+        do
+        {
+            await Task.Delay(Math.Min(ms, BacklogCheckMs), _stop.Token);
+            ms -= BacklogCheckMs;
+        }
+        while (ms > 0 && _host.Directory.LogBytesAfter(new LogIndex(_progress.Zxid)) <= _settings.MaxLogBytes / 2);
     }
 
     private async Task TryLookAsync()
@@ -224,8 +236,18 @@ internal sealed class Archiver : IAsyncDisposable
         return (ArchiveLine.OfFiles([piece, snapshot])[0], piece.Last);
     }
 
-    // Newer entries wait for the next look. Otherwise steady writes would never leave time for a snapshot.
     private async Task GoOnAsync(ArchiveLine own, long archived, long applied)
+    {
+        DateTimeOffset now = LogMark.TimeOf(await AskAsync(static replica => replica.StampMs));
+        Task adding = AddNewAsync(own, archived, applied, now);
+        // Old files go even if an upload has failed, because the store may be full.
+        await adding.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _stop.Token.ThrowIfCancellationRequested();
+        await Task.WhenAll(adding, LimitLogDuringAsync(RemoveOldAsync(own, now), _progress.Zxid, _logCheck));
+    }
+
+    // Newer entries wait for the next look. Otherwise steady writes would never leave time for a snapshot.
+    private async Task AddNewAsync(ArchiveLine own, long archived, long applied, DateTimeOffset now)
     {
         while (archived < applied && await PutPieceAsync(own.Name, archived + 1) is { } piece)
         {
@@ -240,13 +262,11 @@ internal sealed class Archiver : IAsyncDisposable
 
         var interval = TimeSpan.FromMilliseconds(_settings.SnapshotIntervalMs);
         bool isSnapshotDue = own.Snapshots.Count == 0
-            || (own.Snapshots[^1].Last < archived && own.Snapshots[^1].Time < DateTimeOffset.UtcNow - interval);
+            || (own.Snapshots[^1].Last < archived && own.Snapshots[^1].Time < now - interval);
         if (isSnapshotDue)
         {
             await PutSnapshotAsync(own.Name, archived);
         }
-
-        await LimitLogDuringAsync(RemoveOldAsync(own), archived, _logCheck);
     }
 
     // Returns null if there is nothing new.
@@ -305,6 +325,8 @@ internal sealed class Archiver : IAsyncDisposable
 
     private async Task<ArchiveFile> PutSnapshotAsync(string line, long archived)
     {
+        // Otherwise each look would take a snapshot in vain, on a disk that is nearly full.
+        await RequireRoomAsync(_host.Directory.SnapshotBytes);
         Task<SnapshotDownload?> taking = _snapshots.TakeAsync(_stop.Token);
         await LimitLogDuringAsync(taking, archived, _logCheck);
         SnapshotDownload snapshot = await taking
@@ -321,18 +343,25 @@ internal sealed class Archiver : IAsyncDisposable
     private async Task PutAsync(ArchiveFile file, Stream content, TimeSpan patience)
     {
         long length = content.Length;
+        await RequireRoomAsync(length);
         await WithinAsync(patience, limit => _store.PutAsync(file.Name, content, limit.Token));
         _progress.Sent(length);
         _seen = Math.Max(_seen, file.Last);
         _quietLooks = 0;
     }
 
+    private Task RequireRoomAsync(long bytes) => _store is FolderStore folder
+        ? WithinAsync(_patience, _ => folder.RequireRoomAsync(bytes, _host.Directory))
+        : Task.CompletedTask;
+
     // Removes files only from this group's own line. Another line may be all that is left of an ensemble.
-    private async Task RemoveOldAsync(ArchiveLine own)
+    private async Task RemoveOldAsync(ArchiveLine own, DateTimeOffset now)
     {
+        // The newest file must confirm the time, because this member may not have compared its clock yet.
+        DateTimeOffset confirmed = now < own.Tip.Time ? now : own.Tip.Time;
         IReadOnlyList<ArchiveFile> old = _settings.KeepDays == 0
             ? []
-            : own.NotNeededSince(DateTimeOffset.UtcNow.AddDays(-_settings.KeepDays));
+            : own.NotNeededSince(confirmed.AddDays(-_settings.KeepDays));
         foreach (ArchiveFile file in old)
         {
             await WithinAsync(_patience, limit => _store.DeleteAsync(file.Name, limit.Token));

@@ -1,4 +1,5 @@
 using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Server.Backup;
 
@@ -34,6 +35,21 @@ internal sealed class FolderStore(string folder) : IBackupStore
         }
 
         return true;
+    });
+
+    /// <summary>Makes sure that a file of so many bytes leaves room for the log, if the two share a disk.</summary>
+    /// <exception cref="BackupException">It does not, or the folder cannot be used.</exception>
+    public Task RequireRoomAsync(long bytes, DataDirectory data) => Doing(() =>
+    {
+        CheckThere();
+        (DriveInfo own, DriveInfo others) = (new(folder), new(data.Path));
+        // .NET does not name a path's device. Two disks count as one if their size is equal and both lack room.
+        long free = Math.Max(own.AvailableFreeSpace, others.AvailableFreeSpace);
+        return own.TotalSize != others.TotalSize || free - bytes >= 2 * data.ReserveBytes
+            ? Task.FromResult(true)
+            : throw new BackupException(
+                $"The folder {folder} seems to share a disk with the log, which needs the remaining space. Move the "
+                + "backups to another disk, or free space.");
     });
 
     /// <inheritdoc/>

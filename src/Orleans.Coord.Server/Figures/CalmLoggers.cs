@@ -18,6 +18,7 @@ internal sealed partial class CalmLoggers(ILoggerFactory inner, TimeProvider tim
     private const long MsBetweenLines = 10_000;
     private const long MsBetweenLinesOfEvent = 2_000;
 
+    private readonly long _start = time.GetTimestamp();
     private readonly Lock _gate = new();
     private readonly Dictionary<(string Category, int Event, string Text), Allowance> _lines = [];
     private readonly Dictionary<(string Category, int Event), Allowance> _events = [];
@@ -33,7 +34,7 @@ internal sealed partial class CalmLoggers(ILoggerFactory inner, TimeProvider tim
     private long? Judge(string category, int id, string text, bool isNews, out long seconds)
     {
         string key = Port().Replace(text[..Math.Min(text.Length, MostComparedChars)], ":*");
-        long now = time.GetUtcNow().ToUnixTimeMilliseconds();
+        long now = (long)time.GetElapsedTime(_start).TotalMilliseconds;
         lock (_gate)
         {
             if (_lines.Count >= MostKept)

@@ -23,13 +23,14 @@ internal sealed class Oversight : IAsyncDisposable
     private readonly string _path;
     private readonly Func<IEnumerable<(string Use, DateTime End)>> _certificates;
     private readonly TimeProvider _time;
+    private readonly long _start;
     private readonly CancellationTokenSource _stop = new();
     private Task _looking = Task.CompletedTask;
     private bool _toldHanging;
-    private DateTimeOffset _nextSlowLine;
-    private DateTimeOffset _nextCertificates;
-    private DateTimeOffset _nextClocks;
-    private DateTimeOffset _nextHour;
+    private TimeSpan _nextSlowLine;
+    private TimeSpan _nextCertificates;
+    private TimeSpan _nextClocks;
+    private TimeSpan _nextHour;
     private Dictionary<ReplicaId, int> _wrongChecks = [];
 
     /// <param name="logger">Receives the problems.</param>
@@ -40,7 +41,8 @@ internal sealed class Oversight : IAsyncDisposable
     public Oversight(
         ILogger logger, SiloMeters meters, string path, Func<IEnumerable<(string Use, DateTime End)>> certificates,
         TimeProvider time) =>
-        (_logger, _meters, _path, _certificates, _time) = (logger, meters, path, certificates, time);
+        (_logger, _meters, _path, _certificates, _time, _start) =
+            (logger, meters, path, certificates, time, time.GetTimestamp());
 
     /// <summary>Asks the replica whose clocks are far off, and by how many milliseconds.</summary>
     public Func<Task<IReadOnlyList<(ReplicaId Member, long OffsetMs)>>>? ClocksFarOff { get; init; }
@@ -51,24 +53,27 @@ internal sealed class Oversight : IAsyncDisposable
     /// <summary>Work that is due at the start and once an hour. It may wait for the disk.</summary>
     public Action? EachHour { get; init; }
 
+    // Not the wall clock, because somebody may set that back.
+    private TimeSpan Uptime => _time.GetElapsedTime(_start);
+
     /// <summary>Starts to check once a second.</summary>
     public void Start() => _looking = RunAsync();
 
     /// <summary>Checks once.</summary>
     public void Look()
     {
-        DateTimeOffset now = _time.GetUtcNow();
+        TimeSpan now = Uptime;
         LookAtDisk(now);
         if (now >= _nextHour && EachHour is not null)
         {
-            _nextHour = now.AddHours(1);
+            _nextHour = now + TimeSpan.FromHours(1);
             _ = Task.Run(EachHour);
         }
 
         if (now >= _nextCertificates)
         {
             _nextCertificates = now + _betweenCertificates;
-            LookAtCertificates(now);
+            LookAtCertificates(_time.GetUtcNow());
         }
     }
 
@@ -86,14 +91,14 @@ internal sealed class Oversight : IAsyncDisposable
     /// <summary>
     /// Reports a clock once, when it is wrong at two checks in a row. Right after a pause, correct clocks look wrong.
     /// </summary>
-    public async Task LookAtClocksAsync(DateTimeOffset now)
+    public async Task LookAtClocksAsync()
     {
-        if (ClocksFarOff is null || now < _nextClocks)
+        if (ClocksFarOff is null || Uptime < _nextClocks)
         {
             return;
         }
 
-        _nextClocks = now + _betweenClocks;
+        _nextClocks = Uptime + _betweenClocks;
         IReadOnlyList<(ReplicaId Member, long OffsetMs)> found = await ClocksFarOff().WaitAsync(_stop.Token);
         _wrongChecks = found.ToDictionary(one => one.Member, one => _wrongChecks.GetValueOrDefault(one.Member) + 1);
         foreach ((ReplicaId member, long offsetMs) in found.Where(one => _wrongChecks[one.Member] == 2))
@@ -118,7 +123,7 @@ internal sealed class Oversight : IAsyncDisposable
             while (true)
             {
                 Look();
-                await LookAtClocksAsync(_time.GetUtcNow());
+                await LookAtClocksAsync();
                 long begun = _time.GetTimestamp();
                 await timer.WaitForNextTickAsync(_stop.Token);
                 HasWaited(_time.GetElapsedTime(begun));
@@ -131,7 +136,7 @@ internal sealed class Oversight : IAsyncDisposable
         }
     }
 
-    private void LookAtDisk(DateTimeOffset now)
+    private void LookAtDisk(TimeSpan now)
     {
         TimeSpan underWay = _meters.SyncUnderWay;
         if (underWay < SlowSync)

@@ -288,20 +288,18 @@ internal sealed class CoordSettings
         "Watches of all clients of this silo. Further ones get `THROTTLEDOP`. If a client sets its old watches again "
         + "after a reconnect, it is disconnected instead. The last eighth is for sessions with few watches: at most "
         + "1/32 of the number that is left. Clients at one address can have 31/32 of the limit",
-        Min = 0, Max = 100_000_000)]
+        Min = 1, Max = 100_000_000)]
     [Limit(LimitTopic.Clients, "", "`THROTTLEDOP`, or the connection is closed")]
     public int MaxWatches { get; set; } = 1_200_000;
 
-    [Setting(
-        "Watches of one session. Beyond this limit, the same happens as for `MaxWatches`",
-        Min = 0, Max = 100_000_000)]
+    [Setting("Watches of one session. Beyond this, the same happens as for `MaxWatches`", Min = 1, Max = 100_000_000)]
     [Limit(LimitTopic.Clients, "", "`THROTTLEDOP`, or the connection is closed")]
     public int MaxSessionWatches { get; set; } = 200_000;
 
     [Setting(
         "Memory for all watches: 250 bytes for each, plus its path. Beyond this limit, the same happens as for "
         + "`MaxWatches`",
-        Min = 0, Max = 1L << 40, Unit = "bytes")]
+        Min = 1, Max = 1L << 40, Unit = "bytes")]
     [Limit(LimitTopic.Clients, "bytes", "`THROTTLEDOP`, or the connection is closed")]
     public long MaxWatchBytes { get; set; } = 512L << 20;
 
@@ -461,6 +459,7 @@ internal sealed class CoordSettings
         Require(
             Backup.To.Length == 0 || !IsInGrainStorage, "Backup:To", Backup.To,
             "empty with Storage=GrainStorage: back the database up instead");
+        Require(MaxTimeout >= 200, nameof(MaxSessionTimeoutMs), $"{MaxTimeout}", "0, or at least 200 milliseconds");
         Require(
             MinTimeout <= MaxTimeout, nameof(MinSessionTimeoutMs), MinTimeout.ToString(),
             $"at most MaxSessionTimeoutMs, which is {MaxTimeout}");

@@ -21,11 +21,11 @@ internal sealed class MemberNotes(ElectionWatch elections, RequestWitness witnes
     public ReadOnlyMemory<byte> Greeting => Of(Elections, elections.Greeting);
 
     /// <inheritdoc/>
-    public bool Take(ReadOnlySpan<byte> note) => !note.IsEmpty && note[0] switch
+    public bool Take(ReplicaId from, ReadOnlySpan<byte> note) => !note.IsEmpty && note[0] switch
     {
         Elections => elections.Take(note[1..]),
         Traces => witness.TakeTraces(note[1..]),
-        Settings => settings.Take(note[1..]),
+        Settings => settings.Take(from, note[1..]),
         // A newer version may send other kinds of notes.
         _ => true,
     };

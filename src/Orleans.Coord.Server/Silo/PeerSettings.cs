@@ -25,6 +25,7 @@ internal sealed class PeerSettings(CoordSettings own, ILogger logger)
         Hashed(nameof(own.MaxFrameBytes), $"{own.MaxFrameBytes}"),
         Hashed(nameof(own.AuthProviders), own.AuthProviders),
         Hashed("Backup:To", own.Backup.To),
+        Hashed(nameof(own.MaxSessionTimeoutMs), $"{own.MaxTimeout}"),
     ];
 
     private readonly Dictionary<ReplicaId, (long TreeBytes, int HeartbeatMs, string Differences)> _heard = [];
@@ -43,17 +44,16 @@ internal sealed class PeerSettings(CoordSettings own, ILogger logger)
         return _note ??= Write(self);
     }
 
-    /// <summary>Takes another member's note, and logs new differences. Returns false if it is malformed.</summary>
-    public bool Take(ReadOnlySpan<byte> note)
+    /// <summary>Takes another member's note, and logs new differences. Returns false if it cannot be true.</summary>
+    public bool Take(ReplicaId member, ReadOnlySpan<byte> note)
     {
         var reader = new JuteReader(note);
         (int id, long treeBytes, int heartbeatMs) = (reader.ReadInt(), reader.ReadLong(), reader.ReadInt());
-        if (reader.Failed || id is < 1 or > byte.MaxValue || treeBytes <= 0 || heartbeatMs <= 0)
+        if (reader.Failed || id != member.Value || treeBytes <= 0 || heartbeatMs <= 0)
         {
             return false;
         }
 
-        var member = new ReplicaId((byte)id);
         string differences = string.Join(", ", _shared.Zip(reader.Rest.ToArray().Chunk(HashBytes))
             .Where(static pair => !pair.First.Hash.SequenceEqual(pair.Second))
             .Select(static pair => $"Coord:{pair.First.Name}"));

@@ -193,9 +193,9 @@ internal sealed class ReplicaHost : IAsyncDisposable
 
         try
         {
-            DateTime deadline = DateTime.UtcNow + _handOver;
+            long began = Stopwatch.GetTimestamp();
             bool leads = await AskAsync(replica => replica.HandOver()).WaitAsync(_handOver);
-            while (leads && DateTime.UtcNow < deadline)
+            while (leads && Stopwatch.GetElapsedTime(began) < _handOver)
             {
                 leads = await AskAsync(replica => replica.Raft.Role == RaftRole.Leader).WaitAsync(_handOver);
                 await Task.Delay(leads ? 5 : 0);

@@ -366,6 +366,23 @@ public sealed class BackupTests : IDisposable
     }
 
     [Fact]
+    public async Task A_machine_whose_clock_is_ahead_of_the_group_deletes_no_recent_backup()
+    {
+        await using var silo = new TestEnsemble(1, Settings(("SnapshotIntervalMs", "100")))
+        {
+            Environment = new SiloEnvironment { Time = new ShiftedClock(TimeProvider.System) { Days = -30 } },
+        };
+        await silo.StartAndServeAsync();
+        using var client = Writer.Connect(silo, 1);
+        for (int i = 0; i < 6; i++)
+        {
+            await BackedUpAsync(silo, 1, client.Create($"/n{i}"));
+        }
+
+        Assert.Equal(1, Assert.Single(await LinesAsync()).Pieces[0].First);
+    }
+
+    [Fact]
     public async Task Members_share_one_line_and_another_one_goes_on_when_a_member_stops()
     {
         await using var ensemble = new TestEnsemble(3, Settings());

@@ -111,8 +111,11 @@ public sealed record PeerTransportOptions
     /// </summary>
     public TimeSpan SilenceTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>The time limit for connecting, including TLS and greeting.</summary>
+    /// <summary>The time limit for connecting to one address, including TLS and greeting.</summary>
     public TimeSpan HandshakeTimeout { get; init; } = TimeSpan.FromSeconds(2);
+
+    /// <summary>Finds a host's addresses. Tests replace it.</summary>
+    internal Func<string, Task<IPAddress[]>> Resolve { get; init; } = Dns.GetHostAddressesAsync;
 
     /// <summary>The first wait before connecting again. Each failure doubles it.</summary>
     public TimeSpan MinReconnectDelay { get; init; } = TimeSpan.FromMilliseconds(10);

@@ -188,6 +188,35 @@ public sealed class LinkTests
         Assert.Equal(member.Counters.BytesSent, await reading);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_link_uses_the_second_address_of_a_host_and_returns_while_DNS_is_down(bool hangs)
+    {
+        Task<IPAddress[]> answer = Task.FromResult<IPAddress[]>([IPAddress.Parse("127.0.0.2"), IPAddress.Loopback]);
+        PeerTransportOptions[] options = Member.Configure(2);
+        options[0] = options[0] with { Resolve = _ => answer };
+        Member[] members = await Member.StartAllAsync(options);
+        await using Member first = members[0];
+        answer = hangs
+            ? new TaskCompletionSource<IPAddress[]>().Task
+            : Task.FromException<IPAddress[]>(new SocketException((int)SocketError.TryAgain));
+        await members[1].DisposeAsync();
+        await first.NotLinkedToAsync(2);
+        await using Member again = new Member(options[1]).Start();
+        await first.TalkToAsync(again);
+    }
+
+    [Fact]
+    public async Task A_late_answer_of_DNS_serves_the_next_attempt()
+    {
+        TaskCompletionSource<IPAddress[]> answer = null!;
+        var lookup = new HostLookup(() => (answer = new()).Task, TimeSpan.Zero);
+        await Assert.ThrowsAsync<IOException>(() => lookup.FindAsync(default));
+        answer.SetResult([IPAddress.Loopback]);
+        Assert.Equal([IPAddress.Loopback], await lookup.FindAsync(default));
+    }
+
     [Fact]
     public async Task An_envelope_larger_than_the_queue_goes_out_when_the_queue_is_empty()
     {

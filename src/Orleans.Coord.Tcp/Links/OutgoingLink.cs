@@ -17,6 +17,8 @@ internal sealed class OutgoingLink(ReplicaId peer, DnsEndPoint address, PeerCont
     private readonly Backoff _backoff = new(
         context.Options.MinReconnectDelay, context.Options.MaxReconnectDelay, Random.Shared);
     private readonly string _address = $"{address.Host}:{address.Port}";
+    private readonly HostLookup _lookup = new(
+        () => context.Options.Resolve(address.Host), context.Options.HandshakeTimeout);
     private CancellationTokenSource? _ending;
     private Task _running = Task.CompletedTask;
     private TaskCompletionSource _awake = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -199,7 +201,44 @@ internal sealed class OutgoingLink(ReplicaId peer, DnsEndPoint address, PeerCont
         }
     }
 
+    // Each address gets its own socket and time limit, because a firewall may drop all packets to the first one.
     private async Task<PeerConnection?> TryConnectAsync(CancellationToken stopping)
+    {
+        var reasons = new SortedSet<string>(StringComparer.Ordinal);
+        foreach (IPAddress host in await TryAsync(_lookup.FindAsync(stopping)) ?? [])
+        {
+            if (await TryAsync(ConnectAsync(host, stopping)) is { } connection)
+            {
+                _lookup.Preferred = host;
+                return connection;
+            }
+        }
+
+        // Logs each new reason, not each attempt.
+        string failure = string.Join("; ", reasons);
+        if (failure != _lastFailure)
+        {
+            _lastFailure = failure;
+            PeerLog.CannotLink(context.Logger, peer, _address, failure);
+        }
+
+        return null;
+
+        async Task<T?> TryAsync<T>(Task<T> step)
+        {
+            try
+            {
+                return await step;
+            }
+            catch (Exception exception) when (ReasonOf(exception, stopping) is { } reason)
+            {
+                reasons.Add(reason);
+                return default;
+            }
+        }
+    }
+
+    private async Task<PeerConnection> ConnectAsync(IPAddress host, CancellationToken stopping)
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(stopping);
         deadline.CancelAfter(context.Options.HandshakeTimeout);
@@ -207,43 +246,29 @@ internal sealed class OutgoingLink(ReplicaId peer, DnsEndPoint address, PeerCont
         try
         {
             PeerConnection.Prepare(socket);
-            await socket.ConnectAsync(address, deadline.Token);
+            await socket.ConnectAsync(host, address.Port, deadline.Token);
             var connection = new NetworkStream(socket, ownsSocket: true);
             Stream stream = await context.Handshake.DialAsync(connection, peer, deadline.Token);
             return new PeerConnection(connection, stream, context.Options, context.Counters, received: null);
         }
-        catch (Exception exception)
+        catch
         {
             socket.Dispose();
-            if (!ReportFailure(exception, stopping))
-            {
-                throw;
-            }
-
-            return null;
+            throw;
         }
     }
 
-    // Logs each new reason, not each attempt.
-    private bool ReportFailure(Exception exception, CancellationToken stopping)
+    // Null for an exception that is no ordinary failure to connect.
+    private string? ReasonOf(Exception exception, CancellationToken stopping) => exception switch
     {
-        string? reason = exception switch
-        {
-            OperationCanceledException when !stopping.IsCancellationRequested =>
-                $"no answer within {context.Options.HandshakeTimeout.TotalSeconds} s",
-            AuthenticationException => $"TLS: {exception.Message.TrimEnd('.')}",
-            SocketException or IOException or InvalidDataException or PeerRefusedException =>
-                exception.Message.TrimEnd('.'),
-            _ => null,
-        };
-        if (reason is not null && reason != _lastFailure)
-        {
-            _lastFailure = reason;
-            PeerLog.CannotLink(context.Logger, peer, _address, reason);
-        }
-
-        return reason is not null;
-    }
+        OperationCanceledException when !stopping.IsCancellationRequested =>
+            $"no answer within {context.Options.HandshakeTimeout.TotalSeconds} s",
+        AuthenticationException => $"TLS: {exception.Message.TrimEnd('.')}",
+        // A machine without IPv6 does not support such an address.
+        SocketException or IOException or InvalidDataException or PeerRefusedException or NotSupportedException =>
+            exception.Message.TrimEnd('.'),
+        _ => null,
+    };
 
     private void DropForFullQueue()
     {

@@ -252,6 +252,19 @@ def test_daily_backups():
         suite.eventually(lambda: any(backups.glob("*/*.snap")), "the backup", 60 + zkwire.DEADLINE)
 
 
+def test_second_addresses():
+    """Orleans silos form a group although their connections come from another address than they listen on"""
+    with Silos(key=True) as group:
+        # On loopback, all connections come from 127.0.0.1.
+        silos = [group.add(number, f"Coord:SiloAddress=127.0.0.{number + 1}") for number in (1, 2, 3)]
+        group.serve()
+        time.sleep(30)
+        before = [silo.log.read_text().count("[210]") for silo in silos]
+        time.sleep(15)
+        assert before == [silo.log.read_text().count("[210]") for silo in silos], "the links keep changing"
+        write(silos[0], "/linked")
+
+
 def main():
     options = suite.arguments(__doc__).parse_args()
     report = suite.Report("mistakes")

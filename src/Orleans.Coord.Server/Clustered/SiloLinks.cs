@@ -31,6 +31,10 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
     private readonly Lock _gate = new();
     private readonly Dictionary<ReplicaId, DnsEndPoint> _addresses = [];
     private readonly Dictionary<ReplicaId, DnsEndPoint> _announced = [];
+
+    // Addresses from greetings that led nowhere, and the members that have greeted from there again.
+    private readonly Dictionary<ReplicaId, DnsEndPoint> _deadEnds = [];
+    private readonly HashSet<ReplicaId> _insisting = [];
     private IEnumerable<ReplicaId> _members;
 
     // Never changed, only replaced: the sockets read it while they hold a lock of their own.
@@ -196,7 +200,12 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
     {
         lock (_gate)
         {
-            if (!address.Equals(_addresses.GetValueOrDefault(id)))
+            // Behind NAT, or on a machine with several addresses, each greeting comes from a wrong one.
+            if (address.Equals(_deadEnds.GetValueOrDefault(id)))
+            {
+                _insisting.Add(id);
+            }
+            else if (!address.Equals(_addresses.GetValueOrDefault(id)))
             {
                 _addresses[id] = address;
                 Link();
@@ -205,7 +214,8 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
     }
 
     // A greeting may name a wrong address. If two members have wrong ones for each other, neither greets again. So
-    // this goes back to the membership's address if the greeting's address has no link at two checks in a row.
+    // this goes back to the membership's address if the greeting's address has no link at two checks in a row. If
+    // that fails too, and the member has greeted again, the greeting's address gets another try.
     private async Task CheckAddressesAsync()
     {
         HashSet<ReplicaId> doubted = [];
@@ -215,10 +225,19 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
             lock (_gate)
             {
                 HashSet<ReplicaId> failing =
-                    [.. _announced.Keys.Where(id => !_announced[id].Equals(_addresses[id]) && !IsLinkedTo(id))];
+                    [.. _announced.Keys.Where(id => (IsElsewhere(id) || _insisting.Contains(id)) && !IsLinkedTo(id))];
                 foreach (ReplicaId id in failing.Intersect(doubted))
                 {
-                    _addresses[id] = _announced[id];
+                    if (IsElsewhere(id))
+                    {
+                        (_deadEnds[id], _addresses[id]) = (_addresses[id], _announced[id]);
+                    }
+                    else
+                    {
+                        _insisting.Remove(id);
+                        _addresses[id] = _deadEnds[id];
+                    }
+
                     Link();
                 }
 
@@ -226,6 +245,8 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
             }
         }
     }
+
+    private bool IsElsewhere(ReplicaId id) => !_announced[id].Equals(_addresses[id]);
 
     private void Link()
     {

@@ -15,7 +15,13 @@ CREATE TABLE IF NOT EXISTS coord_record (
 );
 
 -- Records are too large for a row, and what is in them is not worth compressing each time.
-ALTER TABLE coord_record ALTER COLUMN payload SET STORAGE EXTERNAL;
+-- ALTER runs only once. It would wait for a running backup, and all replicas would wait behind it.
+DO $$ BEGIN
+    IF (SELECT attstorage FROM pg_attribute WHERE attrelid = 'coord_record'::regclass AND attname = 'payload') <> 'e'
+    THEN
+        ALTER TABLE coord_record ALTER COLUMN payload SET STORAGE EXTERNAL;
+    END IF;
+END $$;
 
 INSERT INTO OrleansQuery (QueryKey, QueryText) VALUES
 ('ReadFromStorageKey', '

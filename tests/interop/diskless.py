@@ -203,6 +203,17 @@ def test_forgotten_database(_, database):
             assert "data are in a database" in second.log_tail(), second.log_tail()
 
 
+def test_init_during_backup(_, database):
+    """init-db, which runs at each start of a pod, does not wait for a backup of the database"""
+    command = ["./coord", "init-db", "--set", database.setting()]
+    with subprocess.Popen([postgres.PROGRAMS / "psql", "--host=127.0.0.1", f"--port={database.port}",
+                           "--username=coord", "postgres"],
+                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as backup:
+        print("BEGIN; LOCK coord_record IN ACCESS SHARE MODE;", file=backup.stdin, flush=True)
+        assert [backup.stdout.readline() for _ in range(2)] == ["BEGIN\n", "LOCK TABLE\n"]
+        subprocess.run(command, cwd=servers.REPOSITORY, check=True, stdout=subprocess.DEVNULL)
+
+
 def test_rolled_back(silos, database):
     """a replica whose rows are put back to an old copy is refused by name, and serves again with its newest rows"""
     def restart(sql):

@@ -53,6 +53,13 @@ def test_rendered():
         for change in ("voters=3,replicas=3", "voters=1,replicas=1,host=standalone"):
             said = server.helm("upgrade", "coord", CHART, "--set", change, code=1)
             assert "began with host=orleans and voters=1" in said, said
+        upgrade = ("upgrade", "coord", CHART, "--set", "voters=1", "--set")
+        assert "would delete silos" in server.helm(*upgrade, "replicas=2", code=1)
+        server.helm(*upgrade, "replicas=2,confirmScaleDown=true")
+        server.kubectl("patch", "statefulset", "coord", "--subresource=status", "--type=merge",
+                       '--patch={"status": {"replicas": 2, "readyReplicas": 1}}')
+        assert "Only 1 of 2 silos are ready" in server.helm(*upgrade, "replicas=2", code=1)
+        server.helm(*upgrade, "replicas=2,updateStrategy=OnDelete")
 
 
 @contextlib.contextmanager

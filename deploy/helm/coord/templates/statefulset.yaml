@@ -13,6 +13,14 @@
 {{- fail (printf "This ensemble began with host=%s and voters=%d. Keep both values. To change its voters, see docs/MEMBERSHIP.md." $host $voters) }}
 {{- end }}
 {{- end }}
+{{- if and (lt (int $.Values.replicas) (int .spec.replicas)) (not $.Values.confirmScaleDown) }}
+{{- fail (printf "This would delete silos: %d run, but replicas is %d. They may be voters. Remove those members first, then set confirmScaleDown=true." (int .spec.replicas) (int $.Values.replicas)) }}
+{{- end }}
+{{- /* Kubernetes stops the pod with the highest number even while another one is down. */}}
+{{- $ready := int .status.readyReplicas }}
+{{- if and (gt $ready 0) (lt $ready (int .spec.replicas)) (ne $.Values.updateStrategy "OnDelete") }}
+{{- fail (printf "Only %d of %d silos are ready, so a rolling update could cost the majority. Wait for them. Or set updateStrategy=OnDelete, and delete the pods one by one, the broken ones first." $ready (int .spec.replicas)) }}
+{{- end }}
 {{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -28,7 +36,7 @@ spec:
   # All pods start at once, because an ensemble needs a majority to start.
   podManagementPolicy: Parallel
   updateStrategy:
-    type: RollingUpdate
+    type: {{ .Values.updateStrategy | default "RollingUpdate" }}
   minReadySeconds: 10
   selector:
     matchLabels: {{- include "coord.selector" . | nindent 6 }}

@@ -103,6 +103,9 @@ public sealed class DataDirectory : IDisposable
     /// <summary>Bytes that must stay free on the disk, including the room for another snapshot.</summary>
     public long ReserveBytes => _space.Reserve;
 
+    /// <summary>Bytes of the newest snapshot; 0 without one.</summary>
+    public long NewestSnapshotBytes => _snapshots.NewestBytes;
+
     /// <summary>Bytes of the snapshots that are kept.</summary>
     public long SnapshotBytes => _snapshots.Bytes;
 

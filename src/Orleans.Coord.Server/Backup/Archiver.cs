@@ -326,7 +326,7 @@ internal sealed class Archiver : IAsyncDisposable
     private async Task<ArchiveFile> PutSnapshotAsync(string line, long archived)
     {
         // Otherwise each look would take a snapshot in vain, on a disk that is nearly full.
-        await RequireRoomAsync(_host.Directory.SnapshotBytes);
+        await RequireRoomAsync(_host.Directory.NewestSnapshotBytes);
         Task<SnapshotDownload?> taking = _snapshots.TakeAsync(_stop.Token);
         await LimitLogDuringAsync(taking, archived, _logCheck);
         SnapshotDownload snapshot = await taking

@@ -31,6 +31,7 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
     private readonly Lock _gate = new();
     private readonly Dictionary<ReplicaId, DnsEndPoint> _addresses = [];
     private readonly Dictionary<ReplicaId, DnsEndPoint> _announced = [];
+    private readonly Dictionary<ReplicaId, DnsEndPoint> _worked = [];
 
     // Addresses from greetings that led nowhere, and the members that have greeted from there again.
     private readonly Dictionary<ReplicaId, DnsEndPoint> _deadEnds = [];
@@ -201,7 +202,7 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
         lock (_gate)
         {
             // Behind NAT, or on a machine with several addresses, each greeting comes from a wrong one.
-            if (address.Equals(_deadEnds.GetValueOrDefault(id)))
+            if (address.Equals(_deadEnds.GetValueOrDefault(id)) && !address.Equals(_worked.GetValueOrDefault(id)))
             {
                 _insisting.Add(id);
             }
@@ -224,6 +225,12 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
             await Task.Delay(_checkPeriod, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             lock (_gate)
             {
+                foreach (ReplicaId id in _addresses.Keys.Where(IsLinkedTo))
+                {
+                    _worked[id] = _addresses[id];
+                    _insisting.Remove(id);
+                }
+
                 HashSet<ReplicaId> failing =
                     [.. _announced.Keys.Where(id => (IsElsewhere(id) || _insisting.Contains(id)) && !IsLinkedTo(id))];
                 foreach (ReplicaId id in failing.Intersect(doubted))

@@ -12,9 +12,10 @@ internal sealed class HostLookup(Func<Task<IPAddress[]>> ask, TimeSpan firstPati
 
     private Task<IPAddress[]>? _pending;
     private IPAddress[] _known = [];
+    private IPAddress? _preferred;
 
-    /// <summary>The address that worked last. It comes first.</summary>
-    public IPAddress? Preferred { get; set; }
+    /// <summary>Puts an address first. Drops a pending answer, which would be old by the next call.</summary>
+    public void Worked(IPAddress address) => (_preferred, _pending) = (address, null);
 
     /// <summary>The addresses to try, in order. A late answer serves the next call.</summary>
     /// <exception cref="SocketException">The host does not exist, or DNS fails and has not answered before.</exception>
@@ -40,6 +41,6 @@ internal sealed class HostLookup(Func<Task<IPAddress[]>> ask, TimeSpan firstPati
             // If the address is out of date, the handshake shows that.
         }
 
-        return _known.OrderByDescending(address => address.Equals(Preferred));
+        return _known.OrderByDescending(address => address.Equals(_preferred));
     }
 }

@@ -209,7 +209,7 @@ internal sealed class OutgoingLink(ReplicaId peer, DnsEndPoint address, PeerCont
         {
             if (await TryAsync(ConnectAsync(host, stopping)) is { } connection)
             {
-                _lookup.Preferred = host;
+                _lookup.Worked(host);
                 return connection;
             }
         }

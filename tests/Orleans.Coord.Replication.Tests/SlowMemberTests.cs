@@ -164,6 +164,32 @@ public sealed class SlowMemberTests
     }
 
     [Fact]
+    public void One_lost_write_on_a_long_link_does_not_flood_the_log_with_copies()
+    {
+        const int Writes = 60;
+        TestClient client = _group.Join(_slow, 40_000);
+        _group.FarMs[_slow.Id] = 100;
+        Write(client, "x");
+        _group.Next(client);
+        _group.Run(1000);
+        long before = _leader.Replica.Machine.LastApplied;
+        int forwards = 0;
+        _group.Loses = (_, _, bytes) => bytes[0] == (byte)EnvelopeKind.Forward && ++forwards == 1;
+        for (int i = 0; i < Writes; i++)
+        {
+            Write(client, "x");
+            _group.Run(10);
+        }
+
+        for (int i = 0; i < Writes; i++)
+        {
+            _group.Next(client);
+        }
+
+        Assert.InRange(_leader.Replica.Machine.LastApplied - before, Writes + 1, 3 * Writes);
+    }
+
+    [Fact]
     public void A_tiny_least_session_time_out_causes_no_endless_touches()
     {
         var group = new TestGroup(3, options: TestSilo.DefaultOptions with { MinSessionTimeoutMs = 1 });

@@ -15,6 +15,9 @@ internal sealed class Resending(
     private bool _isLost;
     private long _nextStuckCheckMs;
 
+    // Until then, a gap may be one that the last resend fills.
+    private long _resendArrivesMs;
+
     /// <summary>Whether something has to be asked for again.</summary>
     public bool IsDue => _isLost || _line.Count > 0;
 
@@ -22,7 +25,8 @@ internal sealed class Resending(
     public void Lost() => _isLost = true;
 
     /// <summary>A session's write came after a gap. If the session is in line, its writes are resent anyway.</summary>
-    public void FoundGap(ClientSession session) => _isLost |= !_inLine.Contains(session);
+    public void FoundGap(ClientSession session) =>
+        _isLost |= !_inLine.Contains(session) && core.Now.MonotonicMs >= _resendArrivesMs;
 
     /// <summary>Asks again for what is lost, or seems to be.</summary>
     public void ResendIfDue()
@@ -59,6 +63,7 @@ internal sealed class Resending(
     public void ResendAll()
     {
         _isLost = false;
+        _resendArrivesMs = core.Now.MonotonicMs + heartbeats.RoundTripMs + core.Lag.Ms;
         barriers.Clear();
         heartbeats.ForgetPings();
         foreach (ClientSession session in table.Live)

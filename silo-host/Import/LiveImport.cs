@@ -77,7 +77,7 @@ internal sealed class LiveImport(
                     isLost = false;
                 }
             }
-            catch (Exception e) when (e is IOException || (e is StartupException && mirror.Zxid > 0))
+            catch (Exception e) when (e is IOException || (e is StartupException && mirror.Zxid > 0 && !mirror.IsAhead))
             {
                 if (!isLost)
                 {
@@ -92,7 +92,17 @@ internal sealed class LiveImport(
         }
     }
 
-    private LiveZooKeeper Open(LiveMirror mirror) => new(LiveZooKeeper.Connect(source, auth), mirror, Top, progress);
+    private LiveZooKeeper Open(LiveMirror mirror)
+    {
+        ZooKeeperConnection connection = LiveZooKeeper.Connect(source, auth);
+        if (LiveZooKeeper.KnowsMultiRead(connection))
+        {
+            return new(connection, mirror, Top, progress) { UsesMultiRead = true };
+        }
+
+        connection.Dispose();
+        return new(LiveZooKeeper.Connect(source, auth), mirror, Top, progress);
+    }
 
     private LiveMirror OpenMirror()
     {
@@ -132,7 +142,7 @@ internal sealed class LiveImport(
                 + $"in a pass of {took.TotalSeconds:0.0} s; {FinishSignal.HowTo}");
         }
 
-        // Reading takes at most a fifth of the time, and leaves the rest to the source.
+        // The pause leaves most of the time to the source, but the session must not expire.
         double pause = Math.Max((took * 4).TotalSeconds, _pause.TotalSeconds);
         signal.Wait(TimeSpan.FromSeconds(
             Math.Min(pause, Math.Min(_longestPause.TotalSeconds, live.LongestPause.TotalSeconds))));
@@ -187,14 +197,17 @@ internal sealed class LiveImport(
         try
         {
             progress.Say($"{source} has stopped: reading what it wrote after zxid 0x{mirror.Zxid:x} from {folder}");
+            List<NumberedFile> snapshots = NumberedFile.All(ZooKeeperFiles.FolderOf(Data ?? Logs!), "snapshot.");
             var replay = new ZooKeeperReplay(mirror.Tree, mirror.Zxid, progress)
             {
                 IgnoresDigest = IgnoresDigest,
                 HasHidden = mirror.HasHidden,
                 IsFromNothing = mirror.Zxid == 0,
+                UnreadSnapshots = snapshots,
             };
             replay.Apply(folder);
             replay.RequireLogged(seen, source);
+            snapshots.ForEach(snapshot => replay.Require(snapshot.Zxid, snapshot.Name));
             replay.Finish();
             return replay.IsConfirmed
                 ? new ImportedTree(mirror.Tree, leastZxid, replay.Compared)

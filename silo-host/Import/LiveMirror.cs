@@ -30,6 +30,9 @@ internal sealed class LiveMirror : IDisposable
     /// <summary>Whether the data of an ephemeral znode could not be read.</summary>
     public bool HasHidden { get; set; }
 
+    /// <summary>Whether the source has lost writes that it had in an earlier pass.</summary>
+    public bool IsAhead { get; private set; }
+
     /// <summary>All paths.</summary>
     public IReadOnlyCollection<string> Paths => [.. _known.Keys];
 
@@ -37,15 +40,24 @@ internal sealed class LiveMirror : IDisposable
     public static LiveMirror Open(string? spoolFile) => new(spoolFile);
 
     /// <summary>Whether a znode was not written between two reads of its stat.</summary>
+    /// <remarks>The times matter if the file is from another ZooKeeper that the same script has filled.</remarks>
     public static bool IsSame(in Stat one, in Stat other) =>
-        (one.Czxid, one.Mzxid, one.Pzxid, one.Aversion, one.Cversion)
-        == (other.Czxid, other.Mzxid, other.Pzxid, other.Aversion, other.Cversion);
+        (one.Czxid, one.Mzxid, one.Pzxid, one.Aversion, one.Cversion, one.Ctime, one.Mtime)
+        == (other.Czxid, other.Mzxid, other.Pzxid, other.Aversion, other.Cversion, other.Ctime, other.Mtime);
 
     /// <summary>The last state that was seen of a znode.</summary>
     public bool IsKnown(string path, out Stat stat) => _known.TryGetValue(path, out stat);
 
     /// <summary>Starts a pass. It will see everything that happened up to a zxid.</summary>
-    public void PassBegins(long zxid) => _begun = zxid;
+    /// <exception cref="StartupException">The source has lost writes.</exception>
+    public void PassBegins(long zxid)
+    {
+        // No write has the zxid that begins an epoch, so not every server shows it.
+        IsAhead = zxid < Zxid && (uint)Zxid != 0;
+        _begun = !IsAhead ? zxid : throw new StartupException(
+            $"The source went back from zxid 0x{Zxid:x} to 0x{zxid:x}. It has lost data, or another server has its "
+            + "address now. Repair that first. A new run of this command imports whatever the source has then.");
+    }
 
     /// <summary>Ends a pass. Zxids up to this one were seen.</summary>
     public void PassEnds(long seen)

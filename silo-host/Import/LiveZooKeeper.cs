@@ -17,6 +17,11 @@ internal sealed class LiveZooKeeper : IDisposable
     private const int Window = 256;
     private const int MaxNamed = 5;
 
+    // A request costs ZooKeeper far more than a read does. So one multi-read gets the stats of many known leaves. It
+    // must get their data too, so only small leaves take part.
+    private const int BatchZnodes = 64;
+    private const int SmallBytes = 4096;
+
     // An access control list is followed by a stat.
     private const int StatBytes = 68;
 
@@ -26,6 +31,7 @@ internal sealed class LiveZooKeeper : IDisposable
     private readonly ProgressBar _progress;
     private readonly Queue<string> _waiting = new();
     private readonly Queue<(string Path, OpCode Op)> _sent = new();
+    private readonly List<string> _batch = [];
     private readonly HashSet<string> _seen = [];
     private readonly HashSet<string> _refused = [];
     private readonly List<string> _unreadable = [];
@@ -83,12 +89,29 @@ internal sealed class LiveZooKeeper : IDisposable
         return connection;
     }
 
+    /// <summary>Whether a server knows the multi-read, as ZooKeeper 3.6 does. An older one hangs up.</summary>
+    public static bool KnowsMultiRead(ZooKeeperConnection connection)
+    {
+        try
+        {
+            return connection.Call(OpCode.MultiRead, static body => WriteBatch(body, ["/"]), out _)
+                == CoordErrorCode.Ok;
+        }
+        catch (IOException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Whether to use the multi-read. See <see cref="KnowsMultiRead"/>.</summary>
+    public bool UsesMultiRead { get; init; }
+
     /// <summary>The longest pause after which the session still lives.</summary>
     public TimeSpan LongestPause => TimeSpan.FromMilliseconds(_connection.SessionTimeoutMs / 3);
 
     /// <summary>Passes over the tree once.</summary>
     /// <returns>How many znodes were new, changed or gone.</returns>
-    /// <exception cref="StartupException">Some may not be read, or cannot be kept.</exception>
+    /// <exception cref="StartupException">Some may not be read or kept, or the source has lost writes.</exception>
     /// <exception cref="IOException">The connection broke.</exception>
     public long Pass()
     {
@@ -119,15 +142,27 @@ internal sealed class LiveZooKeeper : IDisposable
     private void Walk()
     {
         _waiting.Enqueue("/");
-        while (_waiting.Count > 0 || _sent.Count > 0)
+        while (_waiting.Count > 0 || _sent.Count > 0 || _batch.Count > 0)
         {
             while (_sent.Count < Window && _waiting.TryDequeue(out string? next))
             {
                 AskFor(next);
             }
 
-            (string path, OpCode op) = _sent.Dequeue();
+            if (_sent.Count == 0)
+            {
+                _batch.ForEach(leaf => Ask(leaf, OpCode.Exists));
+                _batch.Clear();
+            }
+
             CoordErrorCode code = _connection.Receive(out byte[] body);
+            if (_sent.Peek().Op == OpCode.MultiRead)
+            {
+                TakeBatch(code, body);
+                continue;
+            }
+
+            (string path, OpCode op) = _sent.Dequeue();
             if (code == CoordErrorCode.Ok)
             {
                 Take(path, op, body);
@@ -153,15 +188,75 @@ internal sealed class LiveZooKeeper : IDisposable
 
     private void AskFor(string path)
     {
-        if (_mirror.IsKnown(path, out Stat before))
-        {
-            Ask(path, before.NumChildren > 0 ? OpCode.GetChildren2 : OpCode.Exists);
-        }
-        else
+        if (!_mirror.IsKnown(path, out Stat before))
         {
             Ask(path, OpCode.GetData);
             Ask(path, OpCode.GetAcl);
         }
+        else if (UsesMultiRead && before.NumChildren == 0 && before.DataLength <= SmallBytes - path.Length)
+        {
+            AskInBatch(path);
+        }
+        else
+        {
+            Ask(path, before.NumChildren > 0 ? OpCode.GetChildren2 : OpCode.Exists);
+        }
+    }
+
+    // Sends only full batches. The walk asks for the last few leaves one by one.
+    private void AskInBatch(string path)
+    {
+        _batch.Add(path);
+        if (_batch.Count == BatchZnodes)
+        {
+            _connection.Send(OpCode.MultiRead, body => WriteBatch(body, _batch));
+            _batch.ForEach(leaf => _sent.Enqueue((leaf, OpCode.MultiRead)));
+            _batch.Clear();
+        }
+    }
+
+    private static void WriteBatch(JuteWriter body, List<string> paths)
+    {
+        foreach (string path in paths)
+        {
+            MultiHeader.Write(body, OpCode.GetData, done: false);
+            WatchedPathRequest.Write(body, path, watch: false);
+        }
+
+        MultiHeader.Write(body, OpCode.Error, done: true);
+    }
+
+    // After any error, a request for the znode alone finds out what to do.
+    private void TakeBatch(CoordErrorCode code, byte[] body)
+    {
+        var reader = new JuteReader(body);
+        for (int i = 0; i < BatchZnodes; i++)
+        {
+            string path = _sent.Dequeue().Path;
+            if (code == CoordErrorCode.Ok && ReadResult(path, ref reader) is { } stat)
+            {
+                TakeStat(path, stat);
+            }
+            else
+            {
+                Ask(path, OpCode.Exists);
+            }
+        }
+    }
+
+    // Returns null for an error.
+    private static Stat? ReadResult(string path, ref JuteReader reader)
+    {
+        OpCode op = MultiHeader.Read(ref reader);
+        if (op == OpCode.Error)
+        {
+            reader.ReadInt();
+            return null;
+        }
+
+        reader.ReadBuffer();
+        Stat stat = reader.ReadStat();
+        return op != OpCode.GetData || reader.Failed ? throw NotValid(path) : stat;
     }
 
     private void Ask(string path, OpCode op)
@@ -275,7 +370,8 @@ internal sealed class LiveZooKeeper : IDisposable
     private static bool IsWithin(string path, string top) => path.StartsWith(top, StringComparison.Ordinal)
         && (path.Length == top.Length || path[top.Length] == '/');
 
-    // An ephemeral znode stays behind, so it need not be readable. Its stat always is, and shows that it is ephemeral.
+    // An ephemeral znode stays behind, so it need not be readable if its stat shows that it is ephemeral. But newer
+    // servers hide the stat too (ZOOKEEPER-2590).
     private void TakeRefusal(string path, OpCode op)
     {
         _halves.Remove(path);
@@ -283,7 +379,7 @@ internal sealed class LiveZooKeeper : IDisposable
         {
             Ask(path, OpCode.Exists);
         }
-        else if (op == OpCode.GetChildren2)
+        else if (op is OpCode.GetChildren2 or OpCode.Exists)
         {
             _unreadable.Add(path);
         }

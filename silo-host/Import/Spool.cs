@@ -5,12 +5,12 @@ using Orleans.Coord.Tree;
 namespace Orleans.Coord.SiloHost.Import;
 
 /// <summary>
-/// What was read from a live ZooKeeper so far, in a file. An interrupted import continues from it. If the last record
-/// is incomplete, its znode is read again. If the file is from another version, everything is read again.
+/// What was read from a live ZooKeeper so far, in a file. An interrupted import continues from it. It ends before the
+/// first incomplete or damaged record. If the file is from another version, everything is read again.
 /// </summary>
 internal sealed class Spool : IDisposable
 {
-    private const long Magic = 0x434F_5350_4F4F_4C32; // COSPOOL2
+    private const long Magic = 0x434F_5350_4F4F_4C33; // COSPOOL3
     private const long SmallBytes = 64 << 20;
 
     private readonly JuteWriter _record = new();
@@ -38,7 +38,7 @@ internal sealed class Spool : IDisposable
             var input = new JuteInput(file);
             if (input.ReadLong() == Magic)
             {
-                for (whole = input.Position; input.ReadBuffer() is { } record; whole = input.Position)
+                for (whole = input.Position; ReadRecord(input) is { } record; whole = input.Position)
                 {
                     var reader = new JuteReader(record);
                     string name = Encoding.UTF8.GetString(reader.ReadString());
@@ -92,6 +92,11 @@ internal sealed class Spool : IDisposable
 
     private static FileStream OpenFile(string path, FileMode mode) => PrivateFiles.Open(path, mode, 1 << 20);
 
+    private static byte[]? ReadRecord(JuteInput input) =>
+        input.ReadBuffer() is { Length: > 0 } record && input.ReadInt() == (int)Crc32C.Compute(0, record)
+            ? record
+            : null;
+
     private static ImportedZnode ReadZnode(ref JuteReader reader)
     {
         ReadOnlySpan<byte> data = reader.ReadBuffer(out bool noData);
@@ -135,6 +140,7 @@ internal sealed class Spool : IDisposable
         _record.WriteStat(stat);
         _record.WriteInt(createdChildren);
         _record.PatchInt(0, _record.Length - sizeof(int));
+        _record.WriteInt((int)Crc32C.Compute(0, _record.Written[sizeof(int)..]));
         _file.Write(_record.Written);
     }
 }

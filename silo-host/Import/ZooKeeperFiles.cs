@@ -44,6 +44,7 @@ internal static class ZooKeeperFiles
         {
             IsFromNothing = file is null,
             IgnoresDigest = ignoresDigest,
+            UnreadSnapshots = passedOver,
         };
         if (snapshot?.Digest is { } digest)
         {
@@ -69,6 +70,8 @@ internal static class ZooKeeperFiles
             RequireSavedSnapshot(snapshots, file!);
         }
 
+        // The report's zxid cannot choose between servers, because one accepts an epoch before it has caught up.
+        progress.Say($"the last transaction is 0x{replay.Stands:x}; in an ensemble, use the server with the highest");
         tree.Note(EpochOf(snapshots) << EpochBits, 0);
         return new ImportedTree(tree, leastZxid, replay.Compared);
     }

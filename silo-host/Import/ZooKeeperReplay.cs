@@ -42,6 +42,9 @@ internal sealed class ZooKeeperReplay(TreeImport tree, long from, ProgressBar pr
     /// <summary>Whether to report a difference from ZooKeeper's digest without refusing it.</summary>
     public bool IgnoresDigest { get; init; }
 
+    /// <summary>The server's other snapshots. Each proves that its zxid existed, so no log may skip it.</summary>
+    public IReadOnlyList<NumberedFile> UnreadSnapshots { get; init; } = [];
+
     /// <summary>The tree must have this digest once it reaches a zxid.</summary>
     public void Expect(string source, long zxid, ulong digest)
     {
@@ -196,6 +199,11 @@ internal sealed class ZooKeeperReplay(TreeImport tree, long from, ProgressBar pr
     // Zxids count up from 1 in each epoch. A file does not lose records in its middle, but whole files do get lost.
     private void CheckNext(NumberedFile file, long zxid, bool isFirstOfFile)
     {
+        if (zxid > Stands + 1 && SnapshotBefore(zxid) is { } snapshot)
+        {
+            throw Missing($"{file.Name} leaps from zxid 0x{Stands:x} to 0x{zxid:x}, past {snapshot.Name}");
+        }
+
         long epochs = (zxid >> EpochBits) - (Stands >> EpochBits);
         bool isNext = zxid == Stands + 1 || (epochs > 0 && (uint)zxid <= 1);
         if (isNext && !(IsFromNothing && Stands == 0 && epochs > 1))
@@ -211,6 +219,10 @@ internal sealed class ZooKeeperReplay(TreeImport tree, long from, ProgressBar pr
 
         _skipped += zxid - Stands - 1;
     }
+
+    // A follower that gets a snapshot from its leader does not log the transactions in it.
+    private NumberedFile? SnapshotBefore(long zxid) =>
+        UnreadSnapshots.FirstOrDefault(file => file.Zxid > Stands && file.Zxid < zxid && (uint)file.Zxid != 0);
 
     private void CompareExpected(string? source)
     {

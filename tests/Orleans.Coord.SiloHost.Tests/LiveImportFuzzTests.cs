@@ -1,9 +1,3 @@
-using System.Buffers.Binary;
-using System.Net;
-using System.Net.Sockets;
-using Orleans.Coord.Jute;
-using Orleans.Coord.SiloHost.Import;
-
 namespace Orleans.Coord.SiloHost.Tests;
 
 /// <summary>Whatever a server answers, a live import reads it or ends with a reason.</summary>
@@ -17,16 +11,15 @@ public sealed class LiveImportFuzzTests
     [Fact]
     public async Task A_damaged_answer_is_read_or_refused_with_a_reason()
     {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
+        using var server = new FakeZooKeeper(leaves: 2);
         var random = new SplitMix64(13);
-        Assert.True(await ImportsAsync(listener, static (_, frame) => frame));
+        Assert.True(await ImportsAsync(server, static (_, frame) => frame));
         int refused = 0;
         for (int round = 0; round < Rounds; round++)
         {
             int damaged = round % Frames;
             bool imports = await ImportsAsync(
-                listener, (number, frame) => number == damaged ? Corpus.Damage(random, frame) : frame);
+                server, (number, frame) => number == damaged ? Corpus.Damage(random, frame) : frame);
             refused += imports ? 0 : 1;
         }
 
@@ -36,89 +29,47 @@ public sealed class LiveImportFuzzTests
     [Fact]
     public async Task An_answer_that_is_cut_is_never_imported()
     {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
+        using var server = new FakeZooKeeper(leaves: 2);
         // After the welcome and the sync.
         for (int cut = 2; cut < 9; cut++)
         {
-            Assert.False(await ImportsAsync(listener, (number, frame) => number == cut ? frame[..^1] : frame));
+            Assert.False(await ImportsAsync(server, (number, frame) => number == cut ? frame[..^1] : frame));
         }
     }
 
-    private static async Task<bool> ImportsAsync(TcpListener listener, Func<int, byte[], byte[]> change)
+    [Fact]
+    public async Task A_damaged_multi_read_is_read_or_refused_with_a_reason()
     {
-        // The import blocks its thread, so the server must not wait for the pool.
-        Task server = Task.Factory.StartNew(
-            () => Serve(listener, change), CancellationToken.None, TaskCreationOptions.LongRunning,
-            TaskScheduler.Default);
+        const int Tries = 60;
+        const int LeastBatchBytes = 4000;
+        using var server = new FakeZooKeeper(leaves: 64);
+        var random = new SplitMix64(13);
+        int refused = 0;
+        for (int round = 0; round < Tries; round++)
+        {
+            bool imports = await ImportsAsync(
+                server, (_, frame) => frame.Length > LeastBatchBytes ? Corpus.Damage(random, frame) : frame);
+            refused += imports ? 0 : 1;
+        }
+
+        Assert.InRange(refused, 1, Tries - 1);
+    }
+
+    private static async Task<bool> ImportsAsync(FakeZooKeeper server, Func<int, byte[], byte[]> change)
+    {
+        server.Change = change;
         try
         {
-            using LiveMirror mirror = LiveMirror.Open(null);
-            using var live = new LiveZooKeeper(
-                LiveZooKeeper.Connect($"{listener.LocalEndpoint}", []), mirror, "/", new ProgressBar(TextWriter.Null));
-            live.Pass();
-            live.Pass();
+            await server.ImportAsync(static live =>
+            {
+                live.Pass();
+                live.Pass();
+            });
             return true;
         }
         catch (Exception e) when (e is StartupException or IOException)
         {
             return false;
         }
-        finally
-        {
-            await server;
-        }
-    }
-
-    private static void Serve(TcpListener listener, Func<int, byte[], byte[]> change)
-    {
-        using TcpClient client = listener.AcceptTcpClient();
-        client.NoDelay = true;
-        NetworkStream stream = client.GetStream();
-        byte[] length = new byte[sizeof(int)];
-        try
-        {
-            for (int number = 0; ; number++)
-            {
-                stream.ReadExactly(length);
-                byte[] request = new byte[BinaryPrimitives.ReadInt32BigEndian(length)];
-                stream.ReadExactly(request);
-                var frame = new JuteWriter();
-                frame.WriteBuffer(change(number, number == 0 ? new byte[37] : Answer(request)));
-                stream.Write(frame.Written);
-            }
-        }
-        catch (IOException)
-        {
-            // The import has hung up.
-        }
-    }
-
-    // The root has two children.
-    private static byte[] Answer(byte[] request)
-    {
-        var reader = new JuteReader(request);
-        var answer = new JuteWriter();
-        answer.WriteInt(reader.ReadInt());
-        answer.WriteLong(9);
-        answer.WriteInt(0);
-        var op = (OpCode)reader.ReadInt();
-        string[] children = reader.ReadText() == "/" ? ["a", "b"] : [];
-        if (op == OpCode.GetData)
-        {
-            answer.WriteString("value");
-        }
-        else if (op == OpCode.GetAcl)
-        {
-            answer.WriteAcl([new Acl(Permissions.All, "world", "anyone")]);
-        }
-        else if (op == OpCode.GetChildren2)
-        {
-            answer.WriteInt(children.Length);
-            Array.ForEach(children, child => answer.WriteString(child));
-        }
-
-        answer.WriteStat(new Stat(1, 1, 0, 0, 0, children.Length, 0, 0, 5, children.Length, 1));
-        return answer.Written.ToArray();
     }
 }

@@ -65,6 +65,18 @@ public sealed class ZooKeeperReplayTests : IDisposable
             .With("acceptedEpoch", "3"u8.ToArray());
         // Clients may have seen the zxid with which it began.
         Assert.Equal(0x3_0000_0000, _folder.Read().Machine.LastApplied);
+        Assert.Contains("the last transaction is 0x100000001;", _folder.Said);
+    }
+
+    [Theory]
+    [InlineData(0x106)]
+    [InlineData(Second + 1)]
+    public void A_log_that_leaps_past_a_damaged_snapshot_cannot_replace_it(long next)
+    {
+        _folder.With("snapshot.100", new SnapshotBuilder())
+            .With("snapshot.105", new SnapshotBuilder().Znode("/from-the-leader", 0x105).Build()[..^30])
+            .With("log.101", new LogBuilder().Create(0x101, "/a").Create(next, "/b"));
+        Assert.Contains($"leaps from zxid 0x101 to 0x{next:x}, past snapshot.105", _folder.Refusal());
     }
 
     [Fact]

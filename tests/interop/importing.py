@@ -408,6 +408,19 @@ def test_follow(_):
         return f"{len(ours)} znodes"
 
 
+def test_wiped_source(_):
+    """the mirror stops if ZooKeeper comes back without its data"""
+    with servers.Server("zookeeper") as server, tempfile.TemporaryDirectory(prefix="interop-") as folder:
+        client = zkwire.Client(server.port)
+        for number in range(100):
+            client.must(zkwire.create(f"/{number}"))
+        with following("--from", server.address, "--data", f"{folder}/data", refusal="went back") as process:
+            server.stop()
+            shutil.rmtree(server.data / "version-2")
+            server.start()
+            process.wait(zkwire.DEADLINE)
+
+
 def test_switch_over(_):
     """50 clients go on writing while they move: ZooKeeper stops, its log's end is read, a silo takes its address"""
     server = servers.Server("zookeeper", super_digest=SUPER)
@@ -595,7 +608,7 @@ TESTS = [test_live, test_refused, test_files, test_ensemble, test_partial_ensemb
 
 # In its default run snapshots in snappy come from the source, in gz from a fixture.
 LONG = [test_switch_over, test_subtree, test_follow, test_crash_gz, test_crash_snappy, test_observer, test_large,
-        test_large_live]
+        test_large_live, test_wiped_source]
 
 
 def main():

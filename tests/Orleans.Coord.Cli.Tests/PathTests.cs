@@ -44,6 +44,7 @@ public sealed class PathTests
     [InlineData(0x100012345L, "ephemeral")]
     [InlineData(long.MinValue, "container")]
     [InlineData(unchecked((long)0xff00000000002710), "ttl")]
+    [InlineData(unchecked((long)0xff0012a3b4c50001), "ephemeral")]
     public void The_owner_tells_the_kind(long owner, string kind)
     {
         Assert.Equal(kind, Znodes.Kind(Make("/a", owner).Stat));

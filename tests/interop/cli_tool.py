@@ -4,6 +4,7 @@
 import base64
 import contextlib
 import datetime
+import itertools
 import json
 import os
 import signal
@@ -198,10 +199,34 @@ def test_slips(coord, server, folder):
     subprocess.run(["tar", "cf", "plain.tar", "db"], cwd=folder, check=True)
     coord("load", folder / "plain.tar", "/slip", "--overwrite")
     assert (coord("get", "/slip/db"), coord("get", "/slip/db/url")) == ("kept", "new")
+    (folder / "db/link").symlink_to("url")
+    subprocess.run(["tar", "cf", "plain.tar", "db"], cwd=folder, check=True)
+    coord.refused(1, ["/db/link", "--dereference"], "load", folder / "plain.tar", "/slip", "--overwrite")
     coord("create", "/slip/zookeeper/item-0000000007", "-p")
     assert "/zookeeper/item" in coord("dump", "/", "--servers", f"{server.address}/slip")
     coord.refused(0, ["/queue has sequential children"], "cp", "-r", "/slip/zookeeper", "/queue")
     coord("rm", "-r", "/", "--yes", "--whole-tree", "--servers", f"{server.address}/slip")
+
+
+def test_vanishing(coord, server, folder):
+    """a protected znode that is deleted during a dump does not lose its list"""
+    client = zkwire.Client(server.port)
+    client.must(zkwire.create("/churn"))
+    acl = zkwire.integer(1) + zkwire.integer(31) + zkwire.text("ip") + zkwire.text("127.0.0.1")
+    creates = ((zkwire.CREATE, zkwire.text(f"/churn/{number}") + zkwire.buffer(b"secret") + acl + zkwire.integer(0))
+               for number in itertools.count())
+    deletes = (zkwire.delete(f"/churn/{number}") for number in itertools.count())
+    client.must(zkwire.multi(*itertools.islice(creates, 3000)))
+
+    def replace_oldest():
+        client.must(zkwire.multi(next(creates), next(deletes)))
+        time.sleep(0.002)
+
+    with suite.Background(replace_oldest):
+        lines = coord("dump", "/churn").splitlines()
+    assert not [line for line in lines if "secret" in line and '"acl"' not in line]
+    client.close()
+    coord("rm", "-r", "/churn", "--yes")
 
 
 def test_unlistable(coord, server, folder):

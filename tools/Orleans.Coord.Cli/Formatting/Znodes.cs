@@ -64,6 +64,6 @@ internal static partial class Znodes
     public static TimeSpan? TimeToLive(Stat stat) =>
         IsTtl(stat) ? TimeSpan.FromMilliseconds(stat.EphemeralOwner & TtlTime) : null;
 
-    // Session ids begin with a server's number, which ZooKeeper keeps below 255.
-    private static bool IsTtl(Stat stat) => (stat.EphemeralOwner & TtlMark) == TtlMark;
+    // A session of server 255 begins with the same byte, but no zeros follow it.
+    private static bool IsTtl(Stat stat) => (stat.EphemeralOwner & ~TtlTime) == TtlMark;
 }

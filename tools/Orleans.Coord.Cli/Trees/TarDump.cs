@@ -99,6 +99,12 @@ internal static class TarDump
                     byte[]? content = entry.EntryType == TarEntryType.Directory ? null : bytes;
                     data.Add((isOfFolder ? name[..^(DataOfFolder.Length + 1)] : name, content));
                 }
+                else if (entry.EntryType != TarEntryType.GlobalExtendedAttributes)
+                {
+                    throw new CliException(
+                        $"{name} in the tar is neither a file nor a folder. Nothing was changed. To store links as "
+                        + "files, use `tar --dereference --hard-dereference`.");
+                }
             }
         }
         catch (Exception e) when (e is InvalidDataException or FormatException or EndOfStreamException)

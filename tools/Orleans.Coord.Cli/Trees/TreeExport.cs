@@ -30,12 +30,24 @@ internal static class TreeExport
         }
 
         var whole = new List<(TreeNode, DumpedZnode)>(nodes.Count);
+        HashSet<string> gone = [];
         foreach (TreeNode[] some in nodes.Chunk(Batch))
         {
             IReadOnlyList<Acl>?[] lists = withAcl
-                ? await Task.WhenAll(some.Select(node => ReadAclAsync(context, node.Path)))
+                ? await Task.WhenAll(some.Select(node => ReadAclAsync(context, node.Path, root)))
                 : new IReadOnlyList<Acl>?[some.Length];
-            whole.AddRange(some.Zip(lists, (node, acl) => (node, Make(node, root, acl))));
+            foreach ((TreeNode node, IReadOnlyList<Acl>? acl) in some.Zip(lists))
+            {
+                // A znode that was deleted meanwhile has no list. Its copy would be open to everybody.
+                if ((withAcl && acl is null) || gone.Contains(Znodes.Parent(node.Path)))
+                {
+                    gone.Add(node.Path);
+                }
+                else
+                {
+                    whole.Add((node, Make(node, root, acl)));
+                }
+            }
         }
 
         return whole;
@@ -71,13 +83,13 @@ internal static class TreeExport
     private static DumpedZnode Make(TreeNode node, string root, IReadOnlyList<Acl>? acl) => new(
         Znodes.Below(node.Path, root), Znodes.Kind(node.Stat), node.Data, acl, Znodes.TimeToLive(node.Stat));
 
-    private static async Task<IReadOnlyList<Acl>?> ReadAclAsync(CommandContext context, string path)
+    private static async Task<IReadOnlyList<Acl>?> ReadAclAsync(CommandContext context, string path, string root)
     {
         try
         {
             return (await context.AskAsync((client, limit) => client.GetAclAsync(path, limit))).Entries;
         }
-        catch (CoordException e) when (e.Code == CoordErrorCode.NoNode)
+        catch (CoordException e) when (e.Code == CoordErrorCode.NoNode && path != root)
         {
             return null;
         }

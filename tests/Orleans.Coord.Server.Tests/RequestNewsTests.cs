@@ -237,6 +237,58 @@ public sealed class RequestNewsTests : IDisposable
             StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("/commands/restore")]
+    [InlineData("/dashboard/api/overview")]
+    public async Task A_failed_login_at_the_admin_server_is_in_the_audit_log(string path)
+    {
+        int port = FreePorts.Find();
+        await using (CoordTestServer server = await CoordTestServer.StartAsync(options =>
+        {
+            options.Settings["AuditLog"] = Audit;
+            options.Settings["AdminPort"] = $"{port}";
+            options.Settings["AdminLogin"] = "true";
+            options.Settings["Dashboard"] = "true";
+        }))
+        {
+            using var http = new HttpClient();
+            var address = new Uri($"http://127.0.0.1:{port}{path}");
+            (await http.GetAsync(address)).Dispose();
+            http.DefaultRequestHeaders.Authorization = new("Bearer", "guess");
+            (await http.GetAsync(address)).Dispose();
+        }
+
+        Assert.Single(await File.ReadAllLinesAsync(Audit), static line => line.Contains("=login\tresult=failure"));
+    }
+
+    [Fact]
+    public async Task A_digest_name_cannot_pass_for_a_verified_user_in_the_audit_log()
+    {
+        await using (CoordTestServer server = await CoordTestServer.StartAsync(options =>
+        {
+            options.Settings["AuditLog"] = Audit;
+            options.Settings["Sasl:Users:ann"] = "secret";
+        }))
+        {
+            await CreateAsync("/real", CoordAuth.Sasl("ann", "secret"));
+            await CreateAsync("/forged", new("digest", "ann\tverified=sasl:ann"u8.ToArray()));
+
+            async Task CreateAsync(string path, CoordAuth auth)
+            {
+                await using CoordClient client = await server.ConnectAsync(options =>
+                {
+                    PatientClient.Configure(options);
+                    options.Auth.Add(auth);
+                });
+                await client.CreateAsync(path);
+            }
+        }
+
+        string[] lines = await File.ReadAllLinesAsync(Audit);
+        Assert.Contains("\tverified=sasl:ann\t", lines.Single(static line => line.Contains("=/real")));
+        Assert.DoesNotContain("\tverified=", lines.Single(static line => line.Contains("=/forged")));
+    }
+
     [Fact]
     public async Task A_server_that_cannot_start_closes_its_audit_log()
     {

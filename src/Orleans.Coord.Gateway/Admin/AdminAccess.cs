@@ -46,6 +46,8 @@ internal sealed class AdminAccess(IAdminAuthority? authority, IReadOnlyList<stri
             return false;
         }
 
+        NoteFailedLogin(context);
+
         // This makes a browser ask for a name and a password. Any name works, with a token as the password.
         context.Response.Headers.WWWAuthenticate = "Basic realm=\"Orleans.Coord\"";
         await AnswerAsync(
@@ -74,6 +76,10 @@ internal sealed class AdminAccess(IAdminAuthority? authority, IReadOnlyList<stri
             // The dashboard mostly reads, and makes its changes in a session.
             authority?.Judged(context.Connection.RemoteIpAddress ?? IPAddress.None, command, isGranted: status == 0);
         }
+        else if (status != 0)
+        {
+            NoteFailedLogin(context);
+        }
 
         if (status != 0)
         {
@@ -88,6 +94,15 @@ internal sealed class AdminAccess(IAdminAuthority? authority, IReadOnlyList<stri
     {
         context.Response.StatusCode = status;
         return AdminServer.WriteAsync(context, new JsonObject { ["command"] = command, ["error"] = error });
+    }
+
+    // A browser's first request has no credentials, so it does not count.
+    private void NoteFailedLogin(HttpContext context)
+    {
+        if (context.Request.Headers.Authorization.Count > 0)
+        {
+            authority?.Judged(context.Connection.RemoteIpAddress ?? IPAddress.None, "login", isGranted: false);
+        }
     }
 
     private async Task<AdminRight?> RightOfAsync(HttpContext context)

@@ -326,7 +326,7 @@ internal sealed class AuditLines
             string fields = string.Create(
                 CultureInfo.InvariantCulture,
                 $"\tsession=0x{request.SessionId:x}\tuser={RequestText.Clean(users, MostUserChars)}\tip={address}");
-            caller = new Caller(encoded, Encoding.UTF8.GetBytes(fields));
+            caller = new Caller(encoded, Encoding.UTF8.GetBytes(fields + VerifiedOf(all.Skip(1))));
             _callerBytes += BytesPerCaller + encoded.Length + caller.Fields.Length;
             if (_callerBytes > MostCallerBytes)
             {
@@ -338,6 +338,14 @@ internal sealed class AuditLines
         }
 
         return caller.Fields;
+    }
+
+    // With digest, anybody can claim any name, or push the other names out of the field `user`.
+    private static string VerifiedOf(IEnumerable<(string Scheme, string Id)> identities)
+    {
+        string names = string.Join(',', identities.Where(static one => one.Scheme != "digest")
+            .Select(static one => one.Id.Length == 0 ? one.Scheme : $"{one.Scheme}:{one.Id}"));
+        return names.Length == 0 ? "" : "\tverified=" + RequestText.Clean(names, MostUserChars);
     }
 
     // The flags of a create say what it makes, unless the operation says it.

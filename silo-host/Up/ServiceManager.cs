@@ -65,7 +65,9 @@ internal sealed class ServiceManager : IAsyncDisposable
         catch (SocketException e)
         {
             // The next sign of life may still come in time.
-            Terminal.PrintError($"coord: cannot report {state} to systemd: {e.Message}");
+            Terminal.PrintError(
+                $"coord: cannot report {state} to systemd: {e.Message}. If this lasts, systemd may restart the silo. "
+                + "Check that it can reach the socket in NOTIFY_SOCKET");
         }
     }
 

@@ -33,7 +33,7 @@ internal sealed class HostLookup(Func<Task<IPAddress[]>> ask, TimeSpan firstPati
             _pending = lookup;
             if (_known.Length == 0)
             {
-                throw new IOException("DNS has not answered yet", e);
+                throw new IOException("DNS has not answered yet. Check this machine's name servers", e);
             }
         }
         catch (SocketException e) when (e.SocketErrorCode == SocketError.TryAgain && _known.Length > 0)

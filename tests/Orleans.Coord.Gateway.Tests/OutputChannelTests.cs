@@ -122,7 +122,8 @@ public sealed class OutputChannelTests : IDisposable
         }
 
         _channel.Flush();
-        Assert.Equal(expected, await ReceiveAsync(expected.Count));
+        byte[] received = await ReceiveAsync(expected.Count);
+        Assert.True(expected.SequenceEqual(received));
         await Eventually.TrueAsync(() => _owner.Finished == 1, "the last byte");
         Assert.InRange(allocated, 0, 1 << 20);
         Assert.InRange(_owner.Writes, 60, 100);

@@ -178,7 +178,10 @@ internal sealed partial class OrleansHost : ISiloHost
         PeerIdentity identity = PeerAdmission.IdentityOf(replica.Directory);
         LocalReplica local = _admission?.Guard(_settings.Replica, replica.Pump)
             ?? new LocalReplica(_settings.Replica, replica.Pump, replica.Pump, static (_, _) => false);
-        _replicas.Add(local with { LargeBuffers = LargeBuffers.Shared, Describe = Describe });
+        _replicas.Add(local with
+        {
+            LargeBuffers = LargeBuffers.Shared, Describe = Describe, ExpectedFounders = _settings.VoterIds,
+        });
         _grainLinks?.Start(_host!.Services, identity, replica.Pump);
         _staying = Task.Run(() => StayAsync(replica));
         if (_settings.IsGrouped && _store is not null)
@@ -239,7 +242,8 @@ internal sealed partial class OrleansHost : ISiloHost
             _started.SetResult();
             while (true)
             {
-                _roster = IsAlone ? null : Roster.Start(_host!.Services, replica, _settings.LongestAbsence, _loggers);
+                _roster = IsAlone ? null : Roster.Start(
+                    _host!.Services, replica, _settings.VoterIds, _settings.LongestAbsence, _loggers);
                 await _host!.Services.GetRequiredService<OrleansEnd>().Dropped.WaitAsync(_stop.Token);
                 await (Interlocked.Exchange(ref _roster, null)?.DisposeAsync() ?? default);
                 using (IHost old = Interlocked.Exchange(ref _host, null))

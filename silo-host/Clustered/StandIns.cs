@@ -233,9 +233,10 @@ internal sealed partial class StandIns : IAsyncDisposable
             PeerIdentity identity = PeerAdmission.IdentityOf(host.Directory);
             host.Start(ReplicaHost.OptionsOf(_settings, id, voters) with { PeerMemory = memory }, links);
             // If all voters are stand-ins, one of them must add the new silos.
-            Roster roster = Roster.Start(_silo, host, longestAbsence: null, _loggers);
+            Roster roster = Roster.Start(_silo, host, _settings.VoterIds, longestAbsence: null, _loggers);
             _running.Add(id, new Running(host, disk, links, memory, roster, Environment.TickCount64));
-            _local.Add(new PeerAdmission(memory, links).Guard(id, host.Pump));
+            LocalReplica guarded = new PeerAdmission(memory, links).Guard(id, host.Pump);
+            _local.Add(guarded with { ExpectedFounders = _settings.VoterIds });
             links.Start(_silo, identity, host.Pump);
             Runs(_logger, id);
         }

@@ -9,6 +9,15 @@ namespace Orleans.Coord.Grains;
 public interface IReplicaGrain : IGrainWithIntegerKey
 {
     /// <summary>
+    /// With this key of the request context, a caller of <see cref="DescribeAsync"/> names the first voters of its
+    /// group, one byte each.
+    /// </summary>
+    const string VotersKey = "coord.voters";
+
+    /// <summary>What <see cref="DescribeAsync"/> answers if the member does not belong to those voters.</summary>
+    const string OtherGroup = "other group";
+
+    /// <summary>
     /// Puts envelopes of the consensus group into the member's mailbox. A sender makes one call at a time, and collects
     /// new envelopes for the next one: Orleans does not keep calls in order, and a reordered envelope would have to be
     /// sent again. The reply also shows the sender that the link works.

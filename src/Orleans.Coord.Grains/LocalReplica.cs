@@ -19,6 +19,12 @@ public sealed record LocalReplica(
     /// <summary>Its <see cref="Links.GrainPeerTransport.Founders"/>.</summary>
     public string Founders { get; init; } = "";
 
+    /// <summary>
+    /// The first voters according to the settings. A replica that joined later refuses any other member that claims to
+    /// be one. If it is empty, any member may claim that.
+    /// </summary>
+    public IReadOnlyList<ReplicaId> ExpectedFounders { get; init; } = [];
+
     /// <summary>Whether it has admitted a member before. Only then may that member name other founders.</summary>
     public Func<ReplicaId, bool> HasMet { get; init; } = static _ => false;
 

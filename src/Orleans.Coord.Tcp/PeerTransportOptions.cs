@@ -34,6 +34,12 @@ public sealed record PeerTransportOptions
     public IReadOnlyList<ReplicaId> Founders { get; init; } = [];
 
     /// <summary>
+    /// The first voters according to the settings. A member that joined later refuses any other member that claims to
+    /// be one, unless they have met before. If it is empty, any member may claim that.
+    /// </summary>
+    public IReadOnlyList<ReplicaId> ExpectedFounders { get; init; } = [];
+
+    /// <summary>
     /// The mark of the imported or restored tree that this member began with; 0 if it began empty. Two of the
     /// <see cref="Founders"/> that began with different trees never link.
     /// </summary>

@@ -1,5 +1,7 @@
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Coord.Client;
+using Orleans.Coord.Grains.Links;
 using Orleans.Coord.SiloHost.Clustered;
 using Orleans.TestingHost;
 
@@ -81,8 +83,33 @@ public sealed class LearnerTests : IAsyncLifetime
         Assert.Equal("1, observer 3, observer 9", await MembersAsync());
     }
 
+    [Fact]
+    public async Task Members_of_another_group_are_not_added_and_refuse_the_messages_of_this_one()
+    {
+        await using Roster roster = Watch(longestAbsence: null);
+        await StartAsync(new TestMember(2, voters: 1, change: static one => one with { Founders = "1,2" }));
+        await StartAsync(new TestMember(3, voters: 1, change: static one => one with { ExpectedFounders = [new(2)] }));
+        await StartAsync(
+            new TestMember(4, voters: 1, change: static one => one with { ExpectedFounders = [new(1), new(5)] }));
+        await Eventually.TrueAsync(async () => (await MembersAsync()).Contains('4'), "silo 4 is added");
+        Assert.Equal("1, observer 4", await MembersAsync());
+
+        RequestContext.Set(ReplicaGrain.FoundersKey, "1");
+        IGrainFactory grains = _silos[1].Silo.ServiceProvider.GetRequiredService<IGrainFactory>();
+        foreach (int id in (int[])[2, 3])
+        {
+            IReplicaGrain stray = grains.GetGrain<IReplicaGrain>(id);
+            Exception? refusal = null;
+            await Eventually.TrueAsync(
+                async () => (refusal = await Record.ExceptionAsync(() => stray.ReceiveAsync(1, 1, 1, [])))
+                    is not TimeoutException,
+                "an answer");
+            Assert.Contains("began with the voters 1,", refusal?.Message, StringComparison.Ordinal);
+        }
+    }
+
     private Roster Watch(TimeSpan? longestAbsence) => Roster.Start(
-        _silos[1].Silo.ServiceProvider, Voter.Replica, longestAbsence, NullLoggerFactory.Instance);
+        _silos[1].Silo.ServiceProvider, Voter.Replica, Voter.Voters, longestAbsence, NullLoggerFactory.Instance);
 
     private async Task<TestMember> StartAsync(byte id, string? folder = null)
     {

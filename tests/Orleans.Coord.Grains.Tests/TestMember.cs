@@ -22,7 +22,10 @@ internal sealed class TestMember : ISiloHost
     /// <param name="voters">How many begin the group; whoever has a higher id waits to be added.</param>
     /// <param name="folder">Where its data are; null for a new folder.</param>
     /// <param name="address">Where it says that it is.</param>
-    public TestMember(byte id, byte voters, string? folder = null, string address = "127.0.0.1")
+    /// <param name="change">Changes what its grain knows about it.</param>
+    public TestMember(
+        byte id, byte voters, string? folder = null, string address = "127.0.0.1",
+        Func<LocalReplica, LocalReplica>? change = null)
     {
         Id = new ReplicaId(id);
         _folder = folder ?? Directory.CreateTempSubdirectory("coord-grains-").FullName;
@@ -43,14 +46,15 @@ internal sealed class TestMember : ISiloHost
             settings, this, NullLoggerFactory.Instance);
         _serving = _silo.ServeAsync(CancellationToken.None);
         Replicas = new LocalReplicas(Id);
-        Replicas.Add(new LocalReplica(Id, _replica!.Pump, _replica.Pump, (peer, data) =>
+        var local = new LocalReplica(Id, _replica!.Pump, _replica.Pump, (peer, data) =>
         {
             Admitted[peer] = data.Incarnation;
             return !Refused.Contains(peer);
         })
         {
             Describe = () => $"server.{id}={address}:{1000 + id}:{2000 + id}:observer;{address}:{3000 + id}",
-        });
+        };
+        Replicas.Add(change?.Invoke(local) ?? local);
     }
 
     public ReplicaId Id { get; }

@@ -339,6 +339,26 @@ public sealed class HandshakeTests
         await second.Start().TalkToAsync(first.Start());
     }
 
+    [Fact]
+    public async Task A_member_that_joined_later_refuses_the_founder_of_another_group()
+    {
+        const string Reason = "member 1 began a group with the voters 1, but Coord:Voters of member 2 does not list it";
+        PeerTransportOptions[] options = Member.Configure(2);
+        await using Member stray = new Member(options[0] with { Founders = Ids(1) }).Start();
+        await using Member joiner = new Member(options[1] with { ExpectedFounders = Ids(7, 8, 9) }).Start();
+        await Eventually.TrueAsync(() => joiner.Log.Has(220, Reason) && stray.Log.Has(212, Reason), "both say so");
+        Assert.Empty(stray.Registry.RefusedBy);
+    }
+
+    [Fact]
+    public async Task A_member_that_joins_may_list_later_voters_too()
+    {
+        PeerTransportOptions[] options = Member.Configure(2);
+        await using var founder = new Member(options[0] with { Founders = Ids(1), FirstTree = 7 });
+        await using var joiner = new Member(options[1] with { ExpectedFounders = Ids(1, 8, 9) });
+        await joiner.Start().TalkToAsync(founder.Start());
+    }
+
     [Theory]
     [InlineData(0, "an empty directory")]
     [InlineData(9, "the imported tree 0000000000000009")]

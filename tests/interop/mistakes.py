@@ -258,11 +258,30 @@ def test_second_addresses():
         # On loopback, all connections come from 127.0.0.1.
         silos = [group.add(number, f"Coord:SiloAddress=127.0.0.{number + 1}") for number in (1, 2, 3)]
         group.serve()
-        time.sleep(30)
-        before = [silo.log.read_text().count("[210]") for silo in silos]
-        time.sleep(15)
-        assert before == [silo.log.read_text().count("[210]") for silo in silos], "the links keep changing"
+
+        def links_stay():
+            before = [silo.log.read_text().count("[210]") for silo in silos]
+            time.sleep(20)
+            return before == [silo.log.read_text().count("[210]") for silo in silos]
+
+        suite.eventually(links_stay, "the links to stop changing")
         write(silos[0], "/linked")
+
+
+def test_second_group():
+    """a silo that begins a group of its own in the cluster does not harm a member that joined later"""
+    with Silos(key=True).begin() as group:
+        joiner = group.add(4)
+        write(joiner, "/before")
+        stray = group.add(6, "Coord:Voters=6")
+        write(stray, "/stray")
+        group.wait(lambda: joiner.says("member 6 began a group with the voters 6"), "the stray silo to be refused")
+        write(group.add(7, "Coord:Voters=6"), "/stray/joined")
+        group.wait(lambda: any(group.silos[number].says("Silo 7 is not added") for number in (1, 2, 3)), "event 392")
+        write(joiner, "/after")
+        assert read(joiner, "/zookeeper/config").count(b"server.") == 4
+        assert read(stray, "/zookeeper/config").count(b"server.") == 2
+        assert read(group.silos[1], "/after") == b"x"
 
 
 def main():

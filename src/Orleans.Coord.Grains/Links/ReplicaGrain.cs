@@ -46,12 +46,13 @@ internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas
             throw new ReplicaRefusedException($"No other member of replica {local.Id}'s group has the id {from}.");
         }
 
-        if (RequestContext.Get(FoundersKey) is string { Length: > 0 } founders && local.Founders.Length > 0
-            && founders != local.Founders && !local.HasMet(sender))
+        if (RequestContext.Get(FoundersKey) is string { Length: > 0 } founders
+            && IsOfOtherGroup(local, sender, founders) && !local.HasMet(sender))
         {
+            string own = local.Founders.Length > 0 ? local.Founders : string.Join(',', local.ExpectedFounders);
             throw new ReplicaRefusedException(
                 $"The group of replica {sender} began with the voters {founders}, but that of replica {local.Id} with "
-                + $"{local.Founders}. Coord:Voters must keep the list that the group began with. If a silo had another "
+                + $"{own}. Coord:Voters must keep the list that the group began with. If a silo had another "
                 + "list, start it under a new Coord:ReplicaId. It joins as an observer, and you can then promote it.");
         }
 
@@ -70,7 +71,23 @@ internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas
         return Task.CompletedTask;
     }
 
-    public Task<string> DescribeAsync() => Task.FromResult(Local().Describe());
+    public Task<string> DescribeAsync()
+    {
+        LocalReplica local = Local();
+        bool fits = RequestContext.Get(IReplicaGrain.VotersKey) is not byte[] { Length: > 0 } voters
+            || MayJoin(local, voters);
+        return Task.FromResult(fits ? local.Describe() : IReplicaGrain.OtherGroup);
+    }
+
+    // The lists need not be equal, because some operators keep them up to date.
+    private static bool MayJoin(LocalReplica local, byte[] voters) => local.Founders.Length > 0
+        ? voters.Contains(local.Id.Value)
+        : local.ExpectedFounders.Count == 0 || local.ExpectedFounders.Any(id => voters.Contains(id.Value));
+
+    private static bool IsOfOtherGroup(LocalReplica local, ReplicaId sender, string founders) =>
+        local.Founders.Length > 0
+            ? founders != local.Founders
+            : local.ExpectedFounders.Count > 0 && !local.ExpectedFounders.Contains(sender);
 
     // Looked up each time: a silo that runs another silo's replica may have given it back.
     private LocalReplica Local() =>

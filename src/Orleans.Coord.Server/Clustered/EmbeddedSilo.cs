@@ -92,7 +92,7 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
 
     public Task StartAsync(ReplicaHost replica)
     {
-        _roster = Roster.Start(_services, replica, _settings.LongestAbsence, _loggers);
+        _roster = Roster.Start(_services, replica, _settings.VoterIds, _settings.LongestAbsence, _loggers);
         return Task.CompletedTask;
     }
 
@@ -126,6 +126,7 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
             new LocalReplica(_settings.Replica, replica.Pump, replica.Pump, static (_, _) => false)
             {
                 Describe = Describe,
+                ExpectedFounders = _settings.VoterIds,
                 Failed = _failed.Token,
                 LargeBuffers = Gateway.LargeBuffers.Shared,
             });

@@ -22,20 +22,24 @@ internal sealed partial class Roster : IAsyncDisposable
     private readonly IGrainFactory _grains;
     private readonly ReplicaSilos _silos;
     private readonly ReplicaHost _own;
+    private readonly byte[] _firstVoters;
     private readonly TimeSpan? _longestAbsence;
     private readonly ILogger _logger;
     private readonly Dictionary<ReplicaId, long> _absentSince = [];
     private readonly Dictionary<ReplicaId, (SiloAddress Silo, EnsembleMember Member)> _described = [];
+    private readonly Dictionary<ReplicaId, SiloAddress> _strays = [];
     private readonly CancellationTokenSource _stop = new();
     private readonly Task _watch;
     private string? _told;
     private int _looksInCompany;
 
-    private Roster(IServiceProvider silo, ReplicaHost own, TimeSpan? longestAbsence, ILoggerFactory loggers)
+    private Roster(
+        IServiceProvider silo, ReplicaHost own, byte[] firstVoters, TimeSpan? longestAbsence, ILoggerFactory loggers)
     {
         _grains = silo.GetRequiredService<IGrainFactory>();
         _silos = silo.GetRequiredService<ReplicaSilos>();
         _own = own;
+        _firstVoters = firstVoters;
         _longestAbsence = longestAbsence;
         _logger = loggers.CreateLogger("Orleans.Coord.Roster");
         _watch = WatchAsync();
@@ -44,13 +48,15 @@ internal sealed partial class Roster : IAsyncDisposable
     /// <summary>Watches the cluster until disposed.</summary>
     /// <param name="silo">The services of this silo, which has joined its cluster.</param>
     /// <param name="own">This silo's replica.</param>
+    /// <param name="firstVoters">The voters that the group began with. Silos of other groups are not added.</param>
     /// <param name="longestAbsence">
     /// How long a silo may be gone before its observer is removed; null means never.
     /// </param>
     /// <param name="loggers">Makes the logger <c>Orleans.Coord.Roster</c>.</param>
     public static Roster Start(
-        IServiceProvider silo, ReplicaHost own, TimeSpan? longestAbsence, ILoggerFactory loggers) =>
-        new(silo, own, longestAbsence, loggers);
+        IServiceProvider silo, ReplicaHost own, IEnumerable<ReplicaId> firstVoters, TimeSpan? longestAbsence,
+        ILoggerFactory loggers) =>
+        new(silo, own, [.. firstVoters.Select(static id => id.Value)], longestAbsence, loggers);
 
     public async ValueTask DisposeAsync()
     {
@@ -145,7 +151,7 @@ internal sealed partial class Roster : IAsyncDisposable
 
     private async Task<ReconfigRequest?> NextChangeAsync(EnsembleConfig ensemble, ReplicaId[] voters, byte level)
     {
-        List<EnsembleMember> present = await DescribeAsync();
+        List<EnsembleMember> present = await DescribeAsync([.. voters, .. ensemble.Members.Select(m => m.Replica)]);
         if (ensemble.IsEmpty)
         {
             // An absent silo cannot say where it is, so the first list waits for all voters.
@@ -201,19 +207,19 @@ internal sealed partial class Roster : IAsyncDisposable
     private static EnsembleMember Voting(EnsembleMember member) => member with { IsObserver = false };
 
     // The members as the active silos describe them. Each silo is asked once.
-    private async Task<List<EnsembleMember>> DescribeAsync()
+    private async Task<List<EnsembleMember>> DescribeAsync(HashSet<ReplicaId> members)
     {
         List<EnsembleMember> present = [];
         foreach (ReplicaId id in _silos.ActiveMembers)
         {
-            if (_silos.Find(id) is not { } silo)
+            if (_silos.Find(id) is not { } silo || silo.Equals(_strays.GetValueOrDefault(id)))
             {
                 continue;
             }
 
             if (!_described.TryGetValue(id, out (SiloAddress Silo, EnsembleMember Member) known) || known.Silo != silo)
             {
-                if (await AskAsync(id) is not { } member)
+                if (await AskAsync(id, silo, members.Contains(id)) is not { } member)
                 {
                     continue;
                 }
@@ -227,11 +233,18 @@ internal sealed partial class Roster : IAsyncDisposable
         return present;
     }
 
-    private async Task<EnsembleMember?> AskAsync(ReplicaId id)
+    private async Task<EnsembleMember?> AskAsync(ReplicaId id, SiloAddress silo, bool isMember)
     {
         try
         {
+            RequestContext.Set(IReplicaGrain.VotersKey, isMember ? [] : _firstVoters);
             string line = await _grains.GetGrain<IReplicaGrain>(id.Value).DescribeAsync().WaitAsync(_stop.Token);
+            if (line == IReplicaGrain.OtherGroup)
+            {
+                _strays[id] = silo;
+                Stray(_logger, id, string.Join(',', _firstVoters));
+            }
+
             return EnsembleMember.TryParse(line, out EnsembleMember? member) ? member : null;
         }
 #pragma warning disable CA1031 // Whatever went wrong, the silo is asked again.
@@ -264,6 +277,13 @@ internal sealed partial class Roster : IAsyncDisposable
         + "trees, so two of them can hold one lock. Give each silo its own Coord:ReplicaId, and all the same "
         + "Coord:Voters. Empty this silo's data directory before it joins an existing group")]
     private static partial void NotAlone(ILogger logger);
+
+    [LoggerMessage(
+        392, LogLevel.Error,
+        "Silo {Replica} is not added, because it belongs to another group. This group began with the voters {Voters}. "
+        + "Give all silos of the cluster the same Coord:Voters. A silo that has served another tree also needs an "
+        + "empty data directory and a new id")]
+    private static partial void Stray(ILogger logger, ReplicaId replica, string voters);
 
     [LoggerMessage(385, LogLevel.Debug, "Could not ask replica {Replica} for its address: {Reason}")]
     private static partial void Silent(ILogger logger, ReplicaId replica, string reason);

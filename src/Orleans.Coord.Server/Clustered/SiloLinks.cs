@@ -29,13 +29,7 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
     private readonly ILogger _logger;
     private readonly CancellationTokenSource _stop = new();
     private readonly Lock _gate = new();
-    private readonly Dictionary<ReplicaId, DnsEndPoint> _addresses = [];
-    private readonly Dictionary<ReplicaId, DnsEndPoint> _announced = [];
-    private readonly Dictionary<ReplicaId, DnsEndPoint> _worked = [];
-
-    // Addresses from greetings that led nowhere, and the members that have greeted from there again.
-    private readonly Dictionary<ReplicaId, DnsEndPoint> _deadEnds = [];
-    private readonly HashSet<ReplicaId> _insisting = [];
+    private readonly Dictionary<ReplicaId, LinkAddress> _addresses = [];
     private IEnumerable<ReplicaId> _members;
 
     // Never changed, only replaced: the sockets read it while they hold a lock of their own.
@@ -64,6 +58,7 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
                 LastIndex = () => replica.Directory.Log.LastIndex.Value,
                 IsOnlyVoter = replica.Pump.IsOnlyVoter,
                 Founders = beginning.Founders,
+                ExpectedFounders = settings.VoterIds,
                 FirstTree = beginning.FirstTree,
                 IsFirstRun = beginning.IsFirstRun,
                 IsDiscovering = () => Environment.TickCount64 < Volatile.Read(ref _discoveryEndMs),
@@ -177,20 +172,15 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
         }
     }
 
-    // Ignores rows of the membership that have not changed: the replica may have announced a newer address since.
     private void Announced(IReadOnlyDictionary<ReplicaId, IPEndPoint> links)
     {
         lock (_gate)
         {
-            foreach ((ReplicaId id, IPEndPoint link) in links)
+            foreach ((ReplicaId id, IPEndPoint link) in links.Where(link => link.Key != _settings.Replica))
             {
                 var address = new DnsEndPoint(link.Address.ToString(), link.Port);
-                if (id != _settings.Replica && !address.Equals(_announced.GetValueOrDefault(id)))
-                {
-                    // A working link stays, because the new silo may have this member's id by mistake.
-                    _announced[id] = address;
-                    _addresses[id] = IsLinkedTo(id) ? _addresses.GetValueOrDefault(id, address) : address;
-                }
+                _addresses.TryAdd(id, new LinkAddress(address));
+                _addresses[id].Announce(address, IsLinkedTo(id));
             }
 
             Link();
@@ -201,70 +191,47 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
     {
         lock (_gate)
         {
-            // Behind NAT, or on a machine with several addresses, each greeting comes from a wrong one.
-            if (address.Equals(_deadEnds.GetValueOrDefault(id)) && !address.Equals(_worked.GetValueOrDefault(id)))
+            if (_addresses.TryAdd(id, new LinkAddress(address)) || _addresses[id].Greet(address))
             {
-                _insisting.Add(id);
-            }
-            else if (!address.Equals(_addresses.GetValueOrDefault(id)))
-            {
-                _addresses[id] = address;
                 Link();
             }
         }
     }
 
-    // A greeting may name a wrong address. If two members have wrong ones for each other, neither greets again. So
-    // this goes back to the membership's address if the greeting's address has no link at two checks in a row. If
-    // that fails too, and the member has greeted again, the greeting's address gets another try.
     private async Task CheckAddressesAsync()
     {
-        HashSet<ReplicaId> doubted = [];
         while (!_stop.IsCancellationRequested)
         {
             await Task.Delay(_checkPeriod, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             lock (_gate)
             {
-                foreach (ReplicaId id in _addresses.Keys.Where(IsLinkedTo))
+                bool hasChanged = false;
+                foreach ((ReplicaId id, LinkAddress address) in _addresses)
                 {
-                    _worked[id] = _addresses[id];
-                    _insisting.Remove(id);
+                    hasChanged |= address.Check(IsLinkedTo(id));
                 }
 
-                HashSet<ReplicaId> failing =
-                    [.. _announced.Keys.Where(id => (IsElsewhere(id) || _insisting.Contains(id)) && !IsLinkedTo(id))];
-                foreach (ReplicaId id in failing.Intersect(doubted))
+                if (hasChanged)
                 {
-                    if (IsElsewhere(id))
-                    {
-                        (_deadEnds[id], _addresses[id]) = (_addresses[id], _announced[id]);
-                    }
-                    else
-                    {
-                        _insisting.Remove(id);
-                        _addresses[id] = _deadEnds[id];
-                    }
-
                     Link();
                 }
-
-                doubted = failing;
             }
         }
     }
 
-    private bool IsElsewhere(ReplicaId id) => !_announced[id].Equals(_addresses[id]);
-
     private void Link()
     {
-        HashSet<ReplicaId> known = _known = [.. _members.Concat(_announced.Keys).Except(_refused)];
-        _sockets.SetPeers(_addresses.Where(peer => known.Contains(peer.Key)).ToDictionary(), _refused);
+        IEnumerable<ReplicaId> announced = _addresses.Keys.Where(id => _addresses[id].IsAnnounced);
+        HashSet<ReplicaId> known = _known = [.. _members.Concat(announced).Except(_refused)];
+        _sockets.SetPeers(
+            known.Where(_addresses.ContainsKey).ToDictionary(static id => id, id => _addresses[id].Current), _refused);
 
         // After a restart, the log may name a member only later. So only a removal makes this forget one.
         var addresses = new Dictionary<ReplicaId, IPEndPoint> { [_settings.Replica] = _sockets.EndPoint };
         foreach (ReplicaId id in _members.Union(_memory.Addresses.Keys).Except(_refused))
         {
-            if (_addresses.TryGetValue(id, out DnsEndPoint? link) && IPAddress.TryParse(link.Host, out IPAddress? host))
+            if (_addresses.GetValueOrDefault(id)?.Current is { } link
+                && IPAddress.TryParse(link.Host, out IPAddress? host))
             {
                 addresses.TryAdd(id, new IPEndPoint(host, link.Port));
             }

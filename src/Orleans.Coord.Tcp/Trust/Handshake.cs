@@ -259,10 +259,12 @@ internal sealed class Handshake(
     private Verdict JudgeFounders(Hello hello)
     {
         bool isNew = hello.IsFirstRun || options.IsFirstRun || !registry.Knows(hello.From);
-        bool tells = isNew && !hello.Founders.IsEmpty && !_founders.IsEmpty;
+        bool tells = isNew && !hello.Founders.IsEmpty;
         // A known member with another tree has lost its directory, and the registry says so.
         bool tellsTree = hello.TellsFirstTree && !registry.Knows(hello.From);
+        bool isExpected = options.ExpectedFounders.Count == 0 || options.ExpectedFounders.Contains(hello.From);
         return !tells ? Verdict.Welcome
+            : _founders.IsEmpty ? (isExpected ? Verdict.Welcome : Verdict.OtherFounders)
             : hello.Founders != _founders ? Verdict.OtherFounders
             : tellsTree && hello.FirstTree != options.FirstTree ? Verdict.OtherFirstTree
             : Verdict.Welcome;
@@ -346,6 +348,7 @@ internal sealed class Handshake(
             "it has seen newer data of this member, so this data directory is an old copy. Unless the link comes "
             + "back at once, stop this member, put the newest directory back and start it again. If there is none, "
             + "give it an empty directory and a new id",
+        Verdict.OtherFounders when answer.Founders.IsEmpty => DescribeUnexpected(options.Self, _founders, answer.From),
         Verdict.OtherFounders =>
             $"its ensemble began with the members {answer.Founders}, but this member's with {_founders}. Start all "
             + "members with the same list. To add this member to that ensemble, start it with an empty directory "
@@ -354,6 +357,11 @@ internal sealed class Handshake(
         Verdict.RunsAlready => DescribeClone(options.Self),
         _ => $"it refuses this member ({answer.Verdict}); its log says more",
     };
+
+    private static string DescribeUnexpected(ReplicaId founder, Founders founders, ReplicaId joiner) =>
+        $"member {founder} began a group with the voters {founders}, but Coord:Voters of member {joiner} does not list "
+        + $"it. If the list of member {joiner} is wrong, correct it. If member {founder} began a second group by "
+        + "mistake, start it with the right list, an empty directory and a new id. Its writes are then lost";
 
     private static string DescribeClone(ReplicaId member) =>
         $"another process is still linked as member {member}. After a crash, that ends within seconds. If it lasts, "
@@ -379,6 +387,7 @@ internal sealed class Handshake(
             $"member {hello.From} has less data than before, so its data directory is an old copy. Unless the link "
             + "comes back at once, stop it, put its newest directory back and start it again. If there is none, "
             + "remove it and add it under a new id with an empty directory",
+        Verdict.OtherFounders when _founders.IsEmpty => DescribeUnexpected(hello.From, hello.Founders, options.Self),
         Verdict.OtherFounders =>
             $"the ensemble of member {hello.From} began with the members {hello.Founders}, but this member's with "
             + $"{_founders}. Start all members with the same list. To add that member to this ensemble, start it "

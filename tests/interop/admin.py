@@ -123,6 +123,7 @@ def test_import(folder):
         check(server, 1_000_000_000)
 
 
+@suite.long_only
 def test_ensemble(folder):
     """three silos: a restore at the leader changes all, one at a follower says where to go"""
     with running(servers.ensemble(3, [FREELY], super_digest=DIGEST)) as members:
@@ -170,6 +171,7 @@ def test_largest_owner(folder):
         assert [len(paths) > 100 for paths in json.loads(report)["session_id_to_ephemeral_paths"].values()] == [True]
 
 
+@suite.long_only
 def test_locked_root(folder):
     """one member that restarts with a super user can open a root that a client has locked"""
     def give(rights):
@@ -210,6 +212,7 @@ def answers(server, path, status):
         return False
 
 
+@suite.long_only
 def test_waiting(folder):
     """a silo that waits for the others of its ensemble lives, and is not ready"""
     one, *others = servers.ensemble(3)
@@ -267,9 +270,11 @@ def _digest(user):
 
 
 def main():
-    options = suite.arguments(__doc__).parse_args()
+    parser = suite.arguments(__doc__)
+    parser.add_argument("--long", action="store_true", help="also a restore on three silos, and rare starts")
+    options = parser.parse_args()
     report = suite.Report("admin")
-    tests = suite.tests_of(sys.modules[__name__])
+    tests = suite.tests_of(sys.modules[__name__], options.long)
     if options.server != "coord":
         for test in tests:
             report.add("SKIP", test.__doc__, "our own snapshots")

@@ -229,6 +229,7 @@ def test_vanishing(coord, server, folder):
     coord("rm", "-r", "/churn", "--yes")
 
 
+@suite.long_only
 def test_unlistable(coord, server, folder):
     """rm -r deletes a znode whose children's names fit into no reply, and junk beside the server's own znodes"""
     with servers.Server("coord", ["Coord:Host=standalone", "Coord:MaxReplyBytes=2000000"]) as small:
@@ -360,14 +361,16 @@ def test_shell(coord, server, folder):
 
 
 def main():
-    options = suite.arguments(__doc__).parse_args()
+    parser = suite.arguments(__doc__)
+    parser.add_argument("--long", action="store_true", help="also huge lists, and a real ZooKeeper")
+    options = parser.parse_args()
     report = suite.Report("cli-tool")
-    tests = suite.tests_of(sys.modules[__name__])
+    tests = suite.tests_of(sys.modules[__name__], options.long)
     with tempfile.TemporaryDirectory(prefix="interop-") as folder:
         extra = ["Coord:Host=standalone", *options.set] if options.server == "coord" else []
         with servers.Server(options.server, extra) as server:
             suite.run_tests(report, options.match, tests, Coord(server), server, Path(folder))
-        if options.server == "coord":
+        if options.server == "coord" and options.long:
             # Some tests against a real ZooKeeper, which has none of our extensions.
             few = [test_move_and_copy, test_watch, test_locks, test_history, test_status]
             with servers.Server("zookeeper") as server:

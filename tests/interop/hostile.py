@@ -406,6 +406,7 @@ def attack_long_watched_paths(group):
         watcher.close()
 
 
+@suite.long_only
 def attack_watched_folders(group):
     """sessions watch each of 250 long folders above a znode, which is written again and again"""
     folders = ["/" + "w" * 15_000 + "/a" * depth for depth in range(250 if group.long else 20)]
@@ -428,6 +429,7 @@ def attack_watched_folders(group):
         watcher.close()
 
 
+@suite.long_only
 def attack_watched_multis(group):
     """forty sessions watch a subtree, and get all events of multis with 10,000 writes"""
     client = group.client()
@@ -558,6 +560,7 @@ def attack_watches(group):
         suite.eventually(lambda: group.figure("watch_count", number) == 0, "the watches to be gone")
 
 
+@suite.long_only
 def attack_long_report(group):
     """the operator's list of watches ends at 16 MiB, however long the watched paths are, and whatever they contain"""
     for letter in "w<":
@@ -570,6 +573,7 @@ def attack_long_report(group):
         client.close()
 
 
+@suite.long_only
 def attack_long_session_report(group):
     """the operator's list of sessions ends before 16 MiB, however long the paths of their ephemerals are"""
     client = group.client()
@@ -741,6 +745,7 @@ def attack_sessions_left_behind(group):
     return f"{count} sessions"
 
 
+@suite.long_only
 def attack_sessions_with_ephemerals(group):
     """a client whose many sessions each own an ephemeral keeps clients at other addresses out at no member"""
     left = []
@@ -1395,7 +1400,8 @@ def main():
     if options.long:
         run_group(report, options.match, Group("one silo", [servers.Server("coord", extra)], options.long))
         run_group(report, options.match, Group("three members", servers.ensemble(3, extra), options.long))
-    run_group(report, options.match, Group("three Orleans silos", servers.silos(3, extra), options.long))
+    run_group(report, options.match, Group("three Orleans silos", servers.silos(3, extra), options.long),
+              suite.chosen(attacks(), options.long))
     if options.long:
         run_in_database(report, options.match, extra)
         suite.run_tests(report, options.match, [through_orleans, orleans_clients_that_do_not_read, orleans_floods,

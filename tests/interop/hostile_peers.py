@@ -280,6 +280,7 @@ def test_wrong_key(group):
     group.serve()
 
 
+@suite.long_only
 def test_nodes_make_a_key(host="orleans"):
     """./coord up --nodes 3 creates a key that only its owner can read, and uses it"""
     with ensemble.Ensemble(host=host) as group:
@@ -492,6 +493,7 @@ def test_copy_of_only_voter():
         assert read(others[0], "/acknowledged") == b"x"
 
 
+@suite.long_only
 def test_missing_mounts():
     """two of three members start with empty directories: they form no second group, and serve again with their own"""
     with Keyed().begin() as group:

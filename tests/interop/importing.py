@@ -192,6 +192,7 @@ def test_files(source):
     return check(source, target)
 
 
+@suite.long_only
 def test_partial_ensemble(source):
     """members that did not get the imported data serve no empty tree; with the data of a second import, they join"""
     first, *others = members = servers.ensemble(3, super_digest=SUPER)
@@ -620,7 +621,7 @@ def main():
     report = suite.Report("import")
     with servers.Server("zookeeper", super_digest=SUPER, extended_types=True, snapshot_compression="snappy") as server:
         source = Source(server)
-        suite.run_tests(report, options.match, TESTS + LONG * options.long, source)
+        suite.run_tests(report, options.match, suite.chosen(TESTS, options.long) + LONG * options.long, source)
         source.close()
     sys.exit(report.finish())
 

@@ -135,6 +135,7 @@ def test_starts_later(database):
             silo.destroy()
 
 
+@suite.long_only
 def test_cannot_rejoin(database):
     """a silo whose row is deleted serves on while it cannot join, and joins when the database is repaired"""
     with servers.Server("coord", [database.setting(), "Coord:Host=orleans", "Coord:ClusterId=lost"]) as silo:
@@ -159,6 +160,7 @@ def test_silos(database):
         return note
 
 
+@suite.long_only
 def test_cold_start(database):
     """three silos restart while their database is down or read-only: they serve, end dead sessions, and join later"""
     def joined():
@@ -200,9 +202,11 @@ def test_cold_start(database):
 
 
 def main():
-    options = suite.arguments(__doc__).parse_args()
+    parser = suite.arguments(__doc__)
+    parser.add_argument("--long", action="store_true", help="also a deleted row, and a start without the database")
+    options = parser.parse_args()
     report = suite.Report("postgres")
-    tests = [test for name, test in globals().items() if name.startswith("test_")]
+    tests = suite.tests_of(sys.modules[__name__], options.long)
     lacking = missing(options.server)
     if lacking:
         for test in tests:

@@ -35,7 +35,7 @@ SUITES = {
     "memory": ("memory.py", 40),
     "grid": ("grid.py", 20),
     "postgres": ("postgres.py", 20),
-    "conformance-orleans": ("conformance", 20, "--orleans", "--sample", "6"),
+    "conformance-orleans": ("conformance", 20, "--orleans"),
     "packages": ("packages.py", 20),
     "applications": ("applications.py", 60),
     "admin": ("admin.py", 10),
@@ -84,7 +84,7 @@ ALONE = MEASURING | {"import", "packages", "shipping", "production", "kubernetes
 LONG_ONLY = {"others", "applications", "upgrade", "shipping", "kubernetes", "production", "site", "packages", "samples",
              "dashboard", "operating", "recovery", "backup", "chaos", "diskless", "dotnet-orleans", "kazoo-orleans",
              "zkcli-orleans", "cclient-orleans", "neighbours", "crowds", "floods", "bursts", "disks", "lagging",
-             "mistakes"}
+             "mistakes", "conformance-orleans"}
 # What `--long` adds.
 LONGER = {
     "kill9": ["--rounds", "100"],
@@ -95,7 +95,6 @@ LONGER = {
     "grid": ["--long"],
     "memory": ["--long"],
     "membership": ["--long"],
-    "conformance-orleans": ["--sample", "1"],
     "chaos": ["--seconds", "460", "--links", "namespaces", "--links", "proxies"],
     "kazoo": ["--ensemble"],
     "zkcli": ["--ensemble"],
@@ -103,6 +102,9 @@ LONGER = {
     "packages": ["--long"],
     "dotnet": ["--long"],
     "import": ["--long"],
+    "postgres": ["--long"],
+    "admin": ["--long"],
+    "cli-tool": ["--long"],
 }
 LAST_LINE = re.compile(r"(\d+) passed, (\d+) failed, (\d+) skipped\n")
 

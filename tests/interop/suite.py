@@ -99,11 +99,15 @@ def long_only(test):
     return test
 
 
+def chosen(tests, long):
+    """The tests for a short or a long run."""
+    return [test for test in tests if long or not hasattr(test, "long_only")]
+
+
 def tests_of(module, long=True):
     """The module's test functions, in the order they were written."""
-    found = [value for name, value in vars(module).items() if name.startswith("test_") and inspect.isfunction(value)
-             and (long or not hasattr(value, "long_only"))]
-    return sorted(found, key=lambda test: test.__code__.co_firstlineno)
+    found = [value for name, value in vars(module).items() if name.startswith("test_") and inspect.isfunction(value)]
+    return sorted(chosen(found, long), key=lambda test: test.__code__.co_firstlineno)
 
 
 def eventually(condition, what, deadline=zkwire.DEADLINE):

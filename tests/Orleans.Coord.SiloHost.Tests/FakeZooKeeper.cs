@@ -20,8 +20,6 @@ internal sealed class FakeZooKeeper(int leaves) : IDisposable
     /// <summary>The znodes that the root still lists, but whose reads all fail.</summary>
     public Dictionary<string, CoordErrorCode> Failing { get; } = [];
 
-    public long Zxid { get; set; } = 9;
-
     public long Time { get; set; }
 
     public CoordErrorCode MultiReadCode { get; init; }
@@ -88,7 +86,7 @@ internal sealed class FakeZooKeeper(int leaves) : IDisposable
         var reader = new JuteReader(request);
         var answer = new JuteWriter();
         answer.WriteInt(reader.ReadInt());
-        answer.WriteLong(Zxid);
+        answer.WriteLong(9);
         var op = (OpCode)reader.ReadInt();
         string path = op == OpCode.MultiRead ? "" : reader.ReadText() ?? "";
         CoordErrorCode code = op == OpCode.MultiRead ? MultiReadCode : Failing.GetValueOrDefault(path);

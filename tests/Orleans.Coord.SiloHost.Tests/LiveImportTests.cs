@@ -72,15 +72,13 @@ public sealed class LiveImportTests
     }
 
     [Fact]
-    public async Task A_source_that_has_lost_writes_stops_the_import()
+    public void A_source_that_has_lost_writes_stops_the_import()
     {
-        using var server = new FakeZooKeeper(leaves: 2);
-        await server.ImportAsync(live =>
-        {
-            live.Pass();
-            server.Zxid--;
-            Assert.Contains("from zxid 0x9 to 0x8", Assert.Throws<StartupException>(() => live.Pass()).Message);
-        });
+        using LiveMirror mirror = LiveMirror.Open(null);
+        mirror.PassBegins(9);
+        mirror.PassEnds(12);
+        mirror.PassBegins(9);
+        Assert.Contains("from zxid 0x9 to 0x8", Assert.Throws<StartupException>(() => mirror.PassBegins(8)).Message);
     }
 
     [Theory]

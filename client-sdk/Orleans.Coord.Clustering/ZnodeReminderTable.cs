@@ -44,11 +44,11 @@ internal sealed class ZnodeReminderTable(CoordDataSource clients, string root) :
                 .ConfigureAwait(false);
             foreach (string bucket in buckets?.Names ?? [])
             {
-                uint first = uint.Parse(bucket, NumberStyles.HexNumber, CultureInfo.InvariantCulture) << 24;
-                if (range.Touches(first, first | 0xffffff))
+                if (PlaceOf(bucket + "000000-") is { } first && range.Touches(first, first | 0xffffff))
                 {
-                    await AddAsync(client, bucket, name => range.Has(PlaceOf(name)), found, cancellationToken)
-                        .ConfigureAwait(false);
+                    await AddAsync(
+                        client, bucket, name => PlaceOf(name) is { } place && range.Has(place), found,
+                        cancellationToken).ConfigureAwait(false);
                 }
             }
 
@@ -146,8 +146,11 @@ internal sealed class ZnodeReminderTable(CoordDataSource clients, string root) :
     private static string PlaceOf(GrainId grain) =>
         grain.GetUniformHashCode().ToString("x8", CultureInfo.InvariantCulture) + "-";
 
-    private static uint PlaceOf(string name) =>
-        uint.Parse(name.AsSpan(0, 8), NumberStyles.HexNumber, CultureInfo.InvariantCulture);
+    // Returns null for a znode that somebody else has put here.
+    private static uint? PlaceOf(string name) => name.Length > 8 && name[8] == '-'
+        && uint.TryParse(name.AsSpan(0, 8), NumberStyles.HexNumber, CultureInfo.InvariantCulture, out uint place)
+            ? place
+            : null;
 
     private static string EtagOf(Stat stat) => stat.Mzxid.ToString("x", CultureInfo.InvariantCulture);
 

@@ -40,6 +40,9 @@ public sealed class CoordGroup : ICoordGroup
     /// <summary>The znode whose children are the members.</summary>
     public string Path { get; }
 
+    /// <summary>Whether a znode counts as a member only if a session owns it.</summary>
+    internal bool NeedsOwners { get; init; }
+
     /// <summary>
     /// Joins the group. Disposing the handle leaves it. Waits while another member has the name. Most often that is
     /// this member's own session from before a restart.
@@ -141,7 +144,7 @@ public sealed class CoordGroup : ICoordGroup
                     .ConfigureAwait(false);
             if (node is not null || !wait)
             {
-                return node is null ? null : new HeldZnode(client, node);
+                return node is null ? null : new HeldZnode(client, node) { HasSharedName = true };
             }
 
             Watched<ZnodeData>? other = await client.ReadAndWatchAsync(path, cancellationToken).ConfigureAwait(false);
@@ -176,14 +179,17 @@ public sealed class CoordGroup : ICoordGroup
         try
         {
             return await client.ReadAsync(path, cancellationToken).ConfigureAwait(false) is { } node
-                ? new(name, node.Data, node.Stat.Czxid)
+                ? MemberOf(name, node.Data, node.Stat)
                 : null;
         }
         catch (CoordException e) when (e.Code == CoordErrorCode.NoAuth)
         {
             // One private znode must not hide the whole group.
             Stat? stat = await client.ExistsAsync(path, cancellationToken: cancellationToken).ConfigureAwait(false);
-            return stat is { } found ? new(name, default, found.Czxid) : null;
+            return stat is { } found ? MemberOf(name, default, found) : null;
         }
     }
+
+    private GroupMember? MemberOf(string name, ReadOnlyMemory<byte> data, Stat stat) =>
+        NeedsOwners && stat.EphemeralOwner == 0 ? null : new(name, data, stat.Czxid);
 }

@@ -134,7 +134,7 @@ public sealed class CoordLeaderLatch : ICoordLeaderLatch
 
     private async Task LeadAsync(CoordHandle leadership)
     {
-        await using (leadership.ConfigureAwait(false))
+        try
         {
             CancellationToken lost = leadership.HandleLostToken;
             _leads.TrySetResult(leadership);
@@ -150,8 +150,26 @@ public sealed class CoordLeaderLatch : ICoordLeaderLatch
                 Lost?.Invoke(this, EventArgs.Empty);
             }
         }
+        finally
+        {
+            await ResignAsync((HeldZnode)leadership).ConfigureAwait(false);
+        }
+    }
 
-        if (((HeldZnode)leadership).Refusal is { } refusal)
+    private async Task ResignAsync(HeldZnode leadership)
+    {
+        CoordException? refusal = leadership.Refusal;
+        try
+        {
+            await leadership.DisposeAsync().ConfigureAwait(false);
+        }
+        catch (CoordException e)
+        {
+            // The release goes on in the background.
+            refusal = e;
+        }
+
+        if (refusal is not null)
         {
             await _refusals.PauseAsync(refusal, _stop.Token).ConfigureAwait(false);
         }

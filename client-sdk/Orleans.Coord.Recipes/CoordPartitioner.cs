@@ -93,7 +93,7 @@ public sealed class CoordPartitioner : ICoordPartitioner
         ICoordClient client, string worker, Func<int, CoordHandle, CancellationToken, Task> work,
         CancellationToken cancellationToken)
     {
-        var workers = new CoordGroup(client, _workers);
+        var workers = new CoordGroup(client, _workers) { NeedsOwners = true };
         CoordHandle membership =
             await workers.JoinAsync(worker, default, null, cancellationToken).ConfigureAwait(false);
         await using (membership.ConfigureAwait(false))

@@ -278,12 +278,18 @@ public sealed class CoordQueue : ICoordQueue
             return null;
         }
 
-        var handle = new HeldZnode(client, node);
+        var handle = new HeldZnode(client, node) { HasSharedName = true };
         QueueItem? item = null;
         try
         {
             // Null if another program has removed the entry that this one claimed.
             ZnodeData? read = await client.ReadAsync(entry, CancellationToken.None).ConfigureAwait(false);
+            if (read?.Stat.NumChildren > 0)
+            {
+                throw new CoordException(
+                    CoordErrorCode.NotEmpty, entry, $"{entry} has children, so nobody could complete it. Delete them");
+            }
+
             item = read is null ? null : new ClaimedItem(client, handle, entry, read.Data);
             return item;
         }

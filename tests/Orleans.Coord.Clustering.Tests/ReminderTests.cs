@@ -115,6 +115,21 @@ public sealed class ReminderTests(OneCluster cluster) : IClassFixture<OneCluster
         }
     }
 
+    [Fact]
+    public async Task Znodes_with_foreign_names_hide_no_reminder()
+    {
+        await using CoordTestServer server = await CoordTestServer.StartAsync();
+        await using Client.CoordDataSource clients = server.CreateDataSource();
+        var table = new ZnodeReminderTable(clients, "/reminders");
+        await table.UpsertRow(New("grain", "tea"));
+        foreach (string junk in (string[])["notes/1", "0a/x", "0a/backup-of-today"])
+        {
+            await clients.Current.EnsurePathAsync($"/reminders/{junk}");
+        }
+
+        Assert.Single((await table.ReadRows(0, 0)).Reminders);
+    }
+
     private static ReminderEntry New(string grain, string name) => new()
     {
         GrainId = GrainId.Create("test", grain),

@@ -34,6 +34,7 @@ public class CountingClient : DispatchProxy
     {
         if (targetMethod!.Name == Refused)
         {
+            Count(targetMethod.Name);
             throw new CoordException(CoordErrorCode.SystemError, "/", "The disk is full");
         }
 

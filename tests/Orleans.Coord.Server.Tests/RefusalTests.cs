@@ -110,6 +110,100 @@ public sealed class RefusalTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    public async Task A_lock_is_released_once_its_folder_allows_that_again()
+    {
+        CoordHandle held = await new CoordLock(_owner, "/lock").AcquireAsync();
+        await _owner.SetAclAsync("/lock", ReadOnly);
+        await Assert.ThrowsAsync<CoordException>(async () => await held.DisposeAsync());
+        await _owner.SetAclAsync("/lock", Open);
+        await using CoordHandle next = await new CoordLock(_owner, "/lock").AcquireAsync().Soon();
+    }
+
+    [Fact]
+    public async Task A_latch_whose_release_is_refused_stands_again()
+    {
+        CoordHandle other = await new CoordElection(_owner, "/latch", "other").CampaignAsync();
+        await using CoordLeaderLatch latch = _source.StartLeaderLatch("/latch", "me");
+        IReadOnlyList<string> names = [];
+        await Eventually.TrueAsync(
+            async () => (names = (await _owner.GetChildrenAsync("/latch")).Names).Count == 2, "a second candidate");
+        string own = names.Select(static name => "/latch/" + name).Single(path => path != other.Path);
+
+        // It cannot watch its znode, so it loses its term at once. And only the admin may delete znodes.
+        await _owner.SetAclAsync(own, [new Acl(Permissions.Admin, "world", "anyone")]);
+        await using CoordClient admin = await _server.ConnectAsync(
+            static options => options.Auth.Add(new("digest", "admin:secret"u8.ToArray())));
+        await admin.SetAclAsync("/latch", [.. ReadOnly, new Acl(Permissions.All, "auth", "")]);
+        await admin.DeleteAsync(other.Path);
+        await Eventually.TrueAsync(() => _log.Has(1, "refused") || latch.Completion.IsCompleted, "a refusal");
+        await _owner.SetAclAsync("/latch", Open);
+        Assert.NotEqual(own, (await latch.WaitAsync().Soon()).Path);
+    }
+
+    [Fact]
+    public async Task A_refused_read_after_a_claim_does_not_strand_the_entry()
+    {
+        (ICoordClient client, CountingClient calls) = CountingClient.Of(_owner);
+        var queue = new CoordQueue(client, "/jobs");
+        await queue.EnqueueAsync("a"u8.ToArray());
+        calls.Refused = nameof(ICoordClient.ExistsAsync);
+        Task<QueueItem> taking = queue.TakeAsync();
+        await Eventually.TrueAsync(() => calls[nameof(ICoordClient.ExistsAsync)] > 0, "a refusal");
+        calls.Refused = null;
+        await using QueueItem item = await taking.Soon();
+        await item.CompleteAsync();
+    }
+
+    [Fact]
+    public async Task A_folder_among_the_entries_does_not_block_a_queue()
+    {
+        var queue = new CoordQueue(_owner, "/jobs");
+        await queue.EnqueueAsync("a"u8.ToArray());
+        await _owner.EnsurePathAsync("/jobs/entries/0/junk");
+        await using QueueItem item = await queue.TakeAsync();
+        await item.CompleteAsync();
+        CoordException refusal = await Assert.ThrowsAsync<CoordException>(() => queue.TryTakeAsync());
+        Assert.Equal((CoordErrorCode.NotEmpty, "/jobs/entries/0"), (refusal.Code, refusal.Path));
+    }
+
+    [Fact]
+    public async Task A_holder_that_has_not_noticed_its_loss_leaves_the_next_holder_alone()
+    {
+        var queue = new CoordQueue(_source, "/jobs");
+        await queue.EnqueueAsync("a"u8.ToArray());
+        QueueItem item = await queue.TakeAsync();
+        CoordHandle member = await new CoordGroup(_source, "/who").JoinAsync("ann");
+        string claim = "/jobs/taken/" + Assert.Single((await _owner.GetChildrenAsync("/jobs/taken")).Names);
+        foreach ((IAsyncDisposable holder, string path) in new (IAsyncDisposable, string)[]
+            { (item, claim), (member, member.Path) })
+        {
+            await _owner.CreateTransaction().Delete(path).Create(path, mode: CreateMode.Ephemeral).CommitAsync();
+            await holder.DisposeAsync();
+            Assert.NotNull(await _owner.ExistsAsync(path));
+        }
+    }
+
+    [Fact]
+    public async Task A_persistent_znode_among_the_workers_gets_no_partitions()
+    {
+        const int Partitions = 16;
+        await _owner.EnsurePathAsync("/work/workers/junk");
+        using var stop = new CancellationTokenSource();
+        int begun = 0;
+        Task worker = new CoordPartitioner(_source, "/work", Partitions).RunAsync(
+            "a",
+            (_, _, lost) =>
+            {
+                Interlocked.Increment(ref begun);
+                return Task.Delay(Timeout.Infinite, lost);
+            },
+            stop.Token);
+        await Eventually.TrueAsync(() => Volatile.Read(ref begun) >= Partitions, "it works on all");
+        await stop.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => worker.Soon());
+    }
+
+    [Fact]
     public async Task One_private_member_does_not_hide_a_group()
     {
         var group = new CoordGroup(_owner, "/who");

@@ -24,6 +24,9 @@ internal sealed class HeldZnode : CoordHandle
     /// <summary>The session that holds it.</summary>
     public ICoordClient Client => _client;
 
+    /// <summary>Whether another session can take its name after somebody has deleted it.</summary>
+    public bool HasSharedName { get; init; }
+
     /// <summary>Why the server refused to watch the znode, which then counts as lost; null if it did not.</summary>
     public CoordException? Refusal => _refusal;
 
@@ -45,7 +48,7 @@ internal sealed class HeldZnode : CoordHandle
     public override async ValueTask DisposeAsync()
     {
         // After a loss, another session may have a znode of the same name.
-        Task release = ReleaseByAsync(() => OwnNode.DeleteAsync(_client, Path, mayBeGone: !IsHeld));
+        Task release = ReleaseByAsync(() => OwnNode.DeleteAsync(_client, Path, mayBeGone: HasSharedName || !IsHeld));
         if (_inBackground)
         {
             release.Forget();

@@ -6,6 +6,8 @@ namespace Orleans.Coord.Recipes;
 /// </summary>
 internal static class OwnNode
 {
+    private const int MostPauses = 32;
+
     /// <summary>Creates a sequential ephemeral znode once, and its parents if they are missing.</summary>
     /// <param name="client">The session that owns it.</param>
     /// <param name="parent">Its parent.</param>
@@ -20,7 +22,8 @@ internal static class OwnNode
         {
             try
             {
-                if (unsure && await FindAsync(client, parent, prefix).ConfigureAwait(false) is { } found)
+                if (unsure && await InsistAsync(() => FindAsync(client, parent, prefix)).ConfigureAwait(false)
+                    is { } found)
                 {
                     return found;
                 }
@@ -52,7 +55,8 @@ internal static class OwnNode
         {
             try
             {
-                if (unsure && await ReadOwnAsync(client, path, data).ConfigureAwait(false) is { } found)
+                if (unsure && await InsistAsync(() => ReadOwnAsync(client, path, data)).ConfigureAwait(false)
+                    is { } found)
                 {
                     return found;
                 }
@@ -112,14 +116,15 @@ internal static class OwnNode
         {
             try
             {
-                if (unsure && await ReadOwnAsync(client, path, data).ConfigureAwait(false) is { } found)
+                if (unsure && await InsistAsync(() => ReadOwnAsync(client, path, data)).ConfigureAwait(false)
+                    is { } found)
                 {
                     return found;
                 }
 
                 unsure = true;
                 await build().CommitAsync().ConfigureAwait(false);
-                Stat? stat = await client.ExistsAsync(path).ConfigureAwait(false);
+                Stat? stat = await InsistAsync(() => client.ExistsAsync(path)).ConfigureAwait(false);
                 return stat is { } made ? new CreatedZnode(path, made) : null;
             }
             catch (TransactionFailedException e) when (e.Code is CoordErrorCode.NoNode or CoordErrorCode.NodeExists)
@@ -135,7 +140,8 @@ internal static class OwnNode
 
     /// <summary>
     /// Deletes a znode of this session. Succeeds if it is gone. If the server refuses for now, this throws, and keeps
-    /// trying in the background. Otherwise a full disk would leave a lock held for as long as the session lives.
+    /// trying in the background. Otherwise a full disk or a missing permission would leave a lock held for as long as
+    /// the session lives.
     /// </summary>
     public static async Task DeleteAsync(ICoordClient client, string path, bool mayBeGone = false)
     {
@@ -156,7 +162,7 @@ internal static class OwnNode
             {
                 unsure = true;
             }
-            catch (CoordException e) when (IsRefusedForNow(e))
+            catch (CoordException e) when (IsRefusedForNow(e) || e.Code == CoordErrorCode.NoAuth)
             {
                 DeleteLaterAsync(client, path).Forget();
                 throw;
@@ -167,9 +173,26 @@ internal static class OwnNode
     private static bool IsRefusedForNow(CoordException e) =>
         e.Code is CoordErrorCode.SystemError or CoordErrorCode.ThrottledOp;
 
+    // For reads after a write that may have made a znode. If they gave up, nobody would delete it.
+    private static async Task<T> InsistAsync<T>(Func<Task<T>> read)
+    {
+        while (true)
+        {
+            try
+            {
+                return await read().ConfigureAwait(false);
+            }
+            catch (CoordException e) when (IsRefusedForNow(e))
+            {
+                await Task.Delay(Refusals.Pause).ConfigureAwait(false);
+            }
+        }
+    }
+
     private static async Task DeleteLaterAsync(ICoordClient client, string path)
     {
         long? czxid = null;
+        int pauses = 1;
         while (true)
         {
             try
@@ -187,6 +210,12 @@ internal static class OwnNode
             catch (CoordException e) when (client.ShouldRetry(e) || IsRefusedForNow(e))
             {
                 await Task.Delay(Refusals.Pause).ConfigureAwait(false);
+            }
+            catch (CoordException e) when (e.Code == CoordErrorCode.NoAuth)
+            {
+                // The permission may never return, and many znodes may wait for it.
+                await Task.Delay(Refusals.Pause * pauses).ConfigureAwait(false);
+                pauses = Math.Min(2 * pauses, MostPauses);
             }
         }
     }

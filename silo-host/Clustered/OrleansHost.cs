@@ -180,7 +180,10 @@ internal sealed partial class OrleansHost : ISiloHost
             ?? new LocalReplica(_settings.Replica, replica.Pump, replica.Pump, static (_, _) => false);
         _replicas.Add(local with
         {
-            LargeBuffers = LargeBuffers.Shared, Describe = Describe, ExpectedFounders = _settings.VoterIds,
+            LargeBuffers = LargeBuffers.Shared,
+            Describe = Describe,
+            Founders = Beginning.TextOf(replica.Founders),
+            ExpectedFounders = _settings.VoterIds,
         });
         _grainLinks?.Start(_host!.Services, identity, replica.Pump);
         _staying = Task.Run(() => StayAsync(replica));

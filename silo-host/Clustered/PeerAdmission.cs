@@ -24,7 +24,7 @@ internal sealed class PeerAdmission(PeerMemory memory, GrainPeerTransport links)
 
     /// <summary>The links of a member that began with these voters.</summary>
     public static GrainPeerTransport LinksOf(ReplicaId id, IEnumerable<ReplicaId> founders, ILoggerFactory loggers) =>
-        new(id, loggers) { Founders = string.Join(',', founders.Select(static one => one.Value).Order()) };
+        new(id, loggers) { Founders = Beginning.TextOf(founders) };
 
     /// <summary>The replica as its grain sees it, with this object as its judge.</summary>
     public LocalReplica Guard(ReplicaId id, ReplicaPump pump) =>

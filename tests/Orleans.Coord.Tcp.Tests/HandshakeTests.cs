@@ -351,6 +351,16 @@ public sealed class HandshakeTests
     }
 
     [Fact]
+    public async Task A_member_that_joined_with_a_wrong_list_keeps_the_founders_that_it_has_met()
+    {
+        PeerTransportOptions[] options = Member.Configure(2);
+        await using var founder = new Member(options[0] with { Founders = Ids(1, 7), IsFirstRun = true });
+        await using var joiner = new Member(options[1] with { ExpectedFounders = Ids(7) });
+        joiner.Registry.Judge(options[0].Self, new PeerIdentity(options[0].Incarnation, 0, 0, 0));
+        await joiner.Start().TalkToAsync(founder.Start());
+    }
+
+    [Fact]
     public async Task A_member_that_joins_may_list_later_voters_too()
     {
         PeerTransportOptions[] options = Member.Configure(2);

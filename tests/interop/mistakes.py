@@ -277,7 +277,9 @@ def test_second_group():
         write(stray, "/stray")
         group.wait(lambda: joiner.says("member 6 began a group with the voters 6"), "the stray silo to be refused")
         write(group.add(7, "Coord:Voters=6"), "/stray/joined")
-        group.wait(lambda: any(group.silos[number].says("Silo 7 is not added") for number in (1, 2, 3)), "event 392")
+        group.add(5, "Coord:Voters=1,2,3,5")
+        for line in ("Silo 5 is not added", "Silo 7 is not added"):
+            group.wait(lambda: any(group.silos[number].says(line) for number in (1, 2, 3)), line)
         write(joiner, "/after")
         assert read(joiner, "/zookeeper/config").count(b"server.") == 4
         assert read(stray, "/zookeeper/config").count(b"server.") == 2

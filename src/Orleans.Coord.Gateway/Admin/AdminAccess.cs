@@ -61,7 +61,8 @@ internal sealed class AdminAccess(IAdminAuthority? authority, IReadOnlyList<stri
     /// <returns>Whether the caller was refused.</returns>
     public async Task<bool> RefuseAsync(HttpContext context, string command)
     {
-        (int status, string error) = await RightOfAsync(context) switch
+        AdminRight? right = await RightOfAsync(context);
+        (int status, string error) = right switch
         {
             null => (StatusCodes.Status401Unauthorized, "Auth info is missing for the command"),
             AdminRight.NotAuthenticated => (StatusCodes.Status401Unauthorized, "Not authenticated"),
@@ -76,7 +77,7 @@ internal sealed class AdminAccess(IAdminAuthority? authority, IReadOnlyList<stri
             // The dashboard mostly reads, and makes its changes in a session.
             authority?.Judged(context.Connection.RemoteIpAddress ?? IPAddress.None, command, isGranted: status == 0);
         }
-        else if (status != 0)
+        else if (status != 0 && right != AdminRight.ReadOnly)
         {
             NoteFailedLogin(context);
         }

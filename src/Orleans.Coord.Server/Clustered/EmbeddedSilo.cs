@@ -126,6 +126,7 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
             new LocalReplica(_settings.Replica, replica.Pump, replica.Pump, static (_, _) => false)
             {
                 Describe = Describe,
+                Founders = Beginning.TextOf(replica.Founders),
                 ExpectedFounders = _settings.VoterIds,
                 Failed = _failed.Token,
                 LargeBuffers = Gateway.LargeBuffers.Shared,

@@ -48,7 +48,7 @@ internal sealed partial class Roster : IAsyncDisposable
     /// <summary>Watches the cluster until disposed.</summary>
     /// <param name="silo">The services of this silo, which has joined its cluster.</param>
     /// <param name="own">This silo's replica.</param>
-    /// <param name="firstVoters">The voters that the group began with. Silos of other groups are not added.</param>
+    /// <param name="firstVoters">The first voters in the settings. Silos of other groups are not added.</param>
     /// <param name="longestAbsence">
     /// How long a silo may be gone before its observer is removed; null means never.
     /// </param>
@@ -56,7 +56,7 @@ internal sealed partial class Roster : IAsyncDisposable
     public static Roster Start(
         IServiceProvider silo, ReplicaHost own, IEnumerable<ReplicaId> firstVoters, TimeSpan? longestAbsence,
         ILoggerFactory loggers) =>
-        new(silo, own, [.. firstVoters.Select(static id => id.Value)], longestAbsence, loggers);
+        new(silo, own, [.. own.Founders.Union(firstVoters).Select(static id => id.Value)], longestAbsence, loggers);
 
     public async ValueTask DisposeAsync()
     {
@@ -242,7 +242,9 @@ internal sealed partial class Roster : IAsyncDisposable
             if (line == IReplicaGrain.OtherGroup)
             {
                 _strays[id] = silo;
-                Stray(_logger, id, string.Join(',', _firstVoters));
+                Stray(_logger, id, _own.Founders.Count > 0
+                    ? Beginning.TextOf(_own.Founders)
+                    : string.Join(',', _firstVoters));
             }
 
             return EnsembleMember.TryParse(line, out EnsembleMember? member) ? member : null;

@@ -124,4 +124,9 @@ internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IDisposable
 /// <param name="Founders">The first voters; empty for a member that joined later.</param>
 /// <param name="IsFirstRun">Whether the data were empty at this start.</param>
 /// <param name="FirstTree">See <see cref="Wal.FirstTree.Read"/>.</param>
-internal sealed record Beginning(IReadOnlyList<ReplicaId> Founders, bool IsFirstRun, ulong FirstTree);
+internal sealed record Beginning(IReadOnlyList<ReplicaId> Founders, bool IsFirstRun, ulong FirstTree)
+{
+    /// <summary>The first voters in the form that grains compare.</summary>
+    public static string TextOf(IEnumerable<ReplicaId> founders) =>
+        string.Join(',', founders.Select(static one => one.Value).Order());
+}

@@ -85,6 +85,9 @@ internal sealed class ReplicaHost : IAsyncDisposable
     /// <summary>Measures its group's elections. Only the replica's turns use it.</summary>
     public ElectionWatch Elections { get; } = new();
 
+    /// <summary>The voters that its data began with, once it has started. Empty if it joined later.</summary>
+    public IReadOnlyList<ReplicaId> Founders { get; private set; } = [];
+
     /// <summary>The other members' settings. Only the replica's turns use it.</summary>
     public PeerSettings PeerSettings { get; }
 
@@ -135,6 +138,7 @@ internal sealed class ReplicaHost : IAsyncDisposable
     /// <exception cref="StartupException">It should join, but its data are those of a group of its own.</exception>
     public void Start(ReplicaOptions options, IPeerTransport? links, bool joins = false)
     {
+        Founders = options.Voters;
         byte[] seed = RandomNumberGenerator.GetBytes(sizeof(ulong));
         // A pause within a sleep goes unnoticed, so the sleep must be short beside any session time-out.
         int sleepMs = Math.Min(options.LateTickMs / 2, options.MinSessionTimeoutMs / 3);

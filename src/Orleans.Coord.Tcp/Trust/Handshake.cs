@@ -262,7 +262,8 @@ internal sealed class Handshake(
         bool tells = isNew && !hello.Founders.IsEmpty;
         // A known member with another tree has lost its directory, and the registry says so.
         bool tellsTree = hello.TellsFirstTree && !registry.Knows(hello.From);
-        bool isExpected = options.ExpectedFounders.Count == 0 || options.ExpectedFounders.Contains(hello.From);
+        bool isExpected = options.ExpectedFounders.Count == 0 || options.ExpectedFounders.Contains(hello.From)
+            || registry.Knows(hello.From);
         return !tells ? Verdict.Welcome
             : _founders.IsEmpty ? (isExpected ? Verdict.Welcome : Verdict.OtherFounders)
             : hello.Founders != _founders ? Verdict.OtherFounders

@@ -155,6 +155,20 @@ public sealed class RefusalTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    public async Task A_refused_read_is_not_repeated_once_the_client_has_ended()
+    {
+        CoordClient ending = await _server.ConnectAsync();
+        (ICoordClient client, CountingClient calls) = CountingClient.Of(ending);
+        var queue = new CoordQueue(client, "/jobs");
+        await queue.EnqueueAsync("a"u8.ToArray());
+        calls.Refused = nameof(ICoordClient.ExistsAsync);
+        Task<QueueItem> taking = queue.TakeAsync();
+        await Eventually.TrueAsync(() => calls[nameof(ICoordClient.ExistsAsync)] > 0, "a refusal");
+        await ending.DisposeAsync();
+        await Assert.ThrowsAsync<CoordException>(() => taking.Soon());
+    }
+
+    [Fact]
     public async Task A_folder_among_the_entries_does_not_block_a_queue()
     {
         var queue = new CoordQueue(_owner, "/jobs");
@@ -172,7 +186,7 @@ public sealed class RefusalTests : IAsyncLifetime, IDisposable
         var queue = new CoordQueue(_source, "/jobs");
         await queue.EnqueueAsync("a"u8.ToArray());
         QueueItem item = await queue.TakeAsync();
-        CoordHandle member = await new CoordGroup(_source, "/who").JoinAsync("ann");
+        CoordHandle member = await new CoordGroup(_owner, "/who").JoinAsync("ann");
         string claim = "/jobs/taken/" + Assert.Single((await _owner.GetChildrenAsync("/jobs/taken")).Names);
         foreach ((IAsyncDisposable holder, string path) in new (IAsyncDisposable, string)[]
             { (item, claim), (member, member.Path) })

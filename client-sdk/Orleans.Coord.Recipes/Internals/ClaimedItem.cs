@@ -79,7 +79,7 @@ internal sealed class ClaimedItem : QueueItem
             catch (Exception e) when (e is not TransactionFailedException { FailedIndex: 0 })
             {
                 // The entry returns to the queue, whatever has failed. The caller needs to hear of the first failure.
-                await OwnNode.DeleteAsync(_client, _claim.Path, mayBeGone: true)
+                await OwnNode.DeleteAsync(_client, _claim.Path, _claim.FencingToken)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 throw;
             }

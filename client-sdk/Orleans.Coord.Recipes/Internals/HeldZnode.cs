@@ -48,7 +48,8 @@ internal sealed class HeldZnode : CoordHandle
     public override async ValueTask DisposeAsync()
     {
         // After a loss, another session may have a znode of the same name.
-        Task release = ReleaseByAsync(() => OwnNode.DeleteAsync(_client, Path, mayBeGone: HasSharedName || !IsHeld));
+        Task release = ReleaseByAsync(
+            () => OwnNode.DeleteAsync(_client, Path, HasSharedName || !IsHeld ? FencingToken : null));
         if (_inBackground)
         {
             release.Forget();

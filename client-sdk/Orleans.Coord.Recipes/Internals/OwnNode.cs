@@ -22,7 +22,7 @@ internal static class OwnNode
         {
             try
             {
-                if (unsure && await InsistAsync(() => FindAsync(client, parent, prefix)).ConfigureAwait(false)
+                if (unsure && await InsistAsync(client, () => FindAsync(client, parent, prefix)).ConfigureAwait(false)
                     is { } found)
                 {
                     return found;
@@ -55,7 +55,7 @@ internal static class OwnNode
         {
             try
             {
-                if (unsure && await InsistAsync(() => ReadOwnAsync(client, path, data)).ConfigureAwait(false)
+                if (unsure && await InsistAsync(client, () => ReadOwnAsync(client, path, data)).ConfigureAwait(false)
                     is { } found)
                 {
                     return found;
@@ -116,7 +116,7 @@ internal static class OwnNode
         {
             try
             {
-                if (unsure && await InsistAsync(() => ReadOwnAsync(client, path, data)).ConfigureAwait(false)
+                if (unsure && await InsistAsync(client, () => ReadOwnAsync(client, path, data)).ConfigureAwait(false)
                     is { } found)
                 {
                     return found;
@@ -124,7 +124,7 @@ internal static class OwnNode
 
                 unsure = true;
                 await build().CommitAsync().ConfigureAwait(false);
-                Stat? stat = await InsistAsync(() => client.ExistsAsync(path)).ConfigureAwait(false);
+                Stat? stat = await InsistAsync(client, () => client.ExistsAsync(path)).ConfigureAwait(false);
                 return stat is { } made ? new CreatedZnode(path, made) : null;
             }
             catch (TransactionFailedException e) when (e.Code is CoordErrorCode.NoNode or CoordErrorCode.NodeExists)
@@ -143,15 +143,19 @@ internal static class OwnNode
     /// trying in the background. Otherwise a full disk or a missing permission would leave a lock held for as long as
     /// the session lives.
     /// </summary>
-    public static async Task DeleteAsync(ICoordClient client, string path, bool mayBeGone = false)
+    /// <param name="client">The session that owns it.</param>
+    /// <param name="path">The znode.</param>
+    /// <param name="czxid">If the znode may have been replaced, its czxid. Any other znode there stays.</param>
+    public static async Task DeleteAsync(ICoordClient client, string path, long? czxid = null)
     {
-        bool unsure = mayBeGone;
+        bool unsure = czxid is not null;
         while (true)
         {
             try
             {
                 // It may be gone already, and another session's znode may have the same name.
-                if (!unsure || await ReadOwnAsync(client, path).ConfigureAwait(false) is not null)
+                if (!unsure || (await ReadOwnAsync(client, path).ConfigureAwait(false) is { } node
+                    && (czxid is null || node.Stat.Czxid == czxid)))
                 {
                     await client.TryDeleteAsync(path).ConfigureAwait(false);
                 }
@@ -162,19 +166,21 @@ internal static class OwnNode
             {
                 unsure = true;
             }
-            catch (CoordException e) when (IsRefusedForNow(e) || e.Code == CoordErrorCode.NoAuth)
+            catch (CoordException e) when (IsRefusedForNow(client, e) || e.Code == CoordErrorCode.NoAuth)
             {
-                DeleteLaterAsync(client, path).Forget();
+                DeleteLaterAsync(client, path, czxid).Forget();
                 throw;
             }
         }
     }
 
-    private static bool IsRefusedForNow(CoordException e) =>
-        e.Code is CoordErrorCode.SystemError or CoordErrorCode.ThrottledOp;
+    // A client that has failed throws SystemError for ever.
+    private static bool IsRefusedForNow(ICoordClient client, CoordException e) =>
+        e.Code is CoordErrorCode.SystemError or CoordErrorCode.ThrottledOp
+        && client.State is not (SessionState.Closed or SessionState.Expired);
 
     // For reads after a write that may have made a znode. If they gave up, nobody would delete it.
-    private static async Task<T> InsistAsync<T>(Func<Task<T>> read)
+    private static async Task<T> InsistAsync<T>(ICoordClient client, Func<Task<T>> read)
     {
         while (true)
         {
@@ -182,16 +188,15 @@ internal static class OwnNode
             {
                 return await read().ConfigureAwait(false);
             }
-            catch (CoordException e) when (IsRefusedForNow(e))
+            catch (CoordException e) when (IsRefusedForNow(client, e))
             {
                 await Task.Delay(Refusals.Pause).ConfigureAwait(false);
             }
         }
     }
 
-    private static async Task DeleteLaterAsync(ICoordClient client, string path)
+    private static async Task DeleteLaterAsync(ICoordClient client, string path, long? czxid)
     {
-        long? czxid = null;
         int pauses = 1;
         while (true)
         {
@@ -207,7 +212,7 @@ internal static class OwnNode
                 await client.TryDeleteAsync(path).ConfigureAwait(false);
                 return;
             }
-            catch (CoordException e) when (client.ShouldRetry(e) || IsRefusedForNow(e))
+            catch (CoordException e) when (client.ShouldRetry(e) || IsRefusedForNow(client, e))
             {
                 await Task.Delay(Refusals.Pause).ConfigureAwait(false);
             }

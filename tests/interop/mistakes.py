@@ -258,13 +258,10 @@ def test_second_addresses():
         # On loopback, all connections come from 127.0.0.1.
         silos = [group.add(number, f"Coord:SiloAddress=127.0.0.{number + 1}") for number in (1, 2, 3)]
         group.serve()
-
-        def links_stay():
-            before = [silo.log.read_text().count("[210]") for silo in silos]
-            time.sleep(20)
-            return before == [silo.log.read_text().count("[210]") for silo in silos]
-
-        suite.eventually(links_stay, "the links to stop changing")
+        time.sleep(30)
+        before = [silo.log.read_text().count("[210]") for silo in silos]
+        time.sleep(15)
+        assert before == [silo.log.read_text().count("[210]") for silo in silos], "the links keep changing"
         write(silos[0], "/linked")
 
 

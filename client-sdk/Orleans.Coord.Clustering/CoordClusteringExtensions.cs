@@ -43,7 +43,7 @@ public static class CoordClusteringExtensions
         });
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider => new SiloPresence(
             provider.GetRequiredKeyedService<CoordDataSource>(typeof(SiloPresence)),
-            $"{provider.GetClusterRoot()}/present",
+            PresentPath(provider),
             provider.GetRequiredService<ISiloTableStore>(),
             provider.GetRequiredService<ILocalSiloDetails>().SiloAddress,
             provider.GetRequiredService<IClusterMembershipService>(),
@@ -103,13 +103,17 @@ public static class CoordClusteringExtensions
             $"{provider.GetClusterRoot()}/directories/{Uri.EscapeDataString(key)}"));
     }
 
+    private static string PresentPath(IServiceProvider provider) => $"{provider.GetClusterRoot()}/present";
+
     private static void AddTable(
         IServiceCollection services, Action<IServiceProvider, CoordClientOptions> configure)
     {
         services.AddEnsembleSession(typeof(ZnodeSiloTable), configure);
         services.AddSingleton<ISiloTableStore>(provider => new ZnodeSiloTable(
             provider.GetRequiredKeyedService<CoordDataSource>(typeof(ZnodeSiloTable)),
-            $"{provider.GetClusterRoot()}/silos"));
+            $"{provider.GetClusterRoot()}/silos",
+            PresentPath(provider),
+            provider.GetRequiredService<ILogger<ZnodeSiloTable>>()));
         services.AddSingleton<IGatewayListProvider, StoredGatewayList>();
     }
 }

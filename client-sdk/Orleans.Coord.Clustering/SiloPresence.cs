@@ -33,9 +33,12 @@ internal sealed partial class SiloPresence(
     private readonly TaskCompletionSource _looked = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task _run = Task.CompletedTask;
 
-    /// <summary>Starts before the silo checks that all others answer, because dead ones would not.</summary>
+    /// <summary>
+    /// Starts after the silo has added its row. It is before the silo checks that all others answer, because dead ones
+    /// would not.
+    /// </summary>
     public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(
-        nameof(SiloPresence), ServiceLifecycleStage.AfterRuntimeGrainServices, StartAsync, StopAsync);
+        nameof(SiloPresence), ServiceLifecycleStage.AfterRuntimeGrainServices + 1, StartAsync, StopAsync);
 
     public void Dispose()
     {

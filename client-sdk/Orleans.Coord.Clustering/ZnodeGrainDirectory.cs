@@ -37,9 +37,9 @@ internal sealed class ZnodeGrainDirectory(CoordDataSource clients, string root) 
             string path = PathOf(address.GrainId);
             byte[] data = Encode(address);
             CoordTransaction Change() => stored is { } old
-                ? client.CreateTransaction().Set(path, data, old.Version)
+                ? client.CreateTransaction().Set(path, data, old.Stat.Version)
                 : client.CreateTransaction().Create(path, data);
-            bool done = await TryCommitAsync(client, Change, stored?.ListedPath, address, cancellationToken)
+            bool done = await TryCommitAsync(client, Change, stored, address, cancellationToken)
                 .ConfigureAwait(false);
             return (done, address);
         });
@@ -115,8 +115,8 @@ internal sealed class ZnodeGrainDirectory(CoordDataSource clients, string root) 
     private Task<bool> TryRemoveAsync(CoordClient client, Stored stored, CancellationToken cancellationToken) =>
         TryCommitAsync(
             client,
-            () => client.CreateTransaction().Delete(PathOf(stored.Address.GrainId), stored.Version),
-            stored.ListedPath,
+            () => client.CreateTransaction().Delete(PathOf(stored.Address.GrainId), stored.Stat.Version),
+            stored,
             listed: null,
             cancellationToken);
 
@@ -125,13 +125,13 @@ internal sealed class ZnodeGrainDirectory(CoordDataSource clients, string root) 
     /// missing. Then the caller must read again.
     /// </summary>
     private async Task<bool> TryCommitAsync(
-        CoordClient client, Func<CoordTransaction> entry, string? unlisted, GrainAddress? listed,
+        CoordClient client, Func<CoordTransaction> entry, Stored? unlisted, GrainAddress? listed,
         CancellationToken cancellationToken)
     {
         try
         {
             CoordTransaction change = entry();
-            change = unlisted is null ? change : change.Delete(unlisted);
+            change = unlisted is null ? change : change.Delete(unlisted.Value.ListedPath);
             change = listed is null ? change : change.Create(ListedPathOf(listed));
             await change.CommitAsync(cancellationToken).ConfigureAwait(false);
             return true;
@@ -144,6 +144,14 @@ internal sealed class ZnodeGrainDirectory(CoordDataSource clients, string root) 
             if (e is { FailedIndex: > 0, Code: CoordErrorCode.NodeExists })
             {
                 return await TryCommitAsync(client, entry, unlisted, null, cancellationToken).ConfigureAwait(false);
+            }
+
+            if (e is { FailedIndex: 1, Code: CoordErrorCode.NoNode } && unlisted is { } old
+                && await ReadAsync(client, old.Address.GrainId, cancellationToken).ConfigureAwait(false) == old)
+            {
+                throw new InvalidDataException(
+                    $"Somebody has deleted {old.ListedPath}, so its grain's entry cannot be changed safely. Stop the "
+                    + $"silos, and delete {root}.", e);
             }
 
             if (e.Code == CoordErrorCode.NoNode && listed is not null)
@@ -180,7 +188,7 @@ internal sealed class ZnodeGrainDirectory(CoordDataSource clients, string root) 
         }
 
         (GrainAddress address, bool listsActivation) = Decode(path, znode.Data);
-        return new Stored(address, znode.Stat.Version, ListedPathOf(address, listsActivation));
+        return new Stored(address, znode.Stat, ListedPathOf(address, listsActivation));
     }
 
     private string PathOf(GrainId grain) => $"{root}/grains/{GrainNames.BucketOf(grain)}/{GrainNames.NameOf(grain)}";
@@ -217,7 +225,7 @@ internal sealed class ZnodeGrainDirectory(CoordDataSource clients, string root) 
         }
     }
 
-    private readonly record struct Stored(GrainAddress Address, int Version, string ListedPath);
+    private readonly record struct Stored(GrainAddress Address, Stat Stat, string ListedPath);
 
     private sealed record Entry(string Grain, string Activation, string Silo, long Membership, bool ListsActivation);
 }

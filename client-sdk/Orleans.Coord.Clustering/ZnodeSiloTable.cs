@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Microsoft.Extensions.Logging;
 using Orleans.Coord.Client;
 using Orleans.Coord.Grains.Clustering;
 
@@ -10,7 +11,10 @@ namespace Orleans.Coord.Clustering;
 /// </summary>
 /// <param name="clients">Sessions with the ensemble. Nothing here depends on a single session.</param>
 /// <param name="path">The znode.</param>
-internal sealed class ZnodeSiloTable(CoordDataSource clients, string path) : ISiloTableStore
+/// <param name="presentPath">The folder of <see cref="SiloPresence"/>.</param>
+/// <param name="log">The log.</param>
+internal sealed partial class ZnodeSiloTable(
+    CoordDataSource clients, string path, string presentPath, ILogger<ZnodeSiloTable> log) : ISiloTableStore
 {
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(10);
 
@@ -31,7 +35,7 @@ internal sealed class ZnodeSiloTable(CoordDataSource clients, string path) : ISi
     }
 
     /// <exception cref="CoordException">The table does not exist, or the ensemble cannot be reached.</exception>
-    /// <exception cref="InvalidDataException">The znode does not contain a table.</exception>
+    /// <exception cref="InvalidDataException">The znode does not contain a table, or has lost rows.</exception>
     public async Task<bool> ChangeAsync(Func<SiloTable, bool> change)
     {
         using var limit = new CancellationTokenSource(_patience);
@@ -40,9 +44,15 @@ internal sealed class ZnodeSiloTable(CoordDataSource clients, string path) : ISi
             CoordClient client = await clients.GetAsync(limit.Token).ConfigureAwait(false);
             ZnodeData stored = await client.GetAsync(path, ReadMode.Linearizable, limit.Token).ConfigureAwait(false);
             SiloTable table = Parse(stored);
+            int rows = table.Silos.Count;
             if (!change(table))
             {
                 return false;
+            }
+
+            if (table.Silos.Count > rows)
+            {
+                await RequireRunningSilosAsync(client, table, limit.Token).ConfigureAwait(false);
             }
 
             CoordResult<Stat> written = await client
@@ -53,6 +63,29 @@ internal sealed class ZnodeSiloTable(CoordDataSource clients, string path) : ISi
             }
         }
     }
+
+    // If somebody has deleted or replaced the table, a new silo would start a second cluster beside the running one.
+    private async Task RequireRunningSilosAsync(
+        CoordClient client, SiloTable changed, CancellationToken cancellationToken)
+    {
+        ZnodeChildren? present = await client.TryGetChildrenAsync(presentPath, cancellationToken).ConfigureAwait(false);
+        // Another silo may have joined meanwhile. It adds its row before it becomes present.
+        SiloTable newest = Parse(await client.GetAsync(path, cancellationToken).ConfigureAwait(false));
+        string[] lost = [.. (present?.Names ?? []).Where(SiloTable.IsAddress)
+            .Except(newest.Silos.Concat(changed.Silos).Select(static row => row.Address))];
+        if (lost.Length > 0)
+        {
+            // Orleans tries again for minutes before it shows the exception.
+            string silos = string.Join(", ", lost);
+            LogLost(path, silos);
+            throw new InvalidDataException($"The table in {path} lacks running silos. Stop them first: {silos}");
+        }
+    }
+
+    [LoggerMessage(3, LogLevel.Error,
+        "The table in {Path} lacks running silos: {Silos}. Somebody has deleted or replaced it, so this silo would "
+        + "start a second cluster. Stop those silos first")]
+    private partial void LogLost(string path, string silos);
 
     private InvalidOperationException CannotWrite(CoordErrorCode code) =>
         new($"Could not write the silos' table in {path}: {code}.");

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 using Orleans.Coord.Client;
 using Orleans.Coord.Server;
@@ -67,6 +68,22 @@ public sealed class SiloPresenceTests(OneServer coord) : IClassFixture<OneServer
         await silo.StopAsync();
     }
 
+    [Fact]
+    public async Task After_the_table_was_deleted_a_new_silo_waits_until_the_old_ones_have_stopped()
+    {
+        string root = $"/orleans/{_cluster}";
+        await using CoordClient client = await coord.Server.ConnectAsync();
+        await client.EnsurePathAsync($"{root}/present/127.0.0.1:1@1");
+        using var log = new TestLog();
+        Task<IHost> start = StartSiloAsync(log);
+        await Eventually.TrueAsync(() => log.Has(3, "second cluster"), "the log to give the reason");
+        Assert.Single((await client.GetChildrenAsync($"{root}/present")).Names);
+
+        await client.DeleteAsync($"{root}/present/127.0.0.1:1@1");
+        using IHost silo = await start;
+        await silo.StopAsync();
+    }
+
     private static async Task WaitUntilDeadAsync(IHost silo, SiloAddress address)
     {
         using var limit = new CancellationTokenSource(Eventually.Patience);
@@ -86,7 +103,7 @@ public sealed class SiloPresenceTests(OneServer coord) : IClassFixture<OneServer
         return table.Members.Single(member => member.Item1.SiloAddress.Equals(address)).Item1.Status;
     }
 
-    // Does what a silo does that starts: its znode, then its row.
+    // Gives a silo its znode and its row. The znode comes first here, because nothing may listen at the address.
     private async Task<CoordClient> AppearAsync(IHost silo, SiloAddress address)
     {
         CoordClient session = await coord.Server.ConnectAsync();
@@ -111,7 +128,7 @@ public sealed class SiloPresenceTests(OneServer coord) : IClassFixture<OneServer
         return session;
     }
 
-    private async Task<IHost> StartSiloAsync()
+    private async Task<IHost> StartSiloAsync(TestLog? log = null)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { DisableDefaults = true });
         builder.UseOrleans(silo => silo
@@ -123,6 +140,11 @@ public sealed class SiloPresenceTests(OneServer coord) : IClassFixture<OneServer
                 (options.SiloPort, options.GatewayPort) = (FreePorts.Find(), 0);
             })
             .UseCoordClustering(options => options.ConnectionString = coord.ConnectionString));
+        if (log is not null)
+        {
+            builder.Services.AddSingleton<ILoggerFactory>(log);
+        }
+
         IHost host = builder.Build();
         await host.StartAsync().Soon();
         return host;

@@ -56,6 +56,17 @@ public sealed class ZnodeGrainDirectoryTests : IClassFixture<OneServer>
         Assert.Equal((0, 0), (await CountAsync("grains"), await CountAsync("silos")));
     }
 
+    [Fact]
+    public async Task The_error_says_what_to_do_after_an_operator_has_deleted_the_lists_of_the_silos()
+    {
+        GrainAddress first = New("unlisted", _one);
+        await _directory.Register(first);
+        await _clients.Current.DeleteRecursiveAsync($"{_root}/silos");
+        await Assert.ThrowsAsync<InvalidDataException>(() => _directory.Register(New("unlisted", _two), first));
+        var error = await Assert.ThrowsAsync<InvalidDataException>(() => _directory.Unregister(first));
+        Assert.EndsWith($"delete {_root}.", error.Message, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Coord.Client;
 using Orleans.Coord.Grains.Clustering;
 
@@ -14,7 +15,7 @@ public sealed class ZnodeSiloTableTests : IClassFixture<OneServer>
     public ZnodeSiloTableTests(OneServer silo)
     {
         _clients = silo.Clients;
-        _store = new ZnodeSiloTable(_clients, _path);
+        _store = new ZnodeSiloTable(_clients, _path, $"{_path}-present", NullLogger<ZnodeSiloTable>.Instance);
     }
 
     [Fact]
@@ -53,6 +54,21 @@ public sealed class ZnodeSiloTableTests : IClassFixture<OneServer>
         await _clients.Current.SetAsync(_path, "no table"u8.ToArray());
         var error = await Assert.ThrowsAsync<InvalidDataException>(() => _store.ReadAsync());
         Assert.Contains(_path, error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task No_silo_joins_a_table_that_has_lost_a_running_one()
+    {
+        const string Running = "127.0.0.1:22222@7";
+        await _clients.Current.EnsurePathAsync($"{_path}-present/{Running}");
+        await _clients.Current.EnsurePathAsync($"{_path}-present/notes");
+        await _store.InitializeAsync();
+        var error = await Assert.ThrowsAsync<InvalidDataException>(() => _store.ChangeAsync(Add("new")));
+        Assert.Contains(Running, error.Message, StringComparison.Ordinal);
+        Assert.Empty((await _store.ReadAsync()).Silos);
+
+        await _clients.Current.DeleteAsync($"{_path}-present/{Running}");
+        Assert.True(await _store.ChangeAsync(Add("new")));
     }
 
     private static Func<SiloTable, bool> Add(string name) => table =>

@@ -45,7 +45,8 @@ internal sealed class SiloTable
         row is { Name: not null, Suspects: not null, GatewayPort: >= 0 and <= ushort.MaxValue }
         && IsAddress(row.Address) && row.Suspects.TrueForAll(static vote => IsAddress(vote?.By));
 
-    private static bool IsAddress(string? text)
+    /// <summary>Whether a text is a silo's address and generation.</summary>
+    public static bool IsAddress(string? text)
     {
         try
         {

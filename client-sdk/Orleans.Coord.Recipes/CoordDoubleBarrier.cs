@@ -97,7 +97,7 @@ public sealed class CoordDoubleBarrier : ICoordDoubleBarrier
     // The last participant must close the round, even if it does not wait. Otherwise the next one would enter alone.
     private async Task LeaveAtOnceAsync(Place own)
     {
-        await OwnNode.DeleteAsync(own.Client, own.Znode.Path).ConfigureAwait(false);
+        await OwnNode.DeletePatientlyAsync(own.Client, own.Znode.Path, czxid: null).ConfigureAwait(false);
         ZnodeChildren? children = await own.Client.ListAsync(Path, CancellationToken.None).ConfigureAwait(false);
         if (!MembersOf(children).Overlaps(_round))
         {
@@ -112,11 +112,15 @@ public sealed class CoordDoubleBarrier : ICoordDoubleBarrier
         CreatedZnode? own = null;
         try
         {
-            own = await Steps.OrUndoAsync(
-                OwnNode.TryCreateAsync(client, Paths.Join(Path, Paths.Unique()), default),
-                late => UndoAsync(client, late), cancellationToken)
-                .ConfigureAwait(false);
-            await WaitForReadyAsync(client, cancellationToken).ConfigureAwait(false);
+            do
+            {
+                own = await Steps.OrUndoAsync(
+                    OwnNode.TryCreateAsync(client, Paths.Join(Path, Paths.Unique()), default),
+                    late => UndoAsync(client, late), cancellationToken)
+                    .ConfigureAwait(false);
+            }
+            while (own is not null && !await WaitForReadyAsync(client, own, cancellationToken).ConfigureAwait(false));
+
             return own is null ? null : new Place(client, own);
         }
         catch
@@ -134,7 +138,9 @@ public sealed class CoordDoubleBarrier : ICoordDoubleBarrier
         }
     }
 
-    private async Task WaitForReadyAsync(ICoordClient client, CancellationToken cancellationToken)
+    // Returns false if somebody has deleted this participant's znode. The others would never count it then.
+    private async Task<bool> WaitForReadyAsync(
+        ICoordClient client, CreatedZnode own, CancellationToken cancellationToken)
     {
         bool announced = false;
         while (true)
@@ -143,18 +149,24 @@ public sealed class CoordDoubleBarrier : ICoordDoubleBarrier
             _round = MembersOf(await client.ListAsync(Path, cancellationToken).ConfigureAwait(false));
             if (announced || ready.Value is not null)
             {
-                return;
+                return true;
             }
 
             if (_round.Count >= Participants)
             {
                 // Ephemeral, so that it does not let the next participants pass if all of these crash.
                 await OwnNode.TryCreateAsync(client, _ready, default).ConfigureAwait(false);
-                return;
+                return true;
+            }
+
+            if (await client.ReadAndWatchAsync(own.Path, cancellationToken).ConfigureAwait(false) is not { } self)
+            {
+                return false;
             }
 
             // The znode may be gone again before this participant looks. It is enough that it existed.
-            WatchEvent what = await ready.Changed.WaitAsync(cancellationToken).ConfigureAwait(false);
+            WatchEvent what = await Task.WhenAny(ready.Changed, self.Changed).Unwrap().WaitAsync(cancellationToken)
+                .ConfigureAwait(false);
             announced = what.Kind == WatchEventKind.Created;
         }
     }

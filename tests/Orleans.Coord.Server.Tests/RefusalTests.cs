@@ -52,6 +52,29 @@ public sealed class RefusalTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    public async Task A_double_barrier_closes_after_its_last_participant_was_not_allowed_to_leave()
+    {
+        var barrier = new CoordDoubleBarrier(_source, "/round", 1);
+        await barrier.EnterAsync();
+        await _owner.SetAclAsync("/round", ReadOnly);
+        await Assert.ThrowsAnyAsync<CoordException>(() => barrier.LeaveAsync());
+        // The first attempt in the background is answered before this.
+        await _source.Current.SyncAsync("/");
+        await _owner.SetAclAsync("/round", Open);
+        await Eventually.TrueAsync(async () => await _owner.ExistsAsync("/round") is { NumChildren: 0 }, "its end");
+    }
+
+    [Fact]
+    public async Task A_participant_of_a_double_barrier_comes_back_after_somebody_has_deleted_the_folder()
+    {
+        Task first = new CoordDoubleBarrier(_source, "/round", 2).EnterAsync();
+        await Eventually.TrueAsync(async () => await _owner.ExistsAsync("/round") is { NumChildren: 1 }, "its znode");
+        string znode = "/round/" + Assert.Single((await _owner.GetChildrenAsync("/round")).Names);
+        await _owner.CreateTransaction().Delete(znode).Delete("/round").CommitAsync();
+        await Task.WhenAll(first, new CoordDoubleBarrier(_owner, "/round", 2).EnterAsync()).Soon();
+    }
+
+    [Fact]
     public async Task A_latch_stands_again()
     {
         await using CoordLeaderLatch latch = _source.StartLeaderLatch("/latch", "me");

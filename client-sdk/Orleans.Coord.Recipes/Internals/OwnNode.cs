@@ -168,7 +168,7 @@ internal static class OwnNode
             }
             catch (CoordException e) when (IsRefusedForNow(client, e) || e.Code == CoordErrorCode.NoAuth)
             {
-                DeleteLaterAsync(client, path, czxid).Forget();
+                DeletePatientlyAsync(client, path, czxid).Forget();
                 throw;
             }
         }
@@ -195,7 +195,8 @@ internal static class OwnNode
         }
     }
 
-    private static async Task DeleteLaterAsync(ICoordClient client, string path, long? czxid)
+    /// <summary>Like <see cref="DeleteAsync"/>, but waits for as long as the server refuses.</summary>
+    public static async Task DeletePatientlyAsync(ICoordClient client, string path, long? czxid)
     {
         int pauses = 1;
         while (true)

@@ -195,7 +195,7 @@ public sealed class HeavyWriteTests
         silo.Sync();
         long passed = other.Next().Zxid;
         int before = row.Count(_ => greedy.Next().Zxid < passed);
-        Assert.InRange(before, 1, 2 * 16 * CoordLimits.HeavyWriteZnodes / Watchers);
+        Assert.InRange(before, 1, 8 * CoordLimits.HeavyWriteZnodes / Watchers);
     }
 
     [Fact]

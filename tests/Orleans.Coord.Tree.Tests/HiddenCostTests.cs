@@ -98,6 +98,16 @@ public sealed class HiddenCostTests
     }
 
     [Fact]
+    public void A_crowd_weighs_more_per_watcher_but_only_for_writes_that_reach_it()
+    {
+        Watch("/a", sessions: 2000);
+        Assert.InRange(Weight(OpCode.SetData, Body.SetData("/a", [], -1)), 400, 410);
+        Assert.InRange(Weight(OpCode.Delete, Body.PathInt("/a/b", -1)), 400, 410);
+        Assert.Equal(1, Weight(OpCode.SetData, Body.SetData("/a/b", [], -1)));
+        Assert.Equal(1, Weight(OpCode.Check, Body.PathInt("/a", -1)));
+    }
+
+    [Fact]
     public void Watchers_of_a_long_path_weigh_more()
     {
         string path = "/" + new string('p', 2560);

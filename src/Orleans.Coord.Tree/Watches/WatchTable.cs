@@ -119,7 +119,9 @@ public sealed class WatchTable
     /// Estimates how many sessions a change of a znode would look at, to find those that get an event. The znode need
     /// not exist.
     /// </summary>
-    internal int WatchersOf(ReadOnlySpan<byte> path)
+    /// <param name="path">The znode.</param>
+    /// <param name="withParent">Whether the parent's children change too.</param>
+    internal int WatchersOf(ReadOnlySpan<byte> path, bool withParent = true)
     {
         // Two look-ups for each write pay off only if many sessions watch, or if each of them costs much.
         const int Many = 16;
@@ -129,7 +131,7 @@ public sealed class WatchTable
         }
 
         int folder = Math.Max(1, path.LastIndexOf((byte)'/'));
-        int count = CountAt(_paths.Find(path)) + CountAt(_paths.Find(path[..folder]));
+        int count = CountAt(_paths.Find(path)) + (withParent ? CountAt(_paths.Find(path[..folder])) : 0);
         ulong hash = ZnodeTree.RootHash;
         int names = _recursive.Count > 0 ? CoordLimits.MaxPathNames : 0;
         for (ReadOnlySpan<byte> rest = path; names > 0 && rest.Length > 1; names--)

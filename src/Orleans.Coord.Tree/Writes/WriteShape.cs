@@ -195,13 +195,14 @@ public static class WriteShape
             int least = Math.Clamp(identityBytes / 2, LeastOfRemoval, LeastOfUndoneRemoval);
             mayRemove = Math.Min(LimitOf(op, reader), least);
         }
-        else if (MultiFormat.IsMultiOfWrites(reader.Rest))
+        else
         {
             // Each operation may compare all identities with another list.
             int judgement = identityBytes / OrdinaryIdentityBytes;
 
             // What weighs more is heavy, however much it is.
-            while (weight <= CoordLimits.HeavyWriteZnodes && MultiHeader.TryReadNext(ref reader, out OpCode part))
+            while (weight <= CoordLimits.HeavyWriteZnodes && MultiHeader.TryReadNext(ref reader, out OpCode part)
+                && Operation.Of(part).MayStandInMulti)
             {
                 weight += WeighPart(tree, watches, part, reader) + WeighNames(reader) + judgement;
                 mayRemove = Math.Min(mayRemove + LimitOf(part, reader), LeastOfUndoneRemoval);
@@ -286,9 +287,16 @@ public static class WriteShape
     private static long WeighPart(ZnodeTree tree, WatchTable watches, OpCode op, JuteReader reader)
     {
         const int EventsPerZnode = 16;
+
+        // Further watchers do not fit in the processor's cache. Fetching one takes as long as several events.
+        const int CachedWatchers = 512;
+        const int EventsOfFetch = 3;
         (long znodes, int pathBytes, int names) = ZnodesOf(tree, op, reader);
         long unnamed = watches.Crowds.UnnamedWatchersOf(op, reader);
-        long events = WatchTable.CostOf(pathBytes, znodes * (unnamed + watches.WatchersOf(reader.ReadString())));
+        long watchers = op is OpCode.Check or OpCode.SetAcl ? 0
+            : unnamed + watches.WatchersOf(reader.ReadString(), withParent: op != OpCode.SetData);
+        long fetches = Math.Max(0, watchers - CachedWatchers);
+        long events = WatchTable.CostOf(pathBytes, (znodes * watchers) + (EventsOfFetch * fetches));
         return 1 + ((znodes - 1) * EntryBudget.Weigh(pathBytes, names)) + (events / EventsPerZnode);
     }
 

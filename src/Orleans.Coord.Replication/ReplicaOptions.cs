@@ -150,7 +150,7 @@ public sealed record ReplicaOptions
     internal long TurnWork { get; init; } = ReadBudget.DefaultTurnWork;
 
     /// <summary>The most work of one turn for applying entries. For tests.</summary>
-    internal long ApplyWork { get; init; } = 8_000_000;
+    internal long ApplyWork { get; init; } = 4_000_000;
 
     /// <summary>Another <see cref="CoordLimits.HeavyWriteZnodes"/> for clients' writes. For tests only.</summary>
     internal int HeavyWriteZnodes { get; init; } = CoordLimits.HeavyWriteZnodes;

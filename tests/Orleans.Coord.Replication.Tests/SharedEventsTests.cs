@@ -50,6 +50,45 @@ public sealed class SharedEventsTests
         Assert.All(counts, count => Assert.Equal(hearAll, count == creates / 2));
     }
 
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(1_000, true)]
+    public void A_read_gets_a_turn_of_its_own_between_turns_with_many_events(int sessions, bool isAlone)
+    {
+        const int Writes = 8;
+        var silo = new TestSilo();
+        TestClient[] watchers = [.. Enumerable.Range(0, sessions).Select(_ => Watch(silo.Join(), "/", Persistent))];
+        (TestClient writer, TestClient reader) = (silo.Join(), silo.Join());
+        silo.AutoSync = false;
+        void WriteAndRead()
+        {
+            for (int i = 0; i < Writes; i++)
+            {
+                writer.AddSet("/", "");
+            }
+
+            writer.Send();
+            reader.AddGet("/");
+            silo.RawTurn(replica =>
+            {
+                replica.Persisted(silo.Store.Sync());
+                reader.SendIn(replica);
+            });
+            Assert.Equal(CoordErrorCode.Ok, reader.Next().Code);
+        }
+
+        WriteAndRead();
+        Assert.Equal(Writes, EventsOf(watchers[0]).Count);
+        WriteAndRead();
+        Assert.Equal(isAlone ? 0 : Writes, EventsOf(watchers[0]).Count);
+        Assert.Equal(isAlone, silo.Replica.WantsTurn);
+
+        // Further reads cannot put the writes off again.
+        reader.AddGet("/");
+        reader.Send();
+        Assert.Equal(isAlone ? Writes : 0, EventsOf(watchers[0]).Count);
+    }
+
     [Fact]
     public void Too_many_events_in_a_turn_cut_the_watchers_and_not_a_client_with_one_large_reply()
     {

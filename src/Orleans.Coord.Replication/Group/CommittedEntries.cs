@@ -30,6 +30,9 @@ internal sealed class CommittedEntries(ReplicaCore core, Proposals proposals, Re
     private LogIndex _last;
     private long _spent;
 
+    // Whether the last turn that applied entries was long. Then the next one will probably be long too.
+    private bool _wasLong;
+
     // The last entry that was put off, and whether that was in this turn.
     private LogIndex _putOff;
     private bool _isPutOff;
@@ -42,9 +45,12 @@ internal sealed class CommittedEntries(ReplicaCore core, Proposals proposals, Re
 
     private bool Any => _last.Value > core.Machine.LastApplied;
 
+    private bool IsFarBehind => _last.Value - core.Machine.LastApplied > MostLeft;
+
     /// <summary>A turn begins.</summary>
     public void BeginTurn()
     {
+        _wasLong = _spent == 0 ? _wasLong : _spent >= core.Options.ApplyWork / 2;
         _spent = 0;
         _isPutOff = false;
         proposals.Large.BeginTurn();
@@ -63,13 +69,15 @@ internal sealed class CommittedEntries(ReplicaCore core, Proposals proposals, Re
     }
 
     /// <summary>
-    /// Puts an entry off that takes long, once, if clients wait for what the turn has done before it. Messages to other
-    /// members leave before it in any case, because those members have to apply it too.
+    /// Puts an entry off, once, if it takes long or begins a long run, and clients wait for what the turn has done
+    /// before it. Messages to other members leave before it in any case, because those members have to apply it too.
     /// </summary>
     /// <returns>Whether the entry has to wait for the next turn.</returns>
     public bool PutsOff(LogIndex index, in Command command, bool hasAnswers)
     {
-        if (!TakesLong(command))
+        // A flood of requests gets no turn of its own, because it would then have twice its share.
+        bool beginsLongRun = _wasLong && _spent == 0 && !reads.IsTurnSpent && !IsFarBehind;
+        if (!beginsLongRun && !TakesLong(command))
         {
             return false;
         }
@@ -94,7 +102,7 @@ internal sealed class CommittedEntries(ReplicaCore core, Proposals proposals, Re
 
     // Whether this turn applies the next entry.
     private bool MayApply => Any && !_isPutOff && !reads.IsMustSpent
-        && _spent < core.Options.ApplyWork * (_last.Value - core.Machine.LastApplied > MostLeft ? LongerTurns : 1);
+        && _spent < core.Options.ApplyWork * (IsFarBehind ? LongerTurns : 1);
 
     private void ApplySome()
     {

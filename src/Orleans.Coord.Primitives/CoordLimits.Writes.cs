@@ -116,6 +116,7 @@ public static partial class CoordLimits
     /// Sessions with no write under way may use as much again. An idle session may send a burst of up to 8 KiB and 32
     /// such writes. All bursts share a separate room as large as this limit. In a group of several members, each has
     /// half of these rooms. Lone writes of up to 1 KiB have one more room, and those of up to 256 bytes need none.
+    /// If pipelines fill their room and delay other writes, they get a quarter of it for a second.
     /// </summary>
     [Limit(LimitTopic.Clients, "bytes", "Further writes wait")]
     public const int MaxPendingWriteBytes = 512 << 10;

@@ -200,6 +200,19 @@ public sealed class CrowdedTurnTests
     }
 
     [Fact]
+    public void A_turn_weighs_only_a_few_multis_of_thousands_of_short_operations()
+    {
+        var silo = new TestSilo();
+        var turn = new OpenTurn();
+        TestClient[] clients = turn.Join(silo);
+        long pauses = silo.Replica.Counters.Pauses;
+        turn.Run(silo, clients, client => FairShareTests.SendChecks(client, 3_000));
+        Assert.InRange(silo.Replica.Counters.Pauses - pauses, 45, 60);
+        silo.Sync();
+        Assert.All(clients, client => Assert.Equal(CoordErrorCode.Ok, client.Next().Code));
+    }
+
+    [Fact]
     public void A_multi_read_that_is_longer_than_a_turn_still_ends_in_its_first_slice()
     {
         var silo = new TestSilo();

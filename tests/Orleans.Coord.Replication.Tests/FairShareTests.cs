@@ -28,6 +28,37 @@ public sealed class FairShareTests
         Assert.All(greedy, client => Assert.Equal(CoordErrorCode.Ok, client.Next().Code));
     }
 
+    [Theory]
+    [InlineData(1, 30, false)]
+    [InlineData(1, 100, true)]
+    [InlineData(100, 100, false)]
+    public void A_pipeline_gets_less_room_only_while_it_delays_writes(int loneMs, int pipelinedMs, bool shrinks)
+    {
+        const int Room = CoordLimits.MaxPendingWriteBytes / 256;
+        var silo = new TestSilo();
+        (TestClient gone, TestClient client) = (silo.Join(), silo.Join());
+        silo.AutoSync = false;
+        SendSets(silo, gone, 1);
+        silo.RawTurn(replica => replica.Disconnected(gone));
+        SendSets(silo, client, 1);
+        SyncAfter(silo, loneMs);
+
+        // A slow write proves nothing while there is room.
+        SendSets(silo, client, 1);
+        SyncAfter(silo, 500);
+        Assert.Equal(Room, SendSets(silo, client, 5 * Room));
+        // The first write of each round is not pipelined.
+        int later = shrinks ? 1 + (Room / 4) : Room;
+        Assert.Equal(later, SyncAfter(silo, pipelinedMs));
+
+        // A flood does not count as normal after a minute.
+        Assert.Equal(1 + (Room / 4), SyncAfter(silo, 60_000));
+
+        silo.Sync();
+        silo.NowMs += 1000;
+        Assert.Equal(Room, SendSets(silo, client, 2 * Room));
+    }
+
     [Fact]
     public void A_small_multi_passes_the_end_of_a_long_wave_too()
     {
@@ -217,7 +248,35 @@ public sealed class FairShareTests
         }
     }
 
-    private static void SendChecks(TestClient client, int count)
+    private static long SendSets(TestSilo silo, TestClient client, int count)
+    {
+        for (int i = 0; i < count; i++)
+        {
+            client.AddSet("/", "");
+        }
+
+        client.Send();
+        return WritesUnderWay(silo);
+    }
+
+    private static long SyncAfter(TestSilo silo, int ms)
+    {
+        silo.NowMs += ms;
+        silo.RawTurn(replica => replica.Persisted(silo.Store.Sync()));
+        return WritesUnderWay(silo);
+    }
+
+    private static long WritesUnderWay(TestSilo silo)
+    {
+        while (silo.Replica.WantsTurn)
+        {
+            silo.RawTurn(static _ => { });
+        }
+
+        return silo.Replica.Raft.Log.LastIndex.Value - silo.Replica.Machine.LastApplied;
+    }
+
+    internal static void SendChecks(TestClient client, int count)
     {
         client.Add(OpCode.Multi, w =>
         {

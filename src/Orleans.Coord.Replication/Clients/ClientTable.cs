@@ -41,7 +41,7 @@ internal sealed class ClientTable(ReplicaCore core)
     public long UnfinishedBytes { get; set; }
 
     /// <summary>Their writes on the way into the log.</summary>
-    public WritesUnderWay Writes { get; } = new();
+    public WritesUnderWay Writes { get; } = new(core);
 
     /// <summary>Connections that have a session here.</summary>
     public int Count => _live.Count;

@@ -36,6 +36,9 @@ internal struct PendingRequest
     /// <summary>Whether it is a write that uses the extra room for lone, tiny ones.</summary>
     public bool IsTiny;
 
+    /// <summary>Whether it is a write that was proposed while its session had another one under way.</summary>
+    public bool IsPipelined;
+
     /// <summary>Whether its frame has a trace parent before it.</summary>
     public bool IsTraced;
     public ulong Ticket;

@@ -171,8 +171,10 @@ internal sealed class ReadBudget(long turnWork)
     /// <summary>What a login costs in addition. It is hashed, and all identities are encoded again.</summary>
     public static long CostOfLogin(int identityBytes) => 2000 + (3L * identityBytes);
 
-    /// <summary>What receiving a write costs.</summary>
-    public static long CostOfWrite(int bytes) => 1500 + bytes;
+    /// <summary>What receiving a write costs. A multi has at most one operation for every 16 bytes.</summary>
+    /// <param name="bytes">Its size.</param>
+    /// <param name="znodes">Its weight.</param>
+    public static long CostOfWrite(int bytes, int znodes) => 1500 + bytes + (150L * Math.Min(znodes - 1, bytes / 16));
 
     private bool HasTime(ref long end, int part)
     {

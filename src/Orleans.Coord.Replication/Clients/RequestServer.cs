@@ -530,7 +530,7 @@ internal sealed class RequestServer(
         (int znodes, int events) = (session.NextWrite.Znodes, session.NextWrite.Events);
         bool mustWait = writes.MustWaitItsTurn(session, op, body);
         bool hasLooked = (znodes == 0 && session.NextWrite.Znodes > 0) || session.NextWrite.Events > events;
-        budget.Spend(hasLooked ? ReadBudget.CostOfWrite(body.Length) : 0);
+        budget.Spend(hasLooked ? ReadBudget.CostOfWrite(body.Length, session.NextWrite.Znodes) : 0);
         return mustWait;
     }
 

@@ -31,6 +31,9 @@ internal sealed class SessionWrites(
     private const int BurstBytes = 8 << 10;
     private const int BurstWrites = 32;
 
+    // Pipelines get only this part of their room while their writes wait for each other.
+    private const int CongestedPart = 4;
+
     // Each session may always keep this many bytes of results.
     private const int SmallResultBytes = 4096;
 
@@ -57,6 +60,9 @@ internal sealed class SessionWrites(
 
     private bool AreResultsFull => core.Machine.Sessions.ResultBytes / 2 >= _maxResultBytes
         && !(Plants.Built && core.Has(ReplicaFaults.KeepAllResults));
+
+    private bool ArePipelinesHeld => core.IsPaused || (table.Writes.Delay.IsCongested && !core.WasPausedLately
+        && table.Writes.PipelinedBytes >= Share(CoordLimits.MaxPendingWriteBytes) / CongestedPart);
 
     /// <summary>Notes that a session has sent this many bytes. None of its requests waits before them.</summary>
     public static void NoteBurst(ClientSession session, int bytes)
@@ -166,8 +172,13 @@ internal sealed class SessionWrites(
     {
         if (session.PendingWrites > 0)
         {
-            return !(HasRoom(session, bytes) && _smallAllowance.Allows(bytes, isAlone: false))
-                && !HasRoomForBurst(session, bytes);
+            bool hasRoom = HasRoom(session, bytes);
+            if (!hasRoom)
+            {
+                table.Writes.Delay.NoteFull();
+            }
+
+            return !(hasRoom && _smallAllowance.Allows(bytes, isAlone: false)) && !HasRoomForBurst(session, bytes);
         }
 
         bool isAllowed = _smallAllowance.Allows(bytes, isAlone: true);
@@ -177,7 +188,7 @@ internal sealed class SessionWrites(
     }
 
     // Sessions that send one write after the other have room of their own. The others cannot use it up.
-    private bool HasRoom(ClientSession session, int bytes) => (!core.IsPaused || session.PendingWrites == 0)
+    private bool HasRoom(ClientSession session, int bytes) => (session.PendingWrites == 0 || !ArePipelinesHeld)
         && table.Writes.Bytes + bytes <= Share(CoordLimits.MaxPendingWriteBytes) * (session.PendingWrites == 0 ? 2 : 1);
 
     // Ten thousand sessions could otherwise put 10 MB on a link at once. The smallest writes need no room.
@@ -270,6 +281,7 @@ internal sealed class SessionWrites(
         bool hasRoom = isSmall && HasRoom(session, bytes);
         request.IsInBurst = isSmall && !hasRoom && HasRoomForBurst(session, bytes);
         request.IsTiny = isSmall && !hasRoom && !request.IsInBurst && bytes > MinBytes;
+        request.IsPipelined = session.PendingWrites > 0;
         request.Bytes = hasRoom || request.IsInBurst || request.IsTiny ? bytes : 0;
         (session.NextWrite.Znodes, session.NextWrite.ReadsBefore) = (0, default);
         session.NextWrite.BurstLeft = Math.Max(0, session.NextWrite.BurstLeft - 1);

@@ -6,7 +6,7 @@ namespace Orleans.Coord.Replication;
 /// The writes of this member's clients that are in the log or on their way there. If a client hangs up, its writes
 /// still count, because others still wait for them.
 /// </summary>
-internal sealed class WritesUnderWay
+internal sealed class WritesUnderWay(ReplicaCore core)
 {
     // The writes of a client that is gone may have been lost on their way to the leader. After this time they count as
     // lost.
@@ -23,6 +23,9 @@ internal sealed class WritesUnderWay
     /// <summary>Bytes of those that count as one znode.</summary>
     public long Bytes => _load.Bytes;
 
+    /// <summary>The part of <see cref="Bytes"/> that pipelines have.</summary>
+    public long PipelinedBytes => _load.Pipelined;
+
     /// <summary>Bytes of further ones that belong to short bursts.</summary>
     public long BurstBytes => _load.BurstBytes;
 
@@ -35,9 +38,13 @@ internal sealed class WritesUnderWay
     /// <summary>The number of heavy ones.</summary>
     public int Heavy => _load.Heavy;
 
+    /// <summary>How long they take.</summary>
+    public WriteDelay Delay { get; } = new(core);
+
     /// <summary>A write is on its way.</summary>
     public void Begin(ClientSession session, in PendingRequest write)
     {
+        Delay.Begin(session, write);
         session.PendingWrites++;
         _load = _load.Plus(Load.Of(write));
     }
@@ -45,6 +52,7 @@ internal sealed class WritesUnderWay
     /// <summary>A write is applied, and its client is there.</summary>
     public void End(ClientSession session, in PendingRequest write)
     {
+        Delay.End(session, write);
         session.PendingWrites--;
         Invariant.Check(session.PendingWrites >= 0);
         _load = _load.Minus(Load.Of(write));
@@ -64,6 +72,7 @@ internal sealed class WritesUnderWay
     /// <summary>A client has hung up.</summary>
     public void Leave(ClientSession session, long nowMs)
     {
+        Delay.Leave(session);
         Load left = default;
         for (int i = 0; i < session.Pending.Count; i++)
         {
@@ -113,23 +122,24 @@ internal sealed class WritesUnderWay
 
     private readonly record struct Rest(long LastPosition, Load Load, long SinceMs);
 
-    private readonly record struct Load(long Bytes, long BurstBytes, long TinyBytes, long Znodes, int Heavy)
+    private readonly record struct Load(
+        long Bytes, long BurstBytes, long TinyBytes, long Znodes, int Heavy, long Pipelined)
     {
         public static Load Of(in PendingRequest write) =>
             write.IsHeavy ? new() { Heavy = 1 }
             : write.IsInBurst ? new() { BurstBytes = write.Bytes }
             : write.IsTiny ? new() { TinyBytes = write.Bytes }
-            : new() { Bytes = write.Bytes, Znodes = write.Znodes };
+            : new() { Bytes = write.Bytes, Znodes = write.Znodes, Pipelined = write.IsPipelined ? write.Bytes : 0 };
 
         public Load Plus(Load other) => new(
             Bytes + other.Bytes, BurstBytes + other.BurstBytes, TinyBytes + other.TinyBytes, Znodes + other.Znodes,
-            Heavy + other.Heavy);
+            Heavy + other.Heavy, Pipelined + other.Pipelined);
 
         public Load Minus(Load other)
         {
             Load rest = new(
                 Bytes - other.Bytes, BurstBytes - other.BurstBytes, TinyBytes - other.TinyBytes, Znodes - other.Znodes,
-                Heavy - other.Heavy);
+                Heavy - other.Heavy, Pipelined - other.Pipelined);
             Invariant.Check(rest is { Bytes: >= 0, BurstBytes: >= 0, TinyBytes: >= 0, Znodes: >= 0, Heavy: >= 0 });
             return rest;
         }

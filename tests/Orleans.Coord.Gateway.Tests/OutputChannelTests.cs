@@ -264,6 +264,26 @@ public sealed class OutputChannelTests : IDisposable
         Assert.Equal(0, _owner.Finished);
     }
 
+    [Theory]
+    [InlineData(1, 30_000_000)]
+    [InlineData(30, 1_000_000)]
+    public async Task A_fast_reader_does_not_keep_the_thread_that_flushes(int turns, int bytes)
+    {
+        using var wire = new FastWire(_far);
+        var channel = new OutputChannel(_owner, wire, _pools, _gate, new(long.MaxValue), Pause);
+        for (int turn = 1; turn <= turns; turn++)
+        {
+            channel.Turn.Reserve(bytes);
+            channel.EndTurn(last: turn == turns);
+        }
+
+        new Thread(channel.Flush).Start();
+        await Eventually.TrueAsync(() => _owner.Finished == 1, "all is sent");
+        Assert.Equal(turns * bytes, wire.Sends.Sum(static send => send.Bytes));
+        Assert.InRange(wire.Sends.Sum(static send => send.IsOnPool ? 0 : send.Bytes), 0, 4 << 20);
+        Assert.InRange(wire.Sends.Max(static send => send.Bytes), 0, 4 << 20);
+    }
+
     [Fact]
     public void A_dead_channel_takes_and_forgets()
     {
@@ -314,6 +334,23 @@ public sealed class OutputChannelTests : IDisposable
         }
 
         return bytes;
+    }
+
+    private sealed class FastWire(Socket socket) : ClientWire(new(socket))
+    {
+        public List<(int Bytes, bool IsOnPool)> Sends { get; } = [];
+
+        public override ValueTask SendAsync(ReadOnlyMemory<byte> bytes)
+        {
+            Sends.Add((bytes.Length, Thread.CurrentThread.IsThreadPoolThread));
+            return ValueTask.CompletedTask;
+        }
+
+        public override ValueTask<int> ReceiveAsync(Memory<byte> room) => throw new NotSupportedException();
+
+        public override void EndSending() => throw new NotSupportedException();
+
+        public override void Dispose() => Connection.Dispose();
     }
 
     private sealed class Owner : IOutputOwner

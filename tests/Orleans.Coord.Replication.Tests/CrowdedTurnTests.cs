@@ -223,6 +223,43 @@ public sealed class CrowdedTurnTests
     }
 
     [Fact]
+    public void A_large_reply_moves_to_a_larger_buffer_in_several_turns()
+    {
+        const int Reads = 66;
+        var silo = new TestSilo();
+        TestClient client = silo.Join();
+        client.AddSet("/", string.Concat(Enumerable.Range(100_000, 166_000)));
+        client.AddGet("/");
+        client.Send();
+        client.Next();
+        byte[] single = client.Next().Body;
+        silo.AutoSync = false;
+        client.Add(OpCode.MultiRead, static w =>
+        {
+            for (int i = 0; i < Reads; i++)
+            {
+                MultiHeader.Write(w, OpCode.GetData, done: false);
+                WatchedPathRequest.Write(w, "/", watch: false);
+            }
+
+            MultiHeader.Write(w, OpCode.Error, done: true);
+        });
+        client.Send();
+
+        // Each turn in which the reply stands still may have copied 2 MB.
+        JuteWriter reply = ((ClientSession)client.Attachment!).LongRead!.Reply;
+        for (int copied = 0; !client.HasFrame;)
+        {
+            (int length, int capacity) = (reply.Length, reply.Capacity);
+            silo.RawTurn(static _ => { });
+            copied = reply.Length == length ? copied + 2_000_000 : 0;
+            Assert.True(reply.Capacity <= capacity || length < 16 << 20 || copied >= length, $"{length} at once");
+        }
+
+        Assert.Equal(Reads, client.Next().Body.AsSpan().Count(single));
+    }
+
+    [Fact]
     public void Few_syncs_wait_for_the_leader_and_those_of_other_clients_pass_a_flood()
     {
         var group = new TestGroup(3);

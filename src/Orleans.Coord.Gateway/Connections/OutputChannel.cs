@@ -15,6 +15,9 @@ internal sealed class OutputChannel(
     // The pending buffer does not grow beyond this. Otherwise one turn would copy the buffers of all watchers.
     private const int PieceBytes = 128 * 1024;
 
+    // The sending thread may have turns to run, or sockets to poll. A client that reads fast could keep it for long.
+    private const int BytesInARow = 4 << 20;
+
     private readonly Lock _lock = new();
     private JuteWriter? _turn;
     private JuteWriter? _pending;
@@ -183,13 +186,20 @@ internal sealed class OutputChannel(
     {
         try
         {
-            while (buffer is not null)
+            for (long inARow = 0; buffer is not null;)
             {
                 SizeKernelQueue(buffer.Length);
+                inARow += buffer.Length;
+                if (inARow > BytesInARow)
+                {
+                    _ = FinishSendAsync(default, buffer, rest: buffer.WrittenMemory);
+                    return;
+                }
+
                 ValueTask send = wire.SendAsync(buffer.WrittenMemory);
                 if (!send.IsCompletedSuccessfully)
                 {
-                    _ = FinishSendAsync(send, buffer);
+                    _ = FinishSendAsync(send, buffer, rest: default);
                     return;
                 }
 
@@ -224,7 +234,7 @@ internal sealed class OutputChannel(
     private static bool IsBroken(Exception exception) =>
         exception is SocketException or IOException or ObjectDisposedException;
 
-    private async Task FinishSendAsync(ValueTask send, JuteWriter buffer)
+    private async Task FinishSendAsync(ValueTask send, JuteWriter buffer, ReadOnlyMemory<byte> rest)
     {
         lock (_lock)
         {
@@ -236,6 +246,12 @@ internal sealed class OutputChannel(
         try
         {
             await send;
+            for (int sent = 0; sent < rest.Length; sent += BytesInARow)
+            {
+                await Task.Yield();
+                await wire.SendAsync(rest.Slice(sent, Math.Min(BytesInARow, rest.Length - sent)));
+            }
+
             next = Sent(buffer);
         }
         catch (Exception exception) when (IsBroken(exception))

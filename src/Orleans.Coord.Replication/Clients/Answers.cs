@@ -79,7 +79,7 @@ internal sealed class Answers(
         bool isDone;
         try
         {
-            isDone = read.Run(core.Machine, allowance);
+            isDone = !TryGrow(session, read, mustEnd) && read.Run(core.Machine, allowance);
             SendMissed(session, read);
         }
 #pragma warning disable CA1031 // Whatever went wrong, only the client that asked may be affected.
@@ -91,7 +91,7 @@ internal sealed class Answers(
         }
 
         budget.Spend(read.Work - before);
-        if (!events.KeepUnfinished(session, isDone ? 0 : read.HeldBytes))
+        if (!events.KeepUnfinished(session, isDone ? 0 : read.HeldBytes + (session.Growth?.HeldBytes ?? 0)))
         {
             return true;
         }
@@ -105,6 +105,15 @@ internal sealed class Answers(
         }
 
         return isDone;
+    }
+
+    // Returns whether this slice was used to move the reply into a larger buffer.
+    private bool TryGrow(ClientSession session, LongRead read, bool mustEnd)
+    {
+        ReplyGrowth? growth =
+            mustEnd ? null : session.Growth ?? ReplyGrowth.BeginIfDue(read.Reply, core.Options.MaxReplyBytes);
+        session.Growth = growth is null || growth.Continue(budget) ? null : growth;
+        return growth is not null;
     }
 
     // Returns the code in the answer.

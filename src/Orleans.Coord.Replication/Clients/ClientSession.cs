@@ -108,6 +108,9 @@ internal sealed class ClientSession(IClientConnection connection, ConnectRequest
     /// <summary>The oldest of them, once it has begun.</summary>
     public LongRead? LongRead { get; set; }
 
+    /// <summary>Set while that read's reply moves into a larger buffer.</summary>
+    public ReplyGrowth? Growth { get; set; }
+
     /// <summary>Bytes that its unfinished reply takes, as last counted.</summary>
     public int UnfinishedBytes { get; set; }
 
@@ -145,7 +148,7 @@ internal sealed class ClientSession(IClientConnection connection, ConnectRequest
     {
         State = SessionState.Dead;
         LongRead?.Abandon();
-        LongRead = null;
+        (LongRead, Growth) = (null, null);
         while (Pending.Count > 0)
         {
             Finished(Pending.Dequeue().Frames);

@@ -79,6 +79,21 @@ public sealed class GrainRefusalsTests : ILogger
         Assert.Contains("MaxGrainOutputBytes", Assert.Single(_lines).Text, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void A_huge_reply_is_neither_refused_nor_copied_in_the_turn()
+    {
+        var replica = new LocalReplica(
+            new ReplicaId(1), DispatchProxy.Create<ICoordFrontend, Idle>(), null!, static (_, _) => true);
+        var log = new OutputLog(new(0), () => { });
+        var connection = new ReplicaConnection(replica, log, new GrainRefusals { Logger = this });
+        connection.Output.Reserve(20 << 20).Fill(7);
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        connection.EndTurn();
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 1 << 20);
+        connection.Output.WriteInt(0);
+        Assert.Equal(20 << 20, log.Read(1).Frames.AsSpan().Count((byte)7));
+    }
+
     IDisposable? ILogger.BeginScope<TState>(TState state) => null;
 
     bool ILogger.IsEnabled(LogLevel logLevel) => true;

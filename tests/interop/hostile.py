@@ -130,7 +130,6 @@ class Neighbour:
         self._acknowledged = context.Value("q", 0)
         self._errands = errands
         self._worst = context.Array("d", 1 + len(errands))
-        self._read = context.Value("d", 0)
         self._disk = context.Value("d", 0)
         self._stop = context.Event()
         self._failure = context.SimpleQueue()
@@ -177,18 +176,12 @@ class Neighbour:
         started = time.monotonic()
         client.must(zkwire.put(self.path, str(value).encode()))
         self._acknowledged.value = value
-        data, _ = zkwire.read_data(self._timed_read(client, zkwire.get(self.path)))
+        data, _ = zkwire.read_data(client.must(zkwire.get(self.path)))
         assert data == str(value).encode(), data
-        self._timed_read(client, zkwire.exists(self.path + "-here"))
+        client.must(zkwire.exists(self.path + "-here"))
         synced = time.monotonic()
         client.must(zkwire.sync(self.path))
         self._worst[0] = max(self._worst[0], synced - started, time.monotonic() - synced)
-
-    def _timed_read(self, client, request):
-        started = time.monotonic()
-        reply = client.must(request)
-        self._read.value = max(self._read.value, time.monotonic() - started)
-        return reply
 
     def check(self):
         assert self._failure.empty(), f"the well-behaved client was harmed: {self._failure.get()}"
@@ -199,9 +192,8 @@ class Neighbour:
         self._worst[:] = [0.0] * len(self._worst)
         errands = ", ".join(f"{errand.__name__} {worst}" for errand, worst in zip(self._errands, others))
         disk, self._disk.value = self._disk.value, 0
-        read, self._read.value = self._read.value, 0
         return (f"the neighbour waited {own} ms at most" + (f" ({errands})" if errands else "")
-                + f", one read {read * 1000:.0f} ms" + (f", a bare fdatasync {disk * 1000:.0f} ms" if disk else ""))
+                + (f", a bare fdatasync {disk * 1000:.0f} ms" if disk else ""))
 
     def end(self):
         """Its path, and the last value that was acknowledged."""

@@ -1,3 +1,5 @@
+using Orleans.Coord.Jute;
+
 namespace Orleans.Coord.Grains.Sessions;
 
 /// <summary>Takes a connection's output. The replica's turns call it, so it must be quick and must not wait.</summary>
@@ -13,6 +15,9 @@ internal interface IOutputSink
     /// Takes the whole frames that a turn wrote. Returns false if too much is unread and the connection must end.
     /// </summary>
     bool TryAdd(ReadOnlySpan<byte> frames);
+
+    /// <summary>Does the same with the turn's writer, and may take its buffer away.</summary>
+    bool TryTake(JuteWriter turn) => TryAdd(turn.Written);
 
     /// <summary>Ends the output. May be called again.</summary>
     void End();

@@ -1,3 +1,5 @@
+using Orleans.Coord.Jute;
+
 namespace Orleans.Coord.Grains.Sessions;
 
 /// <summary>
@@ -11,9 +13,12 @@ internal sealed class OutputLog(SharedMemory<OutputLog> all, Action evicted) : I
     /// <summary>Above this, nothing more is produced until the client has confirmed half of it.</summary>
     public const long PauseBytes = 4L << 20;
 
+    // All clients would wait for a longer copy.
+    private const int MostCopiedInTurn = 9 << 20;
+
     private readonly Lock _lock = new();
     private readonly Action _evicted = evicted;
-    private readonly Dictionary<long, byte[]> _kept = [];
+    private readonly Dictionary<long, (int Length, Lazy<byte[]> Bytes)> _kept = [];
     private TaskCompletionSource _changed = NewSource();
     private long _last;
     private long _bytes;
@@ -34,17 +39,44 @@ internal sealed class OutputLog(SharedMemory<OutputLog> all, Action evicted) : I
         }
     }
 
-    public bool TryAdd(ReadOnlySpan<byte> frames)
+    public bool TryAdd(ReadOnlySpan<byte> frames) => TryKeep(frames.Length, new(frames.ToArray()));
+
+    public bool TryTake(JuteWriter turn)
+    {
+        if (turn.Length <= MostCopiedInTurn)
+        {
+            return TryAdd(turn.Written);
+        }
+
+        var taken = new JuteWriter { LargeBuffers = turn.LargeBuffers };
+        taken.Exchange(turn);
+        var frames = new Lazy<byte[]>(() =>
+        {
+            byte[] copy = taken.Written.ToArray();
+            taken.Clear(keepBytes: 0);
+            return copy;
+        });
+        if (!TryKeep(taken.Length, frames))
+        {
+            return false;
+        }
+
+        // The client may never read, and no limit counts the unused part of the buffer.
+        _ = Task.Run(() => frames.Value);
+        return true;
+    }
+
+    private bool TryKeep(int length, Lazy<byte[]> frames)
     {
         lock (_lock)
         {
-            long bytes = _bytes + frames.Length;
+            long bytes = _bytes + length;
             if (_ended || bytes > CoordLimits.MaxGrainOutputBytes)
             {
                 return false;
             }
 
-            _kept.Add(_last + 1, frames.ToArray());
+            _kept.Add(_last + 1, (length, frames));
             _last++;
             Hold(bytes);
             Signal();
@@ -83,7 +115,7 @@ internal sealed class OutputLog(SharedMemory<OutputLog> all, Action evicted) : I
     {
         lock (_lock)
         {
-            for (long next = _last - _kept.Count + 1; next <= upTo && _kept.Remove(next, out byte[]? frames); next++)
+            for (long next = _last - _kept.Count + 1; next <= upTo && _kept.Remove(next, out var frames); next++)
             {
                 Hold(_bytes - frames.Length);
             }
@@ -109,10 +141,13 @@ internal sealed class OutputLog(SharedMemory<OutputLog> all, Action evicted) : I
     /// <summary>The output with this number. If it was dropped, the result is only a sign of life.</summary>
     public SessionOutput Read(long number)
     {
+        Lazy<byte[]>? frames;
         lock (_lock)
         {
-            return _kept.TryGetValue(number, out byte[]? frames) ? new(number, frames) : new(number - 1, []);
+            frames = _kept.GetValueOrDefault(number).Bytes;
         }
+
+        return frames is null ? new(number - 1, []) : new(number, frames.Value);
     }
 
     private bool MustWait(long most) => _bytes > most || (_bytes >= SessionOutput.ConfirmBytes && all.IsHigh);

@@ -135,7 +135,7 @@ internal sealed class ReplicaConnection(
     {
         _flushAsked = false;
         bool hasOutput = _turn.Length > 0;
-        bool kept = !hasOutput || output.TryAdd(_turn.Written);
+        bool kept = !hasOutput || output.TryTake(_turn);
         _turn.Clear(KeptBufferBytes);
         if (hasOutput && Volatile.Read(ref _room) is not null && !output.IsFull)
         {

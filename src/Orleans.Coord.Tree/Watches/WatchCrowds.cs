@@ -1,5 +1,4 @@
 using System.Numerics;
-using System.Runtime.InteropServices;
 using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Tree;
@@ -26,7 +25,7 @@ public sealed class WatchCrowds
     // The lowest bit of a key says whether the watches are recursive.
     private const ulong Recursive = 1;
 
-    private readonly Dictionary<ulong, int> _watchers = new(BytesComparer.Instance);
+    private readonly SplitDictionary<int> _watchers = new();
     private bool _hasRecursive;
 
     /// <summary>The number of crowds and of their groups.</summary>
@@ -47,9 +46,12 @@ public sealed class WatchCrowds
         // Sorting would take too long. So crowds of the same magnitude count as equal.
         Span<int> places = stackalloc int[8 * sizeof(int)];
         places.Clear();
-        foreach (int watchers in _watchers.Values)
+        foreach (Dictionary<ulong, int> part in _watchers.Parts)
         {
-            places[BitOperations.Log2((uint)watchers)]++;
+            foreach (int watchers in part.Values)
+            {
+                places[BitOperations.Log2((uint)watchers)]++;
+            }
         }
 
         for (int magnitude = places.Length - 1, left = MostWritten; magnitude >= 0; magnitude--)
@@ -58,12 +60,15 @@ public sealed class WatchCrowds
             left -= places[magnitude];
         }
 
-        foreach ((ulong key, int watchers) in _watchers)
+        foreach (Dictionary<ulong, int> part in _watchers.Parts)
         {
-            if (places[BitOperations.Log2((uint)watchers)]-- > 0)
+            foreach ((ulong key, int watchers) in part)
             {
-                output.WriteLong((long)key);
-                output.WriteInt(watchers);
+                if (places[BitOperations.Log2((uint)watchers)]-- > 0)
+                {
+                    output.WriteLong((long)key);
+                    output.WriteInt(watchers);
+                }
             }
         }
     }
@@ -206,7 +211,7 @@ public sealed class WatchCrowds
     private ref int At(ulong key)
     {
         _hasRecursive |= (key & Recursive) != 0;
-        return ref CollectionsMarshal.GetValueRefOrAddDefault(_watchers, key, out _);
+        return ref _watchers.GetOrAdd(key);
     }
 
     // The reader is a copy. Each operation that changes a znode begins with its path.
@@ -248,7 +253,7 @@ public sealed class WatchCrowds
         return WatchTable.CostOf(pathBytes, events: Math.Min(watchers, int.MaxValue));
     }
 
-    private int WatchersAt(ulong key) => _watchers.TryGetValue(key, out int watchers) ? watchers : 0;
+    private int WatchersAt(ulong key) => _watchers[key];
 
     // All members must get the same keys, so they contain no secret. A client gains nothing by a collision, because it
     // could watch the other path itself.

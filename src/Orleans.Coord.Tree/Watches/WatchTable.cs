@@ -25,7 +25,7 @@ public sealed class WatchTable
 
     // For each hash, the number of paths with recursive watches. So one pass over a znode's path finds those above
     // it. Paths may share a hash, so the guess must be checked.
-    private readonly Dictionary<ulong, (int Paths, WatchedPath? Guess)> _recursive = new(BytesComparer.Instance);
+    private readonly SplitDictionary<(int Paths, WatchedPath? Guess)> _recursive = new();
     private readonly WatchRoom _room = new();
     private int _removedAtOnce;
 
@@ -136,7 +136,7 @@ public sealed class WatchTable
         int names = _recursive.Count > 0 ? CoordLimits.MaxPathNames : 0;
         for (ReadOnlySpan<byte> rest = path; names > 0 && rest.Length > 1; names--)
         {
-            count += CountAt(_recursive.GetValueOrDefault(hash).Guess);
+            count += CountAt(_recursive[hash].Guess);
             hash = WatchersAbove.HashNext(hash, ref rest);
         }
 
@@ -338,7 +338,7 @@ public sealed class WatchTable
     internal bool TryFindRecursive(ReadOnlySpan<byte> folder, ulong hash, out WatchedPath? watched)
     {
         watched = null;
-        if (!_recursive.TryGetValue(hash, out (int Paths, WatchedPath? Guess) known))
+        if (_recursive[hash] is not { Paths: > 0 } known)
         {
             return false;
         }
@@ -346,7 +346,7 @@ public sealed class WatchTable
         watched = known.Guess is { } guess && folder.SequenceEqual(_paths[guess]) ? guess : _paths.Find(folder);
         if (known.Guess is null && watched is { } found && _paths.CountRecursiveAt(found) > 0)
         {
-            _recursive[hash] = known with { Guess = found };
+            _recursive.GetOrAdd(hash).Guess = found;
         }
 
         return true;
@@ -398,8 +398,7 @@ public sealed class WatchTable
     private void CountRecursive(WatchedPath watched, int more)
     {
         ulong hash = HashOf(_paths[watched]);
-        ref (int Paths, WatchedPath? Guess) known =
-            ref CollectionsMarshal.GetValueRefOrAddDefault(_recursive, hash, out _);
+        ref (int Paths, WatchedPath? Guess) known = ref _recursive.GetOrAdd(hash);
         known.Paths += more;
         Invariant.Check(known.Paths >= 0);
         // The guess must not outlive its last watch.

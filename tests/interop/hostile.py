@@ -146,7 +146,7 @@ class Neighbour:
             for number, errand in enumerate(self._errands, 1):
                 steps = errand(zkwire.Client(port), f"{self.path}-{number}", port)
                 next(steps)
-                threading.Thread(target=self._repeat, args=(number, steps), daemon=True).start()
+                threading.Thread(target=self._repeat, args=(number, errand, steps), daemon=True).start()
             threading.Thread(target=self._watch_disk, daemon=True).start()
             while not self._stop.wait(0.02):
                 self._step(client, self._acknowledged.value + 1)
@@ -163,9 +163,9 @@ class Neighbour:
                 os.fdatasync(file.fileno())
                 self._disk.value = max(self._disk.value, time.monotonic() - started)
 
-    def _repeat(self, number, steps):
+    def _repeat(self, number, errand, steps):
         try:
-            while not self._stop.wait(0.1):
+            while not self._stop.wait(0.005 if errand is reader else 0.1):
                 started = time.monotonic()
                 next(steps)
                 self._worst[number] = max(self._worst[number], time.monotonic() - started)
@@ -202,6 +202,12 @@ class Neighbour:
         self._process.join()
         assert self._failure.empty(), f"the well-behaved client was harmed: {self._failure.get()}"
         return self.path, self._acknowledged.value
+
+
+def reader(client, *_):
+    """An errand that reads so often that it meets every long turn."""
+    while True:
+        yield client.must(zkwire.exists("/"))
 
 
 # What attackers say.
@@ -1290,6 +1296,31 @@ def leaving_with_many_watches():
     return "; ".join(waits)
 
 
+def largest_reads():
+    """with the default limits, a client asks for the largest replies, and sets 200,000 deep recursive watches"""
+    waits = []
+    for name, members in groups([servers.LONG_SESSIONS]):
+        with Group(name, members, long=True, errands=[reader]).running() as group:
+            client, data = group.client(-1), os.urandom(900_000)
+            client.must(zkwire.create("/huge", data))
+            # Its results fill the reply's buffer to the last bytes.
+            client.must(zkwire.create("/even", bytes(65_455)))
+            # The silos warm up meanwhile. Only the reported wait depends on that.
+            time.sleep(5)
+            group.neighbour.take_worst()
+            assert client.call(gets("/huge", 2400)).error == BAD_ARGUMENTS
+            assert client.call(gets("/even", 2400)).error == BAD_ARGUMENTS
+            assert client.call(gets("/huge", 74)).body.count(data) == 74
+            for first in range(0, 200_000, 2000):
+                client.send(*((ADD_WATCH, zkwire.text("/a" * 8 + f"/{number}") + zkwire.integer(1))
+                              for number in range(first, first + 2000)))
+                assert not any(client.receive_reply().error for _ in range(2000))
+            group.check_alive()
+            group.neighbour.end()
+            waits.append(f"{name}: {group.neighbour.take_worst()}")
+    return "; ".join(waits)
+
+
 def first_heavy_writes():
     """soon after a start, the largest multi is undone, and seven watchers hear 18,000 znodes come and go"""
     paths = [f"/t/{number:x}" for number in range(18_000)]
@@ -1408,7 +1439,7 @@ def main():
                                                 large_writes_on_one_silo, large_writes, large_writes_on_silos,
                                                 without_orleans, few_descriptors_in_groups, leaving_with_many_watches,
                                                 removed_directory_in_groups, memory_after_a_burst, orleans_leaks,
-                                                orleans_calls_that_expire, first_heavy_writes])
+                                                orleans_calls_that_expire, first_heavy_writes, largest_reads])
     suite.run_tests(report, options.match, suite.tests_of(sys.modules[__name__], options.long))
     sys.exit(report.finish())
 

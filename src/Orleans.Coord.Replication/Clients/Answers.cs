@@ -91,7 +91,8 @@ internal sealed class Answers(
         }
 
         budget.Spend(read.Work - before);
-        if (!events.KeepUnfinished(session, isDone ? 0 : read.HeldBytes + (session.Growth?.HeldBytes ?? 0)))
+        int held = isDone ? 0 : read.HeldBytes + (session.Unfinished.Growth?.HeldBytes ?? 0);
+        if (!events.KeepUnfinished(session, held))
         {
             return true;
         }
@@ -110,9 +111,9 @@ internal sealed class Answers(
     // Returns whether this slice was used to move the reply into a larger buffer.
     private bool TryGrow(ClientSession session, LongRead read, bool mustEnd)
     {
-        ReplyGrowth? growth =
-            mustEnd ? null : session.Growth ?? ReplyGrowth.BeginIfDue(read.Reply, core.Options.MaxReplyBytes);
-        session.Growth = growth is null || growth.Continue(budget) ? null : growth;
+        ReplyGrowth? growth = mustEnd ? null
+            : session.Unfinished.Growth ?? ReplyGrowth.BeginIfDue(read.Reply, core.Options.MaxReplyBytes);
+        session.Unfinished.Growth = growth is null || growth.Continue(budget) ? null : growth;
         return growth is not null;
     }
 

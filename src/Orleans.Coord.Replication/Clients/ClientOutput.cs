@@ -190,18 +190,18 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
     /// <returns>Whether the connection is still there.</returns>
     public bool KeepUnfinished(ClientSession session, int bytes)
     {
-        table.UnfinishedBytes += bytes - session.UnfinishedBytes;
-        session.UnfinishedBytes = bytes;
+        table.UnfinishedBytes += bytes - session.Unfinished.Bytes;
+        session.Unfinished.Bytes = bytes;
         if (table.UnfinishedBytes <= _maxUnfinishedBytes)
         {
             return true;
         }
 
-        ClientSession largest = table.Live.MaxBy(static other => other.UnfinishedBytes)!;
+        ClientSession largest = table.Live.MaxBy(static other => other.Unfinished.Bytes)!;
         table.Close(
             largest,
             $"the unfinished replies of all clients take {table.UnfinishedBytes} bytes, and its own takes "
-            + $"{largest.UnfinishedBytes}",
+            + $"{largest.Unfinished.Bytes}",
             ClosingKind.Limit);
         return session.State != SessionState.Dead;
     }

@@ -108,11 +108,8 @@ internal sealed class ClientSession(IClientConnection connection, ConnectRequest
     /// <summary>The oldest of them, once it has begun.</summary>
     public LongRead? LongRead { get; set; }
 
-    /// <summary>Set while that read's reply moves into a larger buffer.</summary>
-    public ReplyGrowth? Growth { get; set; }
-
-    /// <summary>Bytes that its unfinished reply takes, as last counted.</summary>
-    public int UnfinishedBytes { get; set; }
+    /// <summary>Bytes that its unfinished reply takes, as last counted, and its move to a larger buffer.</summary>
+    public (int Bytes, ReplyGrowth? Growth) Unfinished;
 
     /// <summary>The newest row of events that <see cref="LateEvents"/> has counted, and how many it had.</summary>
     public (long Row, int Count) LateEvents { get; set; }
@@ -148,7 +145,7 @@ internal sealed class ClientSession(IClientConnection connection, ConnectRequest
     {
         State = SessionState.Dead;
         LongRead?.Abandon();
-        (LongRead, Growth) = (null, null);
+        LongRead = null;
         while (Pending.Count > 0)
         {
             Finished(Pending.Dequeue().Frames);

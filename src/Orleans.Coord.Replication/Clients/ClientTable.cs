@@ -228,8 +228,8 @@ internal sealed class ClientTable(ReplicaCore core)
 
         // An unfinished reply may have a large buffer, which others can use.
         session.LongRead?.Reply.Clear(0);
-        UnfinishedBytes -= session.UnfinishedBytes;
-        session.UnfinishedBytes = 0;
+        UnfinishedBytes -= session.Unfinished.Bytes;
+        session.Unfinished = default;
         Writes.Leave(session, core.Now.MonotonicMs);
         for (int i = 0; i < session.Pending.Count; i++)
         {

@@ -259,7 +259,8 @@ public sealed partial class LongRead
                 int before = Reply.Length;
                 Spend(found is { } one ? ReadWork.Judgement(one.Acl, _who.Encoded) : 0);
                 _part = _machine.ReadPath(part.Op, path, _who, Reply);
-                Spend(ReadWork.Bytes(Reply.Length - before));
+                // Twice, because the reply is copied again whenever it grows.
+                Spend(2 * ReadWork.Bytes(Reply.Length - before));
             }
 
             return [];

@@ -19,7 +19,10 @@ internal sealed class HeapTrimmer(Func<long> heapBytes, Action collect)
     private int _collectionsLeft;
     private int _quietSeconds;
 
-    /// <summary>Trims this process's heap in the background. A collection stops it for about a millisecond.</summary>
+    /// <summary>
+    /// Trims this process's heap in the background. A collection stops it for about a millisecond. If the heap has many
+    /// gaps, .NET compacts it instead. After floods, that took 30 to 40 ms.
+    /// </summary>
     public static HeapTrimmer OfProcess() => new(
         static () => GC.GetTotalMemory(forceFullCollection: false),
         static () => GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false));

@@ -11,6 +11,7 @@ public sealed class CoordDoubleBarrier : ICoordDoubleBarrier
     private readonly string _ready;
     private Place? _own;
     private Task _leaving = Task.CompletedTask;
+    private bool _isLeavingForbidden;
     private HashSet<string> _round = [];
 
     /// <summary>Prepares a double barrier. Sends nothing yet.</summary>
@@ -86,8 +87,9 @@ public sealed class CoordDoubleBarrier : ICoordDoubleBarrier
                 client => WaitForOthersAsync(client, own.Znode, cancellationToken), cancellationToken)
                 .ConfigureAwait(false);
         }
-        catch
+        catch (Exception e)
         {
+            _isLeavingForbidden = e is CoordException { Code: CoordErrorCode.NoAuth };
             _leaving = LeaveAtOnceAsync(own);
             _leaving.Forget();
             throw;
@@ -97,9 +99,13 @@ public sealed class CoordDoubleBarrier : ICoordDoubleBarrier
     // The last participant must close the round, even if it does not wait. Otherwise the next one would enter alone.
     private async Task LeaveAtOnceAsync(Place own)
     {
+        Task<ZnodeData?> ready = own.Client.ReadAsync(_ready, CancellationToken.None);
+        ready.Forget();
         await OwnNode.DeletePatientlyAsync(own.Client, own.Znode.Path, czxid: null).ConfigureAwait(false);
         ZnodeChildren? children = await own.Client.ListAsync(Path, CancellationToken.None).ConfigureAwait(false);
-        if (!MembersOf(children).Overlaps(_round))
+        // Others may have begun another round meanwhile.
+        ZnodeData? now = await own.Client.ReadAsync(_ready, CancellationToken.None).ConfigureAwait(false);
+        if (!MembersOf(children).Overlaps(_round) && now?.Stat.Czxid == (await ready.ConfigureAwait(false))?.Stat.Czxid)
         {
             await EndRoundAsync(own.Client, own.Znode, isPresent: false, children).ConfigureAwait(false);
         }
@@ -107,6 +113,12 @@ public sealed class CoordDoubleBarrier : ICoordDoubleBarrier
 
     private async Task<Place?> JoinAsync(ICoordClient client, CancellationToken cancellationToken)
     {
+        if (_isLeavingForbidden && !_leaving.IsCompleted)
+        {
+            throw new CoordException(
+                CoordErrorCode.NoAuth, Path, $"This participant could not leave {Path} yet. Allow deletes there");
+        }
+
         await _leaving.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cancellationToken.ThrowIfCancellationRequested();
         CreatedZnode? own = null;

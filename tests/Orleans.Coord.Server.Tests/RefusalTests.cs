@@ -58,8 +58,13 @@ public sealed class RefusalTests : IAsyncLifetime, IDisposable
         await barrier.EnterAsync();
         await _owner.SetAclAsync("/round", ReadOnly);
         await Assert.ThrowsAnyAsync<CoordException>(() => barrier.LeaveAsync());
-        // The first attempt in the background is answered before this.
-        await _source.Current.SyncAsync("/");
+        await Assert.ThrowsAnyAsync<CoordException>(() => barrier.EnterAsync().Soon());
+        // The first attempt in the background takes three round trips.
+        for (int trip = 0; trip < 10; trip++)
+        {
+            await _source.Current.SyncAsync("/");
+        }
+
         await _owner.SetAclAsync("/round", Open);
         await Eventually.TrueAsync(async () => await _owner.ExistsAsync("/round") is { NumChildren: 0 }, "its end");
     }

@@ -58,11 +58,13 @@ internal sealed class OutputLog(SharedMemory<OutputLog> all, Action evicted) : I
         });
         if (!TryKeep(taken.Length, frames))
         {
+            taken.Clear(keepBytes: 0);
             return false;
         }
 
         // The client may never read, and no limit counts the unused part of the buffer.
-        _ = Task.Run(() => frames.Value);
+        _ = Task.Run(() => frames.Value).ContinueWith(
+            _ => Drop(), CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
         return true;
     }
 

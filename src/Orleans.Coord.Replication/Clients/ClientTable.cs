@@ -228,6 +228,7 @@ internal sealed class ClientTable(ReplicaCore core)
 
         // An unfinished reply may have a large buffer, which others can use.
         session.LongRead?.Reply.Clear(0);
+        session.Unfinished.Growth?.Release();
         UnfinishedBytes -= session.Unfinished.Bytes;
         session.Unfinished = default;
         Writes.Leave(session, core.Now.MonotonicMs);

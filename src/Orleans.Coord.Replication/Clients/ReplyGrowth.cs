@@ -32,7 +32,8 @@ internal sealed class ReplyGrowth
     public static ReplyGrowth? BeginIfDue(JuteWriter reply, int maxReplyBytes)
     {
         int most = maxReplyBytes + SpareBytes;
-        return reply.Capacity < LeastBytes || reply.Capacity >= most || reply.Capacity - reply.Length >= SpareBytes
+        bool isSmall = reply.Capacity < LeastBytes || maxReplyBytes <= LeastBytes;
+        return isSmall || reply.Capacity >= most || reply.Capacity - reply.Length >= SpareBytes
             ? null
             : new(reply, reply.Capacity < maxReplyBytes / 2 ? 2 * reply.Capacity : most);
     }
@@ -49,7 +50,10 @@ internal sealed class ReplyGrowth
         }
 
         _reply.Exchange(_larger);
-        _larger.Clear(keepBytes: 0);
+        Release();
         return true;
     }
+
+    /// <summary>Gives its own buffer back to the pool.</summary>
+    public void Release() => _larger.Clear(keepBytes: 0);
 }

@@ -41,8 +41,6 @@ public sealed class TestGrid : IAsyncLifetime
     {
         CoordClientOptions options = Patient;
         options.ConnectionString = servers;
-        // On a busy machine, the handshake alone has taken ten seconds.
-        options.SessionTimeout = TimeSpan.FromSeconds(40);
         return CoordClient.ConnectAsync(options);
     }
 

@@ -97,20 +97,32 @@ public sealed partial class CoordClient : ICoordClient
     /// <param name="options">The options.</param>
     /// <param name="cancellationToken">Stops waiting and disposes the client.</param>
     /// <exception cref="CoordTimeoutException">No server accepted the client in time. The message says why.</exception>
+    /// <exception cref="SessionLostException">The new session expired, and no time is left for another.</exception>
     /// <exception cref="CoordException">The server refused the session or a credential.</exception>
     public static async Task<CoordClient> ConnectAsync(
         CoordClientOptions options, CancellationToken cancellationToken = default)
     {
         var client = new CoordClient(options);
-        try
+        options = client._session.Options;
+        using var limit = new TimeLimit(options.ConnectTimeout, options.TimeProvider, cancellationToken);
+        while (true)
         {
-            await client.ConnectAsync(cancellationToken).ConfigureAwait(false);
-            return client;
-        }
-        catch
-        {
-            await client.DisposeAsync().ConfigureAwait(false);
-            throw;
+            try
+            {
+                client.ThrowUnlessConnected(await client._session.WaitForConnectedAsync(limit).ConfigureAwait(false));
+                return client;
+            }
+            catch (Exception e)
+            {
+                await client.DisposeAsync().ConfigureAwait(false);
+                if (e is not SessionLostException || client.SessionId == 0 || limit.IsOver)
+                {
+                    throw;
+                }
+            }
+
+            // The session expired while it began. Nobody has used it, so another one can take its place.
+            client = new(options, after: Task.Delay(options.ReconnectDelay, options.TimeProvider, cancellationToken));
         }
     }
 
@@ -130,8 +142,12 @@ public sealed partial class CoordClient : ICoordClient
     /// <summary>
     /// Like <see cref="WaitForConnectedAsync"/>, but waits at most <see cref="CoordClientOptions.ConnectTimeout"/>.
     /// </summary>
-    internal async Task ConnectAsync(CancellationToken cancellationToken) =>
-        ThrowUnlessConnected(await _session.WaitForConnectedAsync(cancellationToken).ConfigureAwait(false));
+    internal async Task ConnectAsync(CancellationToken cancellationToken)
+    {
+        CoordClientOptions options = _session.Options;
+        using var limit = new TimeLimit(options.ConnectTimeout, options.TimeProvider, cancellationToken);
+        ThrowUnlessConnected(await _session.WaitForConnectedAsync(limit).ConfigureAwait(false));
+    }
 
     /// <inheritdoc/>
     public Task<SessionState> WaitForStateAsync(SessionState state, CancellationToken cancellationToken = default) =>

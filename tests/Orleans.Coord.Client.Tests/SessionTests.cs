@@ -130,6 +130,42 @@ public sealed class SessionTests
     }
 
     [Fact]
+    public async Task Connecting_replaces_a_session_that_expires_before_anybody_has_used_it()
+    {
+        using var server = new FakeServer();
+        Task<CoordClient> connecting = CoordClient.ConnectAsync(server.NewOptions());
+        using (FakeConnection first = await server.AcceptAsync())
+        {
+            await first.SendWelcomeAsync(60_000, FakeServer.SessionId);
+            await first.ExpectAsync(OpCode.GetData);
+        }
+
+        using FakeConnection refusing = await server.WelcomeAsync(timeoutMs: 0, sessionId: 0);
+        Task<FakeConnection> welcoming = server.WelcomeAsync(sessionId: FakeServer.SessionId + 1);
+        await using CoordClient client = await connecting.Soon();
+        using FakeConnection last = await welcoming;
+        Assert.Equal((0, FakeServer.SessionId + 1), (last.Connect.SessionId, client.SessionId));
+    }
+
+    [Fact]
+    public async Task A_slow_handshake_does_not_delay_the_first_heartbeat()
+    {
+        using var server = new FakeServer();
+        await using CoordClient client = server.NewClient();
+        using FakeConnection connection = await server.AcceptAsync();
+        long askedByMs = HeartbeatThread.NowMs;
+        SpinWait.SpinUntil(() => HeartbeatThread.NowMs > askedByMs);
+        await connection.SendWelcomeAsync(600_000, FakeServer.SessionId);
+        await connection.TellExtensionsAsync();
+        await client.WaitForConnectedAsync().Soon();
+
+        // A third of the time-out.
+        client.Session.Beat(askedByMs + 200_000);
+        _ = client.ExistsAsync("/a");
+        Assert.Equal(OpCode.Ping, (await connection.NextOrPingAsync()).Code);
+    }
+
+    [Fact]
     public async Task Answered_heartbeats_keep_the_session_longer_than_its_timeout()
     {
         using var server = new FakeServer();

@@ -23,8 +23,8 @@ internal sealed partial class Connection
     private bool _waitsForAnswers;
     private long _pingSentAtMs;
 
-    /// <summary>When the last ping was sent.</summary>
-    public long LastPingMs { get; private set; } = HeartbeatThread.NowMs;
+    /// <summary>When the last ping was sent. The handshake counts as the first one.</summary>
+    public long LastPingMs { get; private set; }
 
     /// <summary>Makes sure that queued requests go out. The work itself runs on the thread pool.</summary>
     public void ScheduleFlush()
@@ -101,6 +101,12 @@ internal sealed partial class Connection
     {
         if (_pingDue)
         {
+            // A server may require credentials before anything else.
+            while (_preamble.TryPeek(out Request? next) && next is Request<AuthOperation, Nothing>)
+            {
+                Encode(_preamble.Dequeue());
+            }
+
             _pingDue = false;
             // The heartbeat's time may be later, because tests move it ahead.
             Volatile.Write(ref _pingSentAtMs, Math.Max(HeartbeatThread.NowMs, LastPingMs));
@@ -138,7 +144,7 @@ internal sealed partial class Connection
         _out.WriteInt(request.Xid);
         WriteExtension(request);
         _out.WriteInt((int)request.Code);
-        if (!TryWriteBody(request))
+        if (!request.TryWriteBody(_out, _armed.NeedsOneShot(request)))
         {
             _out.Truncate(start);
             _writes.TakeBack(request);
@@ -161,21 +167,6 @@ internal sealed partial class Connection
         _writes.NoteSent(request, length);
         request.Sends++;
         _sent.Add(request);
-    }
-
-    // A caller's list may throw from its enumerator. That is the caller's error, not the connection's.
-    private bool TryWriteBody(Request request)
-    {
-        try
-        {
-            request.WriteBody(_out, _armed.NeedsOneShot(request));
-            return true;
-        }
-        catch (Exception e)
-        {
-            request.Fail(e);
-            return false;
-        }
     }
 
     private void Send()

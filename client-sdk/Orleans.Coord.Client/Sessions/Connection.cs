@@ -20,15 +20,17 @@ internal sealed partial class Connection : IThreadPoolWorkItem
     /// <param name="repeats">Requests that the last connection left unanswered. They go out before the session's
     /// queue.</param>
     /// <param name="armed">The persistent watches that the preamble sets.</param>
+    /// <param name="askedAtMs">When the handshake was sent.</param>
     public Connection(
         Socket socket, Session session, Queue<Request> preamble, Queue<Request> repeats,
-        ArmedWatches armed)
+        ArmedWatches armed, long askedAtMs)
     {
         _socket = socket;
         _session = session;
         _preamble = preamble;
         _repeats = repeats;
         _armed = armed;
+        LastPingMs = askedAtMs;
         _writes = new WriteWindow(session.Numbers);
         // Non-blocking, so that the synchronous calls bypass the queue of the asynchronous ones (see Drain).
         _socket.Blocking = false;

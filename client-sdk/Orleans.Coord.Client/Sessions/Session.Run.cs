@@ -156,7 +156,7 @@ internal sealed partial class Session
         Volatile.Write(ref _timeoutMs, welcome.TimeoutMs);
         _dialer.NoteSuccess();
         var armed = new ArmedWatches();
-        var connection = new Connection(socket, this, Preamble(armed), _repeats.TakeAll(), armed);
+        var connection = new Connection(socket, this, Preamble(armed), _repeats.TakeAll(), armed, welcome.AskedAtMs);
         _connection = connection;
         Log.Connected(_log, _dialer.NameOf(server), SessionId, _timeoutMs);
         if (isFirst)

@@ -3,10 +3,9 @@ namespace Orleans.Coord.Client;
 /// <content>Time limits for callers.</content>
 internal sealed partial class Session
 {
-    /// <summary>Waits until connected, at most as long as the options allow.</summary>
-    public async Task<SessionState> WaitForConnectedAsync(CancellationToken cancellationToken)
+    /// <summary>Waits until connected, within a limit of <see cref="CoordClientOptions.ConnectTimeout"/>.</summary>
+    public async Task<SessionState> WaitForConnectedAsync(TimeLimit limit)
     {
-        using var limit = new TimeLimit(Options.ConnectTimeout, Options.TimeProvider, cancellationToken);
         try
         {
             return await State.WaitAsync(SessionState.Connected, limit.Token).ConfigureAwait(false);

@@ -96,6 +96,21 @@ internal abstract class Request
 
     public abstract void WriteBody(JuteWriter writer, bool watch);
 
+    /// <summary>Writes the body, or fails the request. A caller's list may throw from its enumerator.</summary>
+    public bool TryWriteBody(JuteWriter writer, bool watch)
+    {
+        try
+        {
+            WriteBody(writer, watch);
+            return true;
+        }
+        catch (Exception e)
+        {
+            Fail(e);
+            return false;
+        }
+    }
+
     /// <summary>Ends it with the server's answer. Returns false if the answer cannot be read.</summary>
     public abstract bool Answer(CoordErrorCode code, ref JuteReader body);
 

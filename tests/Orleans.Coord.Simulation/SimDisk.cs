@@ -28,6 +28,9 @@ public sealed class SimDisk(ulong seed) : IDisk
     /// <summary>Number of changing operations so far.</summary>
     public int Operations { get; private set; }
 
+    /// <summary>How many open files were closed.</summary>
+    public int Closes { get; private set; }
+
     /// <summary>All files, by path.</summary>
     public IReadOnlyList<string> Files => [.. _names.Current.Keys];
 
@@ -295,6 +298,7 @@ public sealed class SimDisk(ulong seed) : IDisk
             if (!_closed && life == disk._life)
             {
                 inode.Users--;
+                disk.Closes++;
             }
 
             _closed = true;

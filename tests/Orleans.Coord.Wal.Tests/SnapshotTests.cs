@@ -75,6 +75,21 @@ public sealed class SnapshotTests
     }
 
     [Fact]
+    public void The_background_closes_one_that_was_deleted_while_somebody_read_it()
+    {
+        _rig.AppendEach(1, 100).Snapshot(10);
+        IEnumerator<ReadOnlyMemory<byte>> reader =
+            _rig.Directory.Snapshots.ReadChunks(Make.Metadata(10)).GetEnumerator();
+        Assert.True(reader.MoveNext());
+        _rig.Snapshot(20).Snapshot(30);
+        int before = _rig.Disk.Closes;
+        reader.Dispose();
+        Assert.Equal(before, _rig.Disk.Closes);
+        _rig.Settle();
+        Assert.Equal(before + 1, _rig.Disk.Closes);
+    }
+
+    [Fact]
     public void An_operator_may_delete_old_files()
     {
         // Deleted in more than one step.

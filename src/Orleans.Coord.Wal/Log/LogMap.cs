@@ -127,19 +127,25 @@ internal sealed class LogMap
     {
         lock (_gate)
         {
-            while (_segments.Count > 1 && EndOfOldest() <= index)
+            // Each list is shifted only once, because a long log may lose hundreds of segments.
+            (int segments, int extents) = (0, 0);
+            for (int next = 0; segments < _segments.Count - 1; segments++, extents = next)
             {
-                Segment oldest = _segments[0];
-                removed.Add(oldest);
-                _segments.RemoveAt(0);
-                int extents = 0;
-                while (extents < _extents.Count && ReferenceEquals(_extents[extents].Segment, oldest))
+                while (next < _extents.Count && ReferenceEquals(_extents[next].Segment, _segments[segments]))
                 {
-                    extents++;
+                    next++;
                 }
 
-                _extents.RemoveRange(0, extents);
+                if (next < _extents.Count ? _extents[next].First - 1 > index : next > extents && _last > index)
+                {
+                    break;
+                }
+
+                removed.Add(_segments[segments]);
             }
+
+            _segments.RemoveRange(0, segments);
+            _extents.RemoveRange(0, extents);
         }
     }
 
@@ -159,18 +165,5 @@ internal sealed class LogMap
         {
             segment.File.Dispose();
         }
-    }
-
-    private LogIndex EndOfOldest()
-    {
-        foreach (Extent extent in _extents)
-        {
-            if (!ReferenceEquals(extent.Segment, _segments[0]))
-            {
-                return extent.First - 1;
-            }
-        }
-
-        return _extents.Count > 0 ? _last : new LogIndex(long.MinValue);
     }
 }

@@ -13,13 +13,23 @@ public static class SnapshotFile
     /// <param name="disk">The disk that has it.</param>
     /// <exception cref="StorageException">The file is missing, is not a snapshot, or fails a checksum.</exception>
     /// <exception cref="DiskException">The process has no descriptor left. A later attempt may work.</exception>
-    public static IEnumerable<ReadOnlyMemory<byte>> ReadChunks(string path, IDisk disk)
+    public static IEnumerable<ReadOnlyMemory<byte>> ReadChunks(string path, IDisk disk) =>
+        ReadChunks(path, disk, static file => file.Dispose());
+
+    internal static IEnumerable<ReadOnlyMemory<byte>> ReadChunks(string path, IDisk disk, Action<IDisposable> close)
     {
-        using SnapshotFileReader reader = Open(path, disk);
-        byte[] chunk = [];
-        while (reader.TryReadChunk(ref chunk, out int length))
+        SnapshotFileReader reader = Open(path, disk);
+        try
         {
-            yield return chunk.AsMemory(0, length);
+            byte[] chunk = [];
+            while (reader.TryReadChunk(ref chunk, out int length))
+            {
+                yield return chunk.AsMemory(0, length);
+            }
+        }
+        finally
+        {
+            close(reader);
         }
     }
 

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Replication;
 
@@ -27,6 +28,10 @@ internal sealed class SnapshotStore(
     // Snapshots are written one after the other, because one that is abandoned or unfinished may be in the next one's
     // way.
     private readonly Queue<SnapshotFileWriter> _writers = new();
+
+    // Snapshots that were deleted while somebody read them. Closing one frees all its blocks, which takes long.
+    private readonly ConcurrentQueue<IDisposable> _toClose = new();
+    private bool _isDisposed;
 
     /// <inheritdoc/>
     public SnapshotMetadata? Latest
@@ -130,7 +135,7 @@ internal sealed class SnapshotStore(
 
     /// <inheritdoc/>
     public IEnumerable<ReadOnlyMemory<byte>> ReadChunks(SnapshotMetadata metadata) =>
-        SnapshotFile.ReadChunks(PathOf(metadata), disk);
+        SnapshotFile.ReadChunks(PathOf(metadata), disk, file => Close(file, metadata.Index));
 
     /// <summary>
     /// Finds the snapshots at start-up. Reads the whole newest one, or if it is damaged, the one before, and so on.
@@ -224,6 +229,7 @@ internal sealed class SnapshotStore(
     /// <summary>Does one step of writing. Returns false if there is nothing to do.</summary>
     internal bool RunOnce(ILogStoreObserver observer)
     {
+        CloseDeleted();
         if (_hasGrown)
         {
             _hasGrown = false;
@@ -336,10 +342,39 @@ internal sealed class SnapshotStore(
 
     public void Dispose()
     {
+        lock (_gate)
+        {
+            _isDisposed = true;
+        }
+
+        CloseDeleted();
         _checking?.Dispose();
         foreach (SnapshotFileWriter writer in _writers)
         {
             writer.Close();
+        }
+    }
+
+    private void Close(IDisposable file, LogIndex snapshot)
+    {
+        lock (_gate)
+        {
+            if (!_isDisposed && !_bytes.ContainsKey(snapshot))
+            {
+                _toClose.Enqueue(file);
+                wakeBackground();
+                return;
+            }
+        }
+
+        file.Dispose();
+    }
+
+    private void CloseDeleted()
+    {
+        while (_toClose.TryDequeue(out IDisposable? file))
+        {
+            file.Dispose();
         }
     }
 

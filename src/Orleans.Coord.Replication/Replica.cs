@@ -491,7 +491,7 @@ public sealed class Replica
         }
 
         _confirmations.PassApplied();
-        _snapshots.Supply(reads);
+        _snapshots.Feeds.Supply(reads);
         _snapshots.Receive(chunks);
     }
 

@@ -213,6 +213,27 @@ public sealed class GroupTests
     }
 
     [Fact]
+    public void A_leader_takes_several_turns_to_reach_a_distant_piece_of_a_snapshot()
+    {
+        TestGroup group = WithMemberFarBehind(out TestMember leader, out TestMember away);
+        away.Start();
+        group.RunUntil(() => leader.Store.OpenSnapshots > 0, "the first piece");
+        away.Crash();
+        var distant = new Consensus.InstallSnapshotResponse(
+            away.Id, leader.Id, leader.Replica.Raft.Term, leader.Store.Latest!.Index, NextOffset: 1L << 30);
+        int before = leader.Store.ChunksRead;
+        leader.Replica.Raft.Step(distant);
+        leader.Replica.EndTurn();
+        Assert.InRange(leader.Store.ChunksRead - before, 1, 5);
+        Assert.True(leader.Replica.WantsTurn);
+        group.RunUntil(() => leader.Store.OpenSnapshots == 0, "the end of the snapshot");
+        Assert.Contains("where none begins", Assert.Single(leader.Blamed).Reason, StringComparison.Ordinal);
+
+        away.Start();
+        group.RunUntil(() => away.Replica.CanServe, "the member to serve");
+    }
+
+    [Fact]
     public void A_member_that_dies_within_a_snapshot_costs_the_leader_one_open_file_until_it_is_back()
     {
         TestGroup group = WithMemberFarBehind(out TestMember leader, out TestMember away);

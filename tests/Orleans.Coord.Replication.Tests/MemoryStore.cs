@@ -44,6 +44,8 @@ internal sealed class MemoryStore : ILogStore, ISnapshotStore
     /// <summary>How often the reading of a snapshot was begun.</summary>
     public int SnapshotReads { get; private set; }
 
+    public int ChunksRead { get; private set; }
+
     /// <summary>How many snapshots are being read: as many files are open.</summary>
     public int OpenSnapshots { get; private set; }
 
@@ -195,6 +197,7 @@ internal sealed class MemoryStore : ILogStore, ISnapshotStore
         {
             foreach (ReadOnlyMemory<byte> chunk in chunks)
             {
+                ChunksRead++;
                 yield return chunk;
             }
         }

@@ -41,7 +41,6 @@ internal sealed class SnapshotDuty(
     private const int LongestSilenceMs = 600_000;
 
     private readonly JuteWriter _chunk = new(ChunkBytes);
-    private readonly Dictionary<ReplicaId, SnapshotFeed> _feeds = [];
     private SnapshotMetadata? _own;
     private TreeSnapshot? _snapshot;
     private ISnapshotWriter? _snapshotWriter;
@@ -71,9 +70,11 @@ internal sealed class SnapshotDuty(
     /// <inheritdoc cref="Replica.FirstReadable"/>
     public LogIndex FirstReadable => LogIndex.Max(log.FirstIndex, _lastUnreadable.Next);
 
-    /// <summary>Whether the next slice of a snapshot can be written.</summary>
-    public bool WantsTurn =>
-        _snapshot is not null && _snapshotWriter!.PendingBytes < SnapshotMaxPendingBytes && _slices < SlicesDue;
+    /// <summary>The snapshots that this member sends.</summary>
+    public SnapshotFeeds Feeds { get; } = new(core, links, snapshots);
+
+    /// <summary>Whether there is more of a snapshot to write or to read at once.</summary>
+    public bool WantsTurn => IsSliceDue || Feeds.WantsTurn;
 
     /// <summary>Whether a snapshot is being written, so that the replica needs a turn now and then.</summary>
     public bool IsWriting => _snapshot is not null || _unconfirmed is not null;
@@ -86,6 +87,9 @@ internal sealed class SnapshotDuty(
 
     /// <summary>The first entry that a backup still wants from the log; null for none.</summary>
     public LogIndex? KeepFrom { get; set; }
+
+    private bool IsSliceDue =>
+        _snapshot is not null && _snapshotWriter!.PendingBytes < SnapshotMaxPendingBytes && _slices < SlicesDue;
 
     private long SlicesDue
     {
@@ -208,7 +212,7 @@ internal sealed class SnapshotDuty(
     /// </summary>
     public void StartIfDue()
     {
-        CloseFeedsUnlessLeading();
+        Feeds.CloseUnlessLeading();
         GiveUpOvertaken();
         snapshots.Expect(TreeSnapshot.EstimateBytes(core.Machine));
         bool busy = _own is not null || _inbound is not null || core.Machine.IsCollecting;
@@ -259,7 +263,7 @@ internal sealed class SnapshotDuty(
     /// <summary>Writes the next slice of the snapshot that is under way.</summary>
     public void Continue()
     {
-        if (!WantsTurn)
+        if (!IsSliceDue)
         {
             return;
         }
@@ -279,34 +283,6 @@ internal sealed class SnapshotDuty(
             _snapshotWriter!.Commit();
             _snapshot = null;
             _snapshotWriter = null;
-        }
-    }
-
-    /// <summary>The consensus core wants chunks of a snapshot, for members that are far behind.</summary>
-    public void Supply(SnapshotRead[] reads)
-    {
-        foreach (SnapshotRead read in reads)
-        {
-            core.RaftHasWork = true;
-            try
-            {
-                if (FeedFor(read) is not { } feed)
-                {
-                    links.Blame(read.To, $"it asked for a piece of a snapshot at {read.Offset}, where none begins");
-                    CloseFeed(read.To);
-                    core.Raft.SnapshotUnavailable(read.To);
-                    continue;
-                }
-
-                core.Raft.SupplySnapshotChunk(read, feed.Chunk, feed.IsLast);
-            }
-            catch (IOException e) when (e is not StorageException || snapshots.Latest?.Index != read.Snapshot.Index)
-            {
-                // No descriptor is left, or it was deleted for a newer one. The core starts over. If the newest one is
-                // damaged, the replica stops instead, as with a damaged log. Its next start skips and names the file.
-                CloseFeed(read.To);
-                core.Raft.SnapshotUnavailable(read.To);
-            }
         }
     }
 
@@ -497,39 +473,6 @@ internal sealed class SnapshotDuty(
         }
 
         gate.Close("this member was far behind and has caught up from a snapshot");
-    }
-
-    // Returns null if no piece begins at the requested offset.
-    private SnapshotFeed? FeedFor(SnapshotRead read)
-    {
-        if (_feeds.TryGetValue(read.To, out SnapshotFeed? feed)
-            && feed.Index == read.Snapshot.Index && feed.TryMoveTo(read.Offset))
-        {
-            return feed;
-        }
-
-        CloseFeed(read.To);
-        feed = new SnapshotFeed(
-            read.Snapshot.Index, snapshots.ReadChunks(read.Snapshot).GetEnumerator(),
-            core.Options.Raft.SnapshotChunkBytes);
-        _feeds.Add(read.To, feed);
-        return feed.TryMoveTo(read.Offset) ? feed : null;
-    }
-
-    private void CloseFeed(ReplicaId member)
-    {
-        if (_feeds.Remove(member, out SnapshotFeed? feed))
-        {
-            feed.Dispose();
-        }
-    }
-
-    private void CloseFeedsUnlessLeading()
-    {
-        foreach (ReplicaId member in core.Leads ? [] : _feeds.Keys.ToArray())
-        {
-            CloseFeed(member);
-        }
     }
 
     // A snapshot that is committed already will be durable soon, and does no harm.

@@ -10,6 +10,8 @@ namespace Orleans.Coord.Replication;
 internal sealed class SnapshotFeed(LogIndex index, IEnumerator<ReadOnlyMemory<byte>> chunks, int pieceBytes)
     : IDisposable
 {
+    private const int PiecesPerStep = 4;
+
     private bool _more = chunks.MoveNext();
     private long _start = -1;
     private long _end;
@@ -23,13 +25,13 @@ internal sealed class SnapshotFeed(LogIndex index, IEnumerator<ReadOnlyMemory<by
     /// <summary>Whether the snapshot ends with the current piece.</summary>
     public bool IsLast => !_more;
 
-    /// <summary>
-    /// Makes the piece at an offset the current one. Returns false if no piece begins there, or if the feed has already
-    /// passed it.
-    /// </summary>
+    /// <summary>Whether the current piece begins at an offset, or a later one may.</summary>
+    public bool MayReach(long offset) => _start == offset || (_end <= offset && _more);
+
+    /// <summary>Moves a few pieces towards an offset. Returns whether the current piece begins there.</summary>
     public bool TryMoveTo(long offset)
     {
-        while (_end <= offset && _more)
+        for (int left = PiecesPerStep; left > 0 && _end <= offset && _more; left--)
         {
             byte[] piece = GC.AllocateUninitializedArray<byte>(Math.Max(pieceBytes, chunks.Current.Length));
             int length = 0;

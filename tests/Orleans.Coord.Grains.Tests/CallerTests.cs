@@ -94,6 +94,26 @@ public sealed class CallerTests(TestGrid grid)
     }
 
     [Fact]
+    public async Task A_huge_answer_stays_in_its_buffer_and_counts_as_unsent()
+    {
+        var replicas = new LocalReplicas(grid.Members[0].Id) { MaxUnreadBytes = 8 << 20 };
+        replicas.Add(grid.Members[0].Replicas.Own);
+        var connection = new SiloConnection(replicas);
+        connection.Start(timeoutMs: 40_000, []);
+        byte[] data = System.Security.Cryptography.RandomNumberGenerator.GetBytes(1_000_000);
+        await connection.AskAsync(ZnodeRequest.Ensure("/huge-answer", data));
+        ZnodeRequest[] gets = [.. Enumerable.Repeat(ZnodeRequest.Read(Jute.OpCode.GetData, "/huge-answer"), 10)];
+        Answer huge = await connection.AskAsync(ZnodeRequest.Multi(Jute.OpCode.MultiRead, gets));
+        Assert.True(replicas.Unsent.IsFull);
+        Assert.Equal(gets.Length, huge.Body.Span.Count(data));
+
+        // A copy would begin with the body, and not with the frame's header.
+        Assert.True(System.Runtime.InteropServices.MemoryMarshal.TryGetArray(huge.Body, out ArraySegment<byte> place));
+        Assert.NotEqual(0, place.Offset);
+        connection.Leave();
+    }
+
+    [Fact]
     public async Task Refused_answers_keep_no_calls_out_and_a_write_that_has_happened_is_never_refused()
     {
         var replicas = new LocalReplicas(grid.Members[0].Id) { MaxUnreadBytes = 8 << 20 };

@@ -5,6 +5,9 @@ namespace Orleans.Coord.Grains.Sessions;
 /// <summary>Takes a connection's output. The replica's turns call it, so it must be quick and must not wait.</summary>
 internal interface IOutputSink
 {
+    /// <summary>The most bytes that a turn copies. All clients would wait for a longer copy.</summary>
+    const int MostCopiedInTurn = 9 << 20;
+
     /// <summary>
     /// Whether so much is unread that no more requests may be served now. If it is true, the connection is told when
     /// that ends.

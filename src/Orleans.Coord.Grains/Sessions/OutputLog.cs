@@ -13,9 +13,6 @@ internal sealed class OutputLog(SharedMemory<OutputLog> all, Action evicted) : I
     /// <summary>Above this, nothing more is produced until the client has confirmed half of it.</summary>
     public const long PauseBytes = 4L << 20;
 
-    // All clients would wait for a longer copy.
-    private const int MostCopiedInTurn = 9 << 20;
-
     private readonly Lock _lock = new();
     private readonly Action _evicted = evicted;
     private readonly Dictionary<long, (int Length, Lazy<byte[]> Bytes)> _kept = [];
@@ -43,7 +40,7 @@ internal sealed class OutputLog(SharedMemory<OutputLog> all, Action evicted) : I
 
     public bool TryTake(JuteWriter turn)
     {
-        if (turn.Length <= MostCopiedInTurn)
+        if (turn.Length <= IOutputSink.MostCopiedInTurn)
         {
             return TryAdd(turn.Written);
         }

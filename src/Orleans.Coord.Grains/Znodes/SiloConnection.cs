@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Runtime.InteropServices;
 using Orleans.Coord.Grains.Sessions;
 using Orleans.Coord.Jute;
 
@@ -162,20 +163,19 @@ internal sealed class SiloConnection : IOutputSink
         _connection.Disconnect();
     }
 
-    public bool TryAdd(ReadOnlySpan<byte> frames)
+    public bool TryAdd(ReadOnlySpan<byte> frames) => TakeAll(frames, owned: default);
+
+    public bool TryTake(JuteWriter turn)
     {
-        ReadOnlySpan<byte> rest = frames;
-        if (!_welcomed.Task.IsCompleted)
+        if (turn.Length <= IOutputSink.MostCopiedInTurn)
         {
-            _welcomed.TrySetResult(TimeoutOf(TakeFrame(ref rest)));
+            return TryAdd(turn.Written);
         }
 
-        while (!rest.IsEmpty)
-        {
-            Take(TakeFrame(ref rest));
-        }
-
-        return true;
+        // A huge answer stays in this buffer, so the buffer never returns to the pool.
+        var taken = new JuteWriter();
+        taken.Exchange(turn);
+        return TakeAll(taken.Written, taken.WrittenMemory);
     }
 
     public void End()
@@ -186,7 +186,23 @@ internal sealed class SiloConnection : IOutputSink
         _signals.End();
     }
 
-    private void Take(ReadOnlySpan<byte> frame)
+    // "owned" has the same bytes as "frames" if answers may keep them. Otherwise it is empty.
+    private bool TakeAll(ReadOnlySpan<byte> frames, ReadOnlyMemory<byte> owned)
+    {
+        if (!_welcomed.Task.IsCompleted)
+        {
+            _welcomed.TrySetResult(TimeoutOf(TakeFrame(ref frames)));
+        }
+
+        while (!frames.IsEmpty)
+        {
+            Take(TakeFrame(ref frames), owned);
+        }
+
+        return true;
+    }
+
+    private void Take(ReadOnlySpan<byte> frame, ReadOnlyMemory<byte> owned)
     {
         var reader = new JuteReader(frame);
         int xid = reader.ReadInt();
@@ -210,12 +226,12 @@ internal sealed class SiloConnection : IOutputSink
 
         if (_asked.TryRemove(xid, out Question? answer))
         {
-            answer.TrySetResult(Keep(new Answer(code, zxid, default, _unsent), reader.Rest, answer));
+            answer.TrySetResult(Keep(new Answer(code, zxid, default, _unsent), reader.Rest, answer, owned));
         }
     }
 
     // Large data go straight into the array that the caller gets. A second copy would double the garbage.
-    private Answer Keep(Answer answer, ReadOnlySpan<byte> body, Question question)
+    private Answer Keep(Answer answer, ReadOnlySpan<byte> body, Question question, ReadOnlyMemory<byte> owned)
     {
         if (body.Length <= UnsentAnswers.LargeBytes)
         {
@@ -226,6 +242,13 @@ internal sealed class SiloConnection : IOutputSink
         if (!question.IsWrite && _unsent.IsFull)
         {
             return Refuse(answer.Zxid);
+        }
+
+        if (body.Length > owned.Length / 2 && owned.Span.Overlaps(body, out int at)
+            && MemoryMarshal.TryGetArray(owned, out ArraySegment<byte> buffer) && !question.GetsData)
+        {
+            _unsent.Add(buffer.Array!, buffer.Array!.Length);
+            return answer with { Body = owned.Slice(at, body.Length) };
         }
 
         var reader = new JuteReader(body);

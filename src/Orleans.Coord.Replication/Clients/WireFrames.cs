@@ -59,8 +59,8 @@ internal static class WireFrames
     }
 
     /// <summary>
-    /// Writes a whole reply that was begun in a writer of its own. If nothing is before it, the writers exchange their
-    /// buffers: a large reply is not copied.
+    /// Writes a whole reply that was begun in a writer of its own. If possible, the writers exchange their buffers.
+    /// A copy of a large reply would need new memory, and that takes long.
     /// </summary>
     public static void Move(JuteWriter reply, JuteWriter output, int xid, long zxid, CoordErrorCode code)
     {
@@ -68,8 +68,10 @@ internal static class WireFrames
         reply.PatchLong(ZxidOffset, zxid);
         EndReply(reply, 0, code);
         // A reply that was refused is short, but its buffer may be large. The client's output counts only the length.
-        if (output.Length == 0 && reply.Length >= reply.Capacity / 4)
+        if (output.Length <= Math.Min(reply.Length, reply.Capacity - reply.Length)
+            && reply.Length >= reply.Capacity / 4)
         {
+            Prepend(output.Written, reply);
             output.Exchange(reply);
         }
         else
@@ -126,5 +128,17 @@ internal static class WireFrames
         }
 
         output.PatchInt(start, output.Length - start - sizeof(int));
+    }
+
+    private static void Prepend(ReadOnlySpan<byte> earlier, JuteWriter reply)
+    {
+        if (!earlier.IsEmpty)
+        {
+            ReadOnlySpan<byte> own = reply.Written;
+            reply.Clear();
+            Span<byte> both = reply.Reserve(earlier.Length + own.Length);
+            own.CopyTo(both[earlier.Length..]);
+            earlier.CopyTo(both);
+        }
     }
 }

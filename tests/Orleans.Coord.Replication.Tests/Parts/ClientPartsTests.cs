@@ -228,6 +228,21 @@ public sealed class ClientPartsTests
     }
 
     [Fact]
+    public void A_large_reply_keeps_its_buffer_even_if_an_event_is_before_it()
+    {
+        var (reply, output, expected) = (new Jute.JuteWriter(1 << 20), new Jute.JuteWriter(), new Jute.JuteWriter());
+        byte[] body = [.. Enumerable.Range(0, 600_000).Select(static i => (byte)i)];
+        WireFrames.BeginReply(reply, xid: 0, zxid: 0);
+        reply.WriteRaw(body);
+        WireFrames.Event(output, zxid: 1, type: 1, "/a"u8);
+        expected.WriteRaw(output.Written);
+        WireFrames.Reply(expected, xid: 1, zxid: 2, CoordErrorCode.Ok, body);
+        WireFrames.Move(reply, output, xid: 1, zxid: 2, CoordErrorCode.Ok);
+        Assert.True(output.Written.SequenceEqual(expected.Written));
+        Assert.Equal(1 << 20, output.Capacity);
+    }
+
+    [Fact]
     public void A_short_reply_leaves_its_large_buffer_behind()
     {
         var reply = new Jute.JuteWriter(1 << 20);

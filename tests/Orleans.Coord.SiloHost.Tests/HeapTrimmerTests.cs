@@ -5,8 +5,19 @@ public sealed class HeapTrimmerTests
     private readonly HeapTrimmer _trimmer;
     private long _mebibytes;
     private int _collections;
+    private bool _mayCompact = true;
 
-    public HeapTrimmerTests() => _trimmer = new HeapTrimmer(() => _mebibytes << 20, () => _collections++);
+    public HeapTrimmerTests() =>
+        _trimmer = new HeapTrimmer(() => _mebibytes << 20, () => _collections++, may => _mayCompact = may);
+
+    [Fact]
+    public void Only_a_small_heap_may_be_compacted()
+    {
+        CollectionsIn(seconds: 1, mebibytes: 100);
+        Assert.False(_mayCompact);
+        CollectionsIn(seconds: 1, mebibytes: 20);
+        Assert.True(_mayCompact);
+    }
 
     [Fact]
     public void A_small_heap_is_left_alone() => Assert.Equal(0, CollectionsIn(seconds: 3_600, mebibytes: 100));

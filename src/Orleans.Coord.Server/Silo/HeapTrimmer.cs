@@ -1,3 +1,5 @@
+using System.Runtime;
+
 namespace Orleans.Coord.Server.Silo;
 
 /// <summary>
@@ -6,7 +8,8 @@ namespace Orleans.Coord.Server.Silo;
 /// </summary>
 /// <param name="heapBytes">Returns the size of all objects, garbage included.</param>
 /// <param name="collect">Starts a collection.</param>
-internal sealed class HeapTrimmer(Func<long> heapBytes, Action collect)
+/// <param name="allowCompaction">Says whether .NET may compact the heap while memory is not short.</param>
+internal sealed class HeapTrimmer(Func<long> heapBytes, Action collect, Action<bool> allowCompaction)
 {
     private const long BurstBytes = 128 << 20;
     private const int CollectionsPerBurst = 8;
@@ -15,22 +18,24 @@ internal sealed class HeapTrimmer(Func<long> heapBytes, Action collect)
     private const long LargeBytes = 2 * BurstBytes;
     private const int QuietSeconds = 30;
 
+    // .NET compacts a heap that has many gaps. That stops the process for about a millisecond for each MiB of objects.
+    private const long MostCompactedBytes = 32 << 20;
+
     private long _bytes;
     private int _collectionsLeft;
     private int _quietSeconds;
 
-    /// <summary>
-    /// Trims this process's heap in the background. A collection stops it for about a millisecond. If the heap has many
-    /// gaps, .NET compacts it instead. After floods, that took 30 to 40 ms.
-    /// </summary>
+    /// <summary>Trims this process's heap in the background. A collection stops it for about a millisecond.</summary>
     public static HeapTrimmer OfProcess() => new(
         static () => GC.GetTotalMemory(forceFullCollection: false),
-        static () => GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false));
+        static () => GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false),
+        static may => GCSettings.LatencyMode = may ? GCLatencyMode.Interactive : GCLatencyMode.SustainedLowLatency);
 
     /// <summary>A second has passed.</summary>
     public void PassSecond()
     {
         long bytes = heapBytes();
+        allowCompaction(bytes <= MostCompactedBytes);
         if (Math.Abs(bytes - _bytes) > BurstBytes)
         {
             (_bytes, _collectionsLeft) = (bytes, CollectionsPerBurst);

@@ -34,8 +34,8 @@ internal sealed partial class SiloPresence(
     private Task _run = Task.CompletedTask;
 
     /// <summary>
-    /// Starts after the silo has added its row. It is before the silo checks that all others answer, because dead ones
-    /// would not.
+    /// Starts after the silo has added its row. The silo then checks that all others answer, so dead ones must be
+    /// marked first.
     /// </summary>
     public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(
         nameof(SiloPresence), ServiceLifecycleStage.AfterRuntimeGrainServices + 1, StartAsync, StopAsync);

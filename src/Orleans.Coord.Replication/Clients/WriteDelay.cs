@@ -1,8 +1,8 @@
 namespace Orleans.Coord.Replication;
 
 /// <summary>
-/// Finds out whether pipelined writes only wait for each other. A slow or busy machine needs long for a full room of
-/// them, and every other write waits as long. A distant member or a slow disk does not count, because it delays the
+/// Finds out whether pipelined writes only wait for each other. A slow or busy machine takes a long time to work
+/// through them, and other writes wait too. A distant member or a slow disk does not count, because it delays the
 /// fastest write too. Like TCP Vegas, this times one write after the other and compares each with the fastest.
 /// </summary>
 internal sealed class WriteDelay(ReplicaCore core)

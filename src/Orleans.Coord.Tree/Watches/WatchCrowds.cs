@@ -192,10 +192,10 @@ public sealed class WatchCrowds
         ReadOnlySpan<byte> path = new JuteReader(reader.Rest).ReadString();
         if (op == OpCode.RemoveRecursive)
         {
-            return WatchersAt(CrowdGroups.KeyBelow(path));
+            return _watchers[CrowdGroups.KeyBelow(path)];
         }
 
-        int watchers = Operation.Of(op).Creates ? WatchersAt(CrowdGroups.KeyOfSequence(path)) : 0;
+        int watchers = Operation.Of(op).Creates ? _watchers[CrowdGroups.KeyOfSequence(path)] : 0;
         return watchers > 0 && (CreateRequest.Read(op, ref reader).Flags & SequentialFlag) != 0 ? watchers : 0;
     }
 
@@ -235,13 +235,13 @@ public sealed class WatchCrowds
             return 0;
         }
 
-        long watchers = unnamed + WatchersAt(Key(path));
-        watchers += op == OpCode.SetData ? 0 : WatchersAt(Key(path[..Math.Max(1, path.LastIndexOf((byte)'/'))]));
+        long watchers = unnamed + _watchers[Key(path)];
+        watchers += op == OpCode.SetData ? 0 : _watchers[Key(path[..Math.Max(1, path.LastIndexOf((byte)'/'))])];
         ulong key = ZnodeTree.RootHash | Recursive;
         ReadOnlySpan<byte> rest = path;
         for (int names = 0; _hasRecursive && names <= CoordLimits.MaxPathNames; names++)
         {
-            watchers += WatchersAt(key);
+            watchers += _watchers[key];
             if (rest.Length <= 1)
             {
                 break;
@@ -252,8 +252,6 @@ public sealed class WatchCrowds
 
         return WatchTable.CostOf(pathBytes, events: Math.Min(watchers, int.MaxValue));
     }
-
-    private int WatchersAt(ulong key) => _watchers[key];
 
     // All members must get the same keys, so they contain no secret. A client gains nothing by a collision, because it
     // could watch the other path itself.

@@ -65,7 +65,7 @@ internal sealed class ZooKeeperSnapshotFile
 
     private void WriteAcls(CoordStateMachine machine)
     {
-        var acls = new Dictionary<long, byte[]>();
+        var acls = new Dictionary<long, byte[]>(IdComparer.Instance);
         machine.Visit((in VisitedZnode znode) =>
         {
             if (!znode.IsOpen && !acls.ContainsKey(znode.AclId))

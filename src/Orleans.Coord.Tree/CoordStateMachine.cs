@@ -368,8 +368,8 @@ public sealed partial class CoordStateMachine
     {
         const int LeastBytes = 128;
         var paths = new List<byte[]>();
-        ReadOnlySpan<int> slots = Tree.EphemeralsOf(sessionId) is { } owned ? owned.Items : [];
-        for (int i = skip; i < slots.Length && bytes > 0; i++)
+        IndexedSet? slots = Tree.EphemeralsOf(sessionId);
+        for (int i = skip; i < slots?.Count && bytes > 0; i++)
         {
             paths.Add(Tree[slots[i]]!.Value.FullPath());
             bytes -= Math.Max(LeastBytes, paths[^1].Length);

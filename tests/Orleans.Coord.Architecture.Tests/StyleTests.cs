@@ -20,6 +20,20 @@ public sealed class StyleTests
     }
 
     [Fact]
+    public void Every_table_of_ids_in_a_replica_has_a_secret_hash()
+    {
+        string[] projects = ["src/Orleans.Coord.Tree/", "src/Orleans.Coord.Replication/"];
+        string[] types = [" Dictionary<long,", " HashSet<long>"];
+        string[] tables =
+        [
+            .. Repository.Sources().Where(f => projects.Any(f.Contains)).SelectMany(f => File.ReadLines(Full(f)))
+                .Where(line => types.Any(line.Contains) && line.Contains(" = ", StringComparison.Ordinal)),
+        ];
+        Assert.NotEmpty(tables);
+        Assert.All(tables, line => Assert.Contains("IdComparer", line, StringComparison.Ordinal));
+    }
+
+    [Fact]
     public void Every_core_project_turns_the_banned_symbols_on()
     {
         string[] core = ["Primitives", "Jute", "Consensus", "Tree", "Replication"];

@@ -14,7 +14,7 @@ public sealed class CellArenaTests
         var random = new SplitMix64(seed);
         var arena = new CellArena();
         var owners = new List<(long Cell, byte[] Content)?>();
-        var living = new IndexedSet();
+        var living = new IndexedSet(new());
         for (int step = 0; step < most * 8; step++)
         {
             // It fills, empties, and fills again.
@@ -44,7 +44,7 @@ public sealed class CellArenaTests
             }
         }
 
-        foreach (int owner in living.Items)
+        foreach (int owner in living.ToArray())
         {
             (long cell, byte[] content) = owners[owner]!.Value;
             Assert.Equal(content, arena[cell][..content.Length]);

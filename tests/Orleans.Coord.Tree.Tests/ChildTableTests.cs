@@ -320,6 +320,17 @@ public sealed class ChildTableTests
     }
 
     [Fact]
+    public void A_huge_table_shrinks_only_once_few_children_have_to_move()
+    {
+        ChildTable table = Tables(count: 1, children: 25_002, room: 4_000_000)[0];
+        BeginEntry();
+        table.Remove(table.Find(Name(0)));
+        Assert.Equal((32_768, 0), (table.Places, _store.Moved));
+        table.Remove(table.Find(Name(1)));
+        Assert.Equal(256, table.Places);
+    }
+
+    [Fact]
     public void A_table_that_an_entry_had_no_time_for_shrinks_even_if_nobody_touches_it_again()
     {
         ChildTable table = Tables(count: 1, children: 2, room: 100_000)[0];

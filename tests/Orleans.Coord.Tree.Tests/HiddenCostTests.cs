@@ -430,13 +430,21 @@ public sealed class HiddenCostTests
         {
             var table = new AclTable();
             AclList[] lists = [table.Intern(both[0]), table.Intern(both[1])];
-            Assert.Equal(3, table.ToArray().Distinct().Count());
+            Assert.Equal(3, All(table).Distinct().Count());
             AclTable.Acquire(lists[kept]);
             table.DropUnused();
             Assert.Equal((lists[kept], null), (table.Find(both[kept]), table.Find(both[1 - kept])));
             table.Release(lists[kept]);
             table.DropUnused();
-            Assert.Equal([table.Open], table.ToArray());
+            Assert.Equal([table.Open], All(table));
+        }
+
+        static IEnumerable<AclList?> All(AclTable table)
+        {
+            for (UnsavedAcls left = table.BeginSnapshot(); left.Count > 0;)
+            {
+                yield return left.Take();
+            }
         }
     }
 

@@ -25,7 +25,7 @@ public sealed class PartsTests
     public void Addresses_match_by_prefix(string pattern, string address, bool expected) =>
         Assert.Equal(
             expected ? Permissions.Read : default,
-            new AclIndex([new(Permissions.Read, [.. "ip"u8], Encoding.ASCII.GetBytes(pattern))])
+            new AclIndex(Body.Of(w => Body.WriteAcl(w, new Acl(Permissions.Read, "ip", pattern))))
                 .RightsOf(new CallerIdentities(address).Encoded));
 
     [Theory]
@@ -111,20 +111,53 @@ public sealed class PartsTests
         Assert.Null(parent.FindChild("c"u8));
     }
 
+    [Fact]
+    public void Ids_that_share_a_bucket_of_a_plain_dictionary_are_spread()
+    {
+        const int Buckets = 4_049;
+        IEnumerable<int> hashes =
+            Enumerable.Range(1, Buckets).Select(i => IdComparer.Instance.GetHashCode(i * Buckets));
+        Assert.InRange(hashes.CountBy(hash => (uint)hash % Buckets).Max(bucket => bucket.Value), 1, 20);
+    }
+
+    [Fact]
+    public void A_chunked_list_keeps_its_items_while_it_grows_and_shrinks()
+    {
+        var list = new ChunkedList<int>();
+        var model = new Stack<int>();
+        int next = 0;
+        foreach (int count in (int[])[3, 0, 1024, 1025, 1023, 5000, 2048, 2047, 4097, 100, 3000, 0, 1])
+        {
+            while (model.Count < count)
+            {
+                model.Push(++next);
+                list.Add(next);
+            }
+
+            while (model.Count > count)
+            {
+                Assert.Equal(model.Pop(), list.RemoveLast());
+                list.Trim();
+            }
+
+            Assert.Equal(model.Reverse(), Enumerable.Range(0, list.Count).Select(i => list[i]));
+        }
+    }
+
     [Theory]
     [InlineData(91)]
     [InlineData(92)]
     public void An_indexed_set_is_a_set(ulong seed)
     {
         var random = new SplitMix64(seed);
-        var set = new IndexedSet();
+        var set = new IndexedSet(new());
         var model = new HashSet<int>();
         for (int i = 0; i < 3_000; i++)
         {
             int item = random.Below(i < 1_500 ? 60 : 10);
             if (random.Below(2) == 0)
             {
-                Assert.Equal(model.Add(item), set.Add(item));
+                Assert.Equal(model.Add(item), set.Add(item, czxid: item % 17));
             }
             else
             {
@@ -133,9 +166,12 @@ public sealed class PartsTests
 
             Assert.Equal(model.Contains(item), set.Contains(item));
             Assert.Equal(model.Count, set.Count);
+            List<int> oldest = [];
+            set.CopyOldestTo(oldest);
+            Assert.Equal(model.Where(one => one % 17 == model.Min(other => other % 17)).Order(), oldest.Order());
         }
 
-        Assert.Equal(model.Order(), set.Items.ToArray().Order());
+        Assert.Equal(model.Order(), set.ToArray().Order());
     }
 
     [Fact]

@@ -34,7 +34,7 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
     private readonly List<int> _starts = [];
 
     // What each session got after the turn had reached half of its limit.
-    private readonly Dictionary<long, long> _excess = [];
+    private readonly Dictionary<long, long> _excess = new(IdComparer.Instance);
     private long _turnBytes;
     private bool _hasAskedForPause;
 

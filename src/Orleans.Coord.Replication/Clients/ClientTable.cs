@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
+using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Replication;
 
@@ -9,7 +10,7 @@ internal sealed class ClientTable(ReplicaCore core)
 {
     private const int CountAgainMs = 1000;
 
-    private readonly Dictionary<long, ClientSession> _live = [];
+    private readonly Dictionary<long, ClientSession> _live = new(IdComparer.Instance);
 
     // Sessions that have lost their connections here, oldest first.
     private readonly Queue<(long SessionId, int Generation)> _left = [];
@@ -35,7 +36,7 @@ internal sealed class ClientTable(ReplicaCore core)
     /// Local sessions that were proposed to the log, and that all members may know by now. Only the log can say whether
     /// they live.
     /// </summary>
-    public HashSet<long> Upgrading { get; } = [];
+    public HashSet<long> Upgrading { get; } = new(IdComparer.Instance);
 
     /// <summary>Bytes that the unfinished replies of all sessions take.</summary>
     public long UnfinishedBytes { get; set; }

@@ -22,7 +22,7 @@ internal sealed class CreditReports(ReplicaCore core, ClientTable table, PeerLin
     // Sessions are reported once this part of a credit is waiting.
     private const int PartToBegin = 8;
 
-    private readonly Dictionary<long, int> _expensive = [];
+    private readonly Dictionary<long, int> _expensive = new(IdComparer.Instance);
     private (long AtMs, int Count) _toldCrowds = (long.MinValue / 2, 0);
     private long _told;
     private (long Index, long EndMs) _asked = (0, long.MinValue);

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Replication;
 
@@ -25,7 +26,7 @@ internal sealed class Heartbeats
 
     // Sessions whose clients were heard, each with the batch that first contains its newest touch. They stay until the
     // leader has acknowledged a batch that contains them.
-    private readonly Dictionary<long, long> _touched = [];
+    private readonly Dictionary<long, long> _touched = new(IdComparer.Instance);
     private readonly Queue<(long Batch, ulong Ticket)> _touchWaiters = [];
     private readonly Queue<(long Batch, long SentMs, long SentAtRanMs)> _touchesSent = [];
     private readonly Dictionary<ulong, (ReplicaId From, long Batch)> _touchRounds = [];

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Replication;
 
@@ -10,11 +11,11 @@ namespace Orleans.Coord.Replication;
 public sealed class SessionLeases
 {
     private readonly int _bucketMs;
-    private readonly Dictionary<long, Lease> _leases = [];
-    private readonly Dictionary<long, List<long>> _buckets = [];
+    private readonly Dictionary<long, Lease> _leases = new(IdComparer.Instance);
+    private readonly Dictionary<long, List<long>> _buckets = new(IdComparer.Instance);
 
     // The generation that the expiry of each session names.
-    private readonly Dictionary<long, int> _revoked = [];
+    private readonly Dictionary<long, int> _revoked = new(IdComparer.Instance);
     private long _nextBucket = long.MinValue;
 
     /// <summary>Creates an empty table.</summary>

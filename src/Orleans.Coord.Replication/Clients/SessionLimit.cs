@@ -1,4 +1,5 @@
 using Orleans.Coord.Consensus;
+using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Replication;
 
@@ -23,7 +24,7 @@ internal sealed class SessionLimit(ReplicaCore core, ClientTable table, SessionE
 
     // Who has connected in this period.
     private readonly Dictionary<object, (int New, int Returns)> _origins = [];
-    private readonly HashSet<long> _returned = [];
+    private readonly HashSet<long> _returned = new(IdComparer.Instance);
     private long _periodBeganMs;
 
     // Half of the spare part, divided by the members. So one address cannot fill it, even if it connects to all.

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Replication;
+using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Server.Requests;
 
@@ -37,7 +38,7 @@ internal sealed class AuditLines
     private static readonly SearchValues<byte> _suspicious =
         SearchValues.Create([.. Enumerable.Range(0, 0x20).Append(0x7F).Append(0xC2).Select(static one => (byte)one)]);
 
-    private readonly Dictionary<long, Caller> _callers = [];
+    private readonly Dictionary<long, Caller> _callers = new(IdComparer.Instance);
     private readonly Dictionary<OpCode, byte[]> _operations = [];
     private readonly byte[] _time = new byte["2026-01-01T00:00:00.0000000Z".Length];
     private readonly JuteWriter _text = new();

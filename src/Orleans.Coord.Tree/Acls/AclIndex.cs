@@ -12,32 +12,37 @@ internal readonly struct AclIndex
     /// <summary>If a list has fewer entries, a pass over it is faster.</summary>
     public const int From = 8;
 
-    private readonly AclEntry[] _entries;
+    private readonly byte[] _encoded;
     private readonly Dictionary<byte[], Dictionary<byte[], Permissions>>? _byScheme;
     private readonly Addresses[] _addresses;
     private readonly Permissions _anySasl;
 
-    public AclIndex(AclEntry[] entries)
+    /// <param name="encoded">The list as a well-formed jute vector.</param>
+    public AclIndex(byte[] encoded)
     {
-        _entries = entries;
-        _byScheme = entries.Length < From ? null : new(BytesComparer.Instance);
-        var addresses = new List<Addresses>();
-        foreach (AclEntry entry in entries)
+        _encoded = encoded;
+        Count = Math.Max(0, new JuteReader(encoded).ReadInt());
+        _byScheme = Count < From ? null : new(BytesComparer.Instance);
+        List<Addresses>? addresses = null;
+        for (var entry = new AclEntries(encoded); entry.MoveNext();)
         {
-            Anyone |= AclRules.IsAnyone(entry) ? entry.Permissions : default;
-            _anySasl |= entry.Scheme.AsSpan().SequenceEqual("sasl"u8) ? entry.Permissions : default;
-            if (!entry.Scheme.AsSpan().SequenceEqual("ip"u8))
+            Anyone |= entry.IsAnyone ? entry.Permissions : default;
+            _anySasl |= entry.Scheme.SequenceEqual("sasl"u8) ? entry.Permissions : default;
+            if (!entry.Scheme.SequenceEqual("ip"u8))
             {
                 Add(entry);
             }
             else if (IpRange.TryParse(entry.Id, out IpRange range))
             {
-                addresses.Add(new Addresses(range, entry.Permissions));
+                (addresses ??= []).Add(new Addresses(range, entry.Permissions));
             }
         }
 
-        _addresses = [.. addresses];
+        _addresses = addresses?.ToArray() ?? [];
     }
+
+    /// <summary>The number of entries.</summary>
+    public int Count { get; }
 
     /// <summary>Whether the list has at least <see cref="From"/> entries.</summary>
     public bool IsLong => _byScheme is not null;
@@ -76,7 +81,7 @@ internal readonly struct AclIndex
         Permissions rights = scheme.SequenceEqual("sasl"u8) && id.SequenceEqual("super"u8) ? _anySasl : default;
         if (_byScheme is null)
         {
-            foreach (AclEntry entry in _entries)
+            for (var entry = new AclEntries(_encoded); entry.MoveNext();)
             {
                 rights |= id.SequenceEqual(entry.Id) && scheme.SequenceEqual(entry.Scheme) ? entry.Permissions : 0;
             }
@@ -104,19 +109,19 @@ internal readonly struct AclIndex
         return rights;
     }
 
-    private void Add(AclEntry entry)
+    private void Add(in AclEntries entry)
     {
         if (_byScheme is null)
         {
             return;
         }
 
-        if (!_byScheme.TryGetValue(entry.Scheme, out Dictionary<byte[], Permissions>? byId))
+        if (!_byScheme.BySpan().TryGetValue(entry.Scheme, out Dictionary<byte[], Permissions>? byId))
         {
-            _byScheme.Add(entry.Scheme, byId = new Dictionary<byte[], Permissions>(BytesComparer.Instance));
+            _byScheme.Add(entry.Scheme.ToArray(), byId = new Dictionary<byte[], Permissions>(BytesComparer.Instance));
         }
 
-        CollectionsMarshal.GetValueRefOrAddDefault(byId, entry.Id, out _) |= entry.Permissions;
+        CollectionsMarshal.GetValueRefOrAddDefault(byId, entry.Id.ToArray(), out _) |= entry.Permissions;
     }
 
     [StructLayout(LayoutKind.Auto)]

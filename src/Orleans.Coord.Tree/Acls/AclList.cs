@@ -2,16 +2,17 @@ using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Tree;
 
-/// <summary>One entry of an access control list.</summary>
-internal sealed record AclEntry(Permissions Permissions, byte[] Scheme, byte[] Id);
-
 /// <summary>An access control list that any number of znodes share. Only its use count changes.</summary>
 internal sealed class AclList
 {
     private const ulong HashSeed = 0x5EED_0000_0000_0002;
     private const int BytesPerEntry = 128;
 
-    // The list's own objects take about this much, and so does each dictionary of its index.
+    // A short list keeps only its addresses in a parsed form.
+    private const int ShortBytes = 160;
+    private const int BytesPerAddress = 80;
+
+    // A long list's own objects take about this much, and so does each dictionary of its index.
     private const int BytesPerPart = 256;
 
     public AclList(long id, byte[] encoded, int place = 0)
@@ -19,11 +20,10 @@ internal sealed class AclList
         Id = id;
         Place = place;
         Encoded = encoded;
-        Entries = Parse(encoded);
         Hash = TreeHash.Bytes(encoded, HashSeed);
         ContentHash = BytesComparer.Instance.GetHashCode(encoded);
-        Index = new AclIndex(Entries);
-        IsOpen = Entries.Length == 1 && Entries[0].Permissions == Permissions.All && AclRules.IsAnyone(Entries[0]);
+        Index = new AclIndex(encoded);
+        IsOpen = Index.Count == 1 && Index.Anyone == Permissions.All;
     }
 
     /// <summary>
@@ -37,16 +37,14 @@ internal sealed class AclList
     /// <summary>The list as a jute vector.</summary>
     public byte[] Encoded { get; }
 
-    public AclEntry[] Entries { get; }
-
     /// <summary>For the digest.</summary>
     public ulong Hash { get; }
 
     /// <summary>For the <see cref="AclTable"/>. It differs between processes, so no client can choose it.</summary>
     public int ContentHash { get; }
 
-    /// <summary>The next list in the table with the same <see cref="ContentHash"/>.</summary>
-    public AclList? Alike { get; set; }
+    /// <summary>The place of the next list in the same chain of the table.</summary>
+    public int Next { get; set; }
 
     /// <summary>Whether everybody may do everything. If so, checks do not look at the caller.</summary>
     public bool IsOpen { get; }
@@ -58,7 +56,9 @@ internal sealed class AclList
     public int Users { get; set; }
 
     /// <summary>The bytes that it takes in memory, roughly.</summary>
-    public long Bytes => BytesOf(Encoded) + (BytesPerPart * (1L + Index.Dictionaries));
+    public long Bytes => Index.IsLong
+        ? BytesOf(Encoded) + (BytesPerPart * (1L + Index.Dictionaries))
+        : ShortBytes + (2L * Encoded.Length) + (BytesPerAddress * Index.AddressCount);
 
     /// <summary>The newest block of the <see cref="ChangeHistory"/> that keeps it alive; null for none.</summary>
     public object? Keeper { get; set; }
@@ -76,18 +76,4 @@ internal sealed class AclList
     /// <param name="encoded">The list as a jute vector.</param>
     public static long BytesOf(ReadOnlySpan<byte> encoded) =>
         (2L * encoded.Length) + ((long)new JuteReader(encoded).ReadInt() * BytesPerEntry);
-
-    private static AclEntry[] Parse(byte[] encoded)
-    {
-        var reader = new JuteReader(encoded);
-        var entries = new AclEntry[Math.Max(0, reader.ReadCount(AclRules.MinEntryBytes))];
-        for (int i = 0; i < entries.Length; i++)
-        {
-            var permissions = (Permissions)reader.ReadInt();
-            entries[i] = new AclEntry(permissions, reader.ReadString().ToArray(), reader.ReadString().ToArray());
-        }
-
-        Invariant.Check(!reader.Failed && reader.Rest.IsEmpty);
-        return entries;
-    }
 }

@@ -17,9 +17,6 @@ internal static class AclRules
     /// <summary><see cref="Acl.ReadOnly"/> as a jute vector.</summary>
     public static byte[] ReadOnlyEncoded { get; } = EncodeAnyone(Permissions.Read);
 
-    public static bool IsAnyone(AclEntry entry) =>
-        entry.Scheme.AsSpan().SequenceEqual("world"u8) && entry.Id.AsSpan().SequenceEqual("anyone"u8);
-
     /// <summary>Whether the caller has one of the permissions.</summary>
     public static bool Allows(AclList acl, Permissions wanted, ReadOnlySpan<byte> identities) =>
         acl.IsOpen || (acl.Index.Anyone & wanted) != 0 || (RightsOf(acl, identities) & wanted) != 0;
@@ -28,7 +25,7 @@ internal static class AclRules
     public static Permissions RightsOf(AclList acl, ReadOnlySpan<byte> identities)
     {
         const Permissions Everything = (Permissions)~0;
-        if (acl.IsOpen || acl.Entries.Length == 0)
+        if (acl.IsOpen || acl.Index.Count == 0)
         {
             return Everything;
         }
@@ -42,7 +39,7 @@ internal static class AclRules
     {
         const int BytesPerComparison = 32;
         long caller = 1 + (identities.Length / BytesPerComparison);
-        return acl.Index.IsLong ? (2 * caller) + acl.Index.AddressCount : (1 + acl.Entries.Length) * caller;
+        return acl.Index.IsLong ? (2 * caller) + acl.Index.AddressCount : (1 + acl.Index.Count) * caller;
     }
 
     /// <summary>

@@ -1,16 +1,27 @@
+using System.Numerics;
+
 namespace Orleans.Coord.Tree;
 
-/// <summary>Keeps one copy of each access control list in use.</summary>
+/// <summary>
+/// Keeps one copy of each access control list in use. Each znode may have its own list. So the table grows by one
+/// chain at a time (linear hashing; Litwin 1980).
+/// </summary>
 internal sealed class AclTable
 {
-    // By the hash of their content. Each list keeps that hash, because one write may drop thousands of long lists.
-    private readonly Dictionary<int, AclList> _byHash = [];
+    private const int NoPlace = -1;
+
     private readonly Numbered<AclList> _byPlace = new();
     private readonly List<AclList> _unused = [];
+
+    // By the hash of their content. Each list keeps that hash, because one write may drop thousands of long lists.
+    // Chains consist of places, because scattered references to new lists would slow the garbage collector.
+    private ChunkedList<int> _chains = new();
+    private UnsavedAcls? _unsaved;
     private long _lastId;
 
     public AclTable()
     {
+        _chains.Add(NoPlace);
         Open = new AclList(++_lastId, AclRules.OpenEncoded);
         Enter(Open);
     }
@@ -18,7 +29,7 @@ internal sealed class AclTable
     /// <summary>The list that allows everything to everybody. It is never dropped.</summary>
     public AclList Open { get; }
 
-    public int Count { get; private set; }
+    public int Count => 1 + _byPlace.Count;
 
     /// <summary>The bytes that the lists take in memory, roughly.</summary>
     public long Bytes { get; private set; }
@@ -27,18 +38,24 @@ internal sealed class AclTable
     public long EncodedBytes { get; private set; }
 
     /// <summary>The list that znodes name by this number.</summary>
-    public AclList this[int place] => place == 0 ? Open : _byPlace[place]!;
+    public AclList this[int place] => At(place)!;
+
+    /// <summary>The same, or null if the number is free now.</summary>
+    public AclList? At(int place) => place == 0 ? Open : _byPlace[place];
 
     /// <summary>The list with this content, if it is in use.</summary>
     public AclList? Find(ReadOnlySpan<byte> encoded)
     {
-        AclList? list = _byHash.GetValueOrDefault(BytesComparer.Instance.GetHashCode(encoded));
-        while (list is not null && !encoded.SequenceEqual(list.Encoded))
+        int hash = BytesComparer.Instance.GetHashCode(encoded);
+        for (int place = ChainOf(hash); place != NoPlace; place = this[place].Next)
         {
-            list = list.Alike;
+            if (this[place].ContentHash == hash && encoded.SequenceEqual(this[place].Encoded))
+            {
+                return this[place];
+            }
         }
 
-        return list;
+        return null;
     }
 
     /// <summary>
@@ -73,8 +90,10 @@ internal sealed class AclTable
         foreach (AclList list in _unused)
         {
             // A list that was released more than once appears more than once.
-            if (list.Users == 0 && !ReferenceEquals(list, Open) && TryRemove(list))
+            if (list.Users == 0 && !ReferenceEquals(list, Open) && ReferenceEquals(list, At(list.Place)))
             {
+                Unlink(list);
+                _unsaved?.Keep(list);
                 _byPlace.Remove(list.Place);
                 Bytes -= list.Bytes;
                 EncodedBytes -= list.Encoded.Length;
@@ -84,21 +103,10 @@ internal sealed class AclTable
         _unused.Clear();
     }
 
-    /// <summary>All lists at this moment. The lists themselves never change.</summary>
-    public AclList[] ToArray()
-    {
-        var all = new AclList[Count];
-        int count = 0;
-        foreach (AclList first in _byHash.Values)
-        {
-            for (AclList? list = first; list is not null; list = list.Alike)
-            {
-                all[count++] = list;
-            }
-        }
+    /// <summary>Returns all lists of this moment, without a copy. The lists themselves never change.</summary>
+    public UnsavedAcls BeginSnapshot() => _unsaved = new(this, _lastId);
 
-        return all;
-    }
+    public void EndSnapshot() => _unsaved = null;
 
     /// <summary>
     /// At restore: adds a list under its old id. Returns null if that id or that content exists already.
@@ -130,39 +138,54 @@ internal sealed class AclTable
         return list;
     }
 
-    private void Enter(AclList list)
+    private ref int ChainOf(int hash)
     {
-        list.Alike = _byHash.GetValueOrDefault(list.ContentHash);
-        _byHash[list.ContentHash] = list;
-        Count++;
+        int mask = (int)BitOperations.RoundUpToPowerOf2((uint)_chains.Count) - 1;
+        return ref _chains[(hash & mask) < _chains.Count ? hash & mask : hash & (mask >> 1)];
     }
 
-    private bool TryRemove(AclList list)
+    private void Enter(AclList list)
     {
-        AclList? before = null;
-        for (AclList? at = _byHash.GetValueOrDefault(list.ContentHash); at != list; (before, at) = (at, at.Alike))
+        Link(list);
+        if (Count <= _chains.Count)
         {
-            if (at is null)
-            {
-                return false;
-            }
+            return;
         }
 
-        if (before is not null)
+        // The new chain takes about half of the lists of one old chain.
+        int old = _chains.Count - (1 << BitOperations.Log2((uint)_chains.Count));
+        int next = _chains[old];
+        _chains[old] = NoPlace;
+        _chains.Add(NoPlace);
+        while (next != NoPlace)
         {
-            before.Alike = list.Alike;
+            AclList moved = this[next];
+            next = moved.Next;
+            Link(moved);
         }
-        else if (list.Alike is { } next)
+    }
+
+    private void Link(AclList list)
+    {
+        ref int first = ref ChainOf(list.ContentHash);
+        (list.Next, first) = (first, list.Place);
+    }
+
+    private void Unlink(AclList list)
+    {
+        ref int first = ref ChainOf(list.ContentHash);
+        if (first == list.Place)
         {
-            _byHash[list.ContentHash] = next;
-        }
-        else
-        {
-            _byHash.Remove(list.ContentHash);
+            first = list.Next;
+            return;
         }
 
-        list.Alike = null;
-        Count--;
-        return true;
+        AclList before = this[first];
+        while (before.Next != list.Place)
+        {
+            before = this[before.Next];
+        }
+
+        before.Next = list.Next;
     }
 }

@@ -194,7 +194,7 @@ public sealed partial class LongRead
 
         bool all = IsBlankOrSlash(_body.Bytes.Slice(where.Start, where.Length));
         ZnodeTree tree = _machine.Tree;
-        int[] slots = tree.EphemeralsOf(_sessionId)?.Items.ToArray() ?? [];
+        int[] slots = tree.EphemeralsOf(_sessionId)?.ToArray() ?? [];
         _slotBytes = slots.Length * sizeof(int);
         var paths = new PathBuilder();
         int countAt = Reply.Length;

@@ -67,12 +67,12 @@ internal sealed class TreeReads(TreeCore core, VirtualNodes virtualNodes)
             return;
         }
 
-        reply.WriteInt(acl.Entries.Length);
-        foreach (AclEntry entry in acl.Entries)
+        reply.WriteInt(acl.Index.Count);
+        for (var entry = new AclEntries(acl.Encoded); entry.MoveNext();)
         {
             reply.WriteInt((int)entry.Permissions);
             reply.WriteBuffer(entry.Scheme);
-            int colon = entry.Scheme.AsSpan().SequenceEqual("digest"u8) ? entry.Id.AsSpan().IndexOf((byte)':') : -1;
+            int colon = entry.Scheme.SequenceEqual("digest"u8) ? entry.Id.IndexOf((byte)':') : -1;
             if (colon < 0)
             {
                 reply.WriteBuffer(entry.Id);
@@ -80,7 +80,7 @@ internal sealed class TreeReads(TreeCore core, VirtualNodes virtualNodes)
             else
             {
                 reply.WriteInt(colon + 2);
-                reply.WriteRaw(entry.Id.AsSpan(0, colon));
+                reply.WriteRaw(entry.Id.Slice(0, colon));
                 reply.WriteRaw(":x"u8);
             }
         }

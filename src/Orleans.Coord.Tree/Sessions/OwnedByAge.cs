@@ -1,34 +1,17 @@
+using System.Runtime.InteropServices;
+
 namespace Orleans.Coord.Tree;
 
 /// <summary>
 /// The ephemeral znodes of a session that ends, the oldest first. Znodes that one entry created are in the order of
-/// their paths. So every replica deletes them in the same order. Paths are compared only for the znodes that the caller
-/// asks for, because a session may own very many, and one entry deletes only some of them.
+/// their paths. So every replica deletes them in the same order. It sorts only the znodes that the caller asks for,
+/// because a session may own very many, and one entry deletes only some of them.
 /// </summary>
-internal sealed class OwnedByAge
+internal sealed class OwnedByAge(ZnodeTree tree, long sessionId)
 {
-    private readonly ZnodeTree _tree;
-    private readonly long _sessionId;
-    private readonly int[] _slots;
-    private readonly long[] _ages;
-
-    // The next place, and the first whose order is not final.
+    // The slots with the lowest czxid, in their final order.
+    private readonly List<int> _oldest = [];
     private int _next;
-    private int _ordered;
-
-    public OwnedByAge(ZnodeTree tree, long sessionId)
-    {
-        _tree = tree;
-        _sessionId = sessionId;
-        _slots = tree.EphemeralsOf(sessionId)?.Items.ToArray() ?? [];
-        _ages = new long[_slots.Length];
-        for (int i = 0; i < _slots.Length; i++)
-        {
-            _ages[i] = tree[_slots[i]]!.Value.Czxid;
-        }
-
-        Array.Sort(_ages, _slots);
-    }
 
     /// <summary>
     /// The oldest znode that is left; null for none. Between two entries of one end, others may have deleted some.
@@ -37,14 +20,9 @@ internal sealed class OwnedByAge
     {
         get
         {
-            for (; _next < _slots.Length; _next++)
+            for (; _next < _oldest.Count || TryOrderNext(); _next++)
             {
-                if (_next == _ordered)
-                {
-                    OrderNext();
-                }
-
-                if (Find(_slots[_next]) is { } node)
+                if (Find(_oldest[_next]) is { } node)
                 {
                     return node;
                 }
@@ -55,28 +33,20 @@ internal sealed class OwnedByAge
     }
 
     // A session that ends gets no new ephemerals. So if another znode has the slot now, its owner is another one.
-    private Znode? Find(int slot) => _tree[slot] is { } node && node.EphemeralOwner == _sessionId ? node : null;
+    private Znode? Find(int slot) => tree[slot] is { } node && node.EphemeralOwner == sessionId ? node : null;
 
-    private void OrderNext()
+    private bool TryOrderNext()
     {
-        int end = _ordered;
-        int left = _ordered;
-        for (long age = _ages[end]; end < _ages.Length && _ages[end] == age; end++)
-        {
-            if (Find(_slots[end]) is { } node)
-            {
-                _slots[left++] = node.Slot;
-            }
-        }
-
-        _slots.AsSpan(left..end).Fill(-1);
-        if (left - _ordered > 1)
+        _oldest.Clear();
+        _next = 0;
+        tree.EphemeralsOf(sessionId)?.CopyOldestTo(_oldest);
+        if (_oldest.Count > 1)
         {
             // One request has named all these paths, so together they are no longer than it was.
-            byte[][] paths = [.. _slots[_ordered..left].Select(slot => _tree[slot]!.Value.FullPath())];
-            paths.AsSpan().Sort(_slots.AsSpan(_ordered..left), static (a, b) => a.AsSpan().SequenceCompareTo(b));
+            byte[][] paths = [.. _oldest.Select(slot => tree[slot]!.Value.FullPath())];
+            paths.AsSpan().Sort(CollectionsMarshal.AsSpan(_oldest), static (a, b) => a.AsSpan().SequenceCompareTo(b));
         }
 
-        _ordered = end;
+        return _oldest.Count > 0;
     }
 }

@@ -9,7 +9,7 @@ public sealed class SessionTable
     /// <summary>Bytes of a password hash.</summary>
     public const int PasswordHashBytes = SHA256.HashSizeInBytes;
 
-    private readonly Dictionary<long, Session> _byId = [];
+    private readonly Dictionary<long, Session> _byId = new(IdComparer.Instance);
 
     /// <summary>Number of sessions.</summary>
     public int Count => _byId.Count;

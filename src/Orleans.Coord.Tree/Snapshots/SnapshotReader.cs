@@ -22,7 +22,7 @@ internal sealed class SnapshotReader
     private const int Childless = -1;
 
     private readonly ZnodeTree _tree = new(new AclTable());
-    private readonly Dictionary<long, AclList> _aclsById = [];
+    private readonly Dictionary<long, AclList> _aclsById = new(IdComparer.Instance);
     private readonly SlotMap _positions = new();
     private readonly List<int> _early = [];
     private readonly AdoptedChildren _adopted = new();

@@ -20,18 +20,16 @@ public sealed class TreeSnapshot
 
     private readonly CoordStateMachine _machine;
     private readonly SnapshotHeader _header;
-    private readonly AclList?[] _acls;
+    private readonly UnsavedAcls _acls;
     private readonly Session[] _sessions;
     private readonly byte _level;
     private readonly byte[] _removedMembers;
     private readonly int _highWater;
     private readonly ulong[] _savedSlots;
-    private readonly JuteWriter _record = new();
-    private readonly Queue<(byte[] Record, ReadOnlyMemory<byte> Data)> _asideZnodes = [];
+    private readonly AsideZnodes _asideZnodes = new();
     private readonly Queue<SessionRecord> _asideSessions = [];
     private readonly Queue<ResultsRecord> _results = [];
     private ReadOnlyMemory<byte> _rest;
-    private int _nextAcl;
     private int _nextSession;
     private int _nextSlot;
     private bool _headerDone;
@@ -43,7 +41,7 @@ public sealed class TreeSnapshot
         _machine = machine;
         Mark = mark;
         _header = machine.DescribeState();
-        _acls = machine.Tree.Acls.ToArray();
+        _acls = machine.Tree.Acls.BeginSnapshot();
         _sessions = [.. machine.Sessions.All];
         _level = machine.FeatureLevel;
         _removedMembers = machine.Ensemble.RemovedText;
@@ -68,12 +66,12 @@ public sealed class TreeSnapshot
     private SnapshotGroup ZnodeGroup =>
         _level >= FeatureLevels.Packed ? SnapshotGroup.PackedZnodes : SnapshotGroup.Znodes;
 
-    private bool IsAllWritten => _nextAcl == _acls.Length
+    private bool IsAllWritten => _acls.Count == 0
         && _nextSession == _sessions.Length
         && _nextSlot == _highWater
         && _asideSessions.Count == 0
         && _results.Count == 0
-        && _asideZnodes.Count == 0;
+        && _asideZnodes.IsEmpty;
 
     /// <summary>Estimates the bytes of a snapshot that would begin now. It takes constant time.</summary>
     public static long EstimateBytes(CoordStateMachine machine)
@@ -130,6 +128,7 @@ public sealed class TreeSnapshot
         if (!IsFinished)
         {
             IsFinished = true;
+            _machine.Tree.Acls.EndSnapshot();
             _machine.EndSnapshot(this);
         }
     }
@@ -140,9 +139,7 @@ public sealed class TreeSnapshot
         if (TrySave(node.Slot))
         {
             Invariant.Check(!IsFinished);
-            _record.Clear(SliceBytes);
-            ReadOnlyMemory<byte> rest = ZnodeRecord.Write(node, ZnodeGroup, _record);
-            _asideZnodes.Enqueue((_record.Written.ToArray(), rest));
+            _asideZnodes.Add(node, ZnodeGroup);
         }
     }
 
@@ -202,18 +199,18 @@ public sealed class TreeSnapshot
     private void WriteAcls(JuteWriter chunk, ref int left)
     {
         int group = SnapshotFormat.BeginGroup(chunk, SnapshotGroup.Acls);
-        int first = _nextAcl;
-        for (; _nextAcl < _acls.Length && HasRoom(chunk, left); left--)
+        int before = _acls.Count;
+        for (; _acls.Count > 0 && HasRoom(chunk, left); left--)
         {
-            // The tree may drop the list before the snapshot ends.
-            AclList list = _acls[_nextAcl]!;
-            _acls[_nextAcl++] = null;
-            chunk.WriteLong(list.Id);
-            chunk.WriteBuffer(list.Encoded);
+            if (_acls.Take() is { } list)
+            {
+                chunk.WriteLong(list.Id);
+                chunk.WriteBuffer(list.Encoded);
+            }
         }
 
-        SnapshotFormat.EndGroup(chunk, group, _nextAcl - first);
-        if (_nextAcl < _acls.Length)
+        SnapshotFormat.EndGroup(chunk, group, before - _acls.Count);
+        if (_acls.Count > 0)
         {
             // Znodes refer to lists by number, so all lists must come first.
             left = 0;
@@ -272,10 +269,9 @@ public sealed class TreeSnapshot
     {
         int group = SnapshotFormat.BeginGroup(chunk, ZnodeGroup);
         int before = _savedZnodes;
-        while (HasRoom(chunk, left) && _asideZnodes.TryDequeue(out (byte[] Record, ReadOnlyMemory<byte> Data) aside))
+        while (HasRoom(chunk, left) && !_asideZnodes.IsEmpty)
         {
-            chunk.WriteRaw(aside.Record);
-            EndRecord(chunk, aside.Data);
+            EndRecord(chunk, _asideZnodes.MoveTo(chunk));
             _savedZnodes++;
             left--;
         }

@@ -20,7 +20,7 @@ public sealed class WatchTable
     private const int MostRemovedAtOnce = 10_000;
 
     private readonly WatchIndex _paths = new();
-    private readonly Dictionary<long, Watcher> _bySession = [];
+    private readonly Dictionary<long, Watcher> _bySession = new(IdComparer.Instance);
     private readonly Queue<Watcher> _leaving = [];
 
     // For each hash, the number of paths with recursive watches. So one pass over a znode's path finds those above

@@ -150,9 +150,13 @@ internal class ChildBucket
         }
 
         Held--;
-        // A resize copies the overflow too. So beside a large one, the hash table keeps its full size.
-        if (Overflowed < MaxCount && IsSparse(Held - Overflowed, _marks.Length))
+        if (Held == 0)
         {
+            Clear();
+        }
+        else if (Overflowed < MaxCount && IsSparse(Held - Overflowed, _marks.Length))
+        {
+            // A resize copies the overflow too. So beside a large one, the hash table keeps its full size.
             Resize(_marks.Length / 4);
         }
     }

@@ -24,6 +24,9 @@ internal sealed class ChildTable(ZnodeStore store, int owner, ChildTable? above,
     // Moving a child of an overflow may compare its name with a dozen others, if a client has chosen equal hashes.
     private const int MovesPerOverflowed = 8;
     private const int MovesPerLongName = 64;
+
+    // A table shrinks in one step, and a client can make all its children overflow then.
+    private const int MostRebuilt = 25_000;
     private const byte MaxDepth = CoordLimits.MaxPathNames - 1;
 
     // Its length is a power of two. A bucket that was split less often than others occupies several slots in a row.
@@ -80,7 +83,7 @@ internal sealed class ChildTable(ZnodeStore store, int owner, ChildTable? above,
     public int Places => _buckets is null ? 1 : _buckets.Length;
 
     private bool HasTooManyBuckets => _buckets is not null && Count < _buckets.Length
-        && (!HasLongNames || Count <= ZnodeStore.MaxMoved / MovesPerLongName);
+        && Count <= (HasLongNames ? ZnodeStore.MaxMoved / MovesPerLongName : MostRebuilt);
 
     /// <summary>The bucket at a place; the same one may be at several in a row.</summary>
     public ChildBucket this[int place] => _buckets is null ? this : _buckets[place];
@@ -182,7 +185,6 @@ internal sealed class ChildTable(ZnodeStore store, int owner, ChildTable? above,
         if (Count == 0)
         {
             _buckets = null;
-            Clear();
         }
         else if (HasTooManyBuckets && store.MayMove)
         {

@@ -1,102 +1,100 @@
 namespace Orleans.Coord.Tree;
 
 /// <summary>
-/// A set of slots in an array. Its order depends only on its history. Small sets cost little more than their items;
-/// large ones get an index, so that removal stays fast. Removing moves the last item into the gap.
+/// A set of slots in a list. Its order depends only on its history. It needs no hash table, so no step takes long (a
+/// sparse set; Briggs, Torczon 1993). The list is a binary heap by czxid, so the oldest slots are found without a sort.
+/// If all czxids are equal, a removal only moves the last item into the gap.
 /// </summary>
-/// <param name="isHuge">Whether it may hold millions of slots.</param>
-internal sealed class IndexedSet(bool isHuge = false)
+/// <param name="positions">Sets may share these, if no slot is ever in two of them.</param>
+internal sealed class IndexedSet(SlotPositions positions)
 {
-    private const int IndexFrom = 16;
+    private ChunkedList<(int Slot, long Czxid)> _items = new();
 
-    // A dictionary grows all at once. So in a huge set, each range of slots has its own.
-    private const int RangeBits = 18;
+    public int Count => _items.Count;
 
-    private int[] _items = new int[1];
-    private Dictionary<int, int>?[]? _positions;
+    public int this[int position] => _items[position].Slot;
 
-    public int Count { get; private set; }
+    public int[] ToArray()
+    {
+        int[] slots = new int[Count];
+        for (int position = 0; position < slots.Length; position++)
+        {
+            slots[position] = this[position];
+        }
 
-    public int this[int position] => Items[position];
+        return slots;
+    }
 
-    /// <summary>The items; valid until the next change.</summary>
-    public ReadOnlySpan<int> Items => _items.AsSpan(0, Count);
+    public bool Contains(int item) => positions[item] is int position && position < Count && this[position] == item;
 
-    public bool Contains(int item) => PositionOf(item) >= 0;
-
-    public bool Add(int item)
+    public bool Add(int item, long czxid = 0)
     {
         if (Contains(item))
         {
             return false;
         }
 
-        if (Count == _items.Length)
-        {
-            Array.Resize(ref _items, Count * 2);
-        }
-
-        _items[Count] = item;
-        RangeOf(item)?.Add(item, Count);
-        Count++;
-        if (_positions is null && Count > IndexFrom)
-        {
-            BuildIndex();
-        }
-
+        _items.Add(default);
+        Fill(Count - 1, (item, czxid));
         return true;
     }
 
     public bool Remove(int item)
     {
-        int position = PositionOf(item);
-        if (position < 0)
+        if (!Contains(item))
         {
             return false;
         }
 
-        Count--;
-        _items[position] = _items[Count];
-        RangeOf(_items[position])?[_items[position]] = position;
-        if (RangeOf(item) is { } range && range.Remove(item) && Sparse.Is(range.Count, range.EnsureCapacity(0)))
+        (int Slot, long Czxid) last = _items.RemoveLast();
+        if (last.Slot != item)
         {
-            range.TrimExcess(2 * range.Count);
+            Fill(positions[item], last);
         }
 
-        if (Sparse.Is(Count, _items.Length))
-        {
-            Array.Resize(ref _items, _items.Length / 2);
-        }
-
+        _items.Trim();
         return true;
     }
 
-    private int PositionOf(int item) => RangeOf(item)?.GetValueOrDefault(item, -1) ?? Items.IndexOf(item);
-
-    // Returns null if there is no index.
-    private Dictionary<int, int>? RangeOf(int item)
+    /// <summary>Appends the slots that have the lowest czxid.</summary>
+    public void CopyOldestTo(List<int> slots)
     {
-        if (_positions is null)
-        {
-            return null;
-        }
+        Visit(0);
 
-        int range = isHuge ? item >> RangeBits : 0;
-        if (range >= _positions.Length)
+        void Visit(int position)
         {
-            Array.Resize(ref _positions, range + 1);
+            if (position < Count && _items[position].Czxid == _items[0].Czxid)
+            {
+                slots.Add(this[position]);
+                Visit((2 * position) + 1);
+                Visit((2 * position) + 2);
+            }
         }
-
-        // A client can choose the slots of its znodes, and so make them collide.
-        return _positions[range] ??= new Dictionary<int, int>(BytesComparer.Instance);
     }
 
-    private void BuildIndex()
+    // Moves the gap up or down the heap until the item fits into it.
+    private void Fill(int gap, (int Slot, long Czxid) item)
     {
-        _positions = [];
-        for (int i = 0; i < Count; i++)
+        for (; gap > 0 && _items[(gap - 1) / 2].Czxid > item.Czxid; gap = (gap - 1) / 2)
         {
-            RangeOf(_items[i])!.Add(_items[i], i);
+            Put(gap, _items[(gap - 1) / 2]);
         }
+
+        while (OlderChildOf(gap) is int child && child < Count && _items[child].Czxid < item.Czxid)
+        {
+            Put(gap, _items[child]);
+            gap = child;
+        }
+
+        Put(gap, item);
     }
+
+    private int OlderChildOf(int position)
+    {
+        int left = (2 * position) + 1;
+        return left + 1 < Count && _items[left + 1].Czxid < _items[left].Czxid ? left + 1 : left;
+    }
+
+    private void Put(int position, (int Slot, long Czxid) item) =>
+        (_items[position], positions[item.Slot]) = (item, position);
 }

@@ -4,38 +4,40 @@ namespace Orleans.Coord.Tree;
 internal sealed class Numbered<T>
     where T : class
 {
-    private readonly Stack<int> _free = [];
-    private T?[] _items = new T?[2];
-    private int _last;
+    private ChunkedList<int> _free = new();
+    private ChunkedList<Place> _places = new();
+
+    public Numbered() => _places.Add(default);
 
     /// <summary>The object with this number; null for 0.</summary>
-    public T? this[int number] => _items[number];
+    public T? this[int number] => _places[number].Item;
 
     /// <summary>How many there are.</summary>
-    public int Count => _last - _free.Count;
+    public int Count => _places.Count - 1 - _free.Count;
 
     /// <summary>The number that the next one gets.</summary>
-    public int NextNumber => _free.TryPeek(out int number) ? number : _last + 1;
+    public int NextNumber => _free.Count > 0 ? _free[^1] : _places.Count;
 
     public int Add(T item)
     {
-        if (!_free.TryPop(out int number))
+        if (_free.Count == 0)
         {
-            number = ++_last;
-            if (number == _items.Length)
-            {
-                Array.Resize(ref _items, number * 2);
-            }
+            _places.Add(new(item));
+            return _places.Count - 1;
         }
 
-        _items[number] = item;
+        int number = _free.RemoveLast();
+        _places[number] = new(item);
         return number;
     }
 
     public void Remove(int number)
     {
-        Invariant.Check(_items[number] is not null);
-        _items[number] = null;
-        _free.Push(number);
+        Invariant.Check(this[number] is not null);
+        _places[number] = default;
+        _free.Add(number);
     }
+
+    // .NET would check the array's type at each access to a bare reference.
+    private readonly record struct Place(T? Item);
 }

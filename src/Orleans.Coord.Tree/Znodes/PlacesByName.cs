@@ -12,7 +12,7 @@ internal sealed class PlacesByName(ChildNames names)
     private readonly SortedDictionary<Key, StrongBox<int>> _byName = new(Comparer<Key>.Create((x, y) =>
         x.Hash != y.Hash ? x.Hash.CompareTo(y.Hash) : x.NameIn(names).SequenceCompareTo(y.NameIn(names))));
 
-    private readonly List<StrongBox<int>> _byPlace = [];
+    private ChunkedList<StrongBox<int>> _byPlace = new();
 
     /// <summary>Number of children.</summary>
     public int Count => _byPlace.Count;
@@ -38,12 +38,8 @@ internal sealed class PlacesByName(ChildNames names)
         _byName.Remove(key);
         _byPlace[hole] = _byPlace[^1];
         _byPlace[hole].Value = hole;
-        _byPlace.RemoveAt(_byPlace.Count - 1);
-        if (Sparse.Is(_byPlace.Count, _byPlace.Capacity))
-        {
-            _byPlace.TrimExcess();
-        }
-
+        _byPlace.RemoveLast();
+        _byPlace.Trim();
         return hole;
     }
 

@@ -14,8 +14,8 @@ internal sealed class ZnodeRegistry
     // Cells begin at multiples of four. So four bytes for each znode cover an arena of 16 GiB.
     private const int LowBits = 32 + CellArena.UnitBits;
 
-    private readonly List<int> _free = [];
     private readonly List<int> _dead = [];
+    private ChunkedList<int> _free = new();
     private uint[][] _chunks = [new uint[FirstChunk]];
 
     // A fifth byte for each znode, once the arena is larger.
@@ -55,9 +55,7 @@ internal sealed class ZnodeRegistry
         Count++;
         if (_free.Count > 0)
         {
-            int slot = _free[^1];
-            _free.RemoveAt(_free.Count - 1);
-            return slot;
+            return _free.RemoveLast();
         }
 
         EnsureRoom(HighWater);

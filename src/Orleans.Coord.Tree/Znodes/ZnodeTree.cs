@@ -15,7 +15,8 @@ internal sealed partial class ZnodeTree
     /// <summary>The root's path hash. All others derive from it.</summary>
     public const ulong RootHash = 0x5EED_0000_0000_0004;
 
-    private readonly Dictionary<long, IndexedSet> _ephemerals = [];
+    private readonly Dictionary<long, IndexedSet> _ephemerals = new(IdComparer.Instance);
+    private readonly SlotPositions _positions = new();
     private readonly ZnodeStore _store;
     private readonly FolderFinder _folders;
 
@@ -84,7 +85,7 @@ internal sealed partial class ZnodeTree
     public Znode? this[int slot] => _store.Has(slot) ? new Znode(_store, slot) : null;
 
     /// <summary>Slots of containers and TTL znodes. The leader searches them for znodes to delete.</summary>
-    public IndexedSet Reapable { get; } = new(isHuge: true);
+    public IndexedSet Reapable => field ??= new(_positions);
 
     public int EphemeralCount { get; private set; }
 
@@ -267,6 +268,10 @@ internal sealed partial class ZnodeTree
             Mtime = stat.Mtime,
             CreatedChildren = createdChildren,
         });
+        if (EphemeralsOf(node.EphemeralOwner) is { } owned && owned.Remove(node.Slot))
+        {
+            owned.Add(node.Slot, stat.Czxid);
+        }
     }
 
     /// <summary>Adds a znode without a place in the tree.</summary>
@@ -467,10 +472,10 @@ internal sealed partial class ZnodeTree
         {
             if (!_ephemerals.TryGetValue(fields.OwnerOrTtl, out IndexedSet? owned))
             {
-                _ephemerals.Add(fields.OwnerOrTtl, owned = new IndexedSet());
+                _ephemerals.Add(fields.OwnerOrTtl, owned = new IndexedSet(_positions));
             }
 
-            owned.Add(slot);
+            owned.Add(slot, fields.Czxid);
             EphemeralCount++;
         }
         else if (fields.Kind != ZnodeKind.Persistent)

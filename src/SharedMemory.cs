@@ -21,6 +21,9 @@ internal sealed class SharedMemory<T>(long maxBytes, Func<T, object>? originOf =
     private readonly Lock _lock = new();
     private readonly Dictionary<T, Holder> _holders = [];
     private readonly Dictionary<object, StrongBox<long>> _origins = [];
+
+    // The next ones to go, the worst on top. The ranking is valid only while clients do nothing but leave.
+    private readonly Stack<T> _worst = [];
     private long _bytes;
 
     // Counts how often any client has begun to hold memory, or has given some back.
@@ -50,6 +53,10 @@ internal sealed class SharedMemory<T>(long maxBytes, Func<T, object>? originOf =
             }
 
             CountAtOrigin(client, -before.Bytes);
+            if (to > LittleBytes || Bytes <= maxBytes)
+            {
+                _worst.Clear();
+            }
         }
     }
 
@@ -67,14 +74,48 @@ internal sealed class SharedMemory<T>(long maxBytes, Func<T, object>? originOf =
 
         lock (_lock)
         {
-            if (_holders.Count > 0)
+            while (_holders.Count > 0)
             {
-                client = _holders.MaxBy(holder => holder.Value.WeightAt(_time)).Key;
-                _holders.Remove(client, out Holder gone);
-                CountAtOrigin(client, -gone.Bytes);
+                if (_worst.Count == 0)
+                {
+                    Rank();
+                }
+
+                T worst = _worst.Pop();
+                if (_holders.Remove(worst, out Holder gone))
+                {
+                    CountAtOrigin(worst, -gone.Bytes);
+                    client = worst;
+                    return true;
+                }
             }
 
-            return client is not null;
+            return false;
+        }
+    }
+
+    // One large reply may evict thousands of small holders, and a pass over all for each would take a second.
+    // Each eviction changes the weights of its origin. So one pass chooses only a small share.
+    private void Rank()
+    {
+        const int Share = 32;
+        long most = 1 + Math.Clamp((Bytes - maxBytes) / LittleBytes, 0, _holders.Count / Share);
+        var chosen = new PriorityQueue<T, double>();
+        foreach ((T client, Holder holder) in _holders)
+        {
+            if (chosen.Count < most)
+            {
+                chosen.Enqueue(client, holder.WeightAt(_time));
+            }
+            else
+            {
+                chosen.EnqueueDequeue(client, holder.WeightAt(_time));
+            }
+        }
+
+        while (chosen.TryDequeue(out T? client, out _))
+        {
+            _worst.Push(client);
         }
     }
 

@@ -140,5 +140,25 @@ public sealed class SharedMemoryTests
         Array.ForEach(crowd, client => client.Dispose());
     }
 
+    [Fact]
+    public void Many_small_holders_go_oldest_first_until_a_larger_one_overtakes_them()
+    {
+        for (int i = 0; i < 1_000; i++)
+        {
+            _memory.Change($"{i}", 0, 10_000);
+        }
+
+        for (int i = 0; i < 100; i++)
+        {
+            Assert.Equal($"{i}", Evicted());
+            _memory.Change($"{i}", 10_000, 0);
+        }
+
+        _memory.Change("100", 10_000, 0);
+        Assert.Equal("101", Evicted());
+        _memory.Change("500", 10_000, 100_000);
+        Assert.Equal("500", Evicted());
+    }
+
     private string? Evicted() => _memory.TryEvict(out string? client) ? client : null;
 }

@@ -12,7 +12,7 @@ internal sealed class DepartedChildren(Departures all)
     private const int MostReleased = 4_096;
 
     // In the order in which they began.
-    private readonly List<ListedChildren> _lists = [];
+    private readonly LinkedList<ListedChildren> _lists = [];
     private Queue<DepartedZnode> _departed = [];
 
     // The newest one for each slot. It knows the one before it.
@@ -25,33 +25,31 @@ internal sealed class DepartedChildren(Departures all)
     /// <summary>The total capacity of its two collections.</summary>
     public int Capacity => _departed.EnsureCapacity(0) + _newest.EnsureCapacity(0);
 
+    private ListedChildren Oldest => _lists.First!.Value;
+
     /// <summary>A list will be read while entries are applied.</summary>
     public void Begin(ListedChildren list)
     {
         list.Since = _count;
-        _lists.Add(list);
+        _lists.AddLast(list.Place);
     }
 
     /// <summary>A list is not needed any more.</summary>
     public void End(ListedChildren list)
     {
-        _lists.Remove(list);
+        _lists.Remove(list.Place);
         if (_lists.Count == 0)
         {
             Count(-Bytes);
             (_departed, _newest) = ([], new(BytesComparer.Instance));
         }
 
-        Release(MostReleased);
+        // Thousands of lists may end in one turn.
+        Release(MostReleased / Math.Max(1, _lists.Count));
         if (Sparse.Is(_departed.Count, _departed.EnsureCapacity(0)))
         {
             _departed.TrimExcess();
             _newest.TrimExcess();
-        }
-
-        if (Sparse.Is(_lists.Count, _lists.Capacity))
-        {
-            _lists.TrimExcess();
         }
     }
 
@@ -65,7 +63,7 @@ internal sealed class DepartedChildren(Departures all)
 
         Release(most: 2);
         ref DepartedZnode? newest = ref CollectionsMarshal.GetValueRefOrAddDefault(_newest, child.Slot, out _);
-        if (newest?.Number >= _lists[^1].Since)
+        if (newest?.Number >= _lists.Last!.Value.Since)
         {
             // This one came after all lists had begun.
             return;
@@ -103,7 +101,7 @@ internal sealed class DepartedChildren(Departures all)
     {
         long before = Bytes;
         Release(MostReleased);
-        return Bytes < before ? null : _lists[0];
+        return Bytes < before ? null : Oldest;
     }
 
     private void Count(long more)
@@ -115,7 +113,7 @@ internal sealed class DepartedChildren(Departures all)
     // Forgets children that no list contains any more.
     private void Release(int most)
     {
-        for (; most > 0 && _departed.TryPeek(out DepartedZnode? oldest) && oldest.Number < _lists[0].Since; most--)
+        for (; most > 0 && _departed.TryPeek(out DepartedZnode? oldest) && oldest.Number < Oldest.Since; most--)
         {
             _departed.Dequeue();
             Count(-oldest.Bytes);

@@ -25,6 +25,9 @@ internal sealed class ListedChildren
     /// <summary>How many children had departed when the list began.</summary>
     public long Since { get; set; }
 
+    /// <summary>Its place among the unfinished lists of its folder.</summary>
+    public LinkedListNode<ListedChildren> Place => field ??= new(this);
+
     /// <summary>The most memory that this list can keep alive.</summary>
     public long HeldBytes => (_placesLeft * sizeof(int)) + ((long)_buckets.Length * BytesPerBucket);
 

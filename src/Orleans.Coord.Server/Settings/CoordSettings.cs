@@ -15,6 +15,9 @@ internal sealed class CoordSettings
     // What the log, the snapshots and the links need in a silo of any size.
     private const long BufferBytes = 64L << 20;
 
+    // A larger tree could have 2^30 znodes, and no member could load its snapshot.
+    private const long MostTreeBytes = 192L << 30;
+
     [Setting("The port for clients. 0 means any free port", Min = 0, Max = 65535, ZooKeeper = "clientPort")]
     public int ClientPort { get; set; } = 2181;
 
@@ -377,7 +380,8 @@ internal sealed class CoordSettings
         "Memory for the tree: all paths, data and access control lists, and 200 bytes for each znode, or 400 if it "
         + "has children. Above it, the silo refuses writes, except deletes (`mntr`: `zk_coord_tree_full`). 0 means "
         + "0.4 × (`MemoryBytes` − 64 MiB), because a member that is far behind needs twice the "
-        + "tree to catch up. Members with more memory refuse writes too, once the tree is too large for a majority",
+        + "tree to catch up. Members with more memory refuse writes too, once the tree is too large for a majority. "
+        + "The tree never gets more than 192 GiB",
         Min = 0, Max = 1L << 40, Unit = "bytes")]
     [Limit(LimitTopic.Disk, "bytes", "`SYSTEMERROR` for writes, except deletes, until there is room")]
     public long MaxTreeBytes { get; set; }
@@ -487,8 +491,9 @@ internal sealed class CoordSettings
     internal MemoryScale Memory =>
         new(Math.Min(MemoryBytes > 0 ? MemoryBytes : long.MaxValue, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes));
 
-    internal long UsableTreeBytes =>
-        MaxTreeBytes > 0 ? MaxTreeBytes : Math.Max(Memory.Bytes - BufferBytes, Memory.Bytes / 2) / 5 * 2;
+    internal long UsableTreeBytes => Math.Min(
+        MostTreeBytes,
+        MaxTreeBytes > 0 ? MaxTreeBytes : Math.Max(Memory.Bytes - BufferBytes, Memory.Bytes / 2) / 5 * 2);
 
     // Only a snapshot makes the log shorter. If the log filled the disk first, no snapshot would ever fit.
     // While a member catches up, the log may grow to eight times this.

@@ -3,13 +3,13 @@ namespace Orleans.Coord.SiloHost.Tests;
 /// <summary>The default limits follow the silo's memory.</summary>
 public sealed class MemoryDefaultsTests
 {
-    [Fact]
-    public void No_tree_may_have_more_znodes_than_a_member_can_load() =>
-        Assert.InRange(new CoordSettings { MaxTreeBytes = 1L << 40 }.UsableTreeBytes / 200, 1_000_000_000, 1 << 30);
-
     internal static CoordSettings With(long mebibytes, params (string Name, long Value)[] given) => SettingsLoader.Bind(
         given.Append((Name: "MemoryBytes", Value: mebibytes << 20))
             .Select(static one => KeyValuePair.Create(one.Name, (string?)$"{one.Value}")));
+
+    [Fact]
+    public void No_tree_may_have_more_znodes_than_a_member_can_load() =>
+        Assert.InRange(new CoordSettings { MaxTreeBytes = 1L << 40 }.UsableTreeBytes / 200, 1_000_000_000, 1 << 30);
 
     [Theory]
     [InlineData(6 << 10)]

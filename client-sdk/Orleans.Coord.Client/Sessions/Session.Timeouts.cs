@@ -3,7 +3,7 @@ namespace Orleans.Coord.Client;
 /// <content>Time limits for callers.</content>
 internal sealed partial class Session
 {
-    /// <summary>Waits until connected, within a limit of <see cref="CoordClientOptions.ConnectTimeout"/>.</summary>
+    /// <summary>Waits until connected, at most <see cref="CoordClientOptions.ConnectTimeout"/>.</summary>
     public async Task<SessionState> WaitForConnectedAsync(TimeLimit limit)
     {
         try

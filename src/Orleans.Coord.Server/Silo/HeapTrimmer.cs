@@ -25,7 +25,7 @@ internal sealed class HeapTrimmer(Func<long> heapBytes, Action collect, Action<b
     private int _collectionsLeft;
     private int _quietSeconds;
 
-    /// <summary>Trims this process's heap in the background. Most collections stop it for about a millisecond.</summary>
+    /// <summary>Trims this process's heap in the background. Most collections stop it only briefly.</summary>
     public static HeapTrimmer OfProcess() => new(
         static () => GC.GetTotalMemory(forceFullCollection: false),
         static () => GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false),

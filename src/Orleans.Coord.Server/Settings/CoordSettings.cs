@@ -10,13 +10,7 @@ namespace Orleans.Coord.Server;
 internal sealed class CoordSettings
 {
     private const long UsualSnapshotLogBytes = 64L << 20;
-    private const long LeastMemoryBytes = 2 * BufferBytes;
-
-    // What the log, the snapshots and the links need in a silo of any size.
-    private const long BufferBytes = 64L << 20;
-
-    // A larger tree could have 2^30 znodes, and no member could load its snapshot.
-    private const long MostTreeBytes = 192L << 30;
+    private const long LeastMemoryBytes = 2 * TreeMemory.BufferBytes;
 
     [Setting("The port for clients. 0 means any free port", Min = 0, Max = 65535, ZooKeeper = "clientPort")]
     public int ClientPort { get; set; } = 2181;
@@ -491,9 +485,7 @@ internal sealed class CoordSettings
     internal MemoryScale Memory =>
         new(Math.Min(MemoryBytes > 0 ? MemoryBytes : long.MaxValue, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes));
 
-    internal long UsableTreeBytes => Math.Min(
-        MostTreeBytes,
-        MaxTreeBytes > 0 ? MaxTreeBytes : Math.Max(Memory.Bytes - BufferBytes, Memory.Bytes / 2) / 5 * 2);
+    internal long UsableTreeBytes => TreeMemory.LimitFor(MaxTreeBytes, Memory);
 
     // Only a snapshot makes the log shorter. If the log filled the disk first, no snapshot would ever fit.
     // While a member catches up, the log may grow to eight times this.

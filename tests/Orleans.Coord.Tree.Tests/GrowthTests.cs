@@ -3,7 +3,7 @@ using static Orleans.Coord.CoordErrorCode;
 
 namespace Orleans.Coord.Tree.Tests;
 
-/// <summary>No table of a large tree grows or shrinks in one step. The memory that a step takes shows that.</summary>
+/// <summary>Large tables grow and shrink in small steps. These tests measure what each step allocates.</summary>
 public sealed class GrowthTests
 {
     private const int Znodes = 70_000;

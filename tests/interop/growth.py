@@ -65,7 +65,7 @@ def own_lists(group):
 
 
 def large_data(group):
-    """600,000 znodes of 2,200 bytes are written again in no order"""
+    """600,000 znodes of 2,200 bytes are rewritten in random order"""
     client, data = group.client(), bytes(2200)
     paths = [f"/{number:x}" for number in range(600_000)]
     for request in (zkwire.create, zkwire.put):
@@ -75,7 +75,7 @@ def large_data(group):
 
 
 def ephemerals(group):
-    """eight sessions with 250,000 ephemerals each, in no order"""
+    """eight sessions with 250,000 ephemerals each, in random order"""
     owners, before = [group.client() for _ in range(8)], group.figure("znode_count")
     for place, owner in enumerate(owners):
         paths = [f"/e{place}-{number:x}" for number in range(250_000)]

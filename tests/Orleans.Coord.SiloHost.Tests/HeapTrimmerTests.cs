@@ -19,6 +19,16 @@ public sealed class HeapTrimmerTests
         Assert.True(_mayCompact);
     }
 
+    [Theory]
+    [InlineData(100, false, true)]
+    [InlineData(2_000, true, true)]
+    [InlineData(2_000, false, false)]
+    public void A_start_does_not_stop_a_member_for_long_while_others_need_it(long mebibytes, bool isAlone, bool may)
+    {
+        _mebibytes = mebibytes;
+        Assert.Equal(may, _trimmer.MayCompactAtStart(isAlone));
+    }
+
     [Fact]
     public void A_small_heap_is_left_alone() => Assert.Equal(0, CollectionsIn(seconds: 3_600, mebibytes: 100));
 

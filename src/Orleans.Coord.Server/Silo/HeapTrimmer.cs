@@ -31,6 +31,12 @@ internal sealed class HeapTrimmer(Func<long> heapBytes, Action collect, Action<b
         static () => GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false),
         static may => GCSettings.LatencyMode = may ? GCLatencyMode.Interactive : GCLatencyMode.SustainedLowLatency);
 
+    /// <summary>
+    /// Whether a silo may stop to compact its heap before it takes clients. It may lead other members already, and
+    /// with a large heap they would elect another leader. Such a heap is trimmed like a burst instead.
+    /// </summary>
+    public bool MayCompactAtStart(bool isOnlyVoter) => isOnlyVoter || heapBytes() <= BurstBytes;
+
     /// <summary>A second has passed.</summary>
     public void PassSecond()
     {

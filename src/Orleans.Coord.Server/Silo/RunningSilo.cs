@@ -219,9 +219,9 @@ internal sealed class RunningSilo : IAsyncDisposable
         // Without a leader, the replica would serve old data. The host may be about to find the other members.
         Task hostStart = Task.WhenAny(_host.Started, Task.Delay(_hostStart, cancelled));
         await UnlessFailedAsync(Task.WhenAny(_replica.Pump.Serving, hostStart), cancelled);
-        if (!_environment.IsEmbedded)
+        if (!_environment.IsEmbedded && HeapTrimmer.OfProcess().MayCompactAtStart(_replica.Pump.IsOnlyVoter()))
         {
-            // Recovery leaves as much garbage as data. Collect it before anybody waits for an answer.
+            // Recovery leaves as much garbage as data. Collect it before this silo's clients wait for answers.
             GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
         }
 

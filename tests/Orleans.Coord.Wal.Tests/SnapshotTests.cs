@@ -235,6 +235,15 @@ public sealed class SnapshotTests
     }
 
     [Fact]
+    public void An_abort_frees_the_chunks_without_waiting_for_the_disk()
+    {
+        ISnapshotWriter writer = _rig.Directory.Snapshots.Create(Make.Metadata(3));
+        writer.Write(new byte[100]);
+        writer.Abort();
+        Assert.Equal(0, writer.PendingBytes);
+    }
+
+    [Fact]
     public void Pending_bytes_count_what_is_not_written_yet()
     {
         ISnapshotWriter writer = _rig.Directory.Snapshots.Create(Make.Metadata(3));

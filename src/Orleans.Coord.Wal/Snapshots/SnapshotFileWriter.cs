@@ -67,6 +67,12 @@ internal sealed class SnapshotFileWriter(SnapshotStore store, SnapshotMetadata m
     public void Abort()
     {
         _abort = true;
+        // The background may be stuck, so the chunks go now. After a commit, it could publish the file without them.
+        while (!_commit && _queue.TryDequeue(out Chunk chunk))
+        {
+            Interlocked.Add(ref _pendingBytes, -chunk.Length - chunk.Rest.Length);
+        }
+
         store.Wake();
     }
 

@@ -104,6 +104,9 @@ public sealed partial class CoordStateMachine
     /// </summary>
     public long MemoryBytes => Tree.MemoryBytes;
 
+    /// <summary><see cref="MemoryBytes"/>, plus the sessions and their kept results.</summary>
+    public long StateBytes => Tree.MemoryBytes + Sessions.MemoryBytes;
+
     /// <summary>
     /// Unfinished lists keep the children that are deleted meanwhile. If those take more than so many bytes, this frees
     /// some, or returns the session whose list keeps the most. The caller must then abandon that list.
@@ -416,9 +419,9 @@ public sealed partial class CoordStateMachine
         var change = new Change(index, Math.Max(time, LastTime));
         foreach (Session session in Sessions.All.OrderBy(static session => session.Id).ToArray())
         {
-            foreach (byte[] path in EphemeralPaths(session.Id))
+            foreach (int slot in Tree.EphemeralsOf(session.Id)?.ToArray() ?? [])
             {
-                Tree.Delete(Tree.Find(path)!.Value, change);
+                Tree.Delete(Tree[slot]!.Value, change);
             }
         }
 

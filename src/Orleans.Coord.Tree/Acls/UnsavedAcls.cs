@@ -13,12 +13,16 @@ internal sealed class UnsavedAcls(AclTable table, long lastId)
 
     public int Count { get; private set; } = table.Count;
 
+    /// <summary>Memory of the lists that the table has dropped meanwhile.</summary>
+    public long DroppedBytes { get; private set; }
+
     /// <summary>The table drops a list.</summary>
     public void Keep(AclList list)
     {
         if (list.Id <= lastId && list.Place >= _nextPlace)
         {
             _dropped.Add(list);
+            DroppedBytes += list.Bytes;
         }
     }
 
@@ -26,6 +30,7 @@ internal sealed class UnsavedAcls(AclTable table, long lastId)
     public AclList? Take()
     {
         AclList? found = _dropped.Count > 0 ? _dropped.RemoveLast() : null;
+        DroppedBytes -= found?.Bytes ?? 0;
         for (int looks = 0; found is null && looks < MostLooks; looks++)
         {
             found = table.At(_nextPlace++) is { } list && list.Id <= lastId ? list : null;

@@ -33,6 +33,9 @@ public sealed class SessionTable
     /// <summary>Bytes that the kept results of all sessions take.</summary>
     public long ResultBytes { get; private set; }
 
+    /// <summary>Memory that the sessions and their results take, roughly.</summary>
+    internal long MemoryBytes => ResultBytes + (256L * Count);
+
     /// <summary>Bytes that a session's kept results take, from the write with the given number on.</summary>
     public long ResultBytesOf(long id, long lowest) =>
         TryGet(id, out Session? session) ? session.Results?.WeightFrom(lowest) ?? 0 : 0;

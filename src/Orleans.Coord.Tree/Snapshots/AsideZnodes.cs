@@ -16,7 +16,10 @@ internal sealed class AsideZnodes
     private readonly Queue<ReadOnlyMemory<byte>> _largeData = [];
     private ReadOnlyMemory<byte> _oldest;
 
-    public bool IsEmpty => _oldest.IsEmpty && _blocks.Count == 0 && _newest.Length == 0;
+    public bool IsEmpty => Bytes == 0;
+
+    /// <summary>Bytes of the records and their data.</summary>
+    public long Bytes { get; private set; }
 
     public void Add(Znode node, SnapshotGroup group)
     {
@@ -25,6 +28,7 @@ internal sealed class AsideZnodes
         ReadOnlyMemory<byte> data = ZnodeRecord.Write(node, group, _newest);
         _newest.PatchInt(start, _newest.Length - start - sizeof(int));
         _newest.WriteBool(!data.IsEmpty);
+        Bytes += _newest.Length - start + data.Length;
         if (!data.IsEmpty)
         {
             _largeData.Enqueue(data);
@@ -47,6 +51,7 @@ internal sealed class AsideZnodes
         var reader = new JuteReader(_oldest.Span);
         chunk.WriteRaw(reader.ReadBuffer());
         ReadOnlyMemory<byte> data = reader.ReadBool() ? _largeData.Dequeue() : default;
+        Bytes -= _oldest.Length - reader.Rest.Length + data.Length;
         _oldest = _oldest[^reader.Rest.Length..];
         return data;
     }

@@ -10,6 +10,9 @@ public sealed class SnapshotIntake
     /// <summary>A lower bound for <see cref="CoordStateMachine.MemoryBytes"/> of the znodes read so far.</summary>
     public long MemoryBytes => _reader.MemoryBytes;
 
+    /// <summary>Memory for building a state of what was read so far, roughly. It includes the sessions.</summary>
+    public long PeakBytes => _reader.PeakBytes;
+
     /// <summary>Takes the next chunk.</summary>
     /// <exception cref="SnapshotFormatException">The chunk is not valid.</exception>
     /// <exception cref="FeatureLevelException">The snapshot has a feature level that this version does not

@@ -17,6 +17,9 @@ internal sealed class SnapshotReader
 {
     private const int MaxPresized = 4 * 1024 * 1024;
 
+    // What this reader's own tables take.
+    private const long WorkBytesPerZnode = 64;
+
     // Instead of the number of a table of children: the znode is not in the tree yet, or it has no children.
     private const int Outside = 0;
     private const int Childless = -1;
@@ -44,6 +47,9 @@ internal sealed class SnapshotReader
     /// <inheritdoc cref="SnapshotIntake.MemoryBytes"/>
     public long MemoryBytes =>
         _dataBytes + _tree.Acls.Bytes + (ZnodeTree.BytesPerZnode * ((long)_count + _tree.FolderCount));
+
+    /// <inheritdoc cref="SnapshotIntake.PeakBytes"/>
+    public long PeakBytes => MemoryBytes + Sessions.MemoryBytes + (WorkBytesPerZnode * _count);
 
     public SnapshotHeader Header => _header ?? throw Bad("it has no header");
 

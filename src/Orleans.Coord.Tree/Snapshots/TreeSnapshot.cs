@@ -21,7 +21,7 @@ public sealed class TreeSnapshot
     private readonly CoordStateMachine _machine;
     private readonly SnapshotHeader _header;
     private readonly UnsavedAcls _acls;
-    private readonly Session[] _sessions;
+    private readonly Session?[] _sessions;
     private readonly byte _level;
     private readonly byte[] _removedMembers;
     private readonly int _highWater;
@@ -40,6 +40,7 @@ public sealed class TreeSnapshot
     {
         _machine = machine;
         Mark = mark;
+        StateBytes = machine.StateBytes;
         _header = machine.DescribeState();
         _acls = machine.Tree.Acls.BeginSnapshot();
         _sessions = [.. machine.Sessions.All];
@@ -54,6 +55,12 @@ public sealed class TreeSnapshot
 
     /// <summary>The machine's digest at that index. A restored machine has the same.</summary>
     public ulong Digest => _header.Digest;
+
+    /// <summary>The machine's <see cref="CoordStateMachine.StateBytes"/> at that index.</summary>
+    public long StateBytes { get; }
+
+    /// <summary>Memory of the old znodes and access control lists that are kept only for this snapshot.</summary>
+    public long AsideBytes => _asideZnodes.Bytes + _acls.DroppedBytes;
 
     /// <summary>Whether the last slice is written, or the snapshot was abandoned.</summary>
     public bool IsFinished { get; private set; }
@@ -229,7 +236,9 @@ public sealed class TreeSnapshot
 
         while (HasRoom(chunk, left) && _nextSession < _sessions.Length)
         {
-            Session session = _sessions[_nextSession++];
+            // If the session ends, this array must not keep its results alive.
+            Session session = _sessions[_nextSession]!;
+            _sessions[_nextSession++] = null;
             if (session.SnapshotMark != Mark)
             {
                 session.SnapshotMark = Mark;

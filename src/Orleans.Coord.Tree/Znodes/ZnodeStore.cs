@@ -259,7 +259,7 @@ internal sealed class ZnodeStore(AclTable acls)
 
     private ReadOnlyMemory<byte> Keep(ReadOnlySpan<byte> data)
     {
-        if (Lasting.Span.Overlaps(data, out int start) && data.Length > Lasting.Length / 8 * 7)
+        if (Lasting.Span.Overlaps(data, out int start) && data.Length > Lasting.Length / 64 * 63)
         {
             return Lasting.Slice(start, data.Length);
         }

@@ -162,19 +162,19 @@ internal sealed partial class StandIns : IAsyncDisposable
         }
     }
 
-    // Each replica has its own tree. The trees together may take four fifths of the memory.
+    // Each replica has its own tree and sessions. Together they may take four fifths of the memory.
     private async Task<bool> HasMemoryAsync(int standIns)
     {
         // A new silo's own tree is still empty.
         long tree = 0;
         foreach (ReplicaHost host in _running.Values.Select(static running => running.Host).Append(_own))
         {
-            Task<long> size = host.AskAsync(static replica => replica.Machine.MemoryBytes);
+            Task<long> size = host.AskAsync(static replica => replica.Machine.StateBytes);
             await Task.WhenAny(size, host.Pump.Failure).WaitAsync(_stop.Token);
             tree = Math.Max(tree, size.IsCompletedSuccessfully ? await size : 0);
         }
 
-        return Math.Min(tree, _settings.UsableTreeBytes) * (1 + standIns) <= _settings.Memory.Bytes / 5 * 4;
+        return tree * (1 + standIns) <= _settings.Memory.Bytes / 5 * 4;
     }
 
     // The voters that this silo must run for others, by the membership of group and cluster.
@@ -231,7 +231,13 @@ internal sealed partial class StandIns : IAsyncDisposable
             GrainPeerTransport links = PeerAdmission.LinksOf(id, voters, _loggers);
             var memory = new PeerMemory(storage);
             PeerIdentity identity = PeerAdmission.IdentityOf(host.Directory);
-            host.Start(ReplicaHost.OptionsOf(_settings, id, voters) with { PeerMemory = memory }, links);
+            ReplicaOptions options = ReplicaHost.OptionsOf(_settings, id, voters) with
+            {
+                PeerMemory = memory,
+                // The silo's own replica may take half of the memory.
+                SnapshotMemoryBytes = _settings.Memory.Bytes / 8,
+            };
+            host.Start(options, links);
             // If all voters are stand-ins, one of them must add the new silos.
             Roster roster = Roster.Start(_silo, host, _settings.VoterIds, longestAbsence: null, _loggers);
             _running.Add(id, new Running(host, disk, links, memory, roster, Environment.TickCount64));

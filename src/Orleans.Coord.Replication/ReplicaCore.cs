@@ -112,6 +112,18 @@ internal sealed class ReplicaCore
     public bool IsTreeFull => Machine.MemoryBytes > Disks.MaxTreeBytes;
 
     /// <summary>
+    /// Whether the running snapshot keeps so much old data that entries must wait until it has written some. Deletes
+    /// alone do not cause this, because they take no new memory.
+    /// </summary>
+    public bool IsSnapshotBehind => Machine.RunningSnapshot is { } snapshot
+        && snapshot.AsideBytes > LeastAsideBytes
+        && Machine.StateBytes + snapshot.AsideBytes
+            > Math.Max(Options.SnapshotMemoryBytes, snapshot.StateBytes + LeastAsideBytes);
+
+    // A snapshot may keep this much, however large the state is.
+    private long LeastAsideBytes => Options.SnapshotMemoryBytes / 8;
+
+    /// <summary>
     /// Whether another member cannot follow and has asked for a pause. Meanwhile, only clients without a write under
     /// way may write.
     /// </summary>

@@ -140,6 +140,12 @@ public sealed record ReplicaOptions
     /// </summary>
     public long MaxTreeBytes { get; init; } = long.MaxValue;
 
+    /// <summary>
+    /// Bytes of memory for the state and a snapshot together. Above this, entries wait for this member's own snapshot,
+    /// and a leader's snapshot is loaded only after the old state is gone.
+    /// </summary>
+    public long SnapshotMemoryBytes { get; init; } = long.MaxValue;
+
     /// <summary>Lowers the fixed limits on this member's output and on kept results.</summary>
     public MemoryScale Memory { get; init; } = MemoryScale.Ample;
 

@@ -26,6 +26,26 @@ public sealed class RestoreTests
     }
 
     [Fact]
+    public void A_slow_snapshot_does_not_keep_the_replaced_state()
+    {
+        TestMember leader = _group.StartAll();
+        TestClient client = _group.Join(leader);
+        Save(client);
+        for (int i = 0; i < 24; i++)
+        {
+            client.AddCreate("/large" + i, new string('x', 500_000));
+            client.Send();
+            Assert.Equal(CoordErrorCode.Ok, _group.Next(client).Code);
+        }
+
+        leader.Store.IsSlow = true;
+        leader.Turn(static replica => replica.SnapshotSoon());
+        TreeSnapshot old = leader.Replica.Machine.RunningSnapshot!;
+        Restore(leader);
+        Assert.True(old.IsFinished);
+    }
+
+    [Fact]
     public void A_small_snapshot_can_replace_the_tree_that_fills_the_disks()
     {
         TestMember leader = _group.StartAll();

@@ -16,7 +16,7 @@ public sealed class PlantedBugTests
         { PlantedBug.CountLearners, 875 },
         { PlantedBug.SkipJoint, 314 },
         { PlantedBug.ReadEarly, 1 },
-        { PlantedBug.SyncAtOnce, 1 },
+        { PlantedBug.SyncAtOnce, 12 },
         { PlantedBug.GrantNothing, 14 },
         { PlantedBug.GrantLittle, 1 },
         { PlantedBug.EventsLate, 1 },

@@ -38,12 +38,12 @@ internal sealed class CommittedEntries(ReplicaCore core, Proposals proposals, Re
     private bool _isPutOff;
 
     /// <summary>Whether another turn must follow at once.</summary>
-    public bool WantsTurn => Any || proposals.Large.WantsTurn;
+    public bool WantsTurn => IsAnyReady || proposals.Large.WantsTurn;
 
     /// <summary>Whether a command waits for time to pass.</summary>
     public bool WantsTick => proposals.Large.IsResting;
 
-    private bool Any => _last.Value > core.Machine.LastApplied;
+    private bool IsAnyReady => _last.Value > core.Machine.LastApplied && !core.IsSnapshotBehind;
 
     private bool IsFarBehind => _last.Value - core.Machine.LastApplied > MostLeft;
 
@@ -101,7 +101,7 @@ internal sealed class CommittedEntries(ReplicaCore core, Proposals proposals, Re
     }
 
     // Whether this turn applies the next entry.
-    private bool MayApply => Any && !_isPutOff && !reads.IsMustSpent
+    private bool MayApply => IsAnyReady && !_isPutOff && !reads.IsMustSpent
         && _spent < core.Options.ApplyWork * (IsFarBehind ? LongerTurns : 1);
 
     private void ApplySome()

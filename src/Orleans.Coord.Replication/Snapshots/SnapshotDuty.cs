@@ -40,14 +40,20 @@ internal sealed class SnapshotDuty(
     // The longest wait for the next piece of a leader's snapshot. One piece may have a znode of 32 MiB.
     private const int LongestSilenceMs = 600_000;
 
+    // Entries wait at most this long for a snapshot that writes nothing.
+    private const int StuckMs = 1000;
+
     private readonly JuteWriter _chunk = new(ChunkBytes);
     private SnapshotMetadata? _own;
     private TreeSnapshot? _snapshot;
     private ISnapshotWriter? _snapshotWriter;
     private long _begunMs;
     private long _slices;
+    private long _movedMs;
     private SnapshotMetadata? _inbound;
     private ISnapshotWriter? _inboundWriter;
+
+    // Null if the snapshot does not fit beside the old state. Then it only goes to the disk.
     private SnapshotIntake? _intake;
 
     // The leader waits for this chunk's confirmation. This member delays it while the disk is behind.
@@ -99,7 +105,7 @@ internal sealed class SnapshotDuty(
             int perMs = 1 + (slices / LongestMs);
             long byTime = (core.Now.MonotonicMs - _begunMs) * perMs;
             long byLog = _bytesSinceSnapshot / LogBytesPerZnode / core.Options.SnapshotSliceZnodes;
-            return core.IsDiskLow ? long.MaxValue : UnhurriedSlices + Math.Max(byTime, byLog);
+            return core.IsDiskLow || core.IsSnapshotBehind ? long.MaxValue : UnhurriedSlices + Math.Max(byTime, byLog);
         }
     }
 
@@ -214,6 +220,7 @@ internal sealed class SnapshotDuty(
     {
         Feeds.CloseUnlessLeading();
         GiveUpOvertaken();
+        RestartIfHarmful();
         snapshots.Expect(TreeSnapshot.EstimateBytes(core.Machine));
         bool busy = _own is not null || _inbound is not null || core.Machine.IsCollecting;
         if (!busy && core.IsDiskLow)
@@ -396,7 +403,7 @@ internal sealed class SnapshotDuty(
     }
 
     // Says why a snapshot cannot be loaded. Nothing of it is kept, because the next start would load it as the newest
-    // one.
+    // one. A snapshot that only goes to the disk is checked when it is installed, and an invalid one stops this member.
     private string? WhyUnusable(in SnapshotChunk chunk)
     {
         if (chunk.Data.Length > ISnapshotWriter.MaxChunkBytes)
@@ -404,11 +411,17 @@ internal sealed class SnapshotDuty(
             return $"It has a piece of {chunk.Data.Length} bytes";
         }
 
+        if (_intake is null)
+        {
+            return null;
+        }
+
         try
         {
-            _intake!.Add(chunk.Data.Span);
+            _intake.Add(chunk.Data.Span);
             if (!chunk.Done)
             {
+                _intake = NeedsOldMemory(_intake) ? null : _intake;
                 return null;
             }
 
@@ -432,6 +445,11 @@ internal sealed class SnapshotDuty(
             return "It has a feature level that no member is known to have";
         }
     }
+
+    // Giving up a small state would gain too little.
+    private bool NeedsOldMemory(SnapshotIntake intake) =>
+        core.Machine.StateBytes > core.Options.SnapshotMemoryBytes / 4
+        && core.Machine.StateBytes + intake.PeakBytes > core.Options.SnapshotMemoryBytes;
 
     // Gives up a snapshot that is no longer needed. Its leader may be gone, and another one may have sent the entries
     // instead. Also gives up one that never goes on, because this member takes none of its own meanwhile.
@@ -459,20 +477,35 @@ internal sealed class SnapshotDuty(
             return;
         }
 
-        // Meanwhile, another snapshot of the same entry may have begun to arrive.
-        core.Machine = received?.LastApplied == metadata.Index.Value
-            ? received
-            : TreeLoader.Load(core.Options, snapshots, metadata);
+        // Events for watches, and moves of sessions, were skipped. Clients arm their watches again when they reconnect.
+        if (!(Plants.Built && core.Has(ReplicaFaults.KeepClients)))
+        {
+            gate.Close("this member was far behind and has caught up from a snapshot");
+        }
+
+        // Nothing was received if memory is short, or if another snapshot of the same entry has begun to arrive.
+        core.Machine = received?.LastApplied == metadata.Index.Value ? received : LoadInstead(metadata);
         _bytesSinceSnapshot = 0;
         core.Disks.SnapshotDone();
         _previousSnapshot = _lastUnreadable = metadata.Index;
-        // Events for watches, and moves of sessions, were skipped. Clients arm their watches again when they reconnect.
-        if (Plants.Built && core.Has(ReplicaFaults.KeepClients))
-        {
-            return;
-        }
+    }
 
-        gate.Close("this member was far behind and has caught up from a snapshot");
+    // The old state goes first, so that the new one can have its memory. If loading fails, the replica stops.
+    private CoordStateMachine LoadInstead(SnapshotMetadata metadata)
+    {
+        core.Machine = new CoordStateMachine();
+        return TreeLoader.Load(core.Options, snapshots, metadata);
+    }
+
+    // After a restore, a snapshot would keep the old state in memory. And a stuck one must not hold up the entries.
+    private void RestartIfHarmful()
+    {
+        _movedMs = core.IsSnapshotBehind && !IsSliceDue ? _movedMs : core.RanMs;
+        if (_snapshot is not null && (_snapshot != core.Machine.RunningSnapshot || core.RanMs - _movedMs > StuckMs))
+        {
+            AbandonOwnSnapshot();
+            TakeSoon();
+        }
     }
 
     // A snapshot that is committed already will be durable soon, and does no harm.

@@ -42,7 +42,10 @@ internal static class TreeLoader
     {
         try
         {
-            return CoordStateMachine.Restore(snapshots.ReadChunks(metadata));
+            CoordStateMachine machine = CoordStateMachine.Restore(snapshots.ReadChunks(metadata));
+            return machine.LastApplied == metadata.Index.Value
+                ? machine
+                : throw new SnapshotFormatException($"It ends at entry {machine.LastApplied}.");
         }
         catch (SnapshotFormatException e)
         {

@@ -373,8 +373,8 @@ internal sealed class CoordSettings
     [Setting(
         "Memory for the tree: all paths, data and access control lists, and 200 bytes for each znode, or 400 if it "
         + "has children. Above it, the silo refuses writes, except deletes (`mntr`: `zk_coord_tree_full`). 0 means "
-        + "0.4 × (`MemoryBytes` − 64 MiB), because a member that is far behind needs twice the "
-        + "tree to catch up. Members with more memory refuse writes too, once the tree is too large for a majority. "
+        + "0.4 × (`MemoryBytes` − 64 MiB), which leaves room for clients, snapshots and garbage. "
+        + "Members with more memory refuse writes too, once the tree is too large for a majority. "
         + "The tree never gets more than 192 GiB",
         Min = 0, Max = 1L << 40, Unit = "bytes")]
     [Limit(LimitTopic.Disk, "bytes", "`SYSTEMERROR` for writes, except deletes, until there is room")]

@@ -253,6 +253,8 @@ internal sealed class ReplicaHost : IAsyncDisposable
         LargeBuffers = LargeBuffers.Shared,
         MaxSessions = settings.MaxSessions,
         MaxTreeBytes = settings.UsableTreeBytes,
+        // The other half is for clients, buffers and garbage.
+        SnapshotMemoryBytes = settings.Memory.Bytes / 2,
         Watches = new WatchLimits
         {
             Max = settings.MaxWatches,

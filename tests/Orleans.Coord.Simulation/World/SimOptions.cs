@@ -316,6 +316,8 @@ public sealed record SimOptions
         DigestEvery = 8,
         MaxEntryBytes = EntryBytes,
         SnapshotSliceZnodes = SnapshotSlice,
+        // One member is so short of memory that entries wait for its snapshots.
+        SnapshotMemoryBytes = id.Value == 3 && SnapshotSlice < 200 ? 0 : long.MaxValue,
         PasswordSecret = BitConverter.GetBytes(secret),
         LocalSessions = LocalSessions,
         LocalSessionsUpgrading = LocalSessions,

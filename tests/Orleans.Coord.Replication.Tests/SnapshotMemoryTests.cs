@@ -1,0 +1,140 @@
+using System.Runtime.CompilerServices;
+
+namespace Orleans.Coord.Replication.Tests;
+
+/// <summary>A member needs no memory for two large states.</summary>
+public sealed class SnapshotMemoryTests
+{
+    private const int Znodes = 40;
+    private const int DataBytes = 500_000;
+    private const long TreeBytes = Znodes * DataBytes;
+
+    [Theory]
+    [InlineData(TreeBytes * 3 / 2, true)]
+    [InlineData(TreeBytes * 5 / 2, null)]
+    public void The_old_state_goes_first_if_the_leaders_does_not_fit_beside_it(long memoryBytes, bool? wentFirst)
+    {
+        (TestGroup group, TestMember behind) = LeaveBehind(memoryBytes);
+        WeakReference old = TreeOf(behind);
+        bool? wasGone = null;
+        behind.Store.BeforeSnapshotRead = () =>
+        {
+            GC.Collect();
+            wasGone = !old.IsAlive;
+        };
+        CatchUp(group, behind);
+        Assert.Equal(wentFirst, wasGone);
+    }
+
+    [Fact]
+    public void The_old_state_stays_until_the_whole_snapshot_is_there()
+    {
+        (TestGroup group, TestMember behind) = LeaveBehind(TreeBytes);
+        behind.Store.IsSlow = true;
+        group.RunUntil(() => behind.Store.WaitingBytes > 4 << 20, "a part of the snapshot");
+        group.Leader!.Crash();
+        group.Run(3000);
+        Assert.True(behind.Replica.Machine.MemoryBytes > TreeBytes);
+        behind.Store.IsSlow = false;
+        CatchUp(group, behind);
+    }
+
+    [Fact]
+    public void Writes_wait_while_a_slow_snapshot_keeps_too_much_old_data()
+    {
+        (TestSilo silo, TestClient client) = InASlowSnapshot(TreeBytes * 5 / 4);
+        TestClient reader = silo.Join();
+        Send(client, path => client.AddSet(path, new string('y', DataBytes)));
+        silo.Pass(500);
+        Assert.InRange(silo.Replica.Machine.RunningSnapshot!.AsideBytes, TreeBytes / 5, (TreeBytes / 4) + DataBytes);
+        reader.AddGet("/");
+        reader.Send();
+        Assert.Equal(CoordErrorCode.Ok, reader.Next().Code);
+
+        silo.Store.IsSlow = false;
+        silo.Pass(2000);
+        AssertAnswered(client);
+        Assert.NotNull(silo.Store.Latest);
+    }
+
+    [Fact]
+    public void Writes_do_not_wait_for_ever_if_the_snapshot_is_stuck()
+    {
+        (TestSilo silo, TestClient client) = InASlowSnapshot(TreeBytes * 5 / 4);
+        Send(client, path => client.AddSet(path, new string('y', DataBytes)));
+        silo.Pass(4000);
+        AssertAnswered(client);
+        silo.Store.IsSlow = false;
+        silo.Pass(1000);
+        Assert.NotNull(silo.Store.Latest);
+    }
+
+    [Fact]
+    public void Deletes_do_not_wait_for_a_slow_snapshot()
+    {
+        (TestSilo silo, TestClient client) = InASlowSnapshot(TreeBytes / 2);
+        Send(client, client.AddDelete);
+        AssertAnswered(client);
+        Assert.NotNull(silo.Replica.Machine.RunningSnapshot);
+    }
+
+    private static ReplicaOptions With(long memoryBytes) =>
+        TestSilo.DefaultOptions with { SnapshotMemoryBytes = memoryBytes, SnapshotLogBytes = 1L << 30 };
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static WeakReference TreeOf(TestMember member) => new(member.Replica.Machine.Prefetch);
+
+    private static void CatchUp(TestGroup group, TestMember behind) => group.RunUntil(
+        () => behind.Replica.CanServe && behind.Replica.Machine.Digest == group.Leader?.Replica.Machine.Digest,
+        "the member to catch up");
+
+    private static void Send(TestClient client, Func<string, int> add)
+    {
+        for (int i = 0; i < Znodes; i++)
+        {
+            add("/" + i);
+            client.Send();
+        }
+    }
+
+    private static void AssertAnswered(TestClient client) =>
+        Assert.All(Enumerable.Range(0, Znodes), _ => Assert.Equal(CoordErrorCode.Ok, client.Next().Code));
+
+    private static (TestSilo, TestClient) InASlowSnapshot(long memoryBytes)
+    {
+        var silo = new TestSilo(With(memoryBytes));
+        TestClient client = silo.Join();
+        Send(client, path => client.AddCreate(path, new string('x', DataBytes)));
+        silo.Pass(1000);
+        AssertAnswered(client);
+        silo.Store.IsSlow = true;
+        silo.Turn(static replica => replica.SnapshotSoon());
+        return (silo, client);
+    }
+
+    // A member that has served a large tree, and that needs a snapshot to catch up.
+    private static (TestGroup, TestMember) LeaveBehind(long memoryBytes)
+    {
+        var group = new TestGroup(3, 14, With(memoryBytes));
+        TestMember leader = group.StartAll();
+        TestMember behind = group.Follower(leader);
+        TestClient client = group.Join(leader, timeoutMs: 30_000);
+        Send(client, path => client.AddCreate(path, new string('x', DataBytes)));
+        group.RunUntil(() => behind.Replica.Machine.MemoryBytes > TreeBytes, "the tree");
+        TestClient watcher = group.Join(behind, timeoutMs: 30_000);
+        watcher.AddGet("/0", watch: true);
+        watcher.Send();
+        group.Loses = (_, to, _) => to == behind.Id;
+        for (int i = 0; i < 2; i++)
+        {
+            client.AddSet("/", "later");
+            client.Send();
+            group.Run(500);
+            leader.Turn(static replica => replica.SnapshotSoon());
+            group.Run(2000);
+        }
+
+        group.Loses = static (_, _, _) => false;
+        return (group, behind);
+    }
+}

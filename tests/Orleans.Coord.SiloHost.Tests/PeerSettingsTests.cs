@@ -51,6 +51,20 @@ public sealed class PeerSettingsTests : IDisposable
         Assert.Empty(peers.TooSmallFor(1001, _alone));
     }
 
+    [Fact]
+    public void A_restore_must_fit_the_smallest_member_that_has_reported_its_memory()
+    {
+        var peers = new PeerSettings(new() { MemoryBytes = 564 << 20 }, _log);
+        ReadOnlySpan<byte> note = new PeerSettings(new() { MemoryBytes = 264 << 20 }, _log).NoteIfDue(_other, 0).Span;
+        Assert.True(peers.Take(_other, note));
+        Assert.Equal(160 << 20, peers.RestoreBytes(_both));
+        Assert.Equal(400 << 20, peers.RestoreBytes(_alone));
+
+        // The note of an older version.
+        Assert.True(peers.Take(_other, note[..^sizeof(long)]));
+        Assert.Equal(400 << 20, peers.RestoreBytes(_both));
+    }
+
     public void Dispose() => _log.Dispose();
 
     private void Tell(PeerSettings peers, CoordSettings others) =>

@@ -12,12 +12,19 @@ namespace Orleans.Coord.Server.Admin;
 internal sealed class SnapshotAdmin(
     ReplicaPump pump, DataDirectory directory, IDisk disk, CoordSettings settings, PeerSettings peers) : ISnapshotAdmin
 {
+    private const string NoMemory = "During a restore, each member holds the current state and the snapshot in memory. "
+        + "They do not fit together. Delete znodes first, give all members more memory, or create a new ensemble with "
+        + "./coord import --from-snapshot. Nothing was restored.";
+
     private const int CopyBytes = 1 << 20;
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan _longestSnapshot = TimeSpan.FromMinutes(30);
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(10);
 
     private int _restoring;
+
+    // The memory that each member needs for the snapshot that was checked last.
+    private long _neededBytes;
 
     /// <summary>How long to wait for a snapshot even if none is under way.</summary>
     public TimeSpan SnapshotPatience { get; init; } = _patience;
@@ -99,14 +106,20 @@ internal sealed class SnapshotAdmin(
 
     private async Task<RestoreResult?> CheckAsync(string copy)
     {
+        long free = TreeMemory.RestoreLimitFor(settings.Memory) - await pump.AskAsync(HeldBytes);
         CoordStateMachine? machine;
         try
         {
-            machine = ReadIfItFits(copy);
+            machine = ReadIfItFits(copy, free);
         }
         catch (Exception e) when (e is StorageException or SnapshotFormatException or FeatureLevelException)
         {
             return new RestoreResult(0, $"What was sent cannot be restored. {e.Message}");
+        }
+
+        if (_neededBytes > free)
+        {
+            return new RestoreResult(0, NoMemory);
         }
 
         if (machine is null)
@@ -143,15 +156,19 @@ internal sealed class SnapshotAdmin(
         return refusal is null ? null : new RestoreResult(0, refusal);
     }
 
+    private static long HeldBytes(Replica replica) =>
+        replica.Machine.StateBytes + (replica.Machine.RunningSnapshot?.AsideBytes ?? 0);
+
     // Stops early if the tree is too large, because this member has its own tree in memory too.
-    private CoordStateMachine? ReadIfItFits(string copy)
+    private CoordStateMachine? ReadIfItFits(string copy, long freeBytes)
     {
         long most = settings.UsableTreeBytes;
         var intake = new SnapshotIntake();
         foreach (ReadOnlyMemory<byte> chunk in SnapshotFile.ReadChunks(copy, disk))
         {
             intake.Add(chunk.Span);
-            if (intake.MemoryBytes > most)
+            _neededBytes = intake.PeakBytes;
+            if (intake.MemoryBytes > most || _neededBytes > freeBytes)
             {
                 return null;
             }
@@ -183,8 +200,10 @@ internal sealed class SnapshotAdmin(
         long began = Stopwatch.GetTimestamp();
         while (Stopwatch.GetElapsedTime(began) < _patience)
         {
-            switch (await pump.AskAsync(replica => replica.OfferPart(id, number, parts, part.Span)))
+            switch (await pump.AskAsync(OfferIfItFits))
             {
+                case null:
+                    return NoMemory;
                 case PartVerdict.Taken:
                     return null;
                 case PartVerdict.NotLeader:
@@ -198,6 +217,20 @@ internal sealed class SnapshotAdmin(
         }
 
         return "The log accepts no more entries; is the disk full? Nothing was restored.";
+
+        // Clients go on writing, so each part needs this check. A committed restore that does not fit would stop every
+        // member, at every start.
+        PartVerdict? OfferIfItFits(Replica replica)
+        {
+            if (HeldBytes(replica) + _neededBytes <= peers.RestoreBytes(replica.Raft.Configuration))
+            {
+                return replica.OfferPart(id, number, parts, part.Span);
+            }
+
+            // Part 0 makes the members drop the parts that they have.
+            replica.OfferPart(id, part: 0, parts: 0, default);
+            return null;
+        }
     }
 
     private async Task<RestoreResult> AwaitEndAsync(long id)

@@ -12,4 +12,7 @@ internal static class TreeMemory
     /// <summary>The limit in bytes. If the setting is 0, the limit follows the memory.</summary>
     public static long LimitFor(long setting, MemoryScale memory) =>
         Math.Min(MostBytes, setting > 0 ? setting : Math.Max(memory.Bytes - BufferBytes, memory.Bytes / 2) / 5 * 2);
+
+    /// <summary>The bytes for the old and the new state together, during a restore.</summary>
+    public static long RestoreLimitFor(MemoryScale memory) => 2 * LimitFor(setting: 0, memory);
 }

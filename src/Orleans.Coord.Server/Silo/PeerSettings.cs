@@ -17,7 +17,7 @@ internal sealed class PeerSettings(CoordSettings own, ILogger logger)
     private const int EveryMs = 1000;
     private const int HashBytes = 8;
 
-    // Settings that should be equal. A newer version may add more at the end.
+    // Settings that should be equal. In a note, the memory for a restore follows them, unless the version is older.
     private readonly (string Name, byte[] Hash)[] _shared =
     [
         Hashed(nameof(own.ElectionTimeoutMs), $"{own.ElectionTimeoutMs}"),
@@ -28,7 +28,7 @@ internal sealed class PeerSettings(CoordSettings own, ILogger logger)
         Hashed(nameof(own.MaxSessionTimeoutMs), $"{own.MaxTimeout}"),
     ];
 
-    private readonly Dictionary<ReplicaId, (long TreeBytes, int HeartbeatMs, string Differences)> _heard = [];
+    private readonly Dictionary<ReplicaId, Heard> _heard = [];
     private byte[]? _note;
     private long _nextNoteMs = long.MinValue;
 
@@ -62,7 +62,8 @@ internal sealed class PeerSettings(CoordSettings own, ILogger logger)
             SiloLog.SettingsDiffer(logger, member, differences);
         }
 
-        _heard[member] = (treeBytes, heartbeatMs, differences);
+        var end = new JuteReader(reader.Rest[Math.Min(reader.Rest.Length, _shared.Length * HashBytes)..]);
+        _heard[member] = new(treeBytes, end.Rest.IsEmpty ? long.MaxValue : end.ReadLong(), heartbeatMs, differences);
         return true;
     }
 
@@ -74,6 +75,10 @@ internal sealed class PeerSettings(CoordSettings own, ILogger logger)
     public ReplicaId[] TooSmallFor(long treeBytes, QuorumConfig group) =>
         [.. _heard.Keys.Where(id => group.Contains(id) && _heard[id].TreeBytes < treeBytes).OrderBy(id => id.Value)];
 
+    /// <summary>The least <see cref="TreeMemory.RestoreLimitFor"/> of all members, as far as it is known.</summary>
+    public long RestoreBytes(QuorumConfig group) => _heard.Where(one => group.Contains(one.Key))
+        .Select(static one => one.Value.RestoreBytes).Append(TreeMemory.RestoreLimitFor(own.Memory)).Min();
+
     private static (string Name, byte[] Hash) Hashed(string name, string? value) =>
         (name, SHA256.HashData(Encoding.UTF8.GetBytes(value ?? ""))[..HashBytes]);
 
@@ -83,6 +88,10 @@ internal sealed class PeerSettings(CoordSettings own, ILogger logger)
         writer.WriteInt(self.Value);
         writer.WriteLong(own.UsableTreeBytes);
         writer.WriteInt(own.HeartbeatIntervalMs);
-        return [.. writer.Written, .. _shared.SelectMany(static one => one.Hash)];
+        writer.WriteRaw([.. _shared.SelectMany(static one => one.Hash)]);
+        writer.WriteLong(TreeMemory.RestoreLimitFor(own.Memory));
+        return writer.Written.ToArray();
     }
+
+    private readonly record struct Heard(long TreeBytes, long RestoreBytes, int HeartbeatMs, string Differences);
 }

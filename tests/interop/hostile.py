@@ -848,7 +848,7 @@ def run_group(report, match, group, among=None):
     with group.running():
         for attack in chosen:
             suite.run_tests(report, "", [_titled(attack, group)])
-        suite.run_tests(report, "", [_titled(_survived, group)])
+        suite.run_tests(report, "", [_titled(survived, group)])
 
 
 def run_in_database(report, match, extra):
@@ -909,7 +909,7 @@ def _titled(attack, group):
     return run
 
 
-def _survived(group):
+def survived(group):
     """after all of this, memory is bounded, and a restart finds all acknowledged writes"""
     peak, resident = group.peak_mib(), group.resident_mib()
     assert resident < group.most_mib, f"{resident} MiB"

@@ -1,0 +1,154 @@
+#!/usr/bin/env python3
+"""Clients fill the tree of small members, and keep all the results they can.
+
+The members must then still take, receive and restore snapshots. Their memory barely holds two such states.
+"""
+
+import contextlib
+import itertools
+import sys
+from concurrent.futures import ThreadPoolExecutor
+
+import admin
+import growth
+import hostile
+import memory
+import servers
+import suite
+import zkwire
+
+CONTAINER_MIB = 1024
+INSTALLED = "has installed the leader's snapshot"
+LARGE = bytes(500_000)
+
+
+def long_name(path):
+    """These znodes take about as much memory as they count for. Most others take less."""
+    return zkwire.create_container(path + "n" * 256)
+
+
+def large_data(path):
+    return zkwire.create(path, LARGE)
+
+
+def fill(client, create):
+    """Creates znodes until the tree is nearly full. Returns the paths that it gave to `create`."""
+    spare = [f"/spare-{number}" for number in range(4)]
+    for path in ("/written", *spare):
+        client.must(large_data(path))
+    paths, made = (f"/{number:x}" for number in itertools.count()), []
+    while True:
+        some = list(itertools.islice(paths, max(1, 100_000 // len(create("/")[1]))))
+        reply = client.call(zkwire.multi(*map(create, some)))
+        if reply.error or reply.body[:4] == zkwire.integer(-1):
+            growth.write(client, map(zkwire.delete, spare))
+            return made
+        made += some
+
+
+@contextlib.contextmanager
+def full_group(members, create):
+    """Yields the group, the crowd that keeps the results, and the paths."""
+    with hostile.Group("", members, long=True).running() as group:
+        # It could not write while the tree is full.
+        group.neighbour.end()
+        paths = fill(group.client(), create)
+        group.neighbour = hostile.Neighbour(group.port(-1))
+        # It keeps what it has taken until the members are gone.
+        crowd = memory.Crowd(group, member=-1)
+        memory.small_results(crowd)
+        try:
+            yield group, crowd, paths
+        finally:
+            group.check_alive()
+        assert not any("OutOfMemory" in member.log.read_text() for member in members)
+
+
+def small(make, count, settings):
+    return make(count, settings, container_mib=CONTAINER_MIB, super_digest=admin.DIGEST)
+
+
+def first(mode, members):
+    return next(member for member in members if mode in servers.four_letter_word(member.port, "srvr"))
+
+
+def catch_up(members):
+    with full_group(members, long_name) as (group, _, _):
+        late = first("follower", members)
+        # Nothing of these reads may keep the old state alive.
+        reader = zkwire.Client(late.port)
+        reader.send(zkwire.exists("/none", watch=True), hostile.gets("/written", 20))
+        reader.receive_reply()
+        servers.four_letter_word(late.port, "mntr")
+        # The first time replaces a state from the log, and the second time one from a snapshot.
+        for _ in range(2):
+            before = late.log.read_text().count(INSTALLED)
+            with hostile.paused(late):
+                growth.write(group.client(-1), [zkwire.put("/written", LARGE)] * 1600, at_once=1)
+            suite.eventually(lambda: not late.running or hostile.takes_a_write(late), "the member to catch up")
+            assert late.log.read_text().count(INSTALLED) > before, late.log_tail()
+        group.check_alive()
+        return f"{group.neighbour.take_worst()}; {hostile.survived(group)}"
+
+
+def test_members_catch_up(settings):
+    """three members: a frozen one catches up from a snapshot, and all restart"""
+    return catch_up(small(servers.ensemble, 3, settings))
+
+
+def test_silos_catch_up(settings):
+    """three silos: a frozen one catches up from a snapshot, and all restart"""
+    return catch_up(small(servers.silos, 3, settings))
+
+
+def test_rewrites(settings):
+    """clients keep watches and unread replies, and rewrite the tree during snapshots"""
+    def rewrite(paths):
+        client = group.client()
+        for _ in range(6):
+            growth.write(client, (zkwire.put(path, LARGE) for path in reversed(paths)), at_once=2)
+
+    with full_group(small(servers.silos, 1, settings), large_data) as (group, crowd, paths):
+        memory.watches(crowd)
+        memory.unread_replies(crowd)
+        with ThreadPoolExecutor(24) as pool:
+            list(pool.map(rewrite, (paths[number::24] for number in range(24))))
+        group.neighbour.check()
+        return group.neighbour.take_worst()
+
+
+def test_restore(settings):
+    """a restore is refused while it does not fit beside the state, and passes after deletes"""
+    # This test is about memory. Near the limit, a garbage collection can outlast the usual election time-out.
+    members = small(servers.ensemble, 3, [*settings, admin.FREELY, "Coord:ElectionTimeoutMs=10000"])
+    with full_group(members, long_name) as (group, _, paths):
+        group.neighbour.end()
+        leader, znodes = first("leader", members), group.figure("znode_count")
+        content, _ = admin.take(leader)
+        status, answer = admin.restore(leader, content)
+        assert status == 409, answer
+        # Small steps, so that the restore passes with as little room as the check allows.
+        for step in range(3, 11):
+            assert "do not fit together" in answer["error"], answer
+            keep = znodes * (10 - step) // 10
+            growth.write(group.client(), (zkwire.delete(path + "n" * 256) for path in paths[keep:]))
+            del paths[keep:]
+            status, answer = admin.restore(first("leader", members), content)
+            if status == 200:
+                break
+        for number, member in enumerate(members):
+            suite.eventually(lambda: not member.running or hostile.takes_a_write(member), "the member to serve")
+            assert group.figure("znode_count", number) >= znodes, answer
+        return f"after {step}0 % of the znodes were deleted"
+
+
+def main():
+    options = suite.arguments(__doc__.splitlines()[0]).parse_args()
+    report = suite.Report("fulltrees")
+    tests = [test for name, test in globals().items() if name.startswith("test_")]
+    suite.run_tests(report, options.match, tests, [servers.LONG_SESSIONS, *options.set])
+    sys.exit(report.finish())
+
+
+if __name__ == "__main__":
+    main()

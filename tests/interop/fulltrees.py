@@ -7,6 +7,7 @@ The members must then still take, receive and restore snapshots. Their memory ba
 import contextlib
 import itertools
 import sys
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import admin
@@ -140,6 +141,24 @@ def test_restore(settings):
             suite.eventually(lambda: not member.running or hostile.takes_a_write(member), "the member to serve")
             assert group.figure("znode_count", number) >= znodes, answer
         return f"after {step}0 % of the znodes were deleted"
+
+
+def test_smallest_member(settings):
+    """a restore is refused if only a follower lacks the memory for both states"""
+    members = small(servers.ensemble, 3, [*settings, admin.FREELY, f"Coord:MaxTreeBytes={100 << 20}"])
+    with admin.running(members):
+        leader, follower = first("leader", members), first("follower", members)
+        follower.stop()
+        follower.heap_limit = 192 << 20
+        follower.start()
+        client = zkwire.Client(leader.port)
+        growth.write(client, (large_data(f"/{number}") for number in range(120)), at_once=1)
+        # Members report their limits once a second.
+        time.sleep(5)
+        status, answer = admin.restore(leader, admin.take(leader)[0])
+        assert status == 409 and "do not fit together" in answer["error"], answer
+        client.must(zkwire.create("/same-session"))
+        assert hostile.takes_a_write(follower)
 
 
 def main():

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 
 namespace Orleans.Coord.Replication.Tests;
 
-/// <summary>A member needs no memory for two large states.</summary>
+/// <summary>Taking or receiving a snapshot does not double the memory of a large state.</summary>
 public sealed class SnapshotMemoryTests
 {
     private const int Znodes = 40;

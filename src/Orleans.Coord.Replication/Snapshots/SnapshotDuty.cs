@@ -483,7 +483,7 @@ internal sealed class SnapshotDuty(
             gate.Close("this member was far behind and has caught up from a snapshot");
         }
 
-        // Nothing was received if memory is short, or if another snapshot of the same entry has begun to arrive.
+        // The new state is only on disk if memory is short, or if the same snapshot has begun to arrive again.
         core.Machine = received?.LastApplied == metadata.Index.Value ? received : LoadInstead(metadata);
         _bytesSinceSnapshot = 0;
         core.Disks.SnapshotDone();

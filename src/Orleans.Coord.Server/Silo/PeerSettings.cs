@@ -17,7 +17,7 @@ internal sealed class PeerSettings(CoordSettings own, ILogger logger)
     private const int EveryMs = 1000;
     private const int HashBytes = 8;
 
-    // Settings that should be equal. In a note, the memory for a restore follows them, unless the version is older.
+    // Settings that should be equal. Add none here: in a note, the limit for restores comes right after these.
     private readonly (string Name, byte[] Hash)[] _shared =
     [
         Hashed(nameof(own.ElectionTimeoutMs), $"{own.ElectionTimeoutMs}"),

@@ -67,7 +67,8 @@ internal sealed class SnapshotFileWriter(SnapshotStore store, SnapshotMetadata m
     public void Abort()
     {
         _abort = true;
-        // The background may be stuck, so the chunks go now. After a commit, it could publish the file without them.
+        // Drop the chunks now, because the background thread may be stuck. Keep them after a commit, or that thread
+        // could publish an incomplete file.
         while (!_commit && _queue.TryDequeue(out Chunk chunk))
         {
             Interlocked.Add(ref _pendingBytes, -chunk.Length - chunk.Rest.Length);

@@ -1,4 +1,5 @@
 using Orleans.Coord.Consensus;
+using Orleans.Coord.Replication;
 using Orleans.Coord.Server.Backup;
 using Orleans.Coord.SiloHost.Export;
 using Orleans.Coord.Tree;
@@ -144,20 +145,13 @@ internal sealed class ArchiveReader(IBackupStore store, ArchiveLine line, string
 
     private void Apply(in Entry entry)
     {
-        if (entry.Kind != EntryKind.Command)
-        {
-            _machine.Advance(entry.Index.Value);
-            return;
-        }
-
-        if (Command.LevelOf(entry.Payload.Span) > FeatureLevels.Newest)
+        if (entry.Kind == EntryKind.Command && Command.LevelOf(entry.Payload.Span) > FeatureLevels.Newest)
         {
             throw new StartupException(
                 $"The entry with zxid 0x{entry.Index.Value:x} is from a newer version: restore with that one.");
         }
 
-        _machine.Apply(entry.Index.Value, entry.Payload.Span, _result);
-        _machine = _machine.Successor ?? _machine;
+        _machine = EntryReplay.Apply(_machine, entry, _result);
     }
 
     private void Compare(ArchiveFile file, long zxid, ulong digest)

@@ -105,7 +105,7 @@ internal sealed record SavedState(CoordStateMachine Machine, QuorumConfig Group,
                     group = changed;
                 }
 
-                machine = Apply(machine, entry, result);
+                machine = EntryReplay.Apply(machine, entry, result);
             }
         }
 
@@ -124,17 +124,5 @@ internal sealed record SavedState(CoordStateMachine Machine, QuorumConfig Group,
             && FirstVoters.Settle(directory.Path, disk, []) is { Count: > 0 } voters
             ? QuorumConfig.Create([.. voters])
             : QuorumConfig.Empty;
-    }
-
-    private static CoordStateMachine Apply(CoordStateMachine machine, Entry entry, ApplyResult result)
-    {
-        if (entry.Kind == EntryKind.Command)
-        {
-            machine.Apply(entry.Index.Value, entry.Payload.Span, result);
-            return machine.Successor ?? machine;
-        }
-
-        machine.Advance(entry.Index.Value);
-        return machine;
     }
 }

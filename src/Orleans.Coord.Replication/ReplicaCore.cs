@@ -70,6 +70,12 @@ internal sealed class ReplicaCore
         }
     }
 
+    /// <summary>
+    /// Whether <see cref="Machine"/> is only a <see cref="HollowState"/>, because a leader's snapshot needed the
+    /// memory. This member then serves nobody and applies nothing.
+    /// </summary>
+    public bool IsHollow { get; set; }
+
     /// <summary>The time at which the turn began.</summary>
     public TurnTime Now { get; set; }
 

@@ -142,7 +142,7 @@ public sealed record ReplicaOptions
 
     /// <summary>
     /// Bytes of memory for the state and a snapshot together. Above this, entries wait for this member's own snapshot,
-    /// and a leader's snapshot is loaded only after the old state is gone.
+    /// and the member drops its old state while a leader's snapshot arrives.
     /// </summary>
     public long SnapshotMemoryBytes { get; init; } = long.MaxValue;
 

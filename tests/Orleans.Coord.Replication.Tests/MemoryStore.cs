@@ -171,8 +171,6 @@ internal sealed class MemoryStore : ILogStore, ISnapshotStore
 
     public bool LacksDescriptors { get; set; }
 
-    public Action? BeforeSnapshotRead { get; set; }
-
     public ISnapshotWriter Create(SnapshotMetadata metadata) => new Writer(this, metadata);
 
     public IEnumerable<ReadOnlyMemory<byte>> ReadChunks(SnapshotMetadata metadata)
@@ -193,7 +191,6 @@ internal sealed class MemoryStore : ILogStore, ISnapshotStore
 
     private IEnumerable<ReadOnlyMemory<byte>> Read(List<ReadOnlyMemory<byte>> chunks)
     {
-        BeforeSnapshotRead?.Invoke();
         SnapshotReads++;
         OpenSnapshots++;
         try

@@ -11,30 +11,28 @@ public sealed class SnapshotMemoryTests
 
     [Theory]
     [InlineData(TreeBytes * 3 / 2, true)]
-    [InlineData(TreeBytes * 5 / 2, null)]
-    public void The_old_state_goes_first_if_the_leaders_does_not_fit_beside_it(long memoryBytes, bool? wentFirst)
+    [InlineData(TreeBytes * 5 / 2, false)]
+    public void The_old_state_goes_first_if_the_leaders_does_not_fit_beside_it(long memoryBytes, bool goesFirst)
     {
         (TestGroup group, TestMember behind) = LeaveBehind(memoryBytes);
         WeakReference old = TreeOf(behind);
-        bool? wasGone = null;
-        behind.Store.BeforeSnapshotRead = () =>
-        {
-            GC.Collect();
-            wasGone = !old.IsAlive;
-        };
+        group.RunUntil(() => group.Leader!.Store.ChunksRead > 11, "most of the snapshot");
+        GC.Collect();
+        Assert.Null(behind.Store.Latest);
+        Assert.Equal(goesFirst, !old.IsAlive);
         CatchUp(group, behind);
-        Assert.Equal(wentFirst, wasGone);
+        Assert.Equal(0, behind.Store.SnapshotReads);
     }
 
     [Fact]
-    public void The_old_state_stays_until_the_whole_snapshot_is_there()
+    public void A_member_that_has_dropped_its_state_catches_up_with_the_next_leader()
     {
         (TestGroup group, TestMember behind) = LeaveBehind(TreeBytes);
         behind.Store.IsSlow = true;
         group.RunUntil(() => behind.Store.WaitingBytes > 4 << 20, "a part of the snapshot");
+        Assert.True(behind.Replica.Machine.ZnodeCount < Znodes);
         group.Leader!.Crash();
         group.Run(3000);
-        Assert.True(behind.Replica.Machine.MemoryBytes > TreeBytes);
         behind.Store.IsSlow = false;
         CatchUp(group, behind);
     }

@@ -295,7 +295,7 @@ internal sealed class Heartbeats
         Envelope? ended = null;
         for (; BinaryPrimitives.TryReadInt64BigEndian(touched, out long id); touched = touched[sizeof(long)..])
         {
-            if (isApplied ? !_core.Machine.Sessions.TryGet(id, out _) : _leases.IsRevoked(id))
+            if (isApplied ? !_core.IsHollow && !_core.Machine.Sessions.TryGet(id, out _) : _leases.IsRevoked(id))
             {
                 long index = isApplied ? _core.Machine.LastApplied : _core.Raft.Log.LastIndex.Value;
                 ended ??= _links.Begin(EnvelopeKind.Ended).WriteLong(index);

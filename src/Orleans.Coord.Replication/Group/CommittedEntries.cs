@@ -43,7 +43,7 @@ internal sealed class CommittedEntries(ReplicaCore core, Proposals proposals, Re
     /// <summary>Whether a command waits for time to pass.</summary>
     public bool WantsTick => proposals.Large.IsResting;
 
-    private bool IsAnyReady => _last.Value > core.Machine.LastApplied && !core.IsSnapshotBehind;
+    private bool IsAnyReady => _last.Value > core.Machine.LastApplied && !core.IsSnapshotBehind && !core.IsHollow;
 
     private bool IsFarBehind => _last.Value - core.Machine.LastApplied > MostLeft;
 
@@ -62,6 +62,11 @@ internal sealed class CommittedEntries(ReplicaCore core, Proposals proposals, Re
         if (MayApply)
         {
             ApplySome();
+        }
+        else if (core.Raft.Log.Applied < _last)
+        {
+            // This frees the memory of entries that wait. A snapshot may also have brought the state ahead of them.
+            core.Raft.Applied(LogIndex.Min(_last, new LogIndex(core.Machine.LastApplied)));
         }
 
         core.Pace.Judge();

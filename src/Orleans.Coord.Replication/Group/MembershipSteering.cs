@@ -170,11 +170,11 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
 
     /// <summary>
     /// Takes the next step from the present group to the wanted one, if one is possible now. A leader whose disk holds
-    /// up the group, or is too small for it, hands over first.
+    /// up the group, or is too small for it, hands over first. So does one that must rebuild its state.
     /// </summary>
     public void Reconcile()
     {
-        if ((core.Raft.IsDiskBehind || (core.Leads && core.Disks.IsOutgrown))
+        if ((core.Raft.IsDiskBehind || (core.Leads && (core.Disks.IsOutgrown || core.IsHollow)))
             && core.Now.MonotonicMs >= _nextHandOverMs)
         {
             // Each attempt restarts the timer that checks the quorum. The pause lets that check happen.

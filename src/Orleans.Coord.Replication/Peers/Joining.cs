@@ -41,7 +41,7 @@ internal sealed class Joining(ReplicaCore core, Heartbeats heartbeats)
     {
         foreach ((ulong asked, long sentMs) in _asked)
         {
-            if (asked == ticket && IsNear())
+            if (asked == ticket && !core.IsHollow && IsNear())
             {
                 heartbeats.NoteRoundTrip(sentMs);
                 // The first touches are sent only now.

@@ -10,7 +10,9 @@ namespace Orleans.Coord.Replication;
 internal sealed class SnapshotDuty(
     ReplicaCore core, PeerLinks links, ILogStore log, ISnapshotStore snapshots, ServiceGate gate)
 {
-    private const long SnapshotMaxPendingBytes = 8 << 20;
+    /// <summary>A snapshot pauses while so many of its bytes wait for the disk.</summary>
+    public const long MaxPendingBytes = 8 << 20;
+
     private const int ChunkBytes = 64 << 10;
 
     // A snapshot of a large tree takes its time: five seconds for a million znodes, and never much more than a minute.
@@ -37,31 +39,17 @@ internal sealed class SnapshotDuty(
     private const int LowDiskEveryMs = 60_000;
     private const int LowDiskSoonestMs = 10_000;
 
-    // The longest wait for the next piece of a leader's snapshot. One piece may have a znode of 32 MiB.
-    private const int LongestSilenceMs = 600_000;
-
     // Entries wait at most this long for a snapshot that writes nothing.
     private const int StuckMs = 1000;
 
     private readonly JuteWriter _chunk = new(ChunkBytes);
+    private readonly StateSwap _swap = new(core, log, snapshots, gate);
     private SnapshotMetadata? _own;
     private TreeSnapshot? _snapshot;
     private ISnapshotWriter? _snapshotWriter;
     private long _begunMs;
     private long _slices;
     private long _movedMs;
-    private SnapshotMetadata? _inbound;
-    private ISnapshotWriter? _inboundWriter;
-
-    // Null if the snapshot does not fit beside the old state. Then it only goes to the disk.
-    private SnapshotIntake? _intake;
-
-    // The leader waits for this chunk's confirmation. This member delays it while the disk is behind.
-    private SnapshotChunk? _unconfirmed;
-    private long _chunkMs;
-
-    // The state of a snapshot that came whole and is not durable yet.
-    private CoordStateMachine? _received;
     private LogIndex _previousSnapshot = snapshots.Latest?.Index ?? default;
     private bool _snapshotAsked;
     private long _bytesSinceSnapshot;
@@ -80,10 +68,10 @@ internal sealed class SnapshotDuty(
     public SnapshotFeeds Feeds { get; } = new(core, links, snapshots);
 
     /// <summary>Whether there is more of a snapshot to write or to read at once.</summary>
-    public bool WantsTurn => IsSliceDue || Feeds.WantsTurn;
+    public bool WantsTurn => IsSliceDue || IsRebuildDue || Feeds.WantsTurn;
 
     /// <summary>Whether a snapshot is being written, so that the replica needs a turn now and then.</summary>
-    public bool IsWriting => _snapshot is not null || _unconfirmed is not null;
+    public bool IsWriting => _snapshot is not null || Inbound.IsUnconfirmed;
 
     /// <summary>The snapshot that this member is writing of its own tree; null for none.</summary>
     public SnapshotMetadata? Own => _own;
@@ -94,8 +82,12 @@ internal sealed class SnapshotDuty(
     /// <summary>The first entry that a backup still wants from the log; null for none.</summary>
     public LogIndex? KeepFrom { get; set; }
 
+    private InboundSnapshot Inbound => field ??= new(core, links, snapshots, gate, _swap);
+
+    private bool IsRebuildDue => Inbound.Metadata is null && _swap.IsDue;
+
     private bool IsSliceDue =>
-        _snapshot is not null && _snapshotWriter!.PendingBytes < SnapshotMaxPendingBytes && _slices < SlicesDue;
+        _snapshot is not null && _snapshotWriter!.PendingBytes < MaxPendingBytes && _slices < SlicesDue;
 
     private long SlicesDue
     {
@@ -158,11 +150,11 @@ internal sealed class SnapshotDuty(
     /// </summary>
     public void Persisted(SnapshotMetadata metadata)
     {
-        if (IsSame(_inbound, metadata))
+        if (IsSame(Inbound.Metadata, metadata))
         {
             // It may have arrived twice, from two leaders. One is enough.
-            CoordStateMachine? received = _received;
-            GiveUpInbound();
+            CoordStateMachine? received = Inbound.Received;
+            Inbound.Drop();
             Install(metadata, received);
             return;
         }
@@ -194,9 +186,9 @@ internal sealed class SnapshotDuty(
     /// <summary>There was no space for a snapshot. Another one is tried later.</summary>
     public void Aborted(SnapshotMetadata metadata)
     {
-        if (IsSame(_inbound, metadata))
+        if (IsSame(Inbound.Metadata, metadata))
         {
-            GiveUpInbound();
+            Inbound.Drop();
             core.Disks.ReceivingFailed(metadata.Index);
             core.Raft.SnapshotAborted();
             core.RaftHasWork = true;
@@ -219,10 +211,15 @@ internal sealed class SnapshotDuty(
     public void StartIfDue()
     {
         Feeds.CloseUnlessLeading();
-        GiveUpOvertaken();
+        Inbound.GiveUpIfOvertaken();
+        if (core.IsHollow)
+        {
+            return;
+        }
+
         RestartIfHarmful();
         snapshots.Expect(TreeSnapshot.EstimateBytes(core.Machine));
-        bool busy = _own is not null || _inbound is not null || core.Machine.IsCollecting;
+        bool busy = _own is not null || Inbound.Metadata is not null || core.Machine.IsCollecting;
         if (!busy && core.IsDiskLow)
         {
             ShedCovered();
@@ -301,48 +298,13 @@ internal sealed class SnapshotDuty(
             if (chunk.Offset == 0)
             {
                 AbandonOwnSnapshot();
-                GiveUpInbound();
-                _inbound = chunk.Snapshot;
-                _inboundWriter = snapshots.Create(chunk.Snapshot);
-                _intake = new SnapshotIntake();
             }
 
-            if (_inboundWriter is null || _inbound?.Index != chunk.Snapshot.Index)
-            {
-                continue;
-            }
-
-            if (WhyUnusable(chunk) is { } reason)
-            {
-                links.Blame(core.Leader, $"it sent a snapshot that cannot be used. {reason}");
-                GiveUpInbound();
-                core.Raft.SnapshotAborted();
-                continue;
-            }
-
-            if (core.CanServe && !(Plants.Built && core.Has(ReplicaFaults.KeepClients)))
-            {
-                // It can answer no write before the snapshot is installed, and that closes all connections anyway.
-                gate.Close("this member is far behind and is catching up from a snapshot");
-            }
-
-            _inboundWriter.Write(chunk.Data.Span);
-            core.Pace.Applied(chunk.Data.Length, work: 0);
-            if (chunk.Done)
-            {
-                _inboundWriter.Commit();
-                _inboundWriter = null;
-            }
-
-            _unconfirmed = chunk;
+            Inbound.Take(chunk);
         }
 
-        if (_unconfirmed is { } written && (_inboundWriter?.PendingBytes ?? 0) < SnapshotMaxPendingBytes)
-        {
-            (_unconfirmed, _chunkMs) = (null, core.RanMs);
-            core.Raft.SnapshotChunkTaken(written);
-            core.RaftHasWork = true;
-        }
+        Inbound.ConfirmIfWritten();
+        ContinueRebuild();
     }
 
     // Frees what the newest snapshot covers. A backup or a member that needs this log has time until the next snapshot.
@@ -402,78 +364,17 @@ internal sealed class SnapshotDuty(
         return core.CanServe && _bytesSinceSnapshot >= usual / share && !core.Raft.IsAnyBeforeSnapshot;
     }
 
-    // Says why a snapshot cannot be loaded. Nothing of it is kept, because the next start would load it as the newest
-    // one. A snapshot that only goes to the disk is checked when it is installed, and an invalid one stops this member.
-    private string? WhyUnusable(in SnapshotChunk chunk)
-    {
-        if (chunk.Data.Length > ISnapshotWriter.MaxChunkBytes)
-        {
-            return $"It has a piece of {chunk.Data.Length} bytes";
-        }
-
-        if (_intake is null)
-        {
-            return null;
-        }
-
-        try
-        {
-            _intake.Add(chunk.Data.Span);
-            if (!chunk.Done)
-            {
-                _intake = NeedsOldMemory(_intake) ? null : _intake;
-                return null;
-            }
-
-            CoordStateMachine machine = _intake.Finish();
-            if (machine.LastApplied != chunk.Snapshot.Index.Value)
-            {
-                return $"It should end at entry {chunk.Snapshot.Index}, but ends at {machine.LastApplied}";
-            }
-
-            _received = TreeLoader.Known(machine, chunk.Snapshot, core.Options);
-            _intake = null;
-            return null;
-        }
-        catch (SnapshotFormatException e)
-        {
-            return e.Message.TrimEnd('.');
-        }
-        catch (FeatureLevelException) when (
-            links.FeatureLevelOf(core.Leader) <= core.Options.FeatureLevel || !links.MayStopThisMember(core.Leader))
-        {
-            return "It has a feature level that no member is known to have";
-        }
-    }
-
-    // Giving up a small state would gain too little.
-    private bool NeedsOldMemory(SnapshotIntake intake) =>
-        core.Machine.StateBytes > core.Options.SnapshotMemoryBytes / 4
-        && core.Machine.StateBytes + intake.PeakBytes > core.Options.SnapshotMemoryBytes;
-
-    // Gives up a snapshot that is no longer needed. Its leader may be gone, and another one may have sent the entries
-    // instead. Also gives up one that never goes on, because this member takes none of its own meanwhile.
-    private void GiveUpOvertaken()
-    {
-        bool isSilent = _unconfirmed is null && core.RanMs - _chunkMs > LongestSilenceMs;
-        if (_inboundWriter is not null && (_inbound!.Index.Value <= core.Machine.LastApplied || isSilent))
-        {
-            GiveUpInbound();
-            core.Raft.SnapshotAborted();
-        }
-    }
-
-    private void GiveUpInbound()
-    {
-        _inboundWriter?.Abort();
-        (_inbound, _inboundWriter, _intake, _unconfirmed, _received) = (null, null, null, null, null);
-    }
-
     private void Install(SnapshotMetadata metadata, CoordStateMachine? received)
     {
         core.RaftHasWork = true;
         if (!core.Raft.SnapshotInstalled(metadata))
         {
+            // The log has caught up. Without a state to apply it to, the snapshot is still the quickest way.
+            if (core.IsHollow && received?.LastApplied >= core.Machine.LastApplied)
+            {
+                _swap.Adopt(received);
+            }
+
             return;
         }
 
@@ -483,18 +384,29 @@ internal sealed class SnapshotDuty(
             gate.Close("this member was far behind and has caught up from a snapshot");
         }
 
-        // The new state is only on disk if memory is short, or if the same snapshot has begun to arrive again.
-        core.Machine = received?.LastApplied == metadata.Index.Value ? received : LoadInstead(metadata);
+        // The new state is only on disk if the same snapshot has begun to arrive again.
+        _swap.Adopt(received?.LastApplied == metadata.Index.Value ? received : _swap.LoadInstead(metadata));
         _bytesSinceSnapshot = 0;
         core.Disks.SnapshotDone();
         _previousSnapshot = _lastUnreadable = metadata.Index;
     }
 
-    // The old state goes first, so that the new one can have its memory. If loading fails, the replica stops.
-    private CoordStateMachine LoadInstead(SnapshotMetadata metadata)
+    private void ContinueRebuild()
     {
-        core.Machine = new CoordStateMachine();
-        return TreeLoader.Load(core.Options, snapshots, metadata);
+        if (!IsRebuildDue || _swap.Rebuild() is not { } machine)
+        {
+            return;
+        }
+
+        if (machine.LastApplied == core.Machine.LastApplied)
+        {
+            _swap.Adopt(machine);
+        }
+        else
+        {
+            // An earlier leader's snapshot became durable while another one arrived.
+            Install(_swap.Base!, machine);
+        }
     }
 
     // After a restore, a snapshot would keep the old state in memory. And a stuck one must not hold up the entries.

@@ -48,6 +48,9 @@ public sealed class SessionTable
     public Session? FindEnding(long id) =>
         _byId.TryGetValue(id, out Session? session) && session.IsEnding ? session : null;
 
+    /// <summary>Reports another table's digest and memory. See <see cref="HollowState"/>.</summary>
+    internal void StandFor(SessionTable other) => (Digest, ResultBytes) = (other.Digest, other.MemoryBytes);
+
     /// <summary>Finds a session, even one that is ending.</summary>
     internal bool TryGetAny(long id, [NotNullWhen(true)] out Session? session) =>
         _byId.TryGetValue(id, out session);

@@ -98,6 +98,10 @@ internal sealed partial class ZnodeTree
     /// <summary>The running snapshot, or null. It is told before a znode changes or is deleted.</summary>
     public TreeSnapshot? Snapshot { get; set; }
 
+    /// <summary>Reports another tree's digest and memory. See <see cref="HollowState"/>.</summary>
+    public void StandFor(ZnodeTree other) =>
+        (Digest, DataSize) = (other.Digest, DataSize + other.MemoryBytes - MemoryBytes);
+
     /// <summary>Finds a znode by its path. An empty path also means the root, as in ZooKeeper.</summary>
     public Znode? Find(ReadOnlySpan<byte> path)
     {

@@ -86,7 +86,7 @@ public sealed class Replica
             core, _links, _expiry, _heartbeats, _attaching, _forwarding, _resending, _gate, _table.Writes);
         _inbox = new PeerInbox(
             core, _links, proposals, _membership, _expiry.Leases, _heartbeats, _divergence, _reports, _output.Credits);
-        _snapshots = new SnapshotDuty(core, _links, log, snapshots, _gate);
+        _snapshots = new SnapshotDuty(core, _links, log, snapshots, _gate, _local);
         _restore = new RestoreDuty(
             core, proposals, _features, _table, _local, _expiry.Leases, _heartbeats, authenticator);
     }
@@ -313,13 +313,14 @@ public sealed class Replica
         _core.RaftHasWork = true;
         TickPeers();
         _local.Expire();
-        if (_core.Leads)
+        if (_core.Governs)
         {
             _expiry.ProposeExpiries();
             _reaping.ProposeReaping();
             _restore.ProposeEndIfStale();
-            _membership.Reconcile();
         }
+
+        _membership.Reconcile();
     }
 
     /// <summary>
@@ -340,7 +341,7 @@ public sealed class Replica
     /// <summary>There was no space for a snapshot. Another one is tried later.</summary>
     public void SnapshotAborted(SnapshotMetadata metadata) => _snapshots.Aborted(metadata);
 
-    /// <summary>Takes a snapshot as soon as none is under way, however little was logged since the last one.</summary>
+    /// <summary>Takes a snapshot of all that is committed by now, however little was logged since the last.</summary>
     public void SnapshotSoon() => _snapshots.TakeSoon();
 
     /// <summary>The oldest entry that <see cref="ReadApplied"/> can read.</summary>
@@ -580,7 +581,8 @@ public sealed class Replica
     private void BeginTerm(Term term)
     {
         Machine.ForgetParts();
-        if (!_core.Leads || term != Raft.Term)
+        _core.AppliedTerm = term;
+        if (!_core.Governs)
         {
             return;
         }

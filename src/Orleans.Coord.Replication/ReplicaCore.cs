@@ -141,6 +141,18 @@ internal sealed class ReplicaCore
     /// <summary>Whether this member leads its group.</summary>
     public bool Leads => Raft.Role == RaftRole.Leader;
 
+    /// <summary>The newest term whose first entry this member has applied.</summary>
+    public Term AppliedTerm { get; set; }
+
+    /// <summary>
+    /// Whether this member leads, and has applied all entries of earlier leaders. Until then, its state may be far in
+    /// the past, and it must not decide anything by that state.
+    /// </summary>
+    public bool Governs => Leads && AppliedTerm == Raft.Term;
+
+    /// <summary>Whether the state lacks entries that this member knows to be committed.</summary>
+    public bool IsStateBehind => IsHollow || Machine.LastApplied < Raft.Log.Commit.Value;
+
     /// <summary>Whether this is the only member of its group.</summary>
     public bool IsAlone => Peers is null;
 
@@ -168,8 +180,9 @@ internal sealed class ReplicaCore
     public ulong NextTicket() => ++_lastTicket;
 
     /// <summary>See <see cref="CoordStateMachine.IsAdministrator"/>.</summary>
+    /// <remarks>While the log is replayed, the root's list may name former administrators.</remarks>
     public bool IsAdministrator(CallerIdentities who) =>
-        Machine.IsAdministrator(who, Options.Authentication.RootAdmins);
+        Machine.IsAdministrator(who, Options.Authentication.RootAdmins && (CanServe || !IsStateBehind));
 
     /// <summary>Whether a test has planted this bug.</summary>
     public bool Has(ReplicaFaults fault) => (Options.Faults & fault) != 0;

@@ -143,6 +143,31 @@ public sealed class LocalSessionTests
     }
 
     [Fact]
+    public void A_session_that_has_ended_cannot_come_back_at_a_member_that_skipped_its_entries()
+    {
+        var group = new TestGroup(3, 5, _upgrading);
+        TestMember leader = group.StartAll();
+        TestMember follower = group.Follower(leader);
+        TestClient client = Connect(group, follower, timeoutMs: 40_000);
+        Assert.True(client.Welcomed());
+        group.Loses = (_, to, _) => to == follower.Id;
+        client.AddCreate("/a");
+        client.Send();
+        group.RunUntil(() => leader.Replica.Machine.Sessions.Count == 1, "the session in the log");
+        follower.Turn(replica => replica.Disconnected(client));
+        leader.Turn(static replica => replica.SnapshotSoon());
+        leader.Turn(replica => Assert.True(replica.EndSession(client.SessionId)));
+        group.Run(100);
+        leader.Turn(static replica => replica.SnapshotSoon());
+        group.Run(100);
+        group.Loses = null;
+        group.RunUntil(() => follower.Store.Latest is not null && follower.Replica.CanServe, "the snapshot");
+        TestClient again = new TestClient(follower).Hello(client.SessionId, client.Password);
+        group.RunUntil(() => again.HasFrame, "the answer");
+        Assert.False(again.Welcomed());
+    }
+
+    [Fact]
     public void The_id_of_a_session_that_has_ended_is_not_used_again_if_the_clock_stood_still()
     {
         var silo = new TestSilo(_local);

@@ -32,10 +32,24 @@ public sealed class MembershipChaosTests
 
     [Theory]
     [MemberData(nameof(Runs))]
-    public void Nothing_acknowledged_is_lost_while_members_come_and_go(int members, ulong seed)
+    public void Nothing_acknowledged_is_lost_while_members_come_and_go(int members, ulong seed) =>
+        Run(members, seed, TestSilo.DefaultOptions with { SnapshotLogBytes = 6_000 });
+
+    [Theory]
+    [MemberData(nameof(Runs))]
+    public void Nothing_is_lost_either_if_members_apply_slowly_and_lack_memory(int members, ulong seed) =>
+        Run(members, seed, TestSilo.DefaultOptions with
+        {
+            SnapshotLogBytes = seed % 2 == 0 ? 6_000 : 1 << 30,
+            SnapshotSliceZnodes = 1,
+            Raft = TestSilo.DefaultOptions.Raft with { SnapshotChunkBytes = 512 },
+            SnapshotMemoryBytes = 0,
+            ApplyWork = 1,
+        });
+
+    private static void Run(int members, ulong seed, ReplicaOptions options)
     {
-        TestGroup group = TestGroup.WithConfiguration(
-            members, seed, TestSilo.DefaultOptions with { SnapshotLogBytes = 6_000 });
+        TestGroup group = TestGroup.WithConfiguration(members, seed, options);
         var random = new SplitMix64(seed * 131);
         var history = new RegisterHistory();
         group.StartAll();

@@ -58,10 +58,26 @@ public sealed class WitnessTests : IRequestWitness
         Assert.Equal([false, true], _seen.Select(static one => one.IsRepeat));
     }
 
+    [Fact]
+    public void A_restart_does_not_report_an_expiry_again()
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { Witness = this, ApplyWork = 1 });
+        for (int i = 0; i < 50; i++)
+        {
+            silo.Join();
+        }
+
+        silo.Pass(20_000);
+        silo.Restart();
+        silo.Pass(20_000);
+        Assert.Equal(50, _seen.Count(static one => one.Code == CoordErrorCode.SessionExpired));
+    }
+
     bool IRequestWitness.Wants(ClientFrames frames) => false;
 
     void IRequestWitness.Answered(in AnsweredRequest request) =>
         _seen.Add((request.Op, request.Code, request.IsRepeat));
 
-    void IRequestWitness.Expired(long sessionId) => Assert.Fail("No session expires here.");
+    void IRequestWitness.Expired(long sessionId) =>
+        _seen.Add((OpCode.CloseSession, CoordErrorCode.SessionExpired, false));
 }

@@ -49,6 +49,12 @@ internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposa
         table.Upgrading.Clear();
     }
 
+    /// <summary>
+    /// A snapshot has replaced entries that this member never saw. They may have created and ended the sessions that
+    /// were being made known, so this member must not create those again.
+    /// </summary>
+    public void ForgetUpgrading() => Array.ForEach([.. table.Upgrading], Forget);
+
     /// <summary>Accepts a session without the log, if that is allowed.</summary>
     public LocalAttach TryAttach(ClientSession session)
     {

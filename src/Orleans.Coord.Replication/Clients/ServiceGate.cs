@@ -26,7 +26,7 @@ internal sealed class ServiceGate(
         // A member without entries may have lost its disk. Its tree would tell clients that all znodes are gone.
         bool isDue = core.Options.ReadOnlyMode && !core.IsReadOnly && !core.CanServe && membership.IsMember
             && !membership.IsRemoved && core.Leader == ReplicaId.None && core.Machine.LastApplied > 0
-            && !core.IsHollow && core.Now.MonotonicMs - _leaderlessSinceMs >= core.Options.TickTimeMs;
+            && !core.IsStateBehind && core.Now.MonotonicMs - _leaderlessSinceMs >= core.Options.TickTimeMs;
         core.IsReadOnly |= isDue;
     }
 

@@ -43,6 +43,7 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
     private long _lastPart;
     private int _restTicks;
 
+    private readonly long _logAtStart = core.Raft.Log.LastIndex.Value;
     private long _lastTickMs = core.Now.MonotonicMs;
     private long? _unreachableSinceMs;
 
@@ -309,7 +310,8 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
         }
 
         core.Counters.Expiries += core.Result.IsEndUnfinished ? 0 : 1;
-        if (core.Leads && !core.Result.IsEndUnfinished)
+        bool isReplay = !core.Governs && core.Machine.LastApplied <= _logAtStart;
+        if (core.Leads && !isReplay && !core.Result.IsEndUnfinished)
         {
             core.Options.Witness?.Expired(command.SessionId);
         }

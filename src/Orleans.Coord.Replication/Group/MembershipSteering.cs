@@ -15,6 +15,9 @@ namespace Orleans.Coord.Replication;
 /// <param name="logAtStart">The last entry that was in the log when this member started.</param>
 internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, LogIndex logAtStart)
 {
+    // Another member's clients wait this long for a leader's replay. A short replay is not worth a hand-over.
+    private const int ReplayPatienceMs = 500;
+
     private readonly Dictionary<ReplicaId, DnsEndPoint> _given = new(core.Options.Peers);
     private EnsembleConfig _ensemble = core.Machine.Ensemble;
     private QuorumConfig? _linkedFor;
@@ -22,6 +25,10 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
     private long _nextHandOverMs = long.MinValue;
     private EnsembleConfig? _judgedBy;
     private bool _isRemoved;
+    private bool _hasServed;
+
+    // Since when another member's clients have waited for this leader's replay.
+    private (Term Term, long SinceMs) _awaited;
 
     /// <summary>
     /// Whether this member was removed. It then serves nobody, and never will under its id. A removed voter stays while
@@ -70,7 +77,7 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
     /// under way, or there is no room.
     /// </summary>
     public bool Change(in ReconfigRequest request) =>
-        core.Leads && core.Raft.HasCommittedInTerm && !IsChangeUnderWay && ProposeMembers(request);
+        core.Governs && !IsChangeUnderWay && ProposeMembers(request);
 
     private bool ProposeMembers(in ReconfigRequest request)
     {
@@ -86,6 +93,7 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
     /// <summary>After each turn's entries: if the group has changed, links the members that it has now.</summary>
     public void Follow()
     {
+        _hasServed |= core.CanServe;
         // The configuration and the group change rarely, and always become new objects.
         bool changed = !ReferenceEquals(_ensemble, core.Machine.Ensemble)
             || !ReferenceEquals(_linkedFor, core.Raft.Configuration);
@@ -112,12 +120,16 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
         foreach (EnsembleMember member in core.Machine.Ensemble.Members)
         {
             EnsembleMember? before = _ensemble.Find(member.Replica);
-            if (before is not null && AddressOf(before) != AddressOf(member))
+            // A member that is still catching up may replay a move that is older than its settings.
+            if (before is not null && AddressOf(before) != AddressOf(member) && (_hasServed || IsGiven(before)))
             {
                 _given.Remove(member.Replica);
             }
         }
     }
+
+    private bool IsGiven(EnsembleMember member) =>
+        new DnsEndPoint(member.Host, member.PeerPort).Equals(_given.GetValueOrDefault(member.Replica));
 
     // A member that leaves stays linked until the group has removed it, because its vote may be needed for that. If
     // this member waits to be added, or has not reached the entry that adds it, it keeps all links, because the leader
@@ -174,16 +186,13 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
     /// </summary>
     public void Reconcile()
     {
-        if ((core.Raft.IsDiskBehind || (core.Leads && (core.Disks.IsOutgrown || core.IsHollow)))
-            && core.Now.MonotonicMs >= _nextHandOverMs)
+        if (core.Leads && (core.Raft.IsDiskBehind || core.Disks.IsOutgrown || core.IsHollow))
         {
-            // Each attempt restarts the timer that checks the quorum. The pause lets that check happen.
-            _nextHandOverMs = core.Now.MonotonicMs + (3L * core.Options.Raft.ElectionTicks * core.Options.TickMs);
-            HandOver(core.Raft.IsDiskBehind ? static _ => true : core.Disks.TakesEntries);
+            HandOverNowAndThen(core.Raft.IsDiskBehind ? static _ => true : core.Disks.TakesEntries);
         }
 
         EnsembleConfig wanted = core.Machine.Ensemble;
-        if (wanted.IsEmpty || core.IsAlone || !core.Raft.HasCommittedInTerm || IsChangeUnderWay)
+        if (wanted.IsEmpty || core.IsAlone || !core.Governs || IsChangeUnderWay)
         {
             return;
         }
@@ -207,6 +216,33 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
         if (core.Raft.ProposeConfiguration(next).IsAccepted)
         {
             core.RaftHasWork = true;
+        }
+    }
+
+    /// <summary>
+    /// Another member serves clients. Their pings wait while this leader replays its log, so that member should lead.
+    /// </summary>
+    public void HandOverIfReplaying(ReplicaId serving)
+    {
+        if (core.Governs || core.CanServe || !core.Raft.HasCommittedInTerm)
+        {
+            return;
+        }
+
+        _awaited = _awaited.Term == core.Raft.Term ? _awaited : (core.Raft.Term, core.Now.MonotonicMs);
+        if (core.Now.MonotonicMs - _awaited.SinceMs >= ReplayPatienceMs && core.Raft.Configuration.IsVoter(serving))
+        {
+            HandOverNowAndThen(serving.Equals);
+        }
+    }
+
+    // Each attempt restarts the timer that checks the quorum. The pause lets that check happen.
+    private void HandOverNowAndThen(Func<ReplicaId, bool> mayTakeOver)
+    {
+        if (core.Now.MonotonicMs >= _nextHandOverMs)
+        {
+            _nextHandOverMs = core.Now.MonotonicMs + (3L * core.Options.Raft.ElectionTicks * core.Options.TickMs);
+            HandOver(mayTakeOver);
         }
     }
 
@@ -248,7 +284,7 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
     /// <summary>What the leader knows about a request to change the membership when it proposes it.</summary>
     public CommandOptions LeadersView(ReadOnlySpan<byte> body)
     {
-        if (core.Raft.Configuration.IsJoint)
+        if (core.Raft.Configuration.IsJoint || !core.Governs)
         {
             return CommandOptions.ReconfigUnderWay;
         }
@@ -283,7 +319,7 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
             // Members dial a voter's new address at once, so a wrong one cuts that voter off. An address from the
             // settings is safe, because the links use it already.
             bool moves = before is not null && AddressOf(before) != AddressOf(member) && now.Voters.Length > 1
-                && !new DnsEndPoint(member.Host, member.PeerPort).Equals(_given.GetValueOrDefault(member.Replica));
+                && !IsGiven(member);
             kept++;
             moved += moves && isCaughtUp ? 1 : 0;
             present += isCaughtUp && !moves ? 1 : 0;

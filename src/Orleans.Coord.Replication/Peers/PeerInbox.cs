@@ -74,6 +74,7 @@ internal sealed class PeerInbox(
                 break;
             case EnvelopeKind.Touch when core.Leads && isMember:
                 heartbeats.TakeTouches(from, body.Span);
+                membership.HandOverIfReplaying(from);
                 break;
             case EnvelopeKind.TouchAck when from == core.Leader:
                 heartbeats.TakeTouchAck(body.Span);

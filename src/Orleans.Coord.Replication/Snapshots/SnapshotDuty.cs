@@ -8,7 +8,7 @@ namespace Orleans.Coord.Replication;
 /// Takes this member's own snapshots, sends one to a member that is far behind, and installs one from the leader.
 /// </summary>
 internal sealed class SnapshotDuty(
-    ReplicaCore core, PeerLinks links, ILogStore log, ISnapshotStore snapshots, ServiceGate gate)
+    ReplicaCore core, PeerLinks links, ILogStore log, ISnapshotStore snapshots, ServiceGate gate, LocalSessions local)
 {
     /// <summary>A snapshot pauses while so many of its bytes wait for the disk.</summary>
     public const long MaxPendingBytes = 8 << 20;
@@ -43,7 +43,7 @@ internal sealed class SnapshotDuty(
     private const int StuckMs = 1000;
 
     private readonly JuteWriter _chunk = new(ChunkBytes);
-    private readonly StateSwap _swap = new(core, log, snapshots, gate);
+    private readonly StateSwap _swap = new(core, log, snapshots, gate, local);
     private SnapshotMetadata? _own;
     private TreeSnapshot? _snapshot;
     private ISnapshotWriter? _snapshotWriter;
@@ -52,6 +52,9 @@ internal sealed class SnapshotDuty(
     private long _movedMs;
     private LogIndex _previousSnapshot = snapshots.Latest?.Index ?? default;
     private bool _snapshotAsked;
+
+    // The host wants a snapshot that contains this entry; null if it wants none.
+    private LogIndex? _wanted;
     private long _bytesSinceSnapshot;
     private long _appliedMs;
 
@@ -77,7 +80,7 @@ internal sealed class SnapshotDuty(
     public SnapshotMetadata? Own => _own;
 
     /// <inheritdoc cref="Replica.IsSnapshotPending"/>
-    public bool IsPending => _snapshotAsked || _own is not null;
+    public bool IsPending => _snapshotAsked || _wanted is not null || _own is not null;
 
     /// <summary>The first entry that a backup still wants from the log; null for none.</summary>
     public LogIndex? KeepFrom { get; set; }
@@ -113,7 +116,7 @@ internal sealed class SnapshotDuty(
         {
             // The next start may need the same entries, unless a snapshot replaces them.
             _lastUnreadable = new LogIndex(core.Machine.LastApplied);
-            TakeSoon();
+            _snapshotAsked = true;
             throw;
         }
     }
@@ -173,8 +176,9 @@ internal sealed class SnapshotDuty(
         _previousSnapshot = metadata.Index;
     }
 
-    /// <summary>Takes a snapshot as soon as none is under way, however little was logged since the last one.</summary>
-    public void TakeSoon() => _snapshotAsked = true;
+    /// <inheritdoc cref="Replica.SnapshotSoon"/>
+    /// <remarks>If the state is behind, two are taken. So repeated calls cannot put a snapshot off for ever.</remarks>
+    public void TakeSoon() => (_snapshotAsked, _wanted) = (true, core.Raft.Log.Commit);
 
     /// <summary>The disk has become low, or roomy again. A low one needs a snapshot, so that its log can go.</summary>
     public void DiskLow(bool low)
@@ -215,6 +219,11 @@ internal sealed class SnapshotDuty(
         if (core.IsHollow)
         {
             return;
+        }
+
+        if (_wanted?.Value <= core.Machine.LastApplied)
+        {
+            (_snapshotAsked, _wanted) = (true, null);
         }
 
         RestartIfHarmful();
@@ -416,7 +425,7 @@ internal sealed class SnapshotDuty(
         if (_snapshot is not null && (_snapshot != core.Machine.RunningSnapshot || core.RanMs - _movedMs > StuckMs))
         {
             AbandonOwnSnapshot();
-            TakeSoon();
+            _snapshotAsked = true;
         }
     }
 

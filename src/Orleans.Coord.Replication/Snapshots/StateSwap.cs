@@ -7,7 +7,8 @@ namespace Orleans.Coord.Replication;
 /// Replaces this member's state with that of a leader's snapshot. If both do not fit, the old one leaves the memory
 /// first. If the snapshot then fails, this rebuilds the old state from the disk, in short steps.
 /// </summary>
-internal sealed class StateSwap(ReplicaCore core, ILogStore log, ISnapshotStore snapshots, ServiceGate gate)
+internal sealed class StateSwap(
+    ReplicaCore core, ILogStore log, ISnapshotStore snapshots, ServiceGate gate, LocalSessions local)
 {
     private const int BatchBytes = 1 << 20;
     private const int RetryMs = 1000;
@@ -50,6 +51,11 @@ internal sealed class StateSwap(ReplicaCore core, ILogStore log, ISnapshotStore 
     public void Adopt(CoordStateMachine machine)
     {
         Cancel();
+        if (machine.LastApplied > core.Machine.LastApplied)
+        {
+            local.ForgetUpgrading();
+        }
+
         (core.Machine, core.IsHollow, core.RaftHasWork) = (machine, false, true);
     }
 

@@ -34,7 +34,7 @@ internal sealed class SnapshotAdmin(
         long wanted = await pump.AskAsync(replica =>
         {
             replica.SnapshotSoon();
-            return replica.Machine.LastApplied;
+            return replica.Raft.Log.Commit.Value;
         }).WaitAsync(cancellationToken);
         long began = Stopwatch.GetTimestamp();
         for (bool mayCome = true; mayCome;)

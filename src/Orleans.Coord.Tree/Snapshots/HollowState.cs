@@ -12,8 +12,6 @@ public static class HollowState
         ArgumentNullException.ThrowIfNull(machine);
         CoordStateMachine hollow =
             new CoordStateMachine().At(machine.LastApplied, machine.LastTime, machine.Ensemble, machine.FeatureLevel);
-        // The root's list may name the administrators.
-        hollow.Tree.SetAcl(hollow.Tree.Root, hollow.Tree.Acls.Intern(machine.Tree.Root.Acl.Encoded), aversion: 0);
         hollow.Tree.StandFor(machine.Tree);
         hollow.Sessions.StandFor(machine.Sessions);
         return hollow;

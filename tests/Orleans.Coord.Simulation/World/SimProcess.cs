@@ -29,6 +29,7 @@ internal sealed class SimProcess : ILogStoreObserver, IPeerTransport, IPeerMemor
     private List<Action<Replica>> _inbox = [];
     private List<Action<Replica>> _reading = [];
     private bool _turnDue;
+    private long _wantedAtUs;
     private bool _diskDue;
 
     /// <exception cref="StorageException">The disk cannot be used or trusted.</exception>
@@ -53,11 +54,10 @@ internal sealed class SimProcess : ILogStoreObserver, IPeerTransport, IPeerMemor
             _registry = new PeerRegistry(_directory.Path, disk) { Faults = world.Options.Bug.InWal() };
             IReadOnlyList<ReplicaId> voters = FirstVoters.Settle(_directory.Path, disk, member.FirstVoters);
             _log = new ObservedLog(_directory.Log, OnAppended);
+            var id = new ReplicaId((byte)member.Id);
+            ReplicaOptions usual = world.Options.ReplicaOptions(id, voters, world.NewSecret());
             Replica = Replica.Open(
-                world.Options.ReplicaOptions(new ReplicaId((byte)member.Id), voters, world.NewSecret()) with
-                {
-                    PeerMemory = this,
-                },
+                (world.IsStrained ? SimStrain.Add(usual, world.Seed) : usual) with { PeerMemory = this },
                 _log,
                 _directory.Snapshots,
                 world.Options.Members == 1 && !world.Options.HasOperator ? null : this,
@@ -266,9 +266,14 @@ internal sealed class SimProcess : ILogStoreObserver, IPeerTransport, IPeerMemor
 
         _outputs.Clear();
         ScheduleDisk();
-        if (Replica.WantsTurn)
+        if (Replica.WantsTurn && !_world.IsStrained)
         {
             Post(_ => { });
+        }
+        else if (Replica.WantsTurn && _world.NowUs >= _wantedAtUs)
+        {
+            _wantedAtUs = _world.NowUs + SimStrain.TurnUs(_world.Seed);
+            _world.Time.At(_wantedAtUs, () => Post(_ => { }));
         }
     }
 

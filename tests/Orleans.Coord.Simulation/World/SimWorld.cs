@@ -87,6 +87,9 @@ public sealed class SimWorld
         Changes.Lost, Trace.Count, NowUs / 1000, Harm?.Refusals ?? new Dictionary<CoordErrorCode, int>(),
         Harm?.LongEnds ?? 0);
 
+    /// <summary>See <see cref="SimStrain"/>. Hostile clients bring their own strain.</summary>
+    internal bool IsStrained => Seed >= SimStrain.FirstSeed && Options.Hostiles == 0;
+
     internal SimScheduler Time { get; } = new();
 
     internal SplitMix64 Random { get; }

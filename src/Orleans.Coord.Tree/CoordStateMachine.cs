@@ -83,6 +83,9 @@ public sealed partial class CoordStateMachine
         private set => _core.Ensemble = value;
     }
 
+    /// <summary>The zxid of the last restore or change of members.</summary>
+    public long ConfigZxid => Tree.Find(Reconfiguration.ConfigPath)?.Fields.Mzxid ?? 0;
+
     /// <summary>Reads the records that the next requests need, before these are served.</summary>
     public Prefetch Prefetch => Tree.Prefetch;
 

@@ -10,7 +10,7 @@ public sealed class DroppedStateTests
 {
     private const int Znodes = 20;
 
-    private readonly TestGroup _group = new(3, 14, TestSilo.DefaultOptions with
+    private readonly TestGroup _group = new(5, 14, TestSilo.DefaultOptions with
     {
         SnapshotMemoryBytes = 0,
         SnapshotSliceZnodes = 1,
@@ -158,17 +158,40 @@ public sealed class DroppedStateTests
     [InlineData(true)]
     public void A_stored_snapshot_is_used_if_the_next_one_fails(bool getsEntries)
     {
-        _group.Loses = (_, to, envelope) => to == _follower.Id && TestGroup.IsAppend(envelope);
-        Write();
-        Send(At(_leader.Replica.Machine.LastApplied), Chunks(), isWhole: true);
-        Assert.Single(_follower.Store.Finished);
-        Send(FarAhead, Chunks()[..2], isWhole: !getsEntries);
+        StoreWithoutInstalling(secondFails: !getsEntries);
         _group.Loses = getsEntries ? null : _group.Loses;
         AssertCatchesUp();
         Assert.Equal(_follower.Replica.Machine.LastApplied, _follower.Replica.Raft.Log.Applied.Value);
         _group.Loses = null;
         TakeSnapshot();
         AssertCatchesUp();
+    }
+
+    // The store may have deleted the older ones.
+    [Fact]
+    public void A_leader_sends_its_newest_snapshot_even_if_it_never_installed_that_one()
+    {
+        TestMember away = _group.Members.Last(member => member != _leader);
+        _group.Isolate(away);
+        TakeSnapshot();
+        TakeSnapshot();
+        SnapshotMetadata newest = StoreWithoutInstalling();
+        _group.Loses = null;
+        AssertCatchesUp();
+        Elect();
+        _group.Heal();
+        _group.RunUntil(() => away.Store.Latest is not null, "a snapshot");
+        Assert.Equal(newest.Index, away.Store.Latest!.Index);
+    }
+
+    // A second snapshot begins to arrive before the first one is durable.
+    private SnapshotMetadata StoreWithoutInstalling(bool secondFails = false)
+    {
+        _group.Loses = (_, to, envelope) => to == _follower.Id && TestGroup.IsAppend(envelope);
+        Write();
+        Send(At(_leader.Replica.Machine.LastApplied), Chunks(), isWhole: true);
+        Send(FarAhead, Chunks()[..2], isWhole: secondFails);
+        return Assert.Single(_follower.Store.Finished);
     }
 
     private SnapshotMetadata At(long index) =>

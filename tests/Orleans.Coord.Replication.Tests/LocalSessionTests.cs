@@ -168,6 +168,22 @@ public sealed class LocalSessionTests
     }
 
     [Fact]
+    public void A_session_whose_first_write_is_undecided_does_not_expire_at_a_read_only_member()
+    {
+        var group = new TestGroup(3, 5, _local with { ReadOnlyMode = true });
+        TestMember follower = group.Follower(group.StartAll());
+        TestClient client = Connect(group, follower, timeoutMs: 40_000);
+        Assert.True(client.Welcomed());
+        group.Isolate(follower);
+        client.AddCreate("/a");
+        client.Send();
+        group.RunUntil(() => follower.Replica.IsReadOnly, "reads");
+        TestClient again = new TestClient(follower).Hello(client.SessionId, client.Password, canBeReadOnly: true);
+        Assert.NotNull(again.Closed);
+        Assert.False(again.HasFrame);
+    }
+
+    [Fact]
     public void The_id_of_a_session_that_has_ended_is_not_used_again_if_the_clock_stood_still()
     {
         var silo = new TestSilo(_local);

@@ -36,7 +36,12 @@ public sealed class MembershipChaosTests
         Run(members, seed, TestSilo.DefaultOptions with { SnapshotLogBytes = 6_000 });
 
     [Theory]
-    [MemberData(nameof(Runs))]
+    [InlineData(1, 1)]
+    [InlineData(1, 2)]
+    [InlineData(3, 3)]
+    [InlineData(3, 4)]
+    [InlineData(5, 5)]
+    [InlineData(5, 6)]
     public void Nothing_is_lost_either_if_members_apply_slowly_and_lack_memory(int members, ulong seed) =>
         Run(members, seed, TestSilo.DefaultOptions with
         {

@@ -6,7 +6,7 @@ namespace Orleans.Coord.Replication.Tests;
 /// <summary>A snapshot restored while an ensemble serves.</summary>
 public sealed class RestoreTests
 {
-    private readonly TestGroup _group = new(3, 12, TestSilo.DefaultOptions with { SnapshotLogBytes = 2_000 });
+    private TestGroup _group = new(3, 12, TestSilo.DefaultOptions with { SnapshotLogBytes = 2_000 });
     private byte[][] _parts = [];
 
     [Fact]
@@ -23,6 +23,50 @@ public sealed class RestoreTests
         _group.RunUntil(() => again.HasFrame, "the welcome");
         Assert.False(again.Welcomed());
         CheckRestored(leader);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_local_session_outlives_a_leaders_snapshot_unless_that_hides_a_restore(bool restores)
+    {
+        _group = new(3, 12, _group.Options with { LocalSessions = true, LocalSessionsUpgrading = true });
+        TestMember leader = _group.StartAll();
+        TestMember behind = _group.Follower(leader);
+        TestClient local = _group.Join(behind, timeoutMs: 40_000);
+        _group.Isolate(behind);
+        Save(_group.Join(leader));
+        if (restores)
+        {
+            Restore(leader);
+        }
+
+        leader.Turn(static replica => replica.SnapshotSoon());
+        _group.Run(500);
+        _group.Heal();
+        _group.RunUntil(() => behind.Store.Latest is not null && behind.Replica.CanServe, "the snapshot");
+        TestClient again = new TestClient(behind).Hello(local.SessionId, local.Password);
+        _group.RunUntil(() => again.HasFrame, "the answer");
+        Assert.Equal(!restores, again.Welcomed());
+    }
+
+    [Fact]
+    public void A_restore_that_was_slow_is_still_reported_as_done()
+    {
+        Save(_group.Join(_group.StartAll()));
+        var silo = new TestSilo();
+        TestClient client = silo.Join();
+        Array.ForEach(new int[100], _ => client.AddSet("/", "later"));
+        client.Send();
+        for (int part = 1; part <= _parts.Length; part++)
+        {
+            silo.AutoSync = part < _parts.Length;
+            silo.Turn(replica => replica.OfferPart(1, part, _parts.Length, _parts[part - 1]));
+        }
+
+        silo.Pass(15_000);
+        silo.Sync();
+        Assert.Equal((1, CoordErrorCode.Ok), silo.Replica.LastRestore);
     }
 
     [Fact]

@@ -72,6 +72,10 @@ internal sealed class Attaching(
             case LocalAttach.Attached:
                 Welcome(session, core.TimeoutOf(request));
                 break;
+            case LocalAttach.Unknown when local.IsUpgrading(session.Id):
+                connection.Attachment = null;
+                connection.Close("only a quorum can tell whether this session lives");
+                break;
             case LocalAttach.Unknown:
                 TurnAway(session);
                 break;

@@ -49,11 +49,18 @@ internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposa
         table.Upgrading.Clear();
     }
 
-    /// <summary>
-    /// A snapshot has replaced entries that this member never saw. They may have created and ended the sessions that
-    /// were being made known, so this member must not create those again.
-    /// </summary>
-    public void ForgetUpgrading() => Array.ForEach([.. table.Upgrading], Forget);
+    /// <summary>A snapshot has replaced the entries after an index, so this member never saw them.</summary>
+    public void SkippedAfter(long index)
+    {
+        // They may have created and ended these sessions, so this member must not create them again.
+        Array.ForEach([.. table.Upgrading], Forget);
+        table.NoteIdsInUse();
+        if (core.Machine.ConfigZxid > index)
+        {
+            // One may have been a restore. That ends all sessions, because no watch notices it.
+            Clear();
+        }
+    }
 
     /// <summary>Accepts a session without the log, if that is allowed.</summary>
     public LocalAttach TryAttach(ClientSession session)

@@ -63,7 +63,8 @@ internal sealed class RestoreDuty(
     public void AfterPart(in Command command, bool isDone)
     {
         _heardMs = core.Now.MonotonicMs;
-        if (isDone || core.Result.Code != CoordErrorCode.Ok)
+        // The entry that ends a stale restore has no id. It may come after the last part.
+        if (isDone || (core.Result.Code != CoordErrorCode.Ok && command.SessionId != 0))
         {
             Last = (command.SessionId, core.Result.Code);
         }

@@ -53,6 +53,9 @@ internal sealed class SnapshotDuty(
     private LogIndex _previousSnapshot = snapshots.Latest?.Index ?? default;
     private bool _snapshotAsked;
 
+    // A leader's snapshot that is durable here. It may not have been installed, so Raft may not know it.
+    private SnapshotMetadata? _stored;
+
     // The host wants a snapshot that contains this entry; null if it wants none.
     private LogIndex? _wanted;
     private long _bytesSinceSnapshot;
@@ -153,6 +156,7 @@ internal sealed class SnapshotDuty(
     /// </summary>
     public void Persisted(SnapshotMetadata metadata)
     {
+        _stored = IsSame(_own, metadata) ? _stored : metadata;
         if (IsSame(Inbound.Metadata, metadata))
         {
             // It may have arrived twice, from two leaders. One is enough.
@@ -226,6 +230,7 @@ internal sealed class SnapshotDuty(
             (_snapshotAsked, _wanted) = (true, null);
         }
 
+        OfferStored();
         RestartIfHarmful();
         snapshots.Expect(TreeSnapshot.EstimateBytes(core.Machine));
         bool busy = _own is not null || Inbound.Metadata is not null || core.Machine.IsCollecting;
@@ -398,6 +403,19 @@ internal sealed class SnapshotDuty(
         _bytesSinceSnapshot = 0;
         core.Disks.SnapshotDone();
         _previousSnapshot = _lastUnreadable = metadata.Index;
+    }
+
+    // As a leader, this member must send its newest snapshot, because the store deletes older ones.
+    private void OfferStored()
+    {
+        if (_stored is { } stored && stored.Index <= core.Raft.Log.Applied)
+        {
+            _stored = null;
+            if (core.Raft.Log.TryGetTerm(stored.Index, out Term term) && term == stored.Term)
+            {
+                core.Raft.SnapshotTaken(stored);
+            }
+        }
     }
 
     private void ContinueRebuild()

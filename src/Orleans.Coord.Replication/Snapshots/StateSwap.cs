@@ -51,12 +51,12 @@ internal sealed class StateSwap(
     public void Adopt(CoordStateMachine machine)
     {
         Cancel();
-        if (machine.LastApplied > core.Machine.LastApplied)
-        {
-            local.ForgetUpgrading();
-        }
-
+        long before = core.Machine.LastApplied;
         (core.Machine, core.IsHollow, core.RaftHasWork) = (machine, false, true);
+        if (machine.LastApplied > before)
+        {
+            local.SkippedAfter(before);
+        }
     }
 
     /// <summary>Drops the old state, and reads a snapshot at once. The snapshot was checked when it arrived.</summary>

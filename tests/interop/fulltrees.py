@@ -6,6 +6,7 @@ The members must then still take, receive and restore snapshots. Their memory ba
 
 import contextlib
 import itertools
+import re
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -14,6 +15,7 @@ import admin
 import growth
 import hostile
 import memory
+import monitoring
 import servers
 import suite
 import zkwire
@@ -100,6 +102,30 @@ def test_members_catch_up(settings):
 def test_silos_catch_up(settings):
     """three silos: a frozen one catches up from a snapshot, and all restart"""
     return catch_up(small(servers.silos, 3, settings))
+
+
+def test_lost_transfer(settings):
+    """a member has dropped its state for a snapshot, loses the others, and rebuilds the state from its disk"""
+    def znodes():
+        began = time.monotonic()
+        text = monitoring.figures(late)
+        waits.append(time.monotonic() - began)
+        return int(re.search(r"^znode_count (\d+)", text, re.MULTILINE)[1])
+
+    members, waits = small(servers.ensemble, 3, settings), []
+    with full_group(members, long_name) as (group, _, paths):
+        group.neighbour.end()
+        late = first("follower", members)
+        others = [member for member in members if member is not late]
+        with hostile.paused(late):
+            growth.write(zkwire.Client(others[0].port), [zkwire.put("/written", LARGE)] * 1600, at_once=1)
+        suite.eventually(lambda: znodes() < len(paths), "the member to drop its state")
+        with hostile.paused(others[0]), hostile.paused(others[1]):
+            waits.clear()
+            suite.eventually(lambda: znodes() > len(paths), "the member to rebuild its state")
+            assert INSTALLED not in late.log.read_text(), late.log_tail()
+        suite.eventually(lambda: not late.running or hostile.takes_a_write(late), "the member to catch up")
+        return f"its metrics took at most {max(waits) * 1000:.0f} ms meanwhile"
 
 
 def test_rewrites(settings):

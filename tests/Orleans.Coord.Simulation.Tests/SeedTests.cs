@@ -86,6 +86,9 @@ public sealed class SeedTests(ITestOutputHelper output)
         Assert.Null(SimRun.Once(175, hostile: true).Failure);
 
     [Fact]
+    public void Members_under_strain_catch_up_with_a_busy_leader() => Assert.Null(SimRun.Twice(1_003_416).Failure);
+
+    [Fact]
     public void Different_seeds_run_differently() =>
         Assert.NotEqual(Hash(1), Hash(2));
 

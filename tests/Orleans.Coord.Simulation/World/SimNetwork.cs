@@ -57,6 +57,12 @@ internal sealed class SimNetwork(SimWorld world)
             delay += _random.Between(10_000, 600_000);
         }
 
+        if (_calm && world.IsStrained)
+        {
+            // A healthy link keeps the order, as a socket does. Otherwise a long backlog is refused again and again.
+            _cloggedUntilUs[from.Id, to] = world.NowUs + delay + 1;
+        }
+
         world.Time.After(delay, () => world.Members[to - 1].Arrive(from, bytes));
         if (!_calm && options.Faults.HasFlag(Faults.Duplicate) && _random.OneIn(20))
         {

@@ -141,7 +141,7 @@ internal sealed class ReplicaCore
     /// <summary>Whether this member leads its group.</summary>
     public bool Leads => Raft.Role == RaftRole.Leader;
 
-    /// <summary>The newest term whose first entry this member has applied.</summary>
+    /// <summary>The newest term whose first entry this member has applied. Snapshots do not count.</summary>
     public Term AppliedTerm { get; set; }
 
     /// <summary>

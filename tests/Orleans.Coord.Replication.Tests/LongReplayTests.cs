@@ -90,6 +90,25 @@ public sealed class LongReplayTests
     }
 
     [Fact]
+    public void A_member_that_cannot_catch_up_tries_the_address_in_its_log()
+    {
+        Dictionary<ReplicaId, DnsEndPoint> given = [];
+        _group = TestGroup.WithConfiguration(5, 1, _slow with { Peers = given });
+        TestMember leader = _group.StartAll();
+        TestMember away = _group.Follower(leader);
+        TestClient admin = Join(leader, TestGroup.SuperUser);
+        away.Crash();
+        admin.AddReconfig($"server.{leader.Id}=new.example:9:10;11", null, null);
+        Assert.Equal(Ok, Call(admin));
+        long moved = leader.Replica.Machine.LastApplied;
+        FillLog(admin);
+        given[leader.Id] = new DnsEndPoint("old-alias.example", 9);
+        _group.RunUntil(() => away.Replica.Machine.LastApplied >= moved, "the move");
+        _group.Isolate(away);
+        _group.RunUntil(() => away.AddressOf(leader.Id)!.Host == "new.example", "the new address");
+    }
+
+    [Fact]
     public void A_member_without_a_leader_serves_reads_only_after_the_replay()
     {
         TestMember member = _group.StartAll();

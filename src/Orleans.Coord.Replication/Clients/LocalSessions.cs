@@ -52,12 +52,12 @@ internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposa
     /// <summary>A snapshot has replaced the entries after an index, so this member never saw them.</summary>
     public void SkippedAfter(long index)
     {
-        // They may have created and ended these sessions, so this member must not create them again.
+        // The skipped entries may have created and ended the upgrading sessions. Those must not be created again.
         Array.ForEach([.. table.Upgrading], Forget);
         table.NoteIdsInUse();
         if (core.Machine.ConfigZxid > index)
         {
-            // One may have been a restore. That ends all sessions, because no watch notices it.
+            // A restore looks like a change of members here. It fires no watches, so all sessions must end.
             Clear();
         }
     }

@@ -65,7 +65,7 @@ internal sealed class CommittedEntries(ReplicaCore core, Proposals proposals, Re
         }
         else if (core.Raft.Log.Applied < _last)
         {
-            // This frees the memory of entries that wait. A snapshot may also have brought the state ahead of them.
+            // Lets Raft drop waiting entries from memory. After a snapshot, the state may be ahead of them.
             core.Raft.Applied(LogIndex.Min(_last, new LogIndex(core.Machine.LastApplied)));
         }
 

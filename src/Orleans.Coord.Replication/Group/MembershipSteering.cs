@@ -18,14 +18,22 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
     // Another member's clients wait this long for a leader's replay. A short replay is not worth a hand-over.
     private const int ReplayPatienceMs = 500;
 
+    // A member that catches up, and applies nothing for so long, may be dialling an old address.
+    private const int StuckMs = 3000;
+
     private readonly Dictionary<ReplicaId, DnsEndPoint> _given = new(core.Options.Peers);
+
+    // Members that have moved, and whose given addresses are still in use.
+    private readonly List<ReplicaId> _moved = [];
     private EnsembleConfig _ensemble = core.Machine.Ensemble;
     private QuorumConfig? _linkedFor;
     private long _handedOverFor;
     private long _nextHandOverMs = long.MinValue;
     private EnsembleConfig? _judgedBy;
     private bool _isRemoved;
-    private bool _hasServed;
+
+    // The newest applied entry, and when it was applied.
+    private (long Index, long RanMs) _progress;
 
     // Since when another member's clients have waited for this leader's replay.
     private (Term Term, long SinceMs) _awaited;
@@ -57,6 +65,9 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
     private bool WaitsForVoters => core.Machine.Ensemble.Members.Any(
         member => !member.IsObserver && !core.Raft.Configuration.IsVoter(member.Replica));
 
+    // A leader that served as a follower is nearly up to date from its election on.
+    private bool IsReplaying => !core.Governs && !core.CanServe;
+
     private bool IsChangeUnderWay =>
         core.Raft.Configuration.IsJoint || core.Raft.ConfigurationIndex > core.Raft.Log.Commit;
 
@@ -73,8 +84,8 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
 
     /// <summary>
     /// Changes the membership on the host's behalf, where a cluster runtime knows the members. The change is judged
-    /// when it is applied, like an operator's request. Returns false if this member does not lead, another change is
-    /// under way, or there is no room.
+    /// when it is applied, like an operator's request. Returns false if this member does not lead or still replays,
+    /// another change is under way, or there is no room.
     /// </summary>
     public bool Change(in ReconfigRequest request) =>
         core.Governs && !IsChangeUnderWay && ProposeMembers(request);
@@ -93,16 +104,19 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
     /// <summary>After each turn's entries: if the group has changed, links the members that it has now.</summary>
     public void Follow()
     {
-        _hasServed |= core.CanServe;
         // The configuration and the group change rarely, and always become new objects.
         bool changed = !ReferenceEquals(_ensemble, core.Machine.Ensemble)
             || !ReferenceEquals(_linkedFor, core.Raft.Configuration);
-        if (core.Peers is null || !changed)
+        if (changed && !core.IsAlone)
+        {
+            NoteMoves();
+        }
+
+        if (core.Peers is null || !(ForgetMovedAddresses() || changed))
         {
             return;
         }
 
-        ForgetMovedAddresses();
         _ensemble = core.Machine.Ensemble;
         _linkedFor = core.Raft.Configuration;
         LinkMembers();
@@ -110,7 +124,7 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
     }
 
     // For a member that moves from now on, the operator's setting at the start is out of date.
-    private void ForgetMovedAddresses()
+    private void NoteMoves()
     {
         if (core.Machine.Ensemble.Version <= logAtStart.Value)
         {
@@ -120,16 +134,26 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
         foreach (EnsembleMember member in core.Machine.Ensemble.Members)
         {
             EnsembleMember? before = _ensemble.Find(member.Replica);
-            // A member that is still catching up may replay a move that is older than its settings.
-            if (before is not null && AddressOf(before) != AddressOf(member) && (_hasServed || IsGiven(before)))
+            if (before is not null && AddressOf(before) != AddressOf(member))
             {
-                _given.Remove(member.Replica);
+                _moved.Add(member.Replica);
             }
         }
     }
 
-    private bool IsGiven(EnsembleMember member) =>
-        new DnsEndPoint(member.Host, member.PeerPort).Equals(_given.GetValueOrDefault(member.Replica));
+    // A member that catches up may replay moves that are older than its settings. So it waits for the last one.
+    private bool ForgetMovedAddresses()
+    {
+        _progress = _progress.Index == core.Machine.LastApplied ? _progress : (core.Machine.LastApplied, core.RanMs);
+        if (_moved.Count == 0 || !(core.CanServe || core.RanMs - _progress.RanMs > StuckMs))
+        {
+            return false;
+        }
+
+        _moved.ForEach(member => _given.Remove(member));
+        _moved.Clear();
+        return true;
+    }
 
     // A member that leaves stays linked until the group has removed it, because its vote may be needed for that. If
     // this member waits to be added, or has not reached the entry that adds it, it keeps all links, because the leader
@@ -224,7 +248,7 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
     /// </summary>
     public void HandOverIfReplaying(ReplicaId serving)
     {
-        if (core.Governs || core.CanServe || !core.Raft.HasCommittedInTerm)
+        if (!IsReplaying || !core.Raft.HasCommittedInTerm)
         {
             return;
         }
@@ -284,7 +308,7 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
     /// <summary>What the leader knows about a request to change the membership when it proposes it.</summary>
     public CommandOptions LeadersView(ReadOnlySpan<byte> body)
     {
-        if (core.Raft.Configuration.IsJoint || !core.Governs)
+        if (core.Raft.Configuration.IsJoint || IsReplaying)
         {
             return CommandOptions.ReconfigUnderWay;
         }
@@ -319,7 +343,7 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
             // Members dial a voter's new address at once, so a wrong one cuts that voter off. An address from the
             // settings is safe, because the links use it already.
             bool moves = before is not null && AddressOf(before) != AddressOf(member) && now.Voters.Length > 1
-                && !IsGiven(member);
+                && !new DnsEndPoint(member.Host, member.PeerPort).Equals(_given.GetValueOrDefault(member.Replica));
             kept++;
             moved += moves && isCaughtUp ? 1 : 0;
             present += isCaughtUp && !moves ? 1 : 0;

@@ -181,8 +181,8 @@ internal sealed class SnapshotDuty(
     }
 
     /// <inheritdoc cref="Replica.SnapshotSoon"/>
-    /// <remarks>If the state is behind, two are taken. So repeated calls cannot put a snapshot off for ever.</remarks>
-    public void TakeSoon() => (_snapshotAsked, _wanted) = (true, core.Raft.Log.Commit);
+    /// <remarks>A second call does not wait for the entries, so repeated calls cannot put it off for ever.</remarks>
+    public void TakeSoon() => (_snapshotAsked, _wanted) = (_snapshotAsked || _wanted is not null, core.Raft.Log.Commit);
 
     /// <summary>The disk has become low, or roomy again. A low one needs a snapshot, so that its log can go.</summary>
     public void DiskLow(bool low)

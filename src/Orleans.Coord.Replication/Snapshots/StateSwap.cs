@@ -19,7 +19,7 @@ internal sealed class StateSwap(
     private IEnumerator<CoordStateMachine?>? _steps;
     private long _retryAtMs;
 
-    // If the commit index passes this one, a leader sends entries instead of the snapshot.
+    // A commit index above this one shows that the leader now sends entries instead of the snapshot.
     private LogIndex _commit;
 
     /// <summary>The snapshot from which the state is rebuilt; null for none.</summary>

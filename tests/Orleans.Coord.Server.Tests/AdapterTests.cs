@@ -41,7 +41,6 @@ public sealed class AdapterTests : IAsyncLifetime
         {
             Assert.True(held.HandleLostToken.CanBeCanceled);
             Assert.Null(await provider.CreateLock(name).TryAcquireAsync());
-            Assert.Throws<TimeoutException>(() => mutex.Acquire(TimeSpan.FromMilliseconds(20)));
             await using IDistributedSynchronizationHandle? other =
                 await provider.CreateLock(name + "x").TryAcquireAsync();
             Assert.NotNull(other);
@@ -49,6 +48,8 @@ public sealed class AdapterTests : IAsyncLifetime
 
         using IDistributedSynchronizationHandle? again = mutex.TryAcquire();
         Assert.NotNull(again);
+        // This comes last, because a waiter whose time is up leaves the line in the background.
+        Assert.Throws<TimeoutException>(() => mutex.Acquire(TimeSpan.FromMilliseconds(20)));
     }
 
     [Fact]

@@ -51,6 +51,20 @@ public sealed class RestoreTests
     }
 
     [Fact]
+    public void A_restore_waits_for_the_leaders_disk_before_the_leader_would_hand_over()
+    {
+        _group = new(3, 12, _group.Options with { Raft = _group.Options.Raft with { MaxUnsyncedBytes = 100_000 } });
+        TestMember leader = _group.StartAll();
+        _parts = [.. Enumerable.Repeat(new byte[10_000], 20)];
+        leader.IsDiskStuck = true;
+        int refused = Enumerable.Range(1, _parts.Length).First(part => Offer(leader, part) == PartVerdict.NoRoom);
+        Assert.False(leader.Replica.Raft.IsDiskBehind);
+        leader.IsDiskStuck = false;
+        _group.Run(100);
+        Assert.Equal(PartVerdict.Taken, Offer(leader, refused));
+    }
+
+    [Fact]
     public void A_restore_that_was_slow_is_still_reported_as_done()
     {
         Save(_group.Join(_group.StartAll()));

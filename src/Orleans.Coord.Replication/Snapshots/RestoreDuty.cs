@@ -14,6 +14,9 @@ internal sealed class RestoreDuty(
 
     private long _heardMs;
 
+    // The newest part's entry, and the bytes of the parts since this member's disk last had all of them.
+    private (LogIndex Last, long Bytes) _unsynced;
+
     /// <summary>The last restore that was decided, and its outcome; null if there was none since the start.</summary>
     public (long Id, CoordErrorCode Code)? Last { get; private set; }
 
@@ -53,11 +56,20 @@ internal sealed class RestoreDuty(
         // A small snapshot may be what frees a low disk. Its parts share the room that deletes have.
         bool isSmall = (long)parts * bytes.Length <= core.Options.LowDiskLogBytes / 2;
         bool hasRoom = !core.Disks.Reach(isSmall ? DiskState.Spent : DiskState.Low);
-        return hasRoom && proposals.TrySubmit(core.Command.Written) ? PartVerdict.Taken : PartVerdict.NoRoom;
+        // A leader hands over if too much waits for its disk. That would end the restore.
+        long waiting = core.Raft.Log.Stable >= _unsynced.Last ? 0 : _unsynced.Bytes;
+        bool mustWait = part > 0 && waiting > core.Options.Raft.MaxUnsyncedBytes / 4;
+        if (!hasRoom || mustWait || !proposals.TrySubmit(core.Command.Written))
+        {
+            return PartVerdict.NoRoom;
+        }
+
+        _unsynced = (core.Raft.Log.LastIndex, waiting + bytes.Length);
+        return PartVerdict.Taken;
     }
 
     /// <summary>This member leads from now on.</summary>
-    public void BeginLeading() => _heardMs = core.Now.MonotonicMs;
+    public void BeginLeading() => (_heardMs, _unsynced) = (core.Now.MonotonicMs, default);
 
     /// <summary>An entry that carries a part was applied.</summary>
     public void AfterPart(in Command command, bool isDone)

@@ -14,7 +14,7 @@ internal sealed class RestoreDuty(
 
     private long _heardMs;
 
-    // The newest part's entry, and the bytes of the parts since this member's disk last had all of them.
+    // The newest part's entry, and an upper bound for the bytes of parts that wait for this member's disk.
     private (LogIndex Last, long Bytes) _unsynced;
 
     /// <summary>The last restore that was decided, and its outcome; null if there was none since the start.</summary>

@@ -398,7 +398,7 @@ internal sealed class SnapshotDuty(
             gate.Close("this member was far behind and has caught up from a snapshot");
         }
 
-        // The new state is only on disk if the same snapshot has begun to arrive again.
+        // If the same snapshot has begun to arrive again, its state was dropped and must be read from the disk.
         _swap.Adopt(received?.LastApplied == metadata.Index.Value ? received : _swap.LoadInstead(metadata));
         _bytesSinceSnapshot = 0;
         core.Disks.SnapshotDone();

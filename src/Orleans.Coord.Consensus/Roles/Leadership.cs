@@ -90,7 +90,8 @@ internal sealed class Leadership(
             return false;
         }
 
-        _sinceCount = 0;
+        // Repeated requests must not put off the end of a transfer, or the check of the quorum.
+        _sinceCount = transfer.Target == ReplicaId.None ? 0 : _sinceCount;
         transfer.Start(target);
         return true;
     }

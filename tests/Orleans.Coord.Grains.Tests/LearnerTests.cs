@@ -84,6 +84,23 @@ public sealed class LearnerTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Silos_without_a_port_for_clients_are_added_and_may_swap_their_addresses()
+    {
+        static string Line(int id, int host) => $"server.{id}=10.0.0.{host}:1000:2000:observer";
+        int[] hosts = [2, 3];
+        await StartAsync(new TestMember(2, voters: 1, change: one => one with { Describe = () => Line(2, hosts[0]) }));
+        await StartAsync(new TestMember(3, voters: 1, change: one => one with { Describe = () => Line(3, hosts[1]) }));
+        for (int round = 0; round < 2; round++, Array.Reverse(hosts))
+        {
+            await using Roster roster = Watch(longestAbsence: null);
+            await Eventually.TrueAsync(
+                () => Voter.Replica.AskAsync(replica => replica.Machine.Ensemble.Members.Skip(1).Select(m => $"{m}")
+                    .SequenceEqual([Line(2, hosts[0]), Line(3, hosts[1])])),
+                "the list has their addresses");
+        }
+    }
+
+    [Fact]
     public async Task Members_of_another_group_are_not_added_and_refuse_the_messages_of_this_one()
     {
         await using Roster roster = Watch(longestAbsence: null);

@@ -211,6 +211,36 @@ public sealed class MembershipTests
     }
 
     [Fact]
+    public void A_removed_voter_stays_linked_until_its_removal_is_committed()
+    {
+        TestMember leader = Start();
+        TestMember gone = _group.Follower(leader);
+        Change(Admin(), leaving: $"{gone.Id}");
+        _group.RunUntil(() => leader.Refuses(gone.Id), "its link to be cut");
+        Assert.True(leader.Replica.Raft.ConfigurationIndex <= leader.Replica.Raft.Log.Commit);
+    }
+
+    // A replica that runs in another silo's place does this.
+    [Fact]
+    public void Writes_go_on_if_a_host_keeps_handing_over_to_a_member_that_is_frozen()
+    {
+        TestMember leader = Start();
+        TestMember frozen = _group.Follower(leader);
+        TestClient client = _group.Join(leader);
+        _group.Isolate(frozen);
+        client.AddCreate("/a");
+        leader.Turn(replica => Assert.True(replica.HandOver(frozen.Id.Equals)));
+        client.Send();
+        for (int i = 0; i < 25; i++)
+        {
+            _group.Run(200);
+            leader.Turn(replica => replica.HandOver(frozen.Id.Equals));
+        }
+
+        Assert.True(client.HasFrame);
+    }
+
+    [Fact]
     public void A_leader_that_is_removed_hands_over_first()
     {
         TestMember leader = Start();
@@ -317,13 +347,68 @@ public sealed class MembershipTests
     {
         TestMember leader = Start();
         TestMember[] others = [.. _group.Members.Where(m => m != leader)];
-        string[] moves = [.. others.Select(m => $"server.{m.Id}=typo{m.Id}.example:9:10;11")];
+        string[] moves = [.. others.Select(Typo)];
         TestClient admin = Admin();
         Assert.Equal(NewConfigNoQuorum, Change(admin, joining: string.Join(',', moves)).Code);
         others[0].Crash();
         _group.Run(3_000);
         Assert.Equal(NewConfigNoQuorum, Change(admin, joining: moves[1]).Code);
         Assert.Equal(Ok, Change(admin, joining: moves[0]).Code);
+    }
+
+    [Theory]
+    [InlineData(false, "move", "move")]
+    [InlineData(false, "move", "remove")]
+    [InlineData(true, "move", "move")]
+    [InlineData(true, "move", "remove")]
+    [InlineData(true, "remove", "move")]
+    public void A_change_does_not_rely_on_a_voter_that_has_just_moved_or_left(bool isPipelined, string one, string two)
+    {
+        TestMember leader = Start();
+        LoseWhatGoesToTypos();
+        TestClient admin = Admin();
+        foreach ((TestMember member, string change) in _group.Members.Where(m => m != leader).Zip([one, two]))
+        {
+            admin.AddReconfig(change == "move" ? Typo(member) : null, change == "move" ? null : $"{member.Id}");
+            admin.Send();
+            _group.Run(isPipelined ? 0 : 30);
+        }
+
+        Assert.Equal([Ok, ReconfigInProgress], [_group.Next(admin).Code, _group.Next(admin).Code]);
+        _group.Run(5000);
+        Write(admin, "/after");
+    }
+
+    [Fact]
+    public void A_voter_that_answers_at_its_new_address_counts_again_whatever_strangers_ask()
+    {
+        Start();
+        TestClient admin = Admin(), stranger = _group.Join(_group.Leader!);
+        foreach (TestMember member in _group.Members)
+        {
+            Array.ForEach(_group.Members, other => stranger.AddReconfig(Typo(other)));
+            stranger.Send();
+            Assert.Equal(Ok, Change(admin, joining: $"server.{member.Id}=new{member.Id}.example:9:10;11").Code);
+            Write(admin, $"/{member.Id}");
+            _group.Run(30);
+        }
+    }
+
+    [Fact]
+    public void An_observer_that_is_promoted_with_a_wrong_address_does_not_vote()
+    {
+        _group = TestGroup.WithConfiguration(1);
+        Start();
+        LoseWhatGoesToTypos();
+        TestMember observer = _group.AddWaiting();
+        TestClient admin = Admin();
+        Change(admin, joining: TestGroup.Line(2, observer: true));
+        _group.RunUntil(() => observer.Replica.CanServe, "the observer to serve");
+        Assert.Equal(Ok, Change(admin, joining: Typo(observer)).Code);
+        _group.Run(8000);
+        Assert.True(VotersAre([1]));
+        Assert.Equal(Ok, Change(admin, joining: TestGroup.Line(2)).Code);
+        _group.RunUntil(() => VotersAre([1, 2]), "the observer to vote");
     }
 
     [Fact]
@@ -440,6 +525,11 @@ public sealed class MembershipTests
         Assert.Equal(BadArguments, Change(Admin(leader), joining: many).Code);
         Assert.Equal(1, leader.Replica.Counters.RefusedCommands);
     }
+
+    private static string Typo(TestMember member) => $"server.{member.Id}=typo{member.Id}.example:9:10;11";
+
+    private void LoseWhatGoesToTypos() =>
+        _group.Loses = (from, to, _) => _group.Member(from).AddressOf(to)?.Host == $"typo{to}.example";
 
     private TestMember Start()
     {

@@ -306,7 +306,7 @@ internal sealed class SessionWrites(
         if (request.Op == OpCode.Reconfig && core.Options.ReconfigEnabled)
         {
             options |= CommandOptions.ReconfigAllowed;
-            options |= core.Leads ? membership.LeadersView(body) : CommandOptions.None;
+            options |= core.Leads ? membership.LeadersView(body, session.Identities.Encoded) : CommandOptions.None;
         }
 
         // The end of a session needs no rights. It passes even on a full disk, so its entry must be small.

@@ -22,11 +22,13 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
     private const int StuckMs = 3000;
 
     private readonly Dictionary<ReplicaId, DnsEndPoint> _given = new(core.Options.Peers);
+    private readonly DoubtedMembers _doubted = new(core);
 
     // Members that have moved, and whose given addresses are still in use.
     private readonly List<ReplicaId> _moved = [];
     private EnsembleConfig _ensemble = core.Machine.Ensemble;
     private QuorumConfig? _linkedFor;
+    private bool _linkedDuringChange;
     private long _handedOverFor;
     private long _nextHandOverMs = long.MinValue;
     private EnsembleConfig? _judgedBy;
@@ -106,7 +108,7 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
     {
         // The configuration and the group change rarely, and always become new objects.
         bool changed = !ReferenceEquals(_ensemble, core.Machine.Ensemble)
-            || !ReferenceEquals(_linkedFor, core.Raft.Configuration);
+            || !ReferenceEquals(_linkedFor, core.Raft.Configuration) || _linkedDuringChange != IsChangeUnderWay;
         if (changed && !core.IsAlone)
         {
             NoteMoves();
@@ -118,7 +120,7 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
         }
 
         _ensemble = core.Machine.Ensemble;
-        _linkedFor = core.Raft.Configuration;
+        (_linkedFor, _linkedDuringChange) = (core.Raft.Configuration, IsChangeUnderWay);
         LinkMembers();
         Reconcile();
     }
@@ -138,6 +140,11 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
             {
                 _moved.Add(member.Replica);
             }
+
+            if (NeedsNewLink(before, member))
+            {
+                _doubted.Add(member.Replica, core.Raft.Log.LastIndex);
+            }
         }
     }
 
@@ -155,7 +162,7 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
         return true;
     }
 
-    // A member that leaves stays linked until the group has removed it, because its vote may be needed for that. If
+    // A member that leaves stays linked until its removal is committed, because its vote may be needed for that. If
     // this member waits to be added, or has not reached the entry that adds it, it keeps all links, because the leader
     // that sends it the log may be leaving.
     private void LinkMembers()
@@ -174,7 +181,8 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
         var refused = new HashSet<ReplicaId>();
         foreach (EnsembleMember member in _ensemble.Removed)
         {
-            if (!IsMember || core.Raft.Configuration.Contains(member.Replica))
+            if (!IsMember || core.Raft.Configuration.Contains(member.Replica)
+                || core.Raft.ConfigurationAt(core.Raft.Log.Commit).IsVoter(member.Replica))
             {
                 AddPeer(peers, member);
             }
@@ -260,7 +268,7 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
         }
     }
 
-    // Each attempt restarts the timer that checks the quorum. The pause lets that check happen.
+    // The leader refuses writes during each attempt. The pause lets them pass.
     private void HandOverNowAndThen(Func<ReplicaId, bool> mayTakeOver)
     {
         if (core.Now.MonotonicMs >= _nextHandOverMs)
@@ -288,7 +296,7 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
             else
             {
                 voters.Add(id);
-                bool isCaughtUp = core.Raft.IsCaughtUp(id);
+                bool isCaughtUp = _doubted.IsSurelyCaughtUp(id);
                 caughtUp += isCaughtUp ? 1 : 0;
                 allJoined &= isCaughtUp || now.IsVoter(id);
             }
@@ -306,7 +314,7 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
     }
 
     /// <summary>What the leader knows about a request to change the membership when it proposes it.</summary>
-    public CommandOptions LeadersView(ReadOnlySpan<byte> body)
+    public CommandOptions LeadersView(ReadOnlySpan<byte> body, ReadOnlySpan<byte> identities)
     {
         if (core.Raft.Configuration.IsJoint || IsReplaying)
         {
@@ -320,10 +328,45 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
             return CommandOptions.None;
         }
 
-        return KeepsQuorum(next) ? CommandOptions.None : CommandOptions.NewConfigLacksQuorum;
+        if (!KeepsQuorum(next, core.Raft.IsCaughtUp))
+        {
+            return CommandOptions.NewConfigLacksQuorum;
+        }
+
+        // A lone voter needs no link to decide.
+        if (core.Raft.Configuration.Voters.Length > 1 && !KeepsQuorum(next, _doubted.IsSurelyCaughtUp))
+        {
+            return CommandOptions.ReconfigUnderWay;
+        }
+
+        // Requests that will be refused must not hold up an administrator's.
+        if (request.IsAllowed(core.Machine, identities))
+        {
+            DoubtChanged(next);
+        }
+
+        return CommandOptions.None;
     }
 
-    private bool KeepsQuorum(EnsembleConfig next)
+    // The next request may come before this one is applied.
+    private void DoubtChanged(EnsembleConfig next)
+    {
+        foreach (EnsembleMember before in core.Machine.Ensemble.Members.Where(static member => !member.IsObserver))
+        {
+            if (next.Find(before.Replica) is not { IsObserver: false } after || NeedsNewLink(before, after))
+            {
+                _doubted.Add(before.Replica, core.Raft.Log.LastIndex.Next);
+            }
+        }
+    }
+
+    // Members dial a new address at once, so a wrong one cuts that member off. An address from the settings is safe,
+    // because the links use it already.
+    private bool NeedsNewLink(EnsembleMember? before, EnsembleMember after) =>
+        before is not null && AddressOf(before) != AddressOf(after)
+        && !new DnsEndPoint(after.Host, after.PeerPort).Equals(_given.GetValueOrDefault(after.Replica));
+
+    private bool KeepsQuorum(EnsembleConfig next, Func<ReplicaId, bool> follows)
     {
         QuorumConfig now = core.Raft.Configuration;
         (int voters, int added, int kept, int present, int moved, bool waits) = (0, 0, 0, 0, 0, false);
@@ -332,7 +375,7 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
             voters++;
             bool hasId = member.Id is >= 1 and <= byte.MaxValue;
             EnsembleMember? before = hasId ? core.Machine.Ensemble.Find(member.Replica) : null;
-            bool isCaughtUp = hasId && core.Raft.IsCaughtUp(member.Replica);
+            bool isCaughtUp = hasId && follows(member.Replica);
             if (!hasId || !now.IsVoter(member.Replica))
             {
                 added++;
@@ -340,12 +383,9 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
                 continue;
             }
 
-            // Members dial a voter's new address at once, so a wrong one cuts that voter off. An address from the
-            // settings is safe, because the links use it already.
-            bool moves = before is not null && AddressOf(before) != AddressOf(member) && now.Voters.Length > 1
-                && !new DnsEndPoint(member.Host, member.PeerPort).Equals(_given.GetValueOrDefault(member.Replica));
+            bool moves = now.Voters.Length > 1 && NeedsNewLink(before, member);
             kept++;
-            moved += moves && isCaughtUp ? 1 : 0;
+            moved += moves && core.Raft.IsCaughtUp(member.Replica) ? 1 : 0;
             present += isCaughtUp && !moves ? 1 : 0;
         }
 

@@ -238,7 +238,8 @@ internal sealed class PeerInbox(
             CommandCodec.Stamp(core.Command, core.StampMs);
             if (command.Op == OpCode.Reconfig && command.Options.HasFlag(CommandOptions.ReconfigAllowed))
             {
-                CommandCodec.SetOptions(core.Command, command.Options | membership.LeadersView(command.Body));
+                CommandOptions view = membership.LeadersView(command.Body, command.Identities);
+                CommandCodec.SetOptions(core.Command, command.Options | view);
             }
 
             if (!proposals.TryAppend(core.Command.Written))

@@ -161,27 +161,32 @@ internal sealed partial class Roster : IAsyncDisposable
                 : null;
         }
 
-        ReconfigRequest? impossible = null;
-        foreach (EnsembleMember member in present.Where(m => !ensemble.WasRemoved(m.Replica)))
-        {
-            EnsembleMember? known = ensemble.Find(member.Replica);
-            EnsembleMember wanted = known is { IsObserver: false } ? Voting(member) : member;
-            if (wanted != known)
-            {
-                var change = new ReconfigRequest(wanted.ToString(), null, null, ensemble.Version);
-                if (ensemble.TryChange(change, 0, level, out _))
-                {
-                    return change;
-                }
+        List<EnsembleMember> changed = [.. present.Where(m => !ensemble.WasRemoved(m.Replica))
+            .Select(m => ensemble.Find(m.Replica) is { IsObserver: false } ? Voting(m) : m).Except(ensemble.Members)];
+        return ListWith(ensemble, changed, level) is { } list ? new ReconfigRequest(null, null, list, ensemble.Version)
+            : AbsentTooLong(ensemble) is { } gone ? new ReconfigRequest(null, $"{gone}", null, ensemble.Version)
+            : changed.Count > 0 ? new ReconfigRequest(changed[0].ToString(), null, null, ensemble.Version)
+            : null;
+    }
 
-                // Other members must not wait for this one.
-                impossible ??= change;
+    // The whole list of members with the changes that are possible; null if none is. Only a whole list can swap two
+    // addresses, or add a silo without a port for clients.
+    private static string? ListWith(EnsembleConfig ensemble, List<EnsembleMember> changed, byte level)
+    {
+        for (List<EnsembleMember> left = [.. changed]; left.Count > 0;)
+        {
+            EnsembleMember[] all = [.. left.UnionBy(ensemble.Members, m => m.Id).OrderBy(m => m.Id)];
+            int taken = left.FindLastIndex(m => all.Any(other => other.Id != m.Id && other.ConflictsWith(m, level)));
+            if (taken < 0)
+            {
+                return string.Join(',', (object[])all);
             }
+
+            // Other members must not wait for this one.
+            left.RemoveAt(taken);
         }
 
-        return AbsentTooLong(ensemble) is { } gone
-            ? new ReconfigRequest(null, $"{gone}", null, ensemble.Version)
-            : impossible;
+        return null;
     }
 
     // An observer whose silo this leader has not seen for all that time.

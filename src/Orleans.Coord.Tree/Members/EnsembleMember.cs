@@ -73,7 +73,7 @@ public sealed record EnsembleMember(
     /// <summary>
     /// Whether both claim an address that only one of them can have. Loopback addresses are not compared.
     /// </summary>
-    internal bool ConflictsWith(EnsembleMember other, byte featureLevel)
+    public bool ConflictsWith(EnsembleMember other, byte featureLevel)
     {
         return (Host == other.Host && !IsUnspecific(Host) && Overlaps(other)) || SharesClients(other, featureLevel);
 

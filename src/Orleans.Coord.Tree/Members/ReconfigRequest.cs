@@ -34,6 +34,12 @@ public readonly record struct ReconfigRequest(
 
     private static long Separators(ReadOnlySpan<byte> body) => body.Count((byte)',') + body.Count((byte)'\n');
 
+    /// <summary>Whether these identities may change the members, and the expected version is not outdated.</summary>
+    public bool IsAllowed(CoordStateMachine machine, ReadOnlySpan<byte> identities) =>
+        (ExpectedVersion == -1 || ExpectedVersion >= machine.Ensemble.Version)
+        && machine.Tree.Find(Reconfiguration.ConfigPath) is { } config
+        && AclRules.Allows(config.Acl, Permissions.Write, identities);
+
     /// <summary>Appends the request's body.</summary>
     public void Write(JuteWriter output)
     {

@@ -1,0 +1,26 @@
+namespace Orleans.Coord.Replication;
+
+/// <summary>
+/// Members that a reconfig moves or removes. A wrong address cuts a member off, but Raft counts it as caught up for up
+/// to two election time-outs. No other change may rely on that member meanwhile.
+/// </summary>
+internal sealed class DoubtedMembers(ReplicaCore core)
+{
+    private const int ElectionTimeouts = 3;
+
+    private readonly Dictionary<ReplicaId, (LogIndex Entry, long UntilMs)> _doubts = [];
+
+    /// <summary>Doubts a member until it has acknowledged a later entry, or its silence would have shown.</summary>
+    public void Add(ReplicaId member, LogIndex entry) => _doubts[member] =
+        (entry, core.RanMs + ((long)ElectionTimeouts * core.Options.Raft.ElectionTicks * core.Options.TickMs));
+
+    /// <summary>Whether a member is caught up with this leader, and is not in doubt.</summary>
+    public bool IsSurelyCaughtUp(ReplicaId member)
+    {
+        // A commit shows that the others still reach the leader.
+        LogIndex shown = member == core.Options.Id ? core.Raft.Log.Commit : core.Raft.MatchOf(member);
+        bool isDoubted = _doubts.TryGetValue(member, out (LogIndex Entry, long UntilMs) doubt)
+            && (core.Machine.LastApplied < doubt.Entry.Value || (shown <= doubt.Entry && core.RanMs < doubt.UntilMs));
+        return !isDoubted && core.Raft.IsCaughtUp(member);
+    }
+}

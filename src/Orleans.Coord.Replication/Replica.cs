@@ -71,7 +71,7 @@ public sealed class Replica
         var limit = new SessionLimit(core, _table, _expiry);
         _local = new LocalSessions(core, _table, proposals, limit);
         var writes = new SessionWrites(core, _table, proposals, _membership, _divergence, _output.Credits);
-        _resending = new Resending(core, _table, writes, barriers, _heartbeats);
+        _resending = new Resending(core, _table, writes, barriers, _heartbeats, _links);
         var answers = new Answers(core, _table, _local, _output, budget, authenticator, _membership, _expiry);
         _server = new RequestServer(
             core, _table, writes, barriers, _heartbeats, _local, answers, _output, budget, authenticator, _resending);

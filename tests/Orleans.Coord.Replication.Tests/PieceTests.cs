@@ -222,6 +222,27 @@ public sealed class PieceTests
     }
 
     [Fact]
+    public void A_large_write_travels_only_once_however_long_that_takes()
+    {
+        const int Bytes = 30 << 20;
+        var group = new TestGroup(3, 12) { MaxDelayMs = 1 };
+        TestMember follower = group.Follower(group.StartAll());
+        TestClient client = group.Join(follower, timeoutMs: 40_000);
+        // Each window of pieces then takes most of a second.
+        group.FarMs[follower.Id] = 450;
+        long sent = 0;
+        group.Loses = (from, _, bytes) =>
+        {
+            sent += from == follower.Id ? bytes.Length : 0;
+            return false;
+        };
+        client.AddCreate("/large", new string('x', Bytes));
+        client.Send();
+        Assert.Equal(CoordErrorCode.Ok, group.Next(client).Code);
+        Assert.InRange(sent, Bytes, Bytes + 1_000_000);
+    }
+
+    [Fact]
     public void A_member_of_the_version_before_gets_it_whole()
     {
         var group = new TestGroup(3, 13, TestSilo.DefaultOptions with { SendPieces = false });

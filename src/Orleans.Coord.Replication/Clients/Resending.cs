@@ -2,7 +2,8 @@ namespace Orleans.Coord.Replication;
 
 /// <summary>Asks the leader again for what was lost on the way to it, in each session's order.</summary>
 internal sealed class Resending(
-    ReplicaCore core, ClientTable table, SessionWrites writes, Barriers barriers, Heartbeats heartbeats)
+    ReplicaCore core, ClientTable table, SessionWrites writes, Barriers barriers, Heartbeats heartbeats,
+    PeerLinks links)
 {
     private const int ResendMs = 1000;
 
@@ -44,6 +45,7 @@ internal sealed class Resending(
             _nextStuckCheckMs = core.Now.MonotonicMs + (ResendMs / 4);
             foreach (ClientSession session in table.Live)
             {
+                session.ProgressMs = IsTravelling(session) ? core.Now.MonotonicMs : session.ProgressMs;
                 if (session.Pending.Count > 0 && core.Now.MonotonicMs - session.ProgressMs > PatienceWith(session))
                 {
                     Enlist(session);
@@ -53,6 +55,11 @@ internal sealed class Resending(
 
         ResendInLine();
     }
+
+    // On a slow link, copies of a large write would fill the lane. The lane would then drop the first one too.
+    private bool IsTravelling(ClientSession session) =>
+        session.Pending.Count > 0 && session.Pending.Head.Length > PieceSender.MaxWholeBytes
+        && links.Lanes?.Carries(core.Leader, session.Pending.Head.Frames) == true;
 
     // A member that is behind sees every answer late. A repeated write would only add to its backlog, and a repeated
     // sync would start over.
@@ -95,7 +102,7 @@ internal sealed class Resending(
         for (int left = _line.Count; left > 0; left--)
         {
             ClientSession session = _line.Dequeue();
-            if (session.State == SessionState.Dead || TryResend(session))
+            if (session.State == SessionState.Dead || IsTravelling(session) || TryResend(session))
             {
                 _inLine.Remove(session);
             }

@@ -11,6 +11,9 @@ internal sealed class LargeBytes(ReadOnlyMemory<byte>[] parts, ClientFrames? fra
     /// <summary>The first part. A command's begins with all that comes before the request's body.</summary>
     public ReadOnlyMemory<byte> Head => parts[0];
 
+    /// <summary>The client's frames that contain the request; null for other bytes.</summary>
+    public ClientFrames? Frames => frames;
+
     public int Length { get; } = parts.Sum(part => part.Length);
 
     /// <summary>A client's request, which stays in its frames until <see cref="Release"/>.</summary>

@@ -27,6 +27,9 @@ internal sealed class PeerLanes(IPeerTransport transport, byte level, Func<int> 
     /// <summary>Whether a large envelope is on its way to a member.</summary>
     public bool IsBusy(ReplicaId to) => _senders.TryGetValue(to, out PieceSender? sender) && sender.IsBusy;
 
+    /// <summary>Whether a large request in these frames is on its way to a member.</summary>
+    public bool Carries(ReplicaId to, ClientFrames frames) => _senders.GetValueOrDefault(to)?.Carries(frames) == true;
+
     /// <summary>Sends what must keep its order. Splits it if it is large and the member knows pieces.</summary>
     public void SendInOrder(ReplicaId to, ReadOnlySpan<byte> envelope, bool knowsPieces, long nowMs)
     {

@@ -73,6 +73,9 @@ internal sealed class PieceSender(PieceSender.SendEnvelope send, int before)
         return true;
     }
 
+    /// <summary>Whether a request in these frames waits here, or has not arrived whole yet.</summary>
+    public bool Carries(ClientFrames frames) => _current?.Frames == frames || _waiting.Any(one => one.Frames == frames);
+
     /// <summary>The other side has received this many bytes of a message.</summary>
     public void Acknowledged(int message, int received, long nowMs)
     {

@@ -65,6 +65,24 @@ public sealed class RestoreTests
     }
 
     [Fact]
+    public void A_tree_without_the_znode_for_quotas_counts_them_once_a_client_has_made_it()
+    {
+        var forged = new Harness();
+        forged.Machine.Tree.Delete(forged.Machine.Tree.Find("/zookeeper/quota"u8)!.Value, new Change(0, 0));
+        forged.Machine.Tree.EndEntry();
+        forged.Open(7);
+        Assert.Equal(CoordErrorCode.Ok, forged.Create("/zookeeper/quota", flags: 1, session: 7));
+        forged.Expire(7, 1);
+        string[] paths =
+        [
+            "/other", "/a", "/zookeeper/quota", "/zookeeper/quota/a", "/zookeeper/quota/a/zookeeper_limits",
+            "/zookeeper/quota/a/zookeeper_stats", "/a/b",
+        ];
+        Assert.All(paths, path => Assert.Equal(CoordErrorCode.Ok, forged.Create(path)));
+        Assert.Equal("count=2,bytes=2", forged.Data("/zookeeper/quota/a/zookeeper_stats"));
+    }
+
+    [Fact]
     public void Every_replica_that_applies_the_same_parts_has_the_same_digest()
     {
         OfferAll();

@@ -17,6 +17,7 @@ internal sealed class Quotas
     // The entry for which the folders are known.
     private long _foldersAt;
     private Znode? _quotas;
+    private bool _isQuotasLasting;
 
     // What is not in the statistics of this quota yet.
     private Znode? _counted;
@@ -36,7 +37,7 @@ internal sealed class Quotas
     public long Warnings { get; private set; }
 
     /// <summary>Whether there may be a quota at all.</summary>
-    public bool Exist => (_quotas ??= _core.Tree.Find("/zookeeper/quota"u8)) is { ChildCount: > 0 };
+    public bool Exist => (_isQuotasLasting ? _quotas : FindQuotas()) is { ChildCount: > 0 };
 
     /// <summary>The first quotas, with their usage.</summary>
     public IEnumerable<QuotaReport> Reports()
@@ -65,6 +66,14 @@ internal sealed class Quotas
                     limits.ByteHardLimit > -1 ? limits.ByteHardLimit : limits.Bytes);
             }
         }
+    }
+
+    // A hand-made snapshot may lack this znode. A client can then create it as an ephemeral, or in a multi that fails.
+    private Znode? FindQuotas()
+    {
+        _quotas = _core.Tree.Find("/zookeeper/quota"u8);
+        _isQuotasLasting = _quotas is { Kind: ZnodeKind.Persistent } node && node.Fields.Czxid < _core.LastApplied;
+        return _quotas;
     }
 
     /// <summary>The znode below <c>/zookeeper/quota</c> for the innermost subtree with a quota.</summary>

@@ -17,12 +17,18 @@ internal sealed partial class StandIns : IAsyncDisposable
 {
     private const string NoMemory = "this silo has too little memory for another tree; give it more";
 
+    // A state that did not fit may have shrunk after this time.
+    private const int TooLargeMs = 60_000;
+
     // When a whole cluster starts, its silos come one after the other.
     private static readonly TimeSpan _patienceAtStart = TimeSpan.FromSeconds(5);
 
     // A silo that is only restarted is back sooner than this.
     private static readonly TimeSpan _holdDown = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan _period = TimeSpan.FromMilliseconds(200);
+
+    // A replica that has not served for so long may have missed a change of the voters. An election is shorter.
+    private static readonly TimeSpan _outOfTouch = TimeSpan.FromSeconds(5);
 
     // If a replica cannot be run here, or soon stops, the attempts become less and less frequent.
     private static readonly TimeSpan _longestRetry = TimeSpan.FromSeconds(5);
@@ -38,9 +44,17 @@ internal sealed partial class StandIns : IAsyncDisposable
     private readonly Dictionary<ReplicaId, Running> _running = [];
     private readonly Dictionary<ReplicaId, long> _goneSince = [];
     private readonly Dictionary<ReplicaId, Trouble> _troubles = [];
+
+    // Replicas that were called here but have no vote. That cannot change until their own silos are back.
+    private readonly HashSet<ReplicaId> _voteless = [];
     private readonly CancellationTokenSource _stop = new();
     private readonly Task _watch;
     private volatile RecordDisk? _opening;
+    private bool _serves;
+    private long _servedAt = Environment.TickCount64;
+
+    // The size of the state that did not fit. Without it, this silo would load that state again and again.
+    private (long Bytes, long Until) _tooLarge;
 
     private StandIns(
         CoordSettings settings, IServiceProvider silo, ReplicaStore store, ReplicaHost own, ILoggerFactory loggers)
@@ -134,6 +148,12 @@ internal sealed partial class StandIns : IAsyncDisposable
             {
                 await StopAsync(id, "another silo runs it now");
             }
+            else if (await running.Host.AskAsync(HasNoVote).WaitAsync(_stop.Token))
+            {
+                _voteless.Add(id);
+                mine.Remove(id);
+                await StopAsync(id, "it does not vote");
+            }
             else if (!await HasMemoryAsync(_running.Count))
             {
                 await StopAsync(id, NoMemory);
@@ -162,6 +182,10 @@ internal sealed partial class StandIns : IAsyncDisposable
         }
     }
 
+    private static bool HasNoVote(Replica replica) =>
+        replica is { CanServe: true, IsVoter: false }
+        && replica.Machine.Ensemble.Find(replica.Raft.Id) is { IsObserver: true };
+
     // Each replica has its own tree and sessions. Together they may take four fifths of the memory.
     private async Task<bool> HasMemoryAsync(int standIns)
     {
@@ -174,19 +198,26 @@ internal sealed partial class StandIns : IAsyncDisposable
             tree = Math.Max(tree, size.IsCompletedSuccessfully ? await size : 0);
         }
 
-        return tree * (1 + standIns) <= _settings.Memory.Bytes / 5 * 4;
+        (long now, long most) = (Environment.TickCount64, _settings.Memory.Bytes / 5 * 4 / (1 + standIns));
+        _tooLarge = tree > most ? (tree, now + TooLargeMs) : _tooLarge;
+        return tree <= most && (_serves || now >= _tooLarge.Until || _tooLarge.Bytes <= most);
     }
 
     // The voters that this silo must run for others, by the membership of group and cluster.
     private async Task<List<ReplicaId>> MineAsync()
     {
-        IReadOnlyList<ReplicaId> voters = await _own.AskAsync<IReadOnlyList<ReplicaId>>(
-            replica => [.. replica.Raft.Configuration.Voters]).WaitAsync(_stop.Token);
-        // A new silo is chosen like any other. But without the missing voters, no leader may tell it who they are.
-        voters = voters.Count > 0 ? voters : [.. _settings.VoterIds.Union(_local.Called)];
+        // A change of the voters needs the outgoing ones too, until it is complete.
+        (ReplicaId[] known, bool serves) = await _own.AskAsync<(ReplicaId[], bool)>(static replica =>
+            ([.. replica.Raft.Configuration.Voters, .. replica.Raft.Configuration.Outgoing], replica.CanServe))
+            .WaitAsync(_stop.Token);
         long now = Environment.TickCount64;
+        (_serves, _servedAt) = (serves, serves ? now : _servedAt);
+        _voteless.RemoveWhere(id => serves || _silos.StandInFor(id) is null);
+        // A silo that is new, removed or behind is chosen like any other. But no leader may tell it who the voters are.
+        IEnumerable<ReplicaId> voters = known.Length == 0 ? _settings.VoterIds.Union(_local.Called)
+            : known.Union(now - _servedAt > _outOfTouch.TotalMilliseconds ? _local.Called : []);
         List<ReplicaId> mine = [];
-        foreach (ReplicaId id in voters)
+        foreach (ReplicaId id in voters.Except(_voteless))
         {
             ReplicaId? standIn = _silos.StandInFor(id);
             if (standIn is null)
@@ -210,6 +241,7 @@ internal sealed partial class StandIns : IAsyncDisposable
         (RecordDisk disk, ReplicaStorage storage) = _store.Of(id);
         ReplicaHost? host = null;
         _opening = disk;
+        disk.MayTakeOver = () => _silos.StandInFor(id) == _local.OwnId;
         if (_stop.IsCancellationRequested)
         {
             disk.StopWaiting();

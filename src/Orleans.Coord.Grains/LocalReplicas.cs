@@ -11,8 +11,10 @@ namespace Orleans.Coord.Grains;
 /// </summary>
 public sealed class LocalReplicas
 {
+    private const int CalledMs = 60_000;
+
     private readonly ConcurrentDictionary<ReplicaId, LocalReplica> _replicas = new();
-    private readonly ConcurrentDictionary<ReplicaId, bool> _called = new();
+    private readonly ConcurrentDictionary<ReplicaId, long> _calledAt = new();
     private int _backlogs;
 
     /// <summary>Makes an empty list.</summary>
@@ -86,8 +88,9 @@ public sealed class LocalReplicas
     public LocalReplica Own => Find(OwnId)
         ?? throw new ReplicaRefusedException($"Replica {OwnId} of this silo has not started yet. Try again.");
 
-    /// <summary>The replicas that other members have looked for at this silo.</summary>
-    public IEnumerable<ReplicaId> Called => _called.Keys;
+    /// <summary>The replicas that other members have called at this silo within the last minute.</summary>
+    public IEnumerable<ReplicaId> Called =>
+        _calledAt.Where(static call => Environment.TickCount64 - call.Value < CalledMs).Select(static call => call.Key);
 
     /// <summary>A replica that runs here, or null.</summary>
     public LocalReplica? Find(ReplicaId id) => _replicas.GetValueOrDefault(id);
@@ -102,8 +105,8 @@ public sealed class LocalReplicas
     /// <summary>Removes a replica that no longer runs here.</summary>
     public void Remove(ReplicaId id) => _replicas.TryRemove(id, out _);
 
-    /// <summary>Another member has sent a message to a replica that does not run here.</summary>
-    internal void NoteCalled(ReplicaId id) => _called[id] = true;
+    /// <summary>Another member has sent a message to a replica that is not this silo's own.</summary>
+    internal void NoteCalled(ReplicaId id) => _calledAt[id] = Environment.TickCount64;
 
     /// <summary>Changes the number of grains for which many calls wait.</summary>
     internal void AddBacklogs(int change) => Interlocked.Add(ref _backlogs, change);

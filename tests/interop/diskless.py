@@ -12,6 +12,7 @@ import tempfile
 import time
 from pathlib import Path
 
+import admin
 import ensemble
 import postgres
 import servers
@@ -136,6 +137,39 @@ def test_new_silos(_, database):
             silos.end(number, signal.SIGTERM)
         silos.start(6)
         silos.wait(lambda: _has(silos, 6, "/kept"), "the new silo to serve the old tree")
+
+
+def test_removed_silo(_, database):
+    """a removed silo runs voters that it has never heard of; the last silo then removes the voters that it runs"""
+    def change(*words):
+        command = ["member", *words, "--servers", f"127.0.0.1:{silos.ports[0]}", "--auth", admin.SUPER]
+        silos.wait(lambda: _has(silos, 1, "/"), "a quorum")
+        code, text = postgres.coord(*command)
+        assert code == 0, text
+
+    with Silos([database.setting(), "Coord:Storage=GrainStorage", "Coord:ClusterId=removed",
+                "Coord:ReconfigEnabled=true", f"Coord:SuperDigest={admin.DIGEST}"]) as silos:
+        client = zkwire.Client(silos.ports[0])
+        silos.wait(lambda: b"server.3" in client.must(zkwire.get("/zookeeper/config")), "the list of members")
+        client.close()
+        change("remove", "2")
+        for number in (4, 5):
+            silos.ports.append(servers.free_port())
+            silos.start(number)
+            silos.wait(lambda: _has(silos, number, "/"), "the new silo to serve")
+            change("promote", str(number))
+        change("remove", "3")
+        silos.end(3, signal.SIGTERM)
+        for number in (4, 5):
+            silos.until_stand_in(number, lambda: silos.end(number, signal.SIGTERM))
+        silos.wait(lambda: _has(silos, 1, "/"), "a quorum")
+        assert "The silo of replica 5 is gone. This silo runs" in silos.log_of(2).read_text()
+        silos.until_stand_in(5, lambda: silos.end(2, signal.SIGTERM))
+        # The leader must know that both stand-ins have caught up.
+        time.sleep(5)
+        change("remove", "5")
+        change("remove", "4")
+        silos.wait(lambda: _has(silos, 1, "/"), "the last voter to serve")
 
 
 def _has(silos, number, path):

@@ -34,7 +34,7 @@ internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas
 
     public Task ReceiveAsync(byte from, ulong incarnation, long generation, byte[] envelopes)
     {
-        if (replicas.Find(Id) is null)
+        if (Id != replicas.OwnId)
         {
             replicas.NoteCalled(Id);
         }

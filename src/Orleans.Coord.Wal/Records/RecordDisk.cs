@@ -86,6 +86,11 @@ public sealed class RecordDisk : IDisk, IDisposable
     /// <summary>The first wait before the store is asked again.</summary>
     internal int FirstPauseMs { get; init; } = 20;
 
+    /// <summary>
+    /// Asked once <see cref="TryLock"/> has read who owns the disk, because that read may have waited for long.
+    /// </summary>
+    public Func<bool>? MayTakeOver { get; set; }
+
     /// <summary>Whether blocks are deleted in the background; tests call <see cref="DeleteSome"/> instead.</summary>
     internal bool DeletesByItself { get; init; } = true;
 
@@ -171,13 +176,19 @@ public sealed class RecordDisk : IDisk, IDisposable
 
     /// <summary>
     /// Takes over the disk from its current owner. Only the code that decides about the replica may call this. Returns
-    /// null if somebody else took it over at the same moment.
+    /// null if somebody else took it over at the same moment, or <see cref="MayTakeOver"/> refuses.
     /// </summary>
     /// <param name="path">Not used.</param>
     /// <param name="owner">The owner that took it over instead.</param>
     public IDisposable? TryLock(string path, out string owner)
     {
         HeadRecord before = Take();
+        if (MayTakeOver?.Invoke() == false)
+        {
+            owner = before.Owner;
+            return null;
+        }
+
         while (!TryPut(Claim()))
         {
             // The previous owner still writes, or somebody else has claimed the same epoch.

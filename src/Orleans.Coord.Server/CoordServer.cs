@@ -123,7 +123,7 @@ public sealed class CoordServer : IAsyncDisposable
 
         var loggers = new CalmLoggers(queued, TimeProvider.System);
         RunningSilo silo = RunningSilo.Open(
-            settings, new StandaloneHost(settings, loggers), loggers, StorageOf(options.DataDirectory, disk),
+            settings, new StandaloneHost(settings, loggers), loggers, StorageOf(options.Folder, disk),
             new SiloEnvironment { IsEmbedded = true, Time = options.TimeProvider });
         return new CoordServer(silo, settings, queued);
     }

@@ -51,6 +51,9 @@ public sealed class CoordServerOptions
     /// </summary>
     public TimeProvider TimeProvider { get; set; } = TimeProvider.System;
 
+    /// <summary>The data directory, from the settings or the property.</summary>
+    internal string? Folder => FolderOf(Settings, DataDirectory);
+
     internal CoordServerOptions Clone()
     {
         var copy = new CoordServerOptions
@@ -84,7 +87,7 @@ public sealed class CoordServerOptions
             new("TickTimeMs", Text(TickTime.TotalMilliseconds)),
             new("Members", Members ?? ""),
             new("EnsembleKey", EnsembleKey ?? ""),
-            .. SizesOf(DataDirectory),
+            .. SizesOf(Folder),
             .. Settings,
         ]);
 
@@ -93,6 +96,14 @@ public sealed class CoordServerOptions
         // A log in memory takes room in addition to the tree.
         ? [new("SegmentBytes", Text(4 << 20)), new("SnapshotLogBytes", Text(8 << 20)), new("DiskReserveBytes", "0")]
         : [new("DataDirectory", dataDirectory)];
+
+    /// <exception cref="StartupException">There is none, but a setting needs one.</exception>
+    internal static string? FolderOf(IDictionary<string, string?> settings, string? property) =>
+        ValueOf(settings, nameof(DataDirectory)) ?? property ?? (ValueOf(settings, "Backup:To") is null ? null
+            : throw new StartupException("Setting Backup:To needs data on a disk. Set DataDirectory."));
+
+    internal static string? ValueOf(IDictionary<string, string?> settings, string name) =>
+        settings.TryGetValue(name, out string? value) && !string.IsNullOrEmpty(value) ? value : null;
 
     internal static string Text(double number) =>
         number.ToString("0", System.Globalization.CultureInfo.InvariantCulture);

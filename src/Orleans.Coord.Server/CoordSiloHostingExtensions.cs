@@ -48,7 +48,7 @@ public static class CoordSiloHostingExtensions
         }
 
         builder.Services.AddSingleton(services => new EmbeddedSilo(
-            services, settings, options.DataDirectory, hasGateway: options.ClientPort is not null));
+            services, settings, options.Folder, options.HasGateway));
         builder.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
             static services => services.GetRequiredService<EmbeddedSilo>());
         builder.Services.AddSingleton(static services => new CoordSilo(services.GetRequiredService<EmbeddedSilo>()));

@@ -49,6 +49,12 @@ public sealed class CoordSiloOptions
     public IDictionary<string, string?> Settings { get; } =
         new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
 
+    /// <inheritdoc cref="CoordServerOptions.Folder"/>
+    internal string? Folder => CoordServerOptions.FolderOf(Settings, DataDirectory);
+
+    internal bool HasGateway =>
+        ClientPort is not null || CoordServerOptions.ValueOf(Settings, "ClientPort") is not null;
+
     /// <summary>The same options as checked settings of the Orleans host.</summary>
     /// <exception cref="StartupException">A value cannot be used.</exception>
     internal CoordSettings ToSettings()
@@ -62,6 +68,11 @@ public sealed class CoordSiloOptions
                 $"Setting {refused[0]} belongs to the silo program. An application configures this in Orleans itself.");
         }
 
+        if (!HasGateway && Array.Find(["AdminPort", "ClientTls:Port"], IsOpen) is { } port)
+        {
+            throw new StartupException($"Setting {port} has no effect without ClientPort. Set both, or neither.");
+        }
+
         CoordSettings settings = SettingsLoader.Bind(
         [
             new("Host", Hosts.Orleans),
@@ -72,7 +83,7 @@ public sealed class CoordSiloOptions
             new("SiloAddress", LinkAddress),
             new("LinkPort", CoordServerOptions.Text(LinkPort)),
             new("TickTimeMs", CoordServerOptions.Text(TickTime.TotalMilliseconds)),
-            .. CoordServerOptions.SizesOf(DataDirectory),
+            .. CoordServerOptions.SizesOf(Folder),
             .. Settings,
         ]);
         Hosts.Choose(settings);
@@ -91,4 +102,6 @@ public sealed class CoordSiloOptions
 
         return settings;
     }
+
+    private bool IsOpen(string port) => CoordServerOptions.ValueOf(Settings, port) is not (null or "0");
 }

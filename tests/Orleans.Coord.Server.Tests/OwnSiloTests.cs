@@ -79,6 +79,7 @@ public sealed class OwnSiloTests : IDisposable
         await Eventually.TrueAsync(() => log.Has(221, "another ensemble key"), "a member refuses the other key");
         Assert.False(log.Has(210, "member 3") || log.Has(213, "Member 3"));
         Assert.Contains(serving, static silo => !silo.IsCompleted);
+        Assert.True(log.Has(435, "only in memory"));
 
         static string NewKey() => Convert.ToBase64String(RandomNumberGenerator.GetBytes(32));
     }
@@ -119,6 +120,39 @@ public sealed class OwnSiloTests : IDisposable
         await Eventually.TrueAsync(() => !Listens(), "the port closes");
 
         bool Listens() => IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().Contains(port);
+    }
+
+    [Fact]
+    public async Task A_silo_uses_the_folder_and_port_in_its_settings_and_reports_a_failure_even_if_the_port_is_taken()
+    {
+        using var taken = new TcpListener(IPAddress.Loopback, 0);
+        taken.Start();
+        string data = Path.Combine(_folder.FullName, "data");
+        await using InProcessTestCluster cluster = await StartAsync(1, options =>
+        {
+            options.ClientPort = null;
+            options.Settings["ClientPort"] = $"{((IPEndPoint)taken.LocalEndpoint).Port}";
+            options.Settings["DataDirectory"] = data;
+        });
+        CoordSilo silo = cluster.Silos[0].ServiceProvider.GetRequiredService<CoordSilo>();
+        await Assert.ThrowsAsync<CoordServerException>(() => silo.Serving);
+        Directory.Move(data, data + ".old");
+        Assert.IsType<StorageException>(await silo.Failure.WaitAsync(Eventually.Patience));
+    }
+
+    [Fact]
+    public async Task A_server_keeps_its_data_in_the_folder_that_its_settings_name()
+    {
+        var options = new CoordServerOptions { Settings = { ["DataDirectory"] = _folder.FullName } };
+        await using (CoordServer first = await CoordServer.StartAsync(options))
+        {
+            await using CoordClient writer = await PatientClient.ConnectAsync(first.EndPoint.ToString());
+            await writer.CreateAsync("/kept");
+        }
+
+        await using CoordServer second = await CoordServer.StartAsync(options);
+        await using CoordClient reader = await PatientClient.ConnectAsync(second.EndPoint.ToString());
+        Assert.NotNull(await reader.ExistsAsync("/kept"));
     }
 
     [Fact]
@@ -167,8 +201,10 @@ public sealed class OwnSiloTests : IDisposable
     [Theory]
     [InlineData("Database", "Setting Database belongs to the silo program")]
     [InlineData("PeerTls:CertificateFile", "call UseTls")]
+    [InlineData("Backup:To", "Set DataDirectory")]
+    [InlineData("AdminPort", "no effect without ClientPort")]
     [InlineData("EnsembleKeyFile", "call UseTls")]
-    public void Settings_that_are_the_application_s_are_refused(string setting, string reason)
+    public void Settings_that_would_have_no_effect_are_refused(string setting, string reason)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
         CoordServerException refused = Assert.Throws<CoordServerException>(

@@ -92,7 +92,7 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
 
     public Task StartAsync(ReplicaHost replica)
     {
-        _roster = Roster.Start(_services, replica, _settings.VoterIds, _settings.LongestAbsence, _loggers);
+        _roster ??= Roster.Start(_services, replica, _settings.VoterIds, _settings.LongestAbsence, _loggers);
         return Task.CompletedTask;
     }
 
@@ -151,6 +151,11 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
             OwnPorts(_logger, own.SiloPort, own.GatewayPort);
         }
 
+        if (_settings.IsGrouped && _dataDirectory is null)
+        {
+            OnlyInMemory(_logger);
+        }
+
         return Task.CompletedTask;
     }
 
@@ -164,24 +169,30 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
     {
         try
         {
-            (long zxid, int znodes) = await silo.ServeAsync(_stop.Token);
-            Serves(_logger, _settings.ReplicaId, znodes, zxid, silo.Gateway?.EndPoint);
-            _serving.TrySetResult(silo.Gateway?.EndPoint);
+            await TryServeAsync(silo);
             await GiveUpAsync(silo, await silo.Failure.WaitAsync(_stop.Token));
         }
         catch (OperationCanceledException) when (_stop.IsCancellationRequested)
         {
             _serving.TrySetCanceled(CancellationToken.None);
         }
+    }
+
+    private async Task TryServeAsync(RunningSilo silo)
+    {
+        try
+        {
+            (long zxid, int znodes) = await silo.ServeAsync(_stop.Token);
+            Serves(_logger, _settings.ReplicaId, znodes, zxid, silo.Gateway?.EndPoint);
+            _serving.TrySetResult(silo.Gateway?.EndPoint);
+        }
         catch (StartupException e)
         {
-            if (silo.Failure.IsCompleted)
+            if (!silo.Failure.IsCompleted)
             {
-                await GiveUpAsync(silo, await silo.Failure);
-            }
-            else
-            {
+                // The replica still votes, serves grains, and may lead.
                 CannotServe(_logger, e);
+                await StartAsync(silo.Replica);
             }
 
             _serving.TrySetException(new CoordServerException(e.Message, e));
@@ -235,8 +246,7 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
 
     [LoggerMessage(
         432, LogLevel.Error,
-        "The replica of this silo serves no clients, because their port is not available. Choose another "
-        + "CoordSiloOptions.ClientPort")]
+        "The replica of this silo serves no clients, because a port is not available. Choose another one")]
     private static partial void CannotServe(ILogger logger, Exception error);
 
     [LoggerMessage(
@@ -251,4 +261,10 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
         + "and can end this process. These ports belong to the application. Neither PeerTls nor the ensemble's key "
         + "protects them. Call UseTls on the silo, or use a firewall")]
     private static partial void OwnPorts(ILogger logger, int siloPort, int clientPort);
+
+    [LoggerMessage(
+        435, LogLevel.Warning,
+        "The replica of this silo keeps its data only in memory. Its group refuses it after a restart, so a rolling "
+        + "restart stops the group and loses the tree. Set CoordSiloOptions.DataDirectory, except in tests")]
+    private static partial void OnlyInMemory(ILogger logger);
 }

@@ -146,6 +146,9 @@ public sealed record ReplicaOptions
     /// </summary>
     public long SnapshotMemoryBytes { get; init; } = long.MaxValue;
 
+    /// <summary>The member gives up a leader's snapshot once its state takes more bytes of memory than this.</summary>
+    public long MaxInboundStateBytes { get; init; } = long.MaxValue;
+
     /// <summary>Lowers the fixed limits on this member's output and on kept results.</summary>
     public MemoryScale Memory { get; init; } = MemoryScale.Ample;
 

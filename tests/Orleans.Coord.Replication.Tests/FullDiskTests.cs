@@ -132,6 +132,20 @@ public sealed class FullDiskTests
     }
 
     [Fact]
+    public void A_member_whose_room_runs_out_during_a_large_write_takes_its_remaining_parts()
+    {
+        _follower.Turn(static replica => replica.DiskLow(true));
+        _group.Run(500);
+        for (int i = 0; i < 2; i++)
+        {
+            Assert.Equal(CoordErrorCode.Ok, Answer(() => _writer.AddSet("/", new string('x', 12_000_000))));
+        }
+
+        _group.Run(5000);
+        Assert.Equal(_leader.Replica.Machine.Digest, _follower.Replica.Machine.Digest);
+    }
+
+    [Fact]
     public void A_restart_does_not_let_a_member_without_room_take_all_the_log()
     {
         Outgrow(_follower, _leader, megabytes: 120);

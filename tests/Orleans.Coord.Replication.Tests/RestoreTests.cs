@@ -25,6 +25,49 @@ public sealed class RestoreTests
         CheckRestored(leader);
     }
 
+    [Fact]
+    public void A_member_whose_room_runs_out_during_a_restore_soon_gets_a_snapshot()
+    {
+        _group = new(3, 12, TestSilo.DefaultOptions with { LowDiskLogBytes = 50 });
+        TestMember leader = _group.StartAll();
+        TestMember small = _group.Follower(leader);
+        // The restored tree must not be much smaller, because that brings a snapshot anyway.
+        TestClient client = _group.Join(leader);
+        client.AddCreate("/large", new string('x', 50_000));
+        client.Send();
+        _group.Next(client);
+        Save(client);
+        small.Turn(static replica => replica.DiskLow(true));
+        for (int i = 1; i <= _parts.Length; i++)
+        {
+            _group.Run(i < 5 ? 100 : 0);
+            Assert.Equal(PartVerdict.Taken, Offer(leader, i));
+        }
+
+        _group.Run(1000);
+        Assert.True(small.Replica.Machine.IsRestoring);
+        _group.RunUntil(() => small.Replica.Machine.Digest == leader.Replica.Machine.Digest, "the restored tree");
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_local_session_ends_even_if_its_first_write_comes_right_after_the_last_part(bool isAtLeader)
+    {
+        _group = new(3, 12, _group.Options with { LocalSessions = true, LocalSessionsUpgrading = true });
+        TestMember leader = _group.StartAll();
+        TestMember owner = isAtLeader ? leader : _group.Follower(leader);
+        Save(_group.Join(leader));
+        TestClient local = _group.Join(owner);
+        Assert.All(Enumerable.Range(1, _parts.Length), part => Assert.Equal(PartVerdict.Taken, Offer(leader, part)));
+        local.AddSet("/a", "based on the old tree");
+        local.Send();
+        _group.Run(100);
+        TestClient again = new TestClient(owner).Hello(local.SessionId, local.Password);
+        _group.RunUntil(() => again.HasFrame, "the answer");
+        Assert.False(again.Welcomed());
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -38,6 +38,20 @@ public sealed class SnapshotMemoryTests
     }
 
     [Fact]
+    public void A_member_gives_up_a_snapshot_that_exceeds_its_memory_and_takes_a_smaller_one()
+    {
+        (TestGroup group, TestMember behind) = LeaveBehind(TreeBytes, inboundBytes: TreeBytes / 2);
+        group.Run(20_000);
+        Assert.Null(behind.Store.Latest);
+        Assert.Contains("needs more than 9 MiB of memory", Assert.Single(behind.Drops));
+        TestClient client = group.Join(group.Leader!);
+        Send(client, client.AddDelete);
+        group.Run(500);
+        group.Leader!.Turn(static replica => replica.SnapshotSoon());
+        CatchUp(group, behind);
+    }
+
+    [Fact]
     public void Writes_wait_while_a_slow_snapshot_keeps_too_much_old_data()
     {
         (TestSilo silo, TestClient client) = InASlowSnapshot(TreeBytes * 5 / 4);
@@ -65,6 +79,24 @@ public sealed class SnapshotMemoryTests
         silo.Store.IsSlow = false;
         silo.Pass(1000);
         Assert.NotNull(silo.Store.Latest);
+    }
+
+    [Fact]
+    public void A_snapshot_has_more_time_to_write_a_large_znode()
+    {
+        var silo = new TestSilo(With(TreeBytes));
+        TestClient client = silo.Join();
+        client.AddSet("/", new string('x', 25 << 20));
+        Send(client, path => client.AddCreate(path, new string('x', DataBytes)));
+        silo.Pass(1000);
+        silo.Store.IsSlow = true;
+        silo.Turn(static replica => replica.SnapshotSoon());
+        Tree.TreeSnapshot begun = silo.Replica.Machine.RunningSnapshot!;
+        Send(client, path => client.AddSet(path, new string('y', DataBytes)));
+        silo.Pass(2500);
+        Assert.Same(begun, silo.Replica.Machine.RunningSnapshot);
+        silo.Pass(1500);
+        Assert.NotSame(begun, silo.Replica.Machine.RunningSnapshot);
     }
 
     [Fact]
@@ -111,9 +143,9 @@ public sealed class SnapshotMemoryTests
     }
 
     // A member that has served a large tree, and that needs a snapshot to catch up.
-    private static (TestGroup, TestMember) LeaveBehind(long memoryBytes)
+    private static (TestGroup, TestMember) LeaveBehind(long memoryBytes, long inboundBytes = long.MaxValue)
     {
-        var group = new TestGroup(3, 14, With(memoryBytes));
+        var group = new TestGroup(3, 14, With(memoryBytes) with { MaxInboundStateBytes = inboundBytes });
         TestMember leader = group.StartAll();
         TestMember behind = group.Follower(leader);
         TestClient client = group.Join(leader, timeoutMs: 30_000);

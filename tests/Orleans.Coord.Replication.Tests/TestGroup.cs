@@ -349,6 +349,11 @@ internal sealed class TestMember(TestGroup group, ReplicaId id, ulong seed, bool
 
     public void Blame(ReplicaId peer, string reason) => Blamed.Add((peer, reason));
 
+    /// <summary>Why it has dropped large messages.</summary>
+    public List<string> Drops { get; } = [];
+
+    public void Dropped(ReplicaId peer, string reason) => Drops.Add(reason);
+
     public void SetPeers(IReadOnlyDictionary<ReplicaId, DnsEndPoint> peers, IReadOnlySet<ReplicaId> refused) =>
         (_peers, _refused) = (peers, [.. refused]);
 

@@ -187,6 +187,25 @@ def test_smallest_member(settings):
         assert hostile.takes_a_write(follower)
 
 
+def test_too_small(settings):
+    """a member refuses a snapshot that exceeds its memory, says why, and catches up when the tree has shrunk"""
+    members = servers.ensemble(3, settings)
+    with admin.running(members):
+        client, follower = zkwire.Client(first("leader", members).port), first("follower", members)
+        follower.stop()
+        paths = [f"/{number}" for number in range(700)]
+        growth.write(client, map(large_data, paths), at_once=1)
+        growth.write(client, (zkwire.put(path, LARGE) for path in paths), at_once=1)
+        follower.heap_limit = 256 << 20
+        follower.launch()
+        suite.eventually(lambda: not follower.running or "snapshot needs more" in follower.log.read_text(), "a refusal")
+        assert follower.running, follower.log_tail()
+        growth.write(client, map(zkwire.delete, paths[1:]), at_once=1)
+        growth.write(client, [zkwire.put(paths[0], LARGE)] * 700, at_once=1)
+        suite.eventually(lambda: not follower.running or hostile.takes_a_write(follower), "the member to catch up")
+        assert follower.running, follower.log_tail()
+
+
 def main():
     options = suite.arguments(__doc__.splitlines()[0]).parse_args()
     report = suite.Report("fulltrees")

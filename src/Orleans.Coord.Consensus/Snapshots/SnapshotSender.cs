@@ -54,7 +54,12 @@ internal sealed class SnapshotSender(RaftCore core, Outbox outbox)
 
         peer.RecentActive = true;
         bool isAnswer = peer.Snapshot?.Index == response.Index && response.NextOffset != peer.SnapshotOffset;
-        if (isAnswer)
+        if (isAnswer && response.NextOffset == 0 && response.Index != core.Snapshot.Index)
+        {
+            // The follower starts over. The newest snapshot may fit where the older one did not.
+            Start(peer);
+        }
+        else if (isAnswer)
         {
             (peer.SnapshotOffset, peer.SnapshotRepeats) = (response.NextOffset, 0);
             AskForChunk(peer);

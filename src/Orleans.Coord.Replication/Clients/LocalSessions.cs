@@ -49,6 +49,19 @@ internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposa
         table.Upgrading.Clear();
     }
 
+    /// <summary>Ends all of them, including those whose upgrade is still on its way to the log.</summary>
+    public void EndAll()
+    {
+        foreach (long sessionId in table.Upgrading.Order())
+        {
+            core.Command.Clear();
+            CommandCodec.WriteExpireSession(core.Command, core.StampMs, sessionId, generation: 1);
+            proposals.TrySubmit(core.Command.Written);
+        }
+
+        Clear();
+    }
+
     /// <summary>A snapshot has replaced the entries after an index, so this member never saw them.</summary>
     public void SkippedAfter(long index)
     {

@@ -51,7 +51,10 @@ internal sealed class PeerDisks(ReplicaCore core)
     private long? _replayEnd;
 
     // The leader's last snapshot that did not fit.
-    private (LogIndex Index, long AgainMs) _tooLarge;
+    private (LogIndex Index, long AgainMs, bool ForMemory) _tooLarge;
+
+    // The newest entry with a part of a restore.
+    private long _restorePart;
 
     // What entries have taken of the room for deletes.
     private long _lowBytes;
@@ -84,6 +87,10 @@ internal sealed class PeerDisks(ReplicaCore core)
     /// <summary>Whether no majority has room on its disks and in memory, so that all members refuse writes.</summary>
     public bool IsGroupFull => _group >= DiskState.Low || core.Machine.MemoryBytes > _groupTreeBytes;
 
+    // No snapshot can begin between the parts of a command or a restore, so only the remaining parts can lead to room.
+    private bool NeedsLastPart =>
+        core.Machine.IsCollecting && _unsavedTreeBytes is null && _lowBytes <= 2 * core.Options.LowDiskLogBytes;
+
     /// <summary>Whether this member's disk is at least so full, or every majority has a disk that is.</summary>
     public bool Reach(DiskState state) => Own >= state || _group >= state;
 
@@ -96,11 +103,12 @@ internal sealed class PeerDisks(ReplicaCore core)
         || core.Machine.Sessions.ResultBytes - _roomyResultBytes
             <= core.Options.LowDiskLogBytes / 2 * (isAdministrator ? 3 : 2);
 
-    /// <summary>Whether the disk has room for what a message brings. If not, the leader repeats it later.</summary>
-    public bool HasRoomFor(Message message) => !core.IsDiskLow || message switch
+    /// <summary>Whether this member has room for what a message brings. If not, the leader repeats it later.</summary>
+    public bool HasRoomFor(Message message) => message switch
     {
-        Append => !IsOutgrown,
-        InstallSnapshot piece => piece.Snapshot.Index != _tooLarge.Index || core.Now.MonotonicMs >= _tooLarge.AgainMs,
+        Append => !IsOutgrown || NeedsLastPart,
+        InstallSnapshot piece => piece.Snapshot.Index != _tooLarge.Index || core.Now.MonotonicMs >= _tooLarge.AgainMs
+            || !(core.IsDiskLow || _tooLarge.ForMemory),
         _ => true,
     };
 
@@ -122,8 +130,9 @@ internal sealed class PeerDisks(ReplicaCore core)
         return [.. _heard.Keys.Where(IsStranded)];
     }
 
-    /// <summary>The leader's snapshot did not fit.</summary>
-    public void ReceivingFailed(LogIndex snapshot) => _tooLarge = (snapshot, core.Now.MonotonicMs + SnapshotAgainMs);
+    /// <summary>The leader's snapshot did not fit on the disk, or into the memory.</summary>
+    public void ReceivingFailed(LogIndex snapshot, bool lacksMemory) =>
+        _tooLarge = (snapshot, core.Now.MonotonicMs + SnapshotAgainMs, lacksMemory);
 
     /// <summary>An entry was applied.</summary>
     /// <param name="payloadBytes">Its size.</param>
@@ -133,6 +142,7 @@ internal sealed class PeerDisks(ReplicaCore core)
     {
         long bytes = payloadBytes + overheadBytes - _overheadBytes;
         _overheadBytes = overheadBytes;
+        _restorePart = command.Kind == CommandKind.RestorePart ? core.Machine.LastApplied : _restorePart;
         // Sessions come and go even without room. They must not use up the administrator's share.
         bool isWrite = command is { Kind: CommandKind.Request, Op: not OpCode.CloseSession };
         (_spentBytes, _sessionBytes) = !Reach(DiskState.Spent) ? (0, 0)
@@ -248,7 +258,11 @@ internal sealed class PeerDisks(ReplicaCore core)
     private bool IsStranded(ReplicaId member) =>
         member != core.Options.Id && _heard[member] is { State: DiskState.Spent } report
         && core.Now.MonotonicMs < report.UntilMs && core.Now.MonotonicMs - report.SinceMs
-            >= (TreeSnapshot.EstimateBytes(core.Machine) < report.SnapshotBytes / 4 * 3 ? StrandedMs : LongStrandedMs);
+            >= (MaySnapshotFit(member, report) ? StrandedMs : LongStrandedMs);
+
+    // The log of a restore is as large as a snapshot, and the member cannot shorten it half-way.
+    private bool MaySnapshotFit(ReplicaId member, Report report) => core.Raft.MatchOf(member).Value < _restorePart
+        || TreeSnapshot.EstimateBytes(core.Machine) < report.SnapshotBytes / 4 * 3;
 
     // The members compare limits, not states. So a delete makes room at once, before the others have applied it.
     private long TreeBytesOfGroup(PeerLinks links)

@@ -50,6 +50,18 @@ internal sealed class InboundSnapshot(
             return;
         }
 
+        if (_intake?.PeakBytes > core.Options.MaxInboundStateBytes)
+        {
+            core.Peers?.Dropped(
+                core.Leader,
+                $"its snapshot needs more than {core.Options.MaxInboundStateBytes >> 20} MiB of memory. Give this "
+                + "member as much memory and the same Coord:MaxTreeBytes as the others, or delete znodes");
+            core.Disks.ReceivingFailed(chunk.Snapshot.Index, lacksMemory: true);
+            Drop();
+            core.Raft.SnapshotAborted();
+            return;
+        }
+
         if (core.CanServe && !(Plants.Built && core.Has(ReplicaFaults.KeepClients)))
         {
             // It can answer no write before the snapshot is installed, and that closes all connections anyway.

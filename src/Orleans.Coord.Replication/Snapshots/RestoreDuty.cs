@@ -85,7 +85,7 @@ internal sealed class RestoreDuty(
         {
             // Older sessions would rely on state that is gone.
             leases.Clear();
-            local.Clear();
+            local.EndAll();
             heartbeats.ForgetSessions();
             table.CloseAll("a snapshot was restored, which ends all sessions");
         }

@@ -39,7 +39,7 @@ internal sealed class SnapshotDuty(
     private const int LowDiskEveryMs = 60_000;
     private const int LowDiskSoonestMs = 10_000;
 
-    // Entries wait at most this long for a snapshot that writes nothing.
+    // Entries wait this long for a snapshot that writes nothing, or longer if a large znode waits for the disk.
     private const int StuckMs = 1000;
 
     private readonly JuteWriter _chunk = new(ChunkBytes);
@@ -197,7 +197,7 @@ internal sealed class SnapshotDuty(
         if (IsSame(Inbound.Metadata, metadata))
         {
             Inbound.Drop();
-            core.Disks.ReceivingFailed(metadata.Index);
+            core.Disks.ReceivingFailed(metadata.Index, lacksMemory: false);
             core.Raft.SnapshotAborted();
             core.RaftHasWork = true;
         }
@@ -440,7 +440,8 @@ internal sealed class SnapshotDuty(
     private void RestartIfHarmful()
     {
         _movedMs = core.IsSnapshotBehind && !IsSliceDue ? _movedMs : core.RanMs;
-        if (_snapshot is not null && (_snapshot != core.Machine.RunningSnapshot || core.RanMs - _movedMs > StuckMs))
+        long patienceMs = StuckMs * Math.Max(1, (_snapshotWriter?.PendingBytes ?? 0) / MaxPendingBytes);
+        if (_snapshot is not null && (_snapshot != core.Machine.RunningSnapshot || core.RanMs - _movedMs > patienceMs))
         {
             AbandonOwnSnapshot();
             _snapshotAsked = true;

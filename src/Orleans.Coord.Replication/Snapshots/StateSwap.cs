@@ -32,7 +32,7 @@ internal sealed class StateSwap(
     public bool IsNeeded(long silentMs) => core.IsHollow && (core.Leads || core.Raft.Log.Commit > _commit
         || (core.Leader == ReplicaId.None && silentMs > LeaderlessSilenceMs));
 
-    /// <summary>A chunk has arrived. Drops the old state if both do not fit, unless it is too small to help.</summary>
+    /// <summary>A chunk has arrived. Drops the old state if both do not fit. A small one stays longer.</summary>
     /// <param name="snapshot">The leader's snapshot.</param>
     /// <param name="peakBytes">The memory that it takes so far; null if it is complete.</param>
     public void MakeRoom(SnapshotMetadata snapshot, long? peakBytes)
@@ -40,7 +40,7 @@ internal sealed class StateSwap(
         Cancel();
         _commit = LogIndex.Min(core.Raft.Log.Commit, snapshot.Index - 1);
         (long bytes, long most) = (core.Machine.StateBytes, core.Options.SnapshotMemoryBytes);
-        if (!core.IsHollow && bytes > most / 4 && bytes + peakBytes > most)
+        if (!core.IsHollow && bytes + peakBytes > (bytes > most / 4 ? most : core.Options.MaxInboundStateBytes))
         {
             gate.Close("this member is far behind and needs its memory for a snapshot");
             (core.Machine, core.IsHollow) = (HollowState.Of(core.Machine), true);

@@ -255,6 +255,7 @@ internal sealed class ReplicaHost : IAsyncDisposable
         MaxTreeBytes = settings.UsableTreeBytes,
         // The other half is for clients, buffers and garbage.
         SnapshotMemoryBytes = settings.Memory.Bytes / 2,
+        MaxInboundStateBytes = TreeMemory.InboundLimitFor(settings.UsableTreeBytes),
         Watches = new WatchLimits
         {
             Max = settings.MaxWatches,

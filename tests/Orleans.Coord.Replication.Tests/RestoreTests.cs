@@ -26,6 +26,21 @@ public sealed class RestoreTests
     }
 
     [Fact]
+    public void A_restore_goes_on_while_its_caller_offers_parts_to_slow_disks()
+    {
+        TestMember leader = _group.StartAll();
+        Save(_group.Join(leader));
+        for (int i = 1; i <= _parts.Length; i++)
+        {
+            Array.ForEach(_group.Members, member => member.IsDiskStuck = i is 2 or 3);
+            Assert.Equal(PartVerdict.Taken, Offer(leader, i));
+            _group.Run(6000);
+        }
+
+        Assert.Equal((1, CoordErrorCode.Ok), leader.Replica.LastRestore);
+    }
+
+    [Fact]
     public void A_member_whose_room_runs_out_during_a_restore_soon_gets_a_snapshot()
     {
         _group = new(3, 12, TestSilo.DefaultOptions with { LowDiskLogBytes = 50 });

@@ -226,6 +226,7 @@ internal sealed class TestMember(TestGroup group, ReplicaId id, ulong seed, bool
     private IReadOnlyDictionary<ReplicaId, DnsEndPoint>? _peers;
     private HashSet<ReplicaId> _refused = [];
     private ulong _lives;
+    private (long Token, long DoneMs) _sync;
 
     public ReplicaId Id => id;
 
@@ -248,12 +249,16 @@ internal sealed class TestMember(TestGroup group, ReplicaId id, ulong seed, bool
     /// <summary>Whether its disk finishes nothing.</summary>
     public bool IsDiskStuck { get; set; }
 
+    /// <summary>How long each sync takes, milliseconds. What is written meanwhile waits for the next one.</summary>
+    public int SyncMs { get; set; }
+
     public Replica Replica => _replica ?? Start();
 
     public Replica Start()
     {
         _peers = null;
         _refused = [];
+        _sync = default;
         _replica = Replica.Open(
             group.Options with
             {
@@ -309,8 +314,10 @@ internal sealed class TestMember(TestGroup group, ReplicaId id, ulong seed, bool
             return;
         }
 
-        if (diskFinishes && !IsDiskStuck && Store.Sync() is var token and not 0)
+        _sync = diskFinishes && !IsDiskStuck && _sync.Token == 0 ? (Store.Sync(), group.NowMs + SyncMs) : _sync;
+        if (_sync.Token is var token and not 0 && group.NowMs >= _sync.DoneMs)
         {
+            _sync = default;
             Turn(replica => replica.Persisted(token));
         }
 

@@ -13,7 +13,7 @@ public sealed class PlantedBugTests
         { PlantedBug.VoteForStaleLog, 15 },
         { PlantedBug.KeepConflict, 10 },
         { PlantedBug.CommitUnmatched, 54 },
-        { PlantedBug.CountLearners, 875 },
+        { PlantedBug.CountLearners, 701 },
         { PlantedBug.SkipJoint, 314 },
         { PlantedBug.ReadEarly, 1 },
         { PlantedBug.SyncAtOnce, 12 },

@@ -9,8 +9,10 @@ import os
 import shutil
 import subprocess
 import sys
+import time
 import unittest
 
+import admin
 import hostile
 import machines
 import servers
@@ -22,6 +24,8 @@ SYSTEM_ERROR = -1
 RESERVE_MIB = 16
 # Enough entries to fill the reserve twice. An entry that is written alone takes a sector of 512 bytes.
 FLOOD = 2 * (RESERVE_MIB << 20) // 512
+# Other tests raise the election time-out above its default.
+USUAL_ELECTIONS = [servers.LONG_SESSIONS, "Coord:ElectionTimeoutMs=400"]
 
 
 @contextlib.contextmanager
@@ -152,6 +156,42 @@ def test_connects():
         connection.abort()
 
     return survives(connect)
+
+
+@contextlib.contextmanager
+def slow_syncs(member, seconds):
+    # The log's writes sync by themselves.
+    calls = "fsync,fdatasync,pwrite64"
+    with subprocess.Popen(["strace", "-f", "-o", os.devnull, "-e", f"trace={calls}", "-p", str(member.pid),
+                           "-e", f"inject={calls}:delay_exit={seconds}s"], stderr=subprocess.PIPE, text=True) as tracer:
+        try:
+            if "attached" not in tracer.stderr.readline():
+                raise unittest.SkipTest("tracing is not permitted")
+            yield
+        finally:
+            tracer.terminate()
+
+
+def elect_slowly(members):
+    with admin.running(members):
+        leader = next(member for member in members if "leader" in servers.four_letter_word(member.port, "srvr"))
+        others = [member for member in members if member is not leader]
+        with slow_syncs(others[0], 1), slow_syncs(others[1], 1):
+            leader.kill()
+            began = time.monotonic()
+            for member in others:
+                suite.eventually(lambda: hostile.takes_a_write(member), "a write")
+            return f"both took a write after {time.monotonic() - began:.0f} s"
+
+
+def test_slow_members():
+    """Two of three members elect a leader and take writes, although each sync takes a second."""
+    return elect_slowly(servers.ensemble(3, USUAL_ELECTIONS))
+
+
+def test_slow_silos():
+    """Two of three silos elect a leader and take writes, although each sync takes a second."""
+    return elect_slowly(servers.silos(3, USUAL_ELECTIONS))
 
 
 def main():

@@ -10,6 +10,11 @@ internal sealed class Elections(
     // Time for an election between one member's turn and the next one's.
     private const int TurnsPerTimeout = 6;
 
+    // A split vote or two are normal. After more terms without a leader, each one doubles the time for the next.
+    private const int QuickTerms = 2;
+    private const int MostDoublings = 4;
+
+    private int _leaderlessTerms;
     private int _elapsed;
     private int _timeout;
     private bool _heardLeader;
@@ -33,6 +38,13 @@ internal sealed class Elections(
     /// leads without counting itself (Ongaro's thesis, section 4.2.2).
     /// </summary>
     private bool MayLead => core.Configurations.IsVoterAfter(core.Log.Commit, core.Id);
+
+    /// <summary>
+    /// The shortest time for an election. The candidate and then a voter must sync their disks within it. With slow
+    /// disks and a fixed time, each election would cancel the one before, for ever. Pre-votes need no disk.
+    /// </summary>
+    private int Patience => core.Options.ElectionTicks
+        << (core.Role == RaftRole.PreCandidate ? 0 : Math.Clamp(_leaderlessTerms - QuickTerms, 0, MostDoublings));
 
     /// <summary>Time has passed for a member that does not lead.</summary>
     public void Tick(int ticks)
@@ -83,8 +95,10 @@ internal sealed class Elections(
         {
             core.Term = term;
             core.Vote = ReplicaId.None;
+            _leaderlessTerms++;
         }
 
+        _leaderlessTerms = leader == ReplicaId.None ? _leaderlessTerms : 0;
         core.Role = RaftRole.Follower;
         core.Leader = leader;
         ResetTimer();
@@ -153,7 +167,7 @@ internal sealed class Elections(
         if (!HearsLeader && !isUpToDate)
         {
             // The other one lacks what this member has, so this member is the better candidate.
-            StandWithin(1);
+            StandWithin(1 + Patience - core.Options.ElectionTicks);
         }
     }
 
@@ -213,7 +227,7 @@ internal sealed class Elections(
         if (!granted && asked == RaftRole.Candidate)
         {
             // A majority hears no leader, so the votes are split. Another try need not wait for a whole time-out.
-            StandWithin(1 + random.Below(core.Options.ElectionTicks / 2));
+            StandWithin(1 + random.Below(Patience / 2));
         }
     }
 
@@ -230,7 +244,7 @@ internal sealed class Elections(
     public void ResetTimer()
     {
         _elapsed = 0;
-        _timeout = core.Options.ElectionTicks + random.Below(core.Options.ElectionTicks);
+        _timeout = Patience + random.Below(Patience);
     }
 
     private void StandWithin(int ticks) => _timeout = Math.Min(_timeout, _elapsed + ticks);
@@ -279,6 +293,7 @@ internal sealed class Elections(
         core.Role = RaftRole.Candidate;
         core.Term = core.Term.Next;
         core.Vote = core.Id;
+        _leaderlessTerms++;
         core.Leader = ReplicaId.None;
         HandedOver = isTransfer ? core.Term : HandedOver;
         ResetTimer();
@@ -308,6 +323,7 @@ internal sealed class Elections(
         Invariant.Check(core.Vote == core.Id);
         core.Role = RaftRole.Leader;
         core.Leader = core.Id;
+        _leaderlessTerms = 0;
         snapshots.Abort();
         leadership.Begin();
     }

@@ -16,6 +16,10 @@ internal sealed class Attaching(
     public const string MovedReason = "the session has moved to another connection";
 
     private const int AttachMs = 2000;
+    private const int SlowLogMs = 8000;
+
+    // The requests from before this time are lost, unless the log has them up to this entry.
+    private (long OverdueMs, long Index) _awaited = (long.MinValue, 0);
 
     // The term of the last known leader. That leader has the requests of the connections that are attaching.
     private Term _attachingTerm;
@@ -195,11 +199,21 @@ internal sealed class Attaching(
         table.Attaching.Clear();
     }
 
-    /// <summary>Closes connections that have waited too long.</summary>
+    /// <summary>
+    /// Closes connections that have waited too long. With slow disks, their entries may be in the log already, and
+    /// another attempt would take as long. So this first waits until that log is applied.
+    /// </summary>
     public void DropStuck()
     {
-        long patience = AttachMs + heartbeats.RoundTripMs;
-        if (table.Attaching.Values.Any(s => core.Now.MonotonicMs - s.AttachingSinceMs > patience))
+        long overdueMs = core.Now.MonotonicMs - AttachMs - heartbeats.RoundTripMs;
+        long? oldestMs = table.Attaching.Values.Min(static session => session.AttachingSinceMs);
+        if (oldestMs is null || oldestMs >= overdueMs)
+        {
+            return;
+        }
+
+        _awaited = oldestMs < _awaited.OverdueMs ? _awaited : (overdueMs, core.Raft.Log.LastIndex.Value);
+        if (core.Machine.LastApplied >= _awaited.Index || oldestMs < overdueMs - SlowLogMs)
         {
             Drop();
         }

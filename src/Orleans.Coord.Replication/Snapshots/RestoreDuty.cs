@@ -51,6 +51,8 @@ internal sealed class RestoreDuty(
             return PartVerdict.NotAgreed;
         }
 
+        // The caller lives, even if slow disks hold its parts up.
+        _heardMs = core.Now.MonotonicMs;
         core.Command.Clear();
         CommandCodec.WriteRestorePart(core.Command, core.StampMs, id, part, parts, bytes);
         // A small snapshot may be what frees a low disk. Its parts share the room that deletes have.

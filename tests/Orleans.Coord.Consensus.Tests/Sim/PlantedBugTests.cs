@@ -7,12 +7,12 @@ namespace Orleans.Coord.Consensus.Tests.Sim;
 public sealed class PlantedBugTests
 {
     [Theory]
-    [InlineData((int)RaftFaults.CommitOldTerm, 1210)]
+    [InlineData((int)RaftFaults.CommitOldTerm, 34)]
     [InlineData((int)RaftFaults.VoteTwice, 10)]
     [InlineData((int)RaftFaults.PromiseEarly, 35)]
     [InlineData((int)RaftFaults.VoteForStaleLog, 1)]
     [InlineData((int)RaftFaults.CountLearners, 8)]
-    [InlineData((int)RaftFaults.KeepConflict, 1)]
+    [InlineData((int)RaftFaults.KeepConflict, 10)]
     [InlineData((int)RaftFaults.StaleRead, 75)]
     [InlineData((int)RaftFaults.SkipJoint, 26)]
     [InlineData((int)RaftFaults.IgnoreOutgoing, 136)]

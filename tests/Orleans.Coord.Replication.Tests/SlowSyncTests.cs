@@ -1,0 +1,46 @@
+namespace Orleans.Coord.Replication.Tests;
+
+/// <summary>Disks whose syncs take longer than an election time-out make a group slow, but do not stop it.</summary>
+public sealed class SlowSyncTests
+{
+    [Theory]
+    [InlineData(3, 1, 1000)]
+    [InlineData(3, 2, 500)]
+    [InlineData(3, 2, 2000)]
+    [InlineData(5, 4, 1000)]
+    public void The_group_elects_a_leader_and_is_quick_again_afterwards(int members, int slow, int syncMs)
+    {
+        for (ulong seed = 1; seed <= 5; seed++)
+        {
+            var group = new TestGroup(
+                members, seed, TestSilo.DefaultOptions with { Raft = new() { ElectionTicks = 8 } });
+            TestMember first = group.StartAll();
+            Array.ForEach([.. group.Members.Where(m => m != first).Take(slow)], member => member.SyncMs = syncMs);
+            first.Crash();
+            TestMember second = group.WaitForLeader();
+
+            Array.ForEach(group.Members, static member => member.SyncMs = 0);
+            first.Start();
+            group.Run(5000);
+            second.Crash();
+            group.Run(2000);
+            Assert.NotNull(group.Leader);
+        }
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_client_gets_a_session_and_writes(bool isAtLeader)
+    {
+        var group = new TestGroup(3);
+        TestMember leader = group.StartAll();
+        Array.ForEach(group.Members, static member => member.SyncMs = 2500);
+        TestClient client = new TestClient(isAtLeader ? leader : group.Follower(leader)).Hello(timeoutMs: 30_000);
+        group.RunUntil(() => client.HasFrame, "the welcome");
+        Assert.True(client.Welcomed());
+        client.AddCreate("/a");
+        client.Send();
+        Assert.Equal(CoordErrorCode.Ok, group.Next(client).Code);
+    }
+}

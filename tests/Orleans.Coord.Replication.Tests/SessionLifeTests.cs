@@ -229,6 +229,18 @@ public sealed class SessionLifeTests
     }
 
     [Fact]
+    public void Nor_do_long_pauses_again_and_again()
+    {
+        TestClient client = _silo.Join(10_000);
+        for (int i = 0; i < 4; i++)
+        {
+            _silo.Pass(4_000);
+            Assert.Equal(i == 3, client.Closed is not null);
+            _silo.Pass(6_000, stepMs: 6_000);
+        }
+    }
+
+    [Fact]
     public void A_client_of_a_follower_that_only_reads_keeps_even_a_very_short_session()
     {
         var group = new TestGroup(

@@ -115,16 +115,17 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
     {
         long nowMs = core.Now.MonotonicMs;
         long plannedMs = (ticks + 1L) * core.Options.TickMs;
-        if (nowMs - _lastTickMs > Math.Max(core.Options.LateTickMs, plannedMs + (core.Options.LateTickMs / 2))
-            || (_unreachableSinceMs is { } since && (core.IsAlone || nowMs - since < core.Options.MaxSessionTimeoutMs)))
+        bool isLong = nowMs - _lastTickMs
+            > Math.Max(core.Options.LateTickMs, plannedMs + (core.Options.LateTickMs / 2));
+        long lateMs = nowMs - _lastTickMs - plannedMs;
+        if (_unreachableSinceMs is { } since && (core.IsAlone || nowMs - since < core.Options.MaxSessionTimeoutMs))
         {
             GrantAll();
         }
-        else if (nowMs - _lastTickMs - plannedMs is var lateMs && lateMs > core.Options.MinSessionTimeoutMs / 3)
+        else if (isLong || lateMs > core.Options.MinSessionTimeoutMs / 3)
         {
-            // Short pauses may come again and again, so they do not earn a full time-out.
-            Leases.ExtendAll(lateMs);
-            table.UnloggedLeases.ExtendAll(lateMs);
+            Leases.ExtendAll(lateMs, isLong, nowMs);
+            table.UnloggedLeases.ExtendAll(lateMs, isLong, nowMs);
         }
 
         _lastTickMs = nowMs;

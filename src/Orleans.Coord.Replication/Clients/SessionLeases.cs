@@ -42,7 +42,7 @@ public sealed class SessionLeases
         }
 
         lease.TimeoutMs = timeoutMs;
-        lease.DeadlineMs = nowMs + timeoutMs;
+        (lease.DeadlineMs, lease.WasExcused) = (nowMs + timeoutMs, false);
         // A client may come back with a shorter time-out.
         if (!exists || lease.Expiring || BucketOf(lease.DeadlineMs) < lease.Bucket)
         {
@@ -57,7 +57,7 @@ public sealed class SessionLeases
         ref Lease lease = ref CollectionsMarshal.GetValueRefOrNullRef(_leases, sessionId);
         if (!System.Runtime.CompilerServices.Unsafe.IsNullRef(ref lease))
         {
-            lease.DeadlineMs = nowMs + lease.TimeoutMs;
+            (lease.DeadlineMs, lease.WasExcused) = (nowMs + lease.TimeoutMs, false);
         }
     }
 
@@ -77,7 +77,7 @@ public sealed class SessionLeases
         _nextBucket = long.MinValue;
     }
 
-    /// <summary>The leader itself was paused and heard nobody, so every session gets a full time-out again.</summary>
+    /// <summary>Nobody could reach the leader, so every session gets a full time-out again.</summary>
     public void GrantAll(long nowMs)
     {
         foreach (long id in _leases.Keys)
@@ -86,12 +86,17 @@ public sealed class SessionLeases
         }
     }
 
-    /// <summary>The leader was paused for so many milliseconds, so every session gets that much more time.</summary>
-    internal void ExtendAll(long ms)
+    /// <summary>
+    /// The leader was paused for so many milliseconds, so every session gets that much more time. After a long pause,
+    /// it gets a full time-out instead, but only once until its client is heard. Pauses may come again and again.
+    /// </summary>
+    internal void ExtendAll(long ms, bool isLong, long nowMs)
     {
         foreach (long id in _leases.Keys)
         {
-            CollectionsMarshal.GetValueRefOrNullRef(_leases, id).DeadlineMs += ms;
+            ref Lease lease = ref CollectionsMarshal.GetValueRefOrNullRef(_leases, id);
+            lease.DeadlineMs = isLong && !lease.WasExcused ? nowMs + lease.TimeoutMs : lease.DeadlineMs + ms;
+            lease.WasExcused |= isLong;
         }
     }
 
@@ -218,5 +223,6 @@ public sealed class SessionLeases
         // Its current bucket. Entries in other buckets are ignored.
         public long Bucket;
         public bool Expiring;
+        public bool WasExcused;
     }
 }

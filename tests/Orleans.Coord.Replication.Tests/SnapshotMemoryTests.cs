@@ -46,8 +46,6 @@ public sealed class SnapshotMemoryTests
         Assert.Contains("needs more than 9 MiB of memory", Assert.Single(behind.Drops));
         TestClient client = group.Join(group.Leader!);
         Send(client, client.AddDelete);
-        group.Run(500);
-        group.Leader!.Turn(static replica => replica.SnapshotSoon());
         CatchUp(group, behind);
     }
 

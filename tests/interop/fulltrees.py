@@ -201,7 +201,6 @@ def test_too_small(settings):
         suite.eventually(lambda: not follower.running or "snapshot needs more" in follower.log.read_text(), "a refusal")
         assert follower.running, follower.log_tail()
         growth.write(client, map(zkwire.delete, paths[1:]), at_once=1)
-        growth.write(client, [zkwire.put(paths[0], LARGE)] * 700, at_once=1)
         suite.eventually(lambda: not follower.running or hostile.takes_a_write(follower), "the member to catch up")
         assert follower.running, follower.log_tail()
 

@@ -92,6 +92,8 @@ internal sealed class SnapshotDuty(
 
     private bool IsRebuildDue => Inbound.Metadata is null && _swap.IsDue;
 
+    private bool HasShrunk => TreeSnapshot.EstimateBytes(core.Machine) < _last.Estimate / 4 * 3;
+
     private bool IsSliceDue =>
         _snapshot is not null && _snapshotWriter!.PendingBytes < MaxPendingBytes && _slices < SlicesDue;
 
@@ -337,7 +339,7 @@ internal sealed class SnapshotDuty(
         foreach (ReplicaId member in stranded)
         {
             bool isBefore = core.Raft.MatchOf(member) < _previousSnapshot;
-            _snapshotAsked |= !isBefore || TreeSnapshot.EstimateBytes(core.Machine) < _last.Estimate / 4 * 3;
+            _snapshotAsked |= !isBefore || HasShrunk;
             if (isBefore && !isOffered)
             {
                 // The store keeps that log, for backups and in case the snapshot is damaged.
@@ -368,6 +370,12 @@ internal sealed class SnapshotDuty(
             : core.Disks.IsHalfSpent ? LowDiskSoonestMs : LowDiskEveryMs;
         if (_bytesSinceSnapshot / MostLogGrowth >= usual
             || (core.IsDiskLow && _bytesSinceSnapshot > 0 && nowMs - _begunMs >= lowDiskMs))
+        {
+            return true;
+        }
+
+        // A member that still lacks the last snapshot may have no memory for it.
+        if (_last.Bytes > 0 && nowMs - _begunMs >= LongestMs && HasShrunk && core.Raft.IsAnyBeforeSnapshot)
         {
             return true;
         }

@@ -33,7 +33,8 @@ public sealed class CoordTestCluster : IAsyncDisposable
         ArgumentOutOfRangeException.ThrowIfGreaterThan(members, 7);
         string named = string.Join(',', FreePorts.Find(members).Select(static (port, index) =>
             string.Create(CultureInfo.InvariantCulture, $"{index + 1}=127.0.0.1:{port}")));
-        Task<CoordTestServer>[] starting = [.. Enumerable.Range(1, members).Select(id =>
+        using var givenUp = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        Task<CoordTestServer>[] starting = [.. Enumerable.Range(1, members).Select(async id =>
         {
             var options = new CoordServerOptions();
             configure?.Invoke(options);
@@ -41,10 +42,20 @@ public sealed class CoordTestCluster : IAsyncDisposable
             options.Members = named;
             options.Port = 0;
             // Members would share a folder otherwise.
-            options.DataDirectory = options.DataDirectory is { } folder
+            options.DataDirectory = options.Folder is { } folder
                 ? Path.Combine(folder, id.ToString(CultureInfo.InvariantCulture))
                 : null;
-            return CoordTestServer.StartAsync(options, cancellationToken);
+            options.Settings.Remove(nameof(options.DataDirectory));
+            try
+            {
+                return await CoordTestServer.StartAsync(options, givenUp.Token).ConfigureAwait(false);
+            }
+            catch (CoordServerException)
+            {
+                // The others might wait for a quorum for ever.
+                await givenUp.CancelAsync().ConfigureAwait(false);
+                throw;
+            }
         })];
         try
         {

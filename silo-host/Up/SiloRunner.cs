@@ -25,19 +25,7 @@ internal static class SiloRunner
             ? new Clustered.OrleansHost(settings, loggers, cancelled)
             : new StandaloneHost(settings, loggers);
         SiloLog.Starts(log, host.Description, Path.GetFullPath(settings.DataDirectory));
-        if (host.Warning is { } warning)
-        {
-            SiloLog.OpenPort(log, warning);
-        }
-
-        if (settings.RequireAuth.Split(',').Any(static scheme => scheme.Trim() is "digest" or "ip"))
-        {
-            SiloLog.OpenPort(
-                log,
-                "Coord:RequireAuth keeps nobody out, because any client passes digest and ip. Require SASL or "
-                + "certificates instead.");
-        }
-
+        StartWarnings.OfPorts(log, settings, host);
         ReplicaStorage? storage;
         try
         {
@@ -53,22 +41,7 @@ internal static class SiloRunner
         await using RunningSilo silo = Open(settings, host, loggers, storage);
         await using OtlpExport? export = await OtlpExport.StartAsync(collector, silo.Gateway);
         await using var manager = new ServiceManager();
-        foreach (string note in silo.Notes)
-        {
-            SiloLog.Recovery(log, note);
-        }
-
-        if (settings.AcceptTailLoss)
-        {
-            SiloLog.Recovery(
-                log, "Coord:AcceptTailLoss is on. Turn it off after this start, or later starts may drop writes too.");
-        }
-
-        if (settings.UsableConnections < settings.MaxConnections)
-        {
-            SiloLog.FewFiles(log, settings.UsableConnections, settings.MaxConnections);
-        }
-
+        StartWarnings.OfData(log, settings, silo);
         _ = LogRemovalAsync(silo, log);
         if (!await silo.IsMemberAsync())
         {

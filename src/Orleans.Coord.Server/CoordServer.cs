@@ -1,4 +1,5 @@
 using System.Net;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Server.Figures;
@@ -19,13 +20,14 @@ public sealed class CoordServer : IAsyncDisposable
     private readonly RunningSilo _silo;
     private readonly CoordSettings _settings;
     private readonly QueuedLoggers _loggers;
-    private Task? _disposal;
+    private readonly Lazy<Task> _disposal;
 
     private CoordServer(RunningSilo silo, CoordSettings settings, QueuedLoggers loggers)
     {
         _silo = silo;
         _settings = settings;
         _loggers = loggers;
+        _disposal = new(() => silo.DisposeAsync().AsTask());
         Failure = FailAsync();
     }
 
@@ -58,8 +60,7 @@ public sealed class CoordServer : IAsyncDisposable
     /// <summary>Ends the server. A leader names its successor first.</summary>
     public async ValueTask DisposeAsync()
     {
-        _disposal ??= _silo.DisposeAsync().AsTask();
-        await _disposal.ConfigureAwait(false);
+        await _disposal.Value.ConfigureAwait(false);
         await _loggers.FlushAsync().ConfigureAwait(false);
     }
 
@@ -71,7 +72,12 @@ public sealed class CoordServer : IAsyncDisposable
         try
         {
             CoordSettings settings = options.ToSettings();
-            Hosts.Choose(settings);
+            if (Hosts.Choose(settings) != Hosts.Standalone)
+            {
+                throw new StartupException(
+                    "CoordServer has no Orleans host. Set Members to make a group, or call AddCoord on a silo.");
+            }
+
             server = Open(options, settings, disk, queued);
         }
         catch (Exception e) when (e is StartupException or StorageException or FeatureLevelException
@@ -122,15 +128,22 @@ public sealed class CoordServer : IAsyncDisposable
         }
 
         var loggers = new CalmLoggers(queued, TimeProvider.System);
+        ILogger log = loggers.CreateLogger("Orleans.Coord.Silo");
+        var host = new StandaloneHost(settings, loggers);
+        StartWarnings.OfPorts(log, settings, host);
         RunningSilo silo = RunningSilo.Open(
-            settings, new StandaloneHost(settings, loggers), loggers, StorageOf(options.Folder, disk),
+            settings, host, loggers, StorageOf(options.Folder, disk),
             new SiloEnvironment { IsEmbedded = true, Time = options.TimeProvider });
+        StartWarnings.OfData(log, settings, silo);
         return new CoordServer(silo, settings, queued);
     }
 
     private async Task<Exception> FailAsync()
     {
         Exception failure = await _silo.Failure.ConfigureAwait(false);
+        SiloLog.Fails(_loggers.CreateLogger("Orleans.Coord.Silo"), failure.Message);
+        // Clients and members turn to the others at once, instead of waiting for answers that never come.
+        _ = Task.Run(() => _disposal.Value);
         return failure is StorageException ? new CoordServerException(failure.Message, failure) : failure;
     }
 }

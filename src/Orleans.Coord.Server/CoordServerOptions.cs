@@ -87,20 +87,22 @@ public sealed class CoordServerOptions
             new("TickTimeMs", Text(TickTime.TotalMilliseconds)),
             new("Members", Members ?? ""),
             new("EnsembleKey", EnsembleKey ?? ""),
-            .. SizesOf(Folder),
+            .. SizesOf(Folder, Settings),
             .. Settings,
         ]);
 
     /// <summary>Settings that depend on where the data are.</summary>
-    internal static IEnumerable<KeyValuePair<string, string?>> SizesOf(string? dataDirectory) => dataDirectory is null
+    /// <exception cref="StartupException">They are in memory, but a setting needs a disk.</exception>
+    internal static IEnumerable<KeyValuePair<string, string?>> SizesOf(
+        string? dataDirectory, IDictionary<string, string?> settings) =>
+        dataDirectory is not null ? [new("DataDirectory", dataDirectory)]
+        : ValueOf(settings, "Backup:To") is not null
+            ? throw new StartupException("Setting Backup:To needs data on a disk. Set DataDirectory.")
         // A log in memory takes room in addition to the tree.
-        ? [new("SegmentBytes", Text(4 << 20)), new("SnapshotLogBytes", Text(8 << 20)), new("DiskReserveBytes", "0")]
-        : [new("DataDirectory", dataDirectory)];
+        : [new("SegmentBytes", Text(4 << 20)), new("SnapshotLogBytes", Text(8 << 20)), new("DiskReserveBytes", "0")];
 
-    /// <exception cref="StartupException">There is none, but a setting needs one.</exception>
     internal static string? FolderOf(IDictionary<string, string?> settings, string? property) =>
-        ValueOf(settings, nameof(DataDirectory)) ?? property ?? (ValueOf(settings, "Backup:To") is null ? null
-            : throw new StartupException("Setting Backup:To needs data on a disk. Set DataDirectory."));
+        ValueOf(settings, nameof(DataDirectory)) ?? property;
 
     internal static string? ValueOf(IDictionary<string, string?> settings, string name) =>
         settings.TryGetValue(name, out string? value) && !string.IsNullOrEmpty(value) ? value : null;

@@ -83,7 +83,7 @@ public sealed class CoordSiloOptions
             new("SiloAddress", LinkAddress),
             new("LinkPort", CoordServerOptions.Text(LinkPort)),
             new("TickTimeMs", CoordServerOptions.Text(TickTime.TotalMilliseconds)),
-            .. CoordServerOptions.SizesOf(Folder),
+            .. CoordServerOptions.SizesOf(Folder, Settings),
             .. Settings,
         ]);
         Hosts.Choose(settings);

@@ -156,6 +156,40 @@ public sealed class OwnSiloTests : IDisposable
     }
 
     [Fact]
+    public async Task A_server_logs_its_warnings_and_its_failure_and_then_closes_its_port()
+    {
+        (var log, string data) = (new TestLog(), Path.Combine(_folder.FullName, "data"));
+        await using CoordServer server = await CoordServer.StartAsync(new CoordServerOptions
+        {
+            DataDirectory = data, LoggerFactory = log, Settings = { ["AcceptTailLoss"] = "true" },
+        });
+        IPEndPoint port = server.EndPoint;
+        Directory.Move(data, data + ".old");
+        await Eventually.TrueAsync(() => log.Has(402, "AcceptTailLoss") && log.Count(410) == 1, "both lines");
+        await Eventually.TrueAsync(
+            () => !IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().Contains(port), "a closed port");
+    }
+
+    [Fact]
+    public async Task A_server_refuses_the_orleans_host()
+    {
+        var options = new CoordServerOptions { Settings = { ["Host"] = "orleans", ["Voters"] = "1,2,3" } };
+        Exception refusal = await Assert.ThrowsAsync<CoordServerException>(() => CoordServer.StartAsync(options));
+        Assert.Contains("call AddCoord", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Servers_of_one_process_get_their_own_folders_and_cannot_share_an_audit_log()
+    {
+        Exception refusal = await Assert.ThrowsAsync<CoordServerException>(() => CoordTestCluster.StartAsync(3, one =>
+        {
+            one.Settings["DataDirectory"] = _folder.FullName;
+            one.Settings["AuditLog"] = "../audit.log";
+        }).WaitAsync(Eventually.Patience));
+        Assert.Contains("another silo writes to it", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_replica_that_has_stopped_fails_the_calls_of_grains()
     {
         string data = Path.Combine(_folder.FullName, "data");

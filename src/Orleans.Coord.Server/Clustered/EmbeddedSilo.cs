@@ -132,16 +132,8 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
                 LargeBuffers = Gateway.LargeBuffers.Shared,
             });
         _links?.Follow(_services.GetRequiredService<ReplicaSilos>());
-        foreach (string note in _silo.Notes)
-        {
-            Note(_logger, note);
-        }
-
-        if (Warning is { } warning)
-        {
-            SiloLog.OpenPort(_logger, warning);
-        }
-
+        StartWarnings.OfPorts(_logger, _settings, this);
+        StartWarnings.OfData(_logger, _settings, _silo);
         EndpointOptions own = _services.GetRequiredService<IOptions<EndpointOptions>>().Value;
         IPAddress?[] addresses =
             [own.AdvertisedIPAddress, own.SiloListeningEndpoint?.Address, own.GatewayListeningEndpoint?.Address];
@@ -235,9 +227,6 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
             CultureInfo.InvariantCulture,
             $"server.{_settings.ReplicaId}={host}:{silo.SiloPort}:{Math.Max(1, silo.GatewayPort)}:observer{clients}");
     }
-
-    [LoggerMessage(430, LogLevel.Information, "{Note}")]
-    private static partial void Note(ILogger logger, string note);
 
     [LoggerMessage(
         431, LogLevel.Information,

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
 using Orleans.Coord.Wal;
 
@@ -18,6 +19,9 @@ internal sealed class AuditFile : IDisposable
 
     // Linux's EAGAIN.
     private const int LockIsHeld = 11;
+
+    // The lock belongs to the process, so it does not keep out another server of the same process.
+    private static readonly ConcurrentDictionary<string, FileStream> _open = new();
 
     // No other silo can write the file while this is open.
     private readonly FileStream _file;
@@ -50,6 +54,11 @@ internal sealed class AuditFile : IDisposable
 
         try
         {
+            if (!_open.TryAdd(file.Name, file))
+            {
+                throw new IOException("It is open in this process.", LockIsHeld);
+            }
+
             if (OperatingSystem.IsLinux())
             {
                 // Sharing modes keep no writer out here. Two would overwrite each other's lines.
@@ -58,7 +67,7 @@ internal sealed class AuditFile : IDisposable
         }
         catch (IOException e) when (e.HResult == LockIsHeld)
         {
-            file.Dispose();
+            Close(file);
             throw new IOException("another silo writes to it", e);
         }
         catch (IOException)
@@ -89,7 +98,13 @@ internal sealed class AuditFile : IDisposable
     public void Dispose()
     {
         _pastCache?.Dispose();
-        _file.Dispose();
+        Close(_file);
+    }
+
+    private static void Close(FileStream file)
+    {
+        _open.TryRemove(new(file.Name, file));
+        file.Dispose();
     }
 
     private bool TryWriteBlocks(ref ReadOnlySpan<byte> lines)

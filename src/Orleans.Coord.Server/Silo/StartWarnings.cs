@@ -1,0 +1,45 @@
+using Microsoft.Extensions.Logging;
+using Orleans.Coord.Server.Figures;
+
+namespace Orleans.Coord.Server.Silo;
+
+/// <summary>What every kind of host tells its operator at the start.</summary>
+internal static class StartWarnings
+{
+    /// <summary>Names the ports that keep nobody out, or accept fewer connections than the settings say.</summary>
+    public static void OfPorts(ILogger log, CoordSettings settings, ISiloHost host)
+    {
+        if (host.Warning is { } warning)
+        {
+            SiloLog.OpenPort(log, warning);
+        }
+
+        if (settings.RequireAuth.Split(',').Any(static scheme => scheme.Trim() is "digest" or "ip"))
+        {
+            SiloLog.OpenPort(
+                log,
+                "Coord:RequireAuth keeps nobody out, because any client passes digest and ip. Require SASL or "
+                + "certificates instead.");
+        }
+
+        if (settings.UsableConnections < settings.MaxConnections)
+        {
+            SiloLog.FewFiles(log, settings.UsableConnections, settings.MaxConnections);
+        }
+    }
+
+    /// <summary>Says what the recovery has repaired or dropped, and what a later one may drop.</summary>
+    public static void OfData(ILogger log, CoordSettings settings, RunningSilo silo)
+    {
+        foreach (string note in silo.Notes)
+        {
+            SiloLog.Recovery(log, note);
+        }
+
+        if (settings.AcceptTailLoss)
+        {
+            SiloLog.Recovery(
+                log, "Coord:AcceptTailLoss is on. Turn it off after this start, or later starts may drop writes too.");
+        }
+    }
+}

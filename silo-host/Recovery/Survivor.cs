@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using Orleans.Coord.SiloHost.Export;
 using Orleans.Coord.SiloHost.Import;
 using Orleans.Coord.Tree;
@@ -20,7 +21,9 @@ internal sealed class Survivor
         RefusedBy = File.Exists(System.IO.Path.Combine(path, "REFUSED"))
             ? new PeerRegistry(path, new NativeDisk()).RefusedBy
             : [];
-        Notes = saved.Notes;
+        Notes = saved.Machine.Ensemble.WasRemoved(id)
+            ? [.. saved.Notes, $"Member {id} was being removed. If the others went on without it, its data is old."]
+            : saved.Notes;
         LastZxid = saved.Machine.LastApplied;
         LastTerm = saved.LastTerm;
         Undecided = Math.Max(0, saved.Last.Value - saved.Committed.Value);
@@ -109,12 +112,15 @@ internal sealed class Survivor
                 + "the old members. Create a new ensemble instead: ./coord import --from-snapshot.");
         }
 
+        // A removed voter keeps its vote until the new voters have caught up. It may have the only copy.
         EnsembleMember own = old.Find(Id)
+            ?? old.Removed.FirstOrDefault(member => member.Replica == Id && saved.Group.IsVoter(Id))
             ?? throw new StartupException(
                 $"Member {Id} is not in the group's list of members: it was removed, or not yet added. Use another "
                 + "survivor.");
-        var change = new ReconfigRequest(null, null, (own with { IsObserver = false }).ToString(), -1);
-        return old.TryChange(change, Zxid, saved.Machine.FeatureLevel, out EnsembleConfig? next)
+        string list = $"{own with { IsObserver = false }}\nversion={Zxid:x}";
+        string gone = string.Join('\n', old.Members.Concat(old.Removed).Except([own]));
+        return EnsembleConfig.TryRead(Encoding.UTF8.GetBytes(list), Encoding.UTF8.GetBytes(gone), out var next)
             ? next
             : throw new StartupException(string.Create(
                 CultureInfo.InvariantCulture, $"The list of members in {Path} cannot be read: {own}."));

@@ -8,10 +8,11 @@ internal static class Refusal
 {
     // The others refuse an emptied directory under the old id for good, because they remember its incarnation.
     private const string Restore =
-        "Do not delete anything. If this silo runs alone, restore the directory from a backup. If it is a member of a "
-        + "group, the others have everything that was acknowledged. Then keep a copy of this directory, and replace "
+        "Do not delete anything. If this silo runs alone, restore the directory from a backup. If other members "
+        + "accept writes without it, they have everything. Then keep a copy of this directory, and replace "
         + "the member with one that has a new id and an empty directory (docs/MEMBERSHIP.md, \"A member's machine or "
-        + "disk is gone\"). Never start the old id with an empty directory, because the others refuse that for good.";
+        + "disk is gone\"). If they do not, see \"The quorum is lost\" there. Never start the old id with an empty "
+        + "directory, because the others refuse that for good.";
 
     /// <summary>What an exception says is wrong, without what to do. For damage that needs no action.</summary>
     internal static string Finding(StorageException damage) =>
@@ -78,8 +79,9 @@ internal static class Refusal
 
     internal static StorageException TailInDoubt(string file, long offset, string what) => new(
         string.Create(CultureInfo.InvariantCulture, $"{file} is damaged at offset {offset}: {what}. ") +
-        "The batch there may have been acknowledged. Restore the file from a backup. To continue without the writes " +
-        "from there on, start once with --accept-tail-loss.");
+        "The batch there may have been acknowledged. Keep a copy of this directory. Do not put an older file in " +
+        "its place, because that loses more. If other members accept writes, replace this one under a new id. " +
+        "Otherwise start once with --accept-tail-loss, which drops the writes from there on.");
 
     internal static StorageException DiskFailed(DiskException cause) => new(
         cause.Error == DiskError.TakenOver

@@ -229,6 +229,49 @@ def test_wiped_disk():
 
 
 @suite.long_only
+def test_removal_that_waits():
+    """a removed voter must keep running while a new one is absent, and it can be the survivor of a recovery"""
+    with Group() as group:
+        first = group.add(1)
+        group.wait(lambda: first.mode() == "leader", "the first silo to serve")
+        for number in (2, 3):
+            group.join(number)
+        zkwire.Client(first.port).must(zkwire.create("/kept"))
+        group.command("add", f"4={servers.HOST}:{servers.free_port()}", "--clients", str(servers.free_port()),
+                      "--wait", "1", code=1)
+        assert "keep it running" in group.command("remove", "3", code=1)
+        for silo in group.silos.values():
+            silo.kill()
+        last = group.silos[3]
+        old, last.data = last.data, group.folder / "new"
+        assert "was being removed" in subprocess.check_output(
+            ["./coord", "recover", "--force-new-group", "--data", old, "--to", last.data, "--yes"],
+            cwd=servers.REPOSITORY, stderr=subprocess.STDOUT, text=True)
+        last.start()
+        group.wait(lambda: last.mode() == "leader", "the survivor to serve")
+        zkwire.Client(last.port).must(zkwire.put("/kept", b"still"))
+
+
+@suite.long_only
+def test_promotion_without_address():
+    """an observer is promoted although the list has no address for its clients"""
+    with Group() as group:
+        first = group.add(1)
+        group.wait(lambda: first.mode() == "leader", "the first silo to serve")
+        second = group.add(2, "Coord:Join=true")
+        client = zkwire.Client(first.port)
+        client.send((zkwire.AUTH, zkwire.integer(0) + zkwire.text("digest") + zkwire.text(SUPER)))
+        client.receive_reply()
+        members = (f"server.1={servers.HOST}:{first.peer_port}:1;{servers.HOST}:{first.port},"
+                   f"server.2={servers.HOST}:{second.peer_port}:1:observer")
+        reconfig, any_version = 16, zkwire.integer(-1) * 2
+        client.must((reconfig, zkwire.buffer(None) * 2 + zkwire.text(members) + any_version))
+        group.wait(lambda: second.mode() == "observer", "the observer to serve")
+        assert "cannot be asked" in group.command("promote", "2")
+        group.wait(lambda: second.mode() == "follower", "it to vote")
+
+
+@suite.long_only
 def test_peer_tls():
     """with certificates the members link; a member without one is refused"""
     with tempfile.TemporaryDirectory(prefix="interop-") as folder:

@@ -282,14 +282,15 @@ internal sealed partial class Roster : IAsyncDisposable
         391, LogLevel.Error,
         "This silo has a tree of its own, but its cluster has other silos with a replica. Clients reach different "
         + "trees, so two of them can hold one lock. Give each silo its own Coord:ReplicaId, and all the same "
-        + "Coord:Voters. Empty this silo's data directory before it joins an existing group")]
+        + "Coord:Voters. If this silo has your data, keep its directory, and make it the only first voter. The "
+        + "silos with unwanted trees need new directories")]
     private static partial void NotAlone(ILogger logger);
 
     [LoggerMessage(
         392, LogLevel.Error,
         "Silo {Replica} is not added, because it belongs to another group. This group began with the voters {Voters}. "
-        + "Give all silos of the cluster the same Coord:Voters. A silo that has served another tree also needs an "
-        + "empty data directory and a new id")]
+        + "Give all silos of the cluster the same Coord:Voters. Both groups may log this, so find out which one has "
+        + "your data. The silos of the other one need new directories and new ids")]
     private static partial void Stray(ILogger logger, ReplicaId replica, string voters);
 
     [LoggerMessage(385, LogLevel.Debug, "Could not ask replica {Replica} for its address: {Reason}")]

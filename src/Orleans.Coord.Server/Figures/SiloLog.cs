@@ -57,8 +57,8 @@ internal static partial class SiloLog
 
     [LoggerMessage(
         311, LogLevel.Information,
-        "Member {Member} was removed from the ensemble ({Text}). Its id cannot be used again. Stop its silo and delete "
-        + "its data")]
+        "Member {Member} was removed from the ensemble ({Text}). Its id cannot be used again. If its silo runs, keep "
+        + "it running until it logs event 411")]
     public static partial void MemberRemoved(ILogger logger, long member, string text);
 
     [LoggerMessage(312, LogLevel.Information, "Member {Member} was changed: {Text}")]
@@ -223,7 +223,8 @@ internal static partial class SiloLog
     [LoggerMessage(
         411, LogLevel.Warning,
         "This silo was removed from its ensemble. It no longer serves clients, and its id cannot be used again. Stop "
-        + "it when you like, and delete its data directory. To add this machine again, use a new id")]
+        + "it. Delete its data directory once the others accept writes without it. To add this machine again, use a "
+        + "new id")]
     public static partial void Removed(ILogger logger);
 
     [LoggerMessage(

@@ -26,6 +26,11 @@ internal sealed class PeerRefusedException(string message) : Exception(message);
 internal sealed class Handshake(
     PeerTransportOptions options, IPeerRegistry registry, Func<ReplicaId, Admission> admissionOf)
 {
+    // Both sides log this, and neither knows which one has the data that matters.
+    private const string TwoGroups =
+        "Start all members with the same list. If one of the two ensembles has your data, leave its members as they "
+        + "are. Start the other members with new directories and Coord:Join=true";
+
     // Longer than the pause between two attempts to link.
     private const int SuspectedMs = 3000;
 
@@ -351,9 +356,8 @@ internal sealed class Handshake(
             + "give it an empty directory and a new id",
         Verdict.OtherFounders when answer.Founders.IsEmpty => DescribeUnexpected(options.Self, _founders, answer.From),
         Verdict.OtherFounders =>
-            $"its ensemble began with the members {answer.Founders}, but this member's with {_founders}. Start all "
-            + "members with the same list. To add this member to that ensemble, start it with an empty directory "
-            + "and Coord:Join=true",
+            $"its ensemble began with the members {answer.Founders}, but this member's with {_founders}. "
+            + TwoGroups,
         Verdict.OtherFirstTree => DescribeFirstTrees(answer),
         Verdict.RunsAlready => DescribeClone(options.Self),
         _ => $"it refuses this member ({answer.Verdict}); its log says more",
@@ -391,8 +395,7 @@ internal sealed class Handshake(
         Verdict.OtherFounders when _founders.IsEmpty => DescribeUnexpected(hello.From, hello.Founders, options.Self),
         Verdict.OtherFounders =>
             $"the ensemble of member {hello.From} began with the members {hello.Founders}, but this member's with "
-            + $"{_founders}. Start all members with the same list. To add that member to this ensemble, start it "
-            + "with an empty directory and Coord:Join=true",
+            + $"{_founders}. {TwoGroups}",
         Verdict.OtherFirstTree => DescribeFirstTrees(hello),
         Verdict.RunsAlready => DescribeClone(hello.From),
         _ =>

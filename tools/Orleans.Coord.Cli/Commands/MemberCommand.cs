@@ -74,7 +74,7 @@ internal sealed class MemberRemoveCommand : CliCommand
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>
-        [("coord member remove 3 --auth super:PASSWORD", "then stop that silo, and delete its data")];
+        [("coord member remove 3 --auth super:PASSWORD", "then stop that silo")];
 
     /// <inheritdoc/>
     public override void Define(Command command) => command.Arguments.Add(_id);
@@ -85,8 +85,29 @@ internal sealed class MemberRemoveCommand : CliCommand
         EnsembleConfig before = await Ensemble.ReadAsync(context);
         EnsembleMember member = Ensemble.Find(before, context.Get(_id));
         await MembershipChange.MakeAsync(context, before, null, member);
-        context.Note($"member {member.Id} is removed. Stop that silo and delete its data; its id cannot be used again");
+        if (!member.IsObserver)
+        {
+            await AwaitReleaseAsync(context, before, member);
+        }
+
+        context.Note(
+            $"member {member.Id} is removed, and its id cannot be used again. Stop that silo. Delete its data once "
+            + "the others accept writes without it");
         return ExitCode.Ok;
+    }
+
+    // A removed voter goes on voting and serving while the group waits for a new one.
+    private static async Task AwaitReleaseAsync(CommandContext context, EnsembleConfig before, EnsembleMember gone)
+    {
+        if ((await Ensemble.AwaitAsync(context, gone, TimeSpan.FromSeconds(5), static state => !state.Serves)).Serves
+            && Array.Find(await Ensemble.AskAsync(context, before), IsAwaited) is { } awaited)
+        {
+            throw new CliException(
+                $"Member {gone.Id} has left the list, but keep it running: the group may need its vote until member "
+                + $"{awaited.Member.Id} serves ({awaited.State}). Start that member, or remove it.");
+        }
+
+        bool IsAwaited(MemberState state) => state.Member != gone && !state.Member.IsObserver && !state.Serves;
     }
 }
 
@@ -125,6 +146,12 @@ internal sealed class MemberPromoteCommand : CliCommand
 
         member = member with { IsObserver = false };
         await MembershipChange.MakeAsync(context, before, member, null);
+        if (member.Clients.Length == 0)
+        {
+            context.Note($"member {member.Id} votes once it has caught up. It cannot be asked: it has no client port");
+            return ExitCode.Ok;
+        }
+
         return await MemberCommand.AwaitAsync(context, member, context.Get(_wait));
     }
 }

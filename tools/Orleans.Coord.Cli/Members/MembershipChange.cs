@@ -18,9 +18,14 @@ internal static class MembershipChange
     {
         try
         {
-            await context.AskAsync((client, limit) => client.ReconfigAsync(
-                joining is null ? null : [joining.ToString()], leaving is null ? null : [leaving.Id], before.Version,
-                limit));
+            // As in ZooKeeper, only a whole list may name a member without a port for clients.
+            await context.AskAsync((client, limit) => joining is { Clients: "" } && before.Find(joining.Replica) != null
+                ? client.ReplaceConfigAsync(
+                    before.Members.Where(m => m != leaving).Select(m => $"{(m.Id == joining.Id ? joining : m)}"),
+                    before.Version, limit)
+                : client.ReconfigAsync(
+                    joining is null ? null : [joining.ToString()], leaving is null ? null : [leaving.Id],
+                    before.Version, limit));
         }
         catch (CoordException e) when (e.Code == CoordErrorCode.ConnectionLoss)
         {

@@ -28,6 +28,26 @@ public sealed class SlowSyncTests
         }
     }
 
+    [Fact]
+    public void A_member_that_returns_does_not_wait_for_the_end_of_a_long_election()
+    {
+        var group = new TestGroup(3, options: TestSilo.DefaultOptions with { Raft = new() { ElectionTicks = 8 } });
+        TestMember healthy = group.StartAll();
+        TestMember[] others = [.. group.Members.Where(member => member != healthy)];
+        others[0].Crash();
+        group.Join(healthy);
+        others[1].IsDiskStuck = true;
+        healthy.Crash();
+        Term late = new(healthy.Start().Raft.Term.Value + 6);
+        group.RunUntil(
+            () => healthy.Replica.Raft.Term >= late && healthy.Replica.Raft.Role == Consensus.RaftRole.Candidate,
+            "a long election");
+        group.Run(100);
+        others[0].Start();
+        group.Run(2500);
+        Assert.Equal(healthy, group.Leader);
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

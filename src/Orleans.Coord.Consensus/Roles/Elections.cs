@@ -164,6 +164,12 @@ internal sealed class Elections(
         bool isUpToDate = IsUpToDate(request.LastLogIndex, request.LastLogTerm);
         bool granted = request.Term > core.Term && !HearsLeader && isUpToDate;
         outbox.Send(new PreVoteResponse(core.Id, request.From, granted ? request.Term : core.Term, granted));
+        if (core.Role == RaftRole.Candidate && _leaderlessTerms > QuickTerms && !isUpToDate)
+        {
+            // The other one may have missed the request, and the next election is far away.
+            AskForVote(request.From, isTransfer: false);
+        }
+
         if (!HearsLeader && !isUpToDate)
         {
             // The other one lacks what this member has, so this member is the better candidate.
@@ -309,11 +315,16 @@ internal sealed class Elections(
 
         foreach (Progress peer in core.Tracker.Peers)
         {
-            if (core.Configuration.IsVoter(peer.Id))
-            {
-                outbox.SendWhenDurable(new RequestVote(
-                    core.Id, peer.Id, core.Term, core.Log.LastIndex, core.Log.LastTerm, isTransfer));
-            }
+            AskForVote(peer.Id, isTransfer);
+        }
+    }
+
+    private void AskForVote(ReplicaId member, bool isTransfer)
+    {
+        if (core.Configuration.IsVoter(member))
+        {
+            outbox.SendWhenDurable(
+                new RequestVote(core.Id, member, core.Term, core.Log.LastIndex, core.Log.LastTerm, isTransfer));
         }
     }
 

@@ -14,10 +14,10 @@ public sealed class PlantedBugTests
     [InlineData((int)RaftFaults.CountLearners, 8)]
     [InlineData((int)RaftFaults.KeepConflict, 10)]
     [InlineData((int)RaftFaults.StaleRead, 75)]
-    [InlineData((int)RaftFaults.SkipJoint, 26)]
+    [InlineData((int)RaftFaults.SkipJoint, 43)]
     [InlineData((int)RaftFaults.IgnoreOutgoing, 136)]
     [InlineData((int)RaftFaults.CommitUnmatched, 10)]
-    [InlineData((int)RaftFaults.CountTruncatedWrite, 30)]
+    [InlineData((int)RaftFaults.CountTruncatedWrite, 9)]
     [InlineData((int)RaftFaults.ReadBeforeNoOp, 6)]
     public void IsCaught_AndTheSameSeedIsCleanWithoutIt(int fault, int seed)
     {

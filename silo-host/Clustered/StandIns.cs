@@ -125,7 +125,7 @@ internal sealed partial class StandIns : IAsyncDisposable
 
     private async Task LookAsync()
     {
-        List<ReplicaId> mine = await MineAsync();
+        (List<ReplicaId> mine, ReplicaId[] known) = await MineAsync();
         foreach (ReplicaId id in _troubles.Keys.Where(id => !mine.Contains(id)).ToArray())
         {
             _troubles.Remove(id);
@@ -175,6 +175,11 @@ internal sealed partial class StandIns : IAsyncDisposable
                 // Not on this thread, because recovering the data means waiting.
                 await Task.Run(() => Run(id));
             }
+            else if (known.Contains(id) && _running.Keys.Except(known).ToArray() is [var other, ..])
+            {
+                await StopAsync(other, "a voter needs the memory");
+                return;
+            }
             else if (Postpone(id, NoMemory))
             {
                 NotRun(_logger, id, NoMemory);
@@ -203,8 +208,8 @@ internal sealed partial class StandIns : IAsyncDisposable
         return tree <= most && (_serves || now >= _tooLarge.Until || _tooLarge.Bytes <= most);
     }
 
-    // The voters that this silo must run for others, by the membership of group and cluster.
-    private async Task<List<ReplicaId>> MineAsync()
+    // The voters that this silo must run for others, and all voters that its own replica knows.
+    private async Task<(List<ReplicaId> Mine, ReplicaId[] Known)> MineAsync()
     {
         // A change of the voters needs the outgoing ones too, until it is complete.
         (ReplicaId[] known, bool serves) = await _own.AskAsync<(ReplicaId[], bool)>(static replica =>
@@ -233,7 +238,7 @@ internal sealed partial class StandIns : IAsyncDisposable
             }
         }
 
-        return mine;
+        return (mine, known);
     }
 
     private void Run(ReplicaId id)

@@ -90,6 +90,8 @@ public sealed class CoordServer : IAsyncDisposable
         try
         {
             await server._silo.ServeAsync(cancellationToken).ConfigureAwait(false);
+            // After a failure, clients and members turn to the others at once, instead of waiting for answers.
+            _ = server.Failure.ContinueWith(_ => server._disposal.Value, TaskScheduler.Default);
             return server;
         }
         catch (StartupException e)
@@ -142,8 +144,6 @@ public sealed class CoordServer : IAsyncDisposable
     {
         Exception failure = await _silo.Failure.ConfigureAwait(false);
         SiloLog.Fails(_loggers.CreateLogger("Orleans.Coord.Silo"), failure.Message);
-        // Clients and members turn to the others at once, instead of waiting for answers that never come.
-        _ = Task.Run(() => _disposal.Value);
         return failure is StorageException ? new CoordServerException(failure.Message, failure) : failure;
     }
 }

@@ -196,7 +196,10 @@ internal sealed partial class AuditLog : IAsyncDisposable
             try
             {
                 output ??= Environment.TickCount64 >= retryAt ? AuditFile.Open(_file) : null;
-                output = output is null ? null : WriteTaken(output);
+                if (output is not null)
+                {
+                    WriteTaken(ref output);
+                }
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
@@ -243,14 +246,13 @@ internal sealed partial class AuditLog : IAsyncDisposable
         }
     }
 
-    // Returns the file that is now open.
-    private AuditFile WriteTaken(AuditFile output)
+    // The caller must know which file is open, even if the write fails.
+    private void WriteTaken(ref AuditFile output)
     {
         bool isFull = output.Length > 0 && output.Length + _taken.Length > _maxFileBytes;
         output = isFull ? Turn(output) : output;
         output.Append(_taken.Written);
         _oldest?.Free(_taken.Length);
-        return output;
     }
 
     // The newest of the older files is .1.

@@ -192,6 +192,15 @@ public sealed class RaftLogTests
     }
 
     [Fact]
+    public void EntriesRightAfterASnapshotDoNotFitItIfTheirTermIsLower()
+    {
+        Fill([1, 1, 1, 1]);
+        Assert.True(Restored(2, 1, first: 3, last: 4, out _));
+        Assert.False(Restored(2, 2, first: 3, last: 4, out RaftLog log));
+        Assert.Equal(new LogIndex(2), log.LastIndex);
+    }
+
+    [Fact]
     public void ASteadyLoadNeedsNoNewArrays()
     {
         RaftLog log = With(1, 1, 1);

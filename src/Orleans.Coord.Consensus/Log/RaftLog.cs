@@ -99,7 +99,10 @@ public sealed class RaftLog
         }
 
         RestoreCovered(start.FirstIndex, snapshot.Index);
-        if (LastTerm != snapshot.Term)
+        // If the log begins right after the snapshot, only a lower term shows that its entries were being replaced.
+        bool isOutdated = start.FirstIndex == snapshot.Index.Next && start.HardState.Commit <= snapshot.Index
+            && ReadBack(start.FirstIndex, start.FirstIndex, RestoreBatchBytes)[0].Term < snapshot.Term;
+        if (LastTerm != snapshot.Term || isOutdated)
         {
             Reset(snapshot.Index, snapshot.Term);
             return false;

@@ -38,6 +38,9 @@ public sealed class SimTests(ITestOutputHelper output)
     }
 
     [Fact]
+    public void AMemberStartsIfASnapshotTrimmedItsLogBeforeTheRestWasReplaced() => RunSeed(10708);
+
+    [Fact]
     public void ASeedRunTwiceGivesTheSameTrace()
     {
         var first = new SimCluster(7);

@@ -34,7 +34,7 @@ public sealed class CoordTestCluster : IAsyncDisposable
         string named = string.Join(',', FreePorts.Find(members).Select(static (port, index) =>
             string.Create(CultureInfo.InvariantCulture, $"{index + 1}=127.0.0.1:{port}")));
         using var givenUp = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        Task<CoordTestServer>[] starting = [.. Enumerable.Range(1, members).Select(async id =>
+        CoordServerOptions[] all = [.. Enumerable.Range(1, members).Select(id =>
         {
             var options = new CoordServerOptions();
             configure?.Invoke(options);
@@ -46,11 +46,15 @@ public sealed class CoordTestCluster : IAsyncDisposable
                 ? Path.Combine(folder, id.ToString(CultureInfo.InvariantCulture))
                 : null;
             options.Settings.Remove(nameof(options.DataDirectory));
+            return options;
+        })];
+        Task<CoordTestServer>[] starting = [.. all.Select(async options =>
+        {
             try
             {
                 return await CoordTestServer.StartAsync(options, givenUp.Token).ConfigureAwait(false);
             }
-            catch (CoordServerException)
+            catch
             {
                 // The others might wait for a quorum for ever.
                 await givenUp.CancelAsync().ConfigureAwait(false);

@@ -257,6 +257,7 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
         383, LogLevel.Warning,
         "This silo cannot connect to member {Member}, whose silo runs an older version without a port for replicas, "
         + "or lacks Coord:Voters. In the first case, stop all silos, then start all of them with this version. Their "
-        + "data is kept. In the second, it serves a tree of its own, and its event 391 says what to do")]
+        + "data is kept. In the second, it serves a tree of its own. If that tree has your data, make that silo the "
+        + "only first voter. Otherwise give it a new directory, and set the voters")]
     private static partial void Unlinkable(ILogger logger, ReplicaId member);
 }

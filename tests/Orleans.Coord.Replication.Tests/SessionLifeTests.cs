@@ -229,7 +229,7 @@ public sealed class SessionLifeTests
     }
 
     [Fact]
-    public void Nor_do_long_pauses_again_and_again()
+    public void Repeated_long_pauses_do_not_keep_a_dead_session_alive()
     {
         TestClient client = _silo.Join(10_000);
         for (int i = 0; i < 4; i++)

@@ -87,7 +87,7 @@ internal sealed class PeerDisks(ReplicaCore core)
     /// <summary>Whether no majority has room on its disks and in memory, so that all members refuse writes.</summary>
     public bool IsGroupFull => _group >= DiskState.Low || core.Machine.MemoryBytes > _groupTreeBytes;
 
-    // No snapshot can begin between the parts of a command or a restore, so only the remaining parts can lead to room.
+    // No snapshot can begin between the parts of a command or a restore, so the member needs the rest of them first.
     private bool NeedsLastPart =>
         core.Machine.IsCollecting && _unsavedTreeBytes is null && _lowBytes <= 2 * core.Options.LowDiskLogBytes;
 

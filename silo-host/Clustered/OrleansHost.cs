@@ -408,6 +408,8 @@ internal sealed partial class OrleansHost : ISiloHost
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new HostApplicationBuilderSettings
         {
             DisableDefaults = true,
+            // The default is the program's folder. A deployment may remove that before this silo joins again.
+            ContentRootPath = Path.GetPathRoot(AppContext.BaseDirectory),
         });
         builder.Services.AddSingleton(_loggers);
         // The silo belongs to this program and ends with it, so Orleans must not handle signals.

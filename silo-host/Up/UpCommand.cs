@@ -8,6 +8,9 @@ namespace Orleans.Coord.SiloHost;
 /// <summary><c>./coord up</c>: runs a silo, or several of one ensemble.</summary>
 internal static class UpCommand
 {
+    private const int LinuxSigUsr1 = 10;
+    private const int LinuxSigUsr2 = 12;
+
     private static readonly Option<int?> Port = new("--port")
     {
         HelpName = "PORT",
@@ -68,8 +71,18 @@ internal static class UpCommand
         HeapPages.Enlarge();
         // Not disposed, because a late signal may still use it.
         var stop = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
+        // Jobs that rotate logs send these three signals, to all members at once.
+        using PosixSignalRegistration? firstUser = Ignore(LinuxSigUsr1), secondUser = Ignore(LinuxSigUsr2);
+        bool isService = parsed.GetValue(Nodes) is null
+            && Console.IsInputRedirected && Console.IsOutputRedirected && Console.IsErrorRedirected;
         using var hangUp = PosixSignalRegistration.Create(PosixSignal.SIGHUP, context =>
         {
+            if (isService)
+            {
+                context.Cancel = true;
+                return;
+            }
+
             // The terminal was closed. The process ends when this returns, unless it has stopped in order by then.
             _ = stop.CancelAsync();
             Thread.Sleep(Program.StopTime);
@@ -78,6 +91,10 @@ internal static class UpCommand
             ? await Ensemble.RunAsync(settings, nodes, ForEveryMember(parsed), [.. Sets(parsed)], stop.Token)
             : await SiloRunner.RunAsync(settings, configuration, stop.Token);
     }
+
+    private static PosixSignalRegistration? Ignore(int signal) => OperatingSystem.IsLinux()
+        ? PosixSignalRegistration.Create((PosixSignal)signal, static context => context.Cancel = true)
+        : null;
 
     // For the sockets that .NET polls, such as those of Orleans. It saves a switch between threads for each read. .NET
     // reads the variable when the process opens its first socket.

@@ -108,7 +108,7 @@ internal sealed class FileWatch(
     {
         try
         {
-            using IDiskFile file = disk.Open(path);
+            using IDiskFile file = disk.OpenRead(path);
             return test(file);
         }
         catch (DiskException e)

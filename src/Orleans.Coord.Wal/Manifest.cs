@@ -31,7 +31,7 @@ internal sealed record Manifest(
         string path = Path.Combine(directory, FileNames.Manifest);
         try
         {
-            using IDiskFile file = disk.Open(path);
+            using IDiskFile file = disk.OpenRead(path);
             return Read(file, path);
         }
         catch (DiskException e) when (e.Error == DiskError.NotFound)

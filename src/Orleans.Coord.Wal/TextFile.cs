@@ -20,7 +20,7 @@ internal static class TextFile
         byte[] bytes = new byte[MaxBytes];
         try
         {
-            using IDiskFile file = disk.Open(Path.Combine(directory, name));
+            using IDiskFile file = disk.OpenRead(Path.Combine(directory, name));
             string whole = Encoding.ASCII.GetString(bytes, 0, file.Read(0, bytes));
             int end = whole.LastIndexOf(ChecksumWord, StringComparison.Ordinal);
             return end >= 0 && whole[end..] == Checksum(whole[..end])

@@ -45,6 +45,32 @@ public sealed class OverwritingTests
         Assert.NotNull(spare);
     }
 
+    [Theory]
+    [InlineData("added")]
+    [InlineData("taken")]
+    [InlineData("shortened")]
+    public void An_old_file_that_somebody_has_made_read_only_is_deleted(string when)
+    {
+        var disk = new SimDisk(1);
+        using (IDiskFile file = disk.Create("/trimmed"))
+        {
+            file.Allocate(3 << 20);
+        }
+
+        bool isReadOnly = when == "added";
+        disk.Fault = (operation, _) => isReadOnly && operation == "open" ? DiskError.AccessDenied : null;
+        var old = new OldFiles("/", _rig.Options, disk, hasRoom: () => false);
+        old.Add("/trimmed");
+        isReadOnly = true;
+        if (when == "taken")
+        {
+            Assert.Null(old.TryTake("/next", _ => true, out _));
+        }
+
+        old.RunOnce();
+        Assert.Empty(disk.Files);
+    }
+
     [Fact]
     public void Zeros_replace_it_while_a_member_may_go_back_to_an_older_version()
     {

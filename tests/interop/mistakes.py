@@ -227,6 +227,56 @@ def test_hang_up():
         assert (code, left) == (0, []), (code, left)
 
 
+def test_rotating_logs():
+    """the signals of a job that rotates logs do not end a silo that runs as a service"""
+    before = signal.signal(signal.SIGHUP, signal.SIG_DFL)
+    with servers.Server("coord") as server:
+        signal.signal(signal.SIGHUP, before)
+        client = zkwire.Client(server.port)
+        for number in (signal.SIGHUP, signal.SIGUSR1, signal.SIGUSR2):
+            os.kill(server.pid, number)
+            time.sleep(1)
+            client.must(zkwire.create(f"/{number.name}", b""))
+
+
+def test_read_only_snapshots():
+    """a silo goes on, and starts again, after a backup job has made its snapshots read-only"""
+    server = servers.Server("coord", [admin.FREELY], super_digest=admin.DIGEST)
+    if os.geteuid() == 0:
+        server.program = ["setpriv", "--bounding-set=-dac_override", "./coord"]
+    with server:
+        for number in range(6):
+            zkwire.Client(server.port).must(zkwire.create(f"/{number}", b"x"))
+            admin.take(server)
+            for file in server.data.glob("*.snap"):
+                with contextlib.suppress(FileNotFoundError):
+                    file.chmod(0o400)
+        assert server.stop() == 0, server.log_tail()
+        server.start()
+        assert read(server, "/5") == b"x"
+
+
+def test_removed_program():
+    """silos go on after a deployment has removed the folder that they were started from"""
+    for make in (servers.ensemble, servers.silos):
+        members = make(3, [admin.FREELY, "Coord:WarmUp=false"], super_digest=admin.DIGEST)
+        release = shutil.copytree(servers.REPOSITORY / "silo-host/bin/Release/net10.0", members[0].folder / "release")
+        for member in members:
+            member.program = ["env", "--chdir", release, "dotnet", release / "Orleans.Coord.SiloHost.dll"]
+        with admin.running(members):
+            shutil.rmtree(release)
+            leader, *others = sorted(members, key=lambda one: "leader" not in servers.four_letter_word(one.port, "srvr"))
+            for member in members:
+                write(member, f"/{member.port}", bytes(900_000))
+                admin.take(member)
+                assert admin.ask(member, "GET", "monitor")[0] == 200, member.log_tail()
+            assert admin.restore(leader, admin.take(leader)[0])[0] == 200, leader.log_tail()
+            assert leader.stop() == 0, leader.log_tail()
+            for member in others:
+                write(member, "/after")
+                assert "Could not load" not in member.log.read_text(), member.log_tail()
+
+
 def test_backups_beside_the_log():
     """backups on the log's disk stop before they take its reserve, and writes go on"""
     with Keyed() as group:

@@ -173,6 +173,7 @@ class Server:
         self.data = self.folder / "data"
         self.data.mkdir()
         self.log = self.folder / "server.log"
+        self.program = ["./coord"]
         self._settings = settings
         self._extra = list(extra)
         self._descriptors = descriptors
@@ -325,7 +326,7 @@ class Server:
             raise RuntimeError(f"the server did not end in {STOP_DEADLINE} s:\n{self.log_tail()}") from None
 
     def _coord_command(self):
-        command = ["./coord", "up", "--port", str(self.port), "--data", str(self.data)]
+        command = [*self.program, "up", "--port", str(self.port), "--data", str(self.data)]
         for setting in [f"Coord:AdminPort={self.admin_port}", *coord_settings(self._sasl_users, **self._settings), *self._extra]:
             command += ["--set", setting]
         return command

@@ -15,6 +15,9 @@ public interface IDisk
     /// <summary>Opens an existing file for reading and writing.</summary>
     IDiskFile Open(string path);
 
+    /// <summary>Opens an existing file for reading. It needs no right to write.</summary>
+    IDiskFile OpenRead(string path) => Open(path);
+
     /// <summary>Names of the files in a directory, without its path, in no particular order.</summary>
     IReadOnlyList<string> List(string directory);
 

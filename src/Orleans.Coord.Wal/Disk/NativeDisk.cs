@@ -45,6 +45,9 @@ public sealed class NativeDisk : IDisk
     public IDiskFile Open(string path) => OpenNative(path, Libc.ReadWrite);
 
     /// <inheritdoc/>
+    public IDiskFile OpenRead(string path) => OpenNative(path, Libc.ReadOnly);
+
+    /// <inheritdoc/>
     public IReadOnlyList<string> List(string directory)
     {
         try

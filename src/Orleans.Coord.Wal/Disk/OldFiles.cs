@@ -53,9 +53,9 @@ internal sealed class OldFiles
                 return;
             }
         }
-        catch (DiskException e) when (e.IsShortage || e.Error == DiskError.NotFound)
+        catch (DiskException e) when (e.IsShortage || IsOutOfReach(e))
         {
-            // An operator may have deleted it, or there is no descriptor left. Perhaps it still has its first name.
+            // Perhaps it still has its first name.
             _disk.Delete(path);
         }
 
@@ -82,9 +82,9 @@ internal sealed class OldFiles
             _disk.SyncDirectory(_directory);
             return _disk.Open(path);
         }
-        catch (DiskException e) when (e.Error == DiskError.NotFound)
+        catch (DiskException e) when (IsOutOfReach(e))
         {
-            // An operator has deleted it to make room.
+            _disk.Delete(path);
             content = null;
             return null;
         }
@@ -130,7 +130,7 @@ internal sealed class OldFiles
         return true;
     }
 
-    // Returns false if an operator has deleted the file, or there is no descriptor left. Deleting it needs none.
+    // Returns false if the file cannot be opened. It can still be deleted then.
     private bool TryShorten(string path, long bytes)
     {
         try
@@ -141,11 +141,14 @@ internal sealed class OldFiles
             file.Sync();
             return true;
         }
-        catch (DiskException e) when (e.IsShortage || e.Error == DiskError.NotFound)
+        catch (DiskException e) when (e.IsShortage || IsOutOfReach(e))
         {
             return false;
         }
     }
+
+    // An operator may delete a file to make room. A backup job may change its owner or mode, even through a hard link.
+    private static bool IsOutOfReach(DiskException e) => e.Error is DiskError.NotFound or DiskError.AccessDenied;
 
     private static long NumberOf(string name) => name.StartsWith(Prefix, StringComparison.Ordinal)
         && long.TryParse(

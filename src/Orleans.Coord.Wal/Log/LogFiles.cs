@@ -95,7 +95,7 @@ internal sealed class LogFiles(
         {
             named = disk.Open(path);
         }
-        catch (DiskException e) when (e.IsShortage)
+        catch (DiskException e) when (e.IsShortage || e.Error == DiskError.AccessDenied)
         {
             // It is the same file.
             return file;

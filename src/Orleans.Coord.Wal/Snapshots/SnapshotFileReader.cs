@@ -19,7 +19,7 @@ internal sealed class SnapshotFileReader : IDisposable
         _path = path;
         try
         {
-            _file = disk.Open(path);
+            _file = disk.OpenRead(path);
         }
         catch (DiskException e) when (e.Error == DiskError.NotFound)
         {

@@ -167,6 +167,65 @@ public sealed class LocalSessionTests
         Assert.False(again.Welcomed());
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_session_that_has_ended_cannot_come_back_at_a_member_whose_entries_are_late(bool reconnects)
+    {
+        var group = new TestGroup(3, 5, _upgrading);
+        TestMember leader = group.StartAll();
+        TestMember follower = group.Follower(leader);
+        TestClient client = group.Join(follower, timeoutMs: 40_000);
+        group.Loses = (_, to, bytes) => to == follower.Id && TestGroup.IsAppend(bytes);
+        client.AddCreate("/a");
+        client.Send();
+        group.RunUntil(() => leader.Replica.Machine.Sessions.Count == 1, "the session in the log");
+        leader.Turn(replica => Assert.True(replica.EndSession(client.SessionId)));
+        if (reconnects)
+        {
+            follower.Turn(replica => replica.Disconnected(client));
+            client = new TestClient(follower).Hello(client.SessionId, client.Password);
+        }
+
+        group.Run(reconnects ? 100 : 3000);
+        group.Loses = null;
+        group.Run(2000);
+        Assert.Equal(0, leader.Replica.Machine.Sessions.Count);
+        Assert.NotNull(client.Closed);
+    }
+
+    [Fact]
+    public void An_operator_ends_a_session_whose_first_write_is_under_way()
+    {
+        var silo = new TestSilo(_local);
+        TestClient client = silo.Join();
+        silo.AutoSync = false;
+        client.AddCreate("/a");
+        client.Send();
+        TestClient again = new TestClient(silo).Hello(client.SessionId, client.Password);
+        silo.Turn(replica => Assert.True(replica.EndSession(client.SessionId)));
+        silo.AutoSync = true;
+        silo.Sync();
+        Assert.False(again.Welcomed());
+        Assert.False(new TestClient(silo).Hello(client.SessionId, client.Password).Welcomed());
+    }
+
+    [Fact]
+    public void A_new_local_session_needs_no_room_in_the_log_and_ends_no_other_session()
+    {
+        var silo = new TestSilo(_local with { MaxSessions = 16 });
+        for (int i = 0; i < 14; i++)
+        {
+            TestClient writer = silo.Join();
+            writer.AddSet("/", "");
+            writer.Send();
+            silo.Turn(replica => replica.Disconnected(writer));
+        }
+
+        silo.Join();
+        Assert.Equal(14, silo.Replica.Machine.Sessions.Count);
+    }
+
     [Fact]
     public void A_session_whose_first_write_is_undecided_does_not_expire_at_a_read_only_member()
     {

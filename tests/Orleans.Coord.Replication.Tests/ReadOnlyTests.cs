@@ -151,6 +151,37 @@ public sealed class ReadOnlyTests
     }
 
     [Fact]
+    public void Readers_get_sessions_even_if_the_log_has_no_room_for_more()
+    {
+        var group = new TestGroup(3, 3, _group.Options with { MaxSessions = 1 });
+        TestMember alone = group.StartAll();
+        group.Join(alone);
+        group.Isolate(alone);
+        group.RunUntil(() => alone.Replica.IsReadOnly, "read-only service");
+        Assert.Null(new TestClient(alone).Hello(canBeReadOnly: true).Closed);
+    }
+
+    [Fact]
+    public void An_administrator_who_may_only_read_ends_no_session_in_the_log()
+    {
+        var group = TestGroup.WithConfiguration(3, 3, _group.Options);
+        TestMember leader = group.StartAll();
+        TestMember alone = group.Follower(leader);
+        TestClient victim = group.Join(alone, timeoutMs: 40_000);
+        group.Isolate(alone);
+        group.RunUntil(() => alone.Replica.IsReadOnly, "read-only service");
+        TestClient admin = new TestClient(alone).Hello(canBeReadOnly: true);
+        Assert.True(admin.Welcomed());
+        group.Heal();
+        group.RunUntil(() => alone.Replica.Raft.Leader == leader.Id, "the first heartbeat");
+        admin.AddAuth("digest", TestGroup.SuperUser);
+        admin.Add(OpCode.EndSession, w => w.WriteLong(victim.SessionId));
+        admin.Send();
+        Assert.Equal(CoordErrorCode.Ok, admin.Next().Code);
+        Assert.Equal(CoordErrorCode.NotReadOnly, admin.Next().Code);
+    }
+
+    [Fact]
     public void A_member_with_an_empty_disk_does_not_serve_its_empty_tree()
     {
         TestMember alone = _group.Members[0];

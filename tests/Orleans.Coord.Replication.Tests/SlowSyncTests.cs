@@ -48,6 +48,39 @@ public sealed class SlowSyncTests
         Assert.Equal(healthy, group.Leader);
     }
 
+    [Fact]
+    public void A_follower_serves_and_answers_a_sync_even_if_each_confirmation_needs_a_slow_write()
+    {
+        var group = new TestGroup(3, options: TestSilo.DefaultOptions with
+        {
+            Raft = new() { ConfirmReadsByWrite = true },
+        });
+        TestMember follower = group.Follower(group.StartAll());
+        TestClient client = group.Join(follower, timeoutMs: 40_000);
+        Array.ForEach(group.Members, static member => member.SyncMs = 6000);
+        client.AddSync("/");
+        client.Send();
+        Assert.Equal(CoordErrorCode.Ok, group.Next(client).Code);
+
+        follower.Crash();
+        follower.Start();
+        group.RunUntil(() => follower.Replica.CanServe, "the follower to serve again");
+    }
+
+    [Fact]
+    public void A_write_that_waits_for_the_disks_is_repeated_less_and_less_often()
+    {
+        var group = new TestGroup(3);
+        TestMember leader = group.StartAll();
+        TestClient client = group.Join(group.Follower(leader), timeoutMs: 40_000);
+        Array.ForEach(group.Members, static member => member.SyncMs = 14_000);
+        long before = leader.Replica.Raft.Log.LastIndex.Value;
+        client.AddCreate("/a");
+        client.Send();
+        Assert.Equal(CoordErrorCode.Ok, group.Next(client).Code);
+        Assert.InRange(leader.Replica.Raft.Log.LastIndex.Value - before, 1, 5);
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

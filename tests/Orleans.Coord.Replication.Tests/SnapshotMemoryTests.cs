@@ -80,6 +80,25 @@ public sealed class SnapshotMemoryTests
     }
 
     [Fact]
+    public void A_snapshot_ends_although_the_disk_stalls_during_every_attempt()
+    {
+        (TestSilo silo, TestClient client) = InASlowSnapshot(TreeBytes * 5 / 4);
+        Tree.TreeSnapshot? survivor = null;
+        for (int attempt = 0; attempt < 6 && survivor is null; attempt++)
+        {
+            Tree.TreeSnapshot begun = silo.Replica.Machine.RunningSnapshot!;
+            Send(client, path => client.AddSet(path, new string('y', DataBytes)));
+            silo.Pass(1500);
+            survivor = silo.Replica.Machine.RunningSnapshot == begun ? begun : null;
+        }
+
+        Assert.NotNull(survivor);
+        silo.Store.IsSlow = false;
+        silo.Pass(1000);
+        Assert.NotNull(silo.Store.Latest);
+    }
+
+    [Fact]
     public void A_snapshot_has_more_time_to_write_a_large_znode()
     {
         var silo = new TestSilo(With(TreeBytes));

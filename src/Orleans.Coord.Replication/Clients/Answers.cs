@@ -266,9 +266,10 @@ internal sealed class Answers(
         long id = reader.ReadLong();
         return reader.Failed ? CoordErrorCode.MarshallingError
             : !core.IsAdministrator(session.Identities) ? CoordErrorCode.NoAuth
-            : core.Machine.Sessions.TryGet(id, out Session? known)
-                ? expiry.TryEnd(known) ? CoordErrorCode.Ok : CoordErrorCode.ThrottledOp
-            : local.End(id) ? CoordErrorCode.Ok : CoordErrorCode.UnknownSession;
+            : !core.Machine.Sessions.TryGet(id, out Session? known) && !local.IsUpgrading(id)
+                ? local.End(id) ? CoordErrorCode.Ok : CoordErrorCode.UnknownSession
+            : session.IsReadOnly ? CoordErrorCode.NotReadOnly
+            : (known is null ? local.End(id) : expiry.TryEnd(known)) ? CoordErrorCode.Ok : CoordErrorCode.ThrottledOp;
     }
 
     private CoordErrorCode AnswerTransfer(

@@ -51,7 +51,7 @@ internal sealed class Attaching(
             return;
         }
 
-        if (request.SessionId == 0 && limit.Refuse(connection) is { } refusal)
+        if (request.SessionId == 0 && !local.TakesNew && limit.Refuse(connection) is { } refusal)
         {
             connection.Close(refusal, ClosingKind.Limit);
             return;
@@ -131,32 +131,14 @@ internal sealed class Attaching(
             table.NoteIdInUse(command.SessionId);
         }
 
-        if (!isOurs || session == older)
+        if (isOurs && session != older)
         {
-            return;
+            Finish(session!, command, isUpgrade);
         }
-
-        if (isUpgrade || (core.Result.Code == CoordErrorCode.NodeExists && command.Kind == CommandKind.CreateSession))
+        else if (older is { IsLocal: true } && LocalSessions.IsProbe(command))
         {
-            // Either another proposal has already made the local session known. Or the id is in use, because the clock
-            // was set back or stood still during a restart. Then the session takes the next id.
-            table.PassId(command.SessionId);
-            if (!ProposeAttach(session!))
-            {
-                table.Close(session!, "the log accepts no more writes at the moment");
-            }
-
-            return;
+            local.TryCreateAgain(older, command.Ticket);
         }
-
-        if (core.Result.Code != CoordErrorCode.Ok)
-        {
-            TurnAway(session!);
-            return;
-        }
-
-        session!.Generation = core.Result.Generation;
-        Welcome(session, core.Result.TimeoutMs);
     }
 
     /// <summary>
@@ -219,6 +201,38 @@ internal sealed class Attaching(
         }
     }
 
+    private void Finish(ClientSession session, in Command command, bool isUpgrade)
+    {
+        bool isProbe = LocalSessions.IsProbe(command);
+        if (isProbe && local.TryCreateAgain(session, command.Ticket))
+        {
+            return;
+        }
+
+        if (isProbe || isUpgrade
+            || (core.Result.Code == CoordErrorCode.NodeExists && command.Kind == CommandKind.CreateSession))
+        {
+            // Either another proposal has already made the local session known. Or the id is in use, because the clock
+            // was set back or stood still during a restart. Then the session takes the next id.
+            table.PassId(command.SessionId);
+            if (!ProposeAttach(session))
+            {
+                table.Close(session, "the log accepts no more writes at the moment");
+            }
+
+            return;
+        }
+
+        if (core.Result.Code != CoordErrorCode.Ok)
+        {
+            TurnAway(session);
+            return;
+        }
+
+        session.Generation = core.Result.Generation;
+        Welcome(session, core.Result.TimeoutMs);
+    }
+
     private bool ProposeAttach(ClientSession session)
     {
         ConnectRequest request = session.Request;
@@ -229,7 +243,12 @@ internal sealed class Attaching(
         bool isNew = request.SessionId == 0;
         session.Id = isNew ? table.TakeId() : request.SessionId;
         session.Password = isNew ? table.PasswordOf(session.Id) : request.Password;
-        if (isNew || local.IsStillLocal(session))
+        if (!isNew && local.IsStillLocal(session))
+        {
+            return local.TryProbe(session);
+        }
+
+        if (isNew)
         {
             CommandCodec.WriteCreateSession(
                 core.Command, core.StampMs, session.Id, ticket, SHA256.HashData(session.Password.Span), timeout);

@@ -10,7 +10,10 @@ internal sealed class Barriers(ReplicaCore core)
     /// <summary>How many wait.</summary>
     public int Count => _waiting.Count;
 
-    /// <summary>Asks the leader. Returns false if no leader is known.</summary>
+    /// <summary>
+    /// Asks the leader. Returns false if no leader is known. A repeated question keeps its ticket, so a late answer
+    /// still counts.
+    /// </summary>
     public bool TryAsk(ClientSession session, ulong ticket)
     {
         if (!core.Raft.ReadIndex(ticket))
@@ -19,7 +22,7 @@ internal sealed class Barriers(ReplicaCore core)
         }
 
         core.RaftHasWork = true;
-        _waiting.Add(ticket, session);
+        _waiting[ticket] = session;
         return true;
     }
 
@@ -36,9 +39,6 @@ internal sealed class Barriers(ReplicaCore core)
         session.ProgressMs = core.Now.MonotonicMs;
         return session;
     }
-
-    /// <summary>Forgets a question, because it is asked again.</summary>
-    public void Remove(ulong ticket) => _waiting.Remove(ticket);
 
     /// <summary>Forgets all questions, because they are asked again.</summary>
     public void Clear() => _waiting.Clear();

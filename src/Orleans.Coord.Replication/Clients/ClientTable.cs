@@ -34,9 +34,9 @@ internal sealed class ClientTable(ReplicaCore core)
 
     /// <summary>
     /// Local sessions that were proposed to the log, and that all members may know by now. Only the log can say whether
-    /// they live.
+    /// they live. Each has the ticket of the newest proposal that creates it.
     /// </summary>
-    public HashSet<long> Upgrading { get; } = new(IdComparer.Instance);
+    public Dictionary<long, ulong> Upgrading { get; } = new(IdComparer.Instance);
 
     /// <summary>Bytes that the unfinished replies of all sessions take.</summary>
     public long UnfinishedBytes { get; set; }
@@ -209,7 +209,7 @@ internal sealed class ClientTable(ReplicaCore core)
     // connection if the member has too many.
     private bool EndsWithConnection(ClientSession unlogged) => !unlogged.IsLocal
         || (core.Options.MaxSessions > 0 && UnloggedLeases.Count > core.Options.MaxSessions
-            && !Upgrading.Contains(unlogged.Id));
+            && !Upgrading.ContainsKey(unlogged.Id));
 
     private void Detach(ClientSession session)
     {

@@ -23,6 +23,8 @@ internal enum LocalAttach
 /// </summary>
 internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposals proposals, SessionLimit limit)
 {
+    private static readonly byte[] _noHash = new byte[SHA256.HashSizeInBytes];
+
     private readonly List<(long SessionId, int Generation)> _expired = [];
 
     /// <summary>Milliseconds until a local session expires, negative once it has; null if there is none.</summary>
@@ -39,8 +41,11 @@ internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposa
     /// <summary>Whether more sessions may have expired than the last tick has ended.</summary>
     public bool IsBehind => _expired.Count == SessionExpiry.ExpiriesPerTick;
 
+    /// <summary>Whether a new session would be a local one.</summary>
+    public bool TakesNew => core.IsReadOnly || core.Options.LocalSessions;
+
     /// <summary>Whether an entry that creates a session makes a local one known to all.</summary>
-    public bool IsUpgrading(long sessionId) => table.Upgrading.Contains(sessionId);
+    public bool IsUpgrading(long sessionId) => table.Upgrading.ContainsKey(sessionId);
 
     /// <summary>Forgets all of them, because their clients are gone or known to all.</summary>
     public void Clear()
@@ -52,13 +57,7 @@ internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposa
     /// <summary>Ends all of them, including those whose upgrade is still on its way to the log.</summary>
     public void EndAll()
     {
-        foreach (long sessionId in table.Upgrading.Order())
-        {
-            core.Command.Clear();
-            CommandCodec.WriteExpireSession(core.Command, core.StampMs, sessionId, generation: 1);
-            proposals.TrySubmit(core.Command.Written);
-        }
-
+        Array.ForEach([.. table.Upgrading.Keys.Order()], sessionId => TryEndInLog(sessionId));
         Clear();
     }
 
@@ -66,7 +65,7 @@ internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposa
     public void SkippedAfter(long index)
     {
         // The skipped entries may have created and ended the upgrading sessions. Those must not be created again.
-        Array.ForEach([.. table.Upgrading], Forget);
+        Array.ForEach([.. table.Upgrading.Keys], Forget);
         table.NoteIdsInUse();
         if (core.Machine.ConfigZxid > index)
         {
@@ -82,9 +81,9 @@ internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposa
         bool isNew = request.SessionId == 0;
         bool isLogged = core.Machine.Sessions.TryGet(request.SessionId, out Tree.Session? logged);
         session.IsLocal = isNew
-            ? core.IsReadOnly || core.Options.LocalSessions
+            ? TakesNew
             : !isLogged && Remaining(request.SessionId) is not null
-                && !table.Upgrading.Contains(request.SessionId);
+                && !IsUpgrading(request.SessionId);
         session.IsReadOnly = core.IsReadOnly;
         if (!session.IsUnlogged)
         {
@@ -114,7 +113,8 @@ internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposa
     /// <summary>Whether the log has no room for another session, so that this one cannot write.</summary>
     public bool IsRefused(ClientSession session)
     {
-        if (table.Upgrading.Contains(session.Id)
+        // Without a leader, the write waits. It must not use up room each time that it is looked at.
+        if (IsUpgrading(session.Id) || core.Leader == ReplicaId.None
             || (limit.Refuse(session.Connection) ?? limit.RefuseEntry(session.Connection, null)) is not { } reason)
         {
             return false;
@@ -130,27 +130,42 @@ internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposa
     /// </summary>
     public void Upgrade(ClientSession session)
     {
-        if (session.AttachingSinceMs is not null)
+        if (session.AttachingSinceMs is null)
         {
-            return;
-        }
-
-        ulong ticket = core.NextTicket();
-        core.Command.Clear();
-        CommandCodec.WriteCreateSession(
-            core.Command, core.StampMs, session.Id, ticket, SHA256.HashData(session.Password.Span),
-            core.TimeoutOf(session.Request));
-        if (proposals.TrySubmit(core.Command.Written))
-        {
-            session.AttachingSinceMs = core.Now.MonotonicMs;
-            table.Attaching.Add(ticket, session);
-            table.Upgrading.Add(session.Id);
+            _ = IsUpgrading(session.Id) ? TryProbe(session) : TryCreate(session);
         }
     }
 
-    /// <summary>Whether the proposal to make a session known to all members was lost on its way.</summary>
+    /// <summary>
+    /// Finds out whether the entry that creates a session was lost. It may only be late, and the session may have ended
+    /// since. A second one would bring it back. So this member first waits for a probe: an attach that must fail,
+    /// because no password has its hash. Returns false if nobody accepts it now.
+    /// </summary>
+    public bool TryProbe(ClientSession session)
+    {
+        ulong ticket = core.NextTicket();
+        core.Command.Clear();
+        CommandCodec.WriteAttachSession(
+            core.Command, core.StampMs, session.Id, ticket, _noHash, core.TimeoutOf(session.Request));
+        return TrySubmit(session, ticket);
+    }
+
+    /// <summary>Whether an entry comes from <see cref="TryProbe"/>.</summary>
+    public static bool IsProbe(in Command command) => command.PasswordHash.SequenceEqual(_noHash);
+
+    /// <summary>
+    /// The probe with this ticket was applied. Proposes the session again if all earlier proposals are lost, and no
+    /// later one is under way. Returns whether it did.
+    /// </summary>
+    public bool TryCreateAgain(ClientSession session, ulong ticket)
+    {
+        session.AttachingSinceMs = null;
+        return IsStillLocal(session) && table.Upgrading[session.Id] < ticket && TryCreate(session);
+    }
+
+    /// <summary>Whether the proposal to make a session known to all members has not been applied.</summary>
     public bool IsStillLocal(ClientSession session) =>
-        table.Upgrading.Contains(session.Id) && !core.Machine.Sessions.TryGet(session.Id, out _)
+        IsUpgrading(session.Id) && !core.Machine.Sessions.TryGet(session.Id, out _)
         && CryptographicOperations.FixedTimeEquals(session.Password.Span, table.PasswordOf(session.Id));
 
     /// <summary>
@@ -184,10 +199,10 @@ internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposa
         }
     }
 
-    /// <summary>Ends a session at an operator's request. Returns false if it does not exist.</summary>
+    /// <inheritdoc cref="Replica.EndSession"/>
     public bool End(long sessionId)
     {
-        if (Remaining(sessionId) is null)
+        if (Remaining(sessionId) is null || (IsUpgrading(sessionId) && !TryEndInLog(sessionId)))
         {
             return false;
         }
@@ -213,5 +228,40 @@ internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposa
     {
         table.UnloggedLeases.Remove(sessionId);
         table.Upgrading.Remove(sessionId);
+    }
+
+    private bool TryEndInLog(long sessionId)
+    {
+        core.Command.Clear();
+        CommandCodec.WriteExpireSession(core.Command, core.StampMs, sessionId, generation: 1);
+        return proposals.TrySubmit(core.Command.Written);
+    }
+
+    private bool TryCreate(ClientSession session)
+    {
+        ulong ticket = core.NextTicket();
+        core.Command.Clear();
+        CommandCodec.WriteCreateSession(
+            core.Command, core.StampMs, session.Id, ticket, SHA256.HashData(session.Password.Span),
+            core.TimeoutOf(session.Request));
+        if (!TrySubmit(session, ticket))
+        {
+            return false;
+        }
+
+        table.Upgrading[session.Id] = ticket;
+        return true;
+    }
+
+    private bool TrySubmit(ClientSession session, ulong ticket)
+    {
+        if (!proposals.TrySubmit(core.Command.Written))
+        {
+            return false;
+        }
+
+        session.AttachingSinceMs = core.Now.MonotonicMs;
+        table.Attaching.Add(ticket, session);
+        return true;
     }
 }

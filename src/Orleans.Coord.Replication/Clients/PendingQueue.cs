@@ -20,6 +20,9 @@ internal enum PendingKind : byte
 internal struct PendingRequest
 {
     public PendingKind Kind;
+
+    /// <summary>How often the wait before its next resend has doubled.</summary>
+    public byte Doublings;
     public OpCode Op;
     public int Xid;
     public CoordErrorCode Code;

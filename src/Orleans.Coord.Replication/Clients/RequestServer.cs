@@ -469,6 +469,9 @@ internal sealed class RequestServer(
             case OperationKind.Write when session.IsLocal && request.Op == OpCode.CloseSession:
                 session.HasSentLast = true;
                 break;
+            case OperationKind.Write when session.IsLocal && writes.AreStopped:
+                request.Code = CoordErrorCode.SystemError;
+                break;
             case OperationKind.Write when session.IsLocal && local.IsRefused(session):
                 request.Code = CoordErrorCode.ThrottledOp;
                 break;

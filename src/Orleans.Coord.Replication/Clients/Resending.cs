@@ -7,6 +7,9 @@ internal sealed class Resending(
 {
     private const int ResendMs = 1000;
 
+    // Each repeated write takes room in the log. That would make slow disks slower still.
+    private const int MostDoublings = 3;
+
     // A large write takes longer to arrive. The pieces of it that are lost are sent again anyway.
     private const int LargeResendMs = 10_000;
 
@@ -48,6 +51,8 @@ internal sealed class Resending(
                 session.ProgressMs = IsTravelling(session) ? core.Now.MonotonicMs : session.ProgressMs;
                 if (session.Pending.Count > 0 && core.Now.MonotonicMs - session.ProgressMs > PatienceWith(session))
                 {
+                    ref byte doublings = ref session.Pending.Head.Doublings;
+                    doublings = (byte)Math.Min(doublings + 1, MostDoublings);
                     Enlist(session);
                 }
             }
@@ -61,10 +66,12 @@ internal sealed class Resending(
         session.Pending.Count > 0 && session.Pending.Head.Length > PieceSender.MaxWholeBytes
         && links.Lanes?.Carries(core.Leader, session.Pending.Head.Frames) == true;
 
-    // A member that is behind sees every answer late. A repeated write would only add to its backlog, and a repeated
-    // sync would start over.
+    // A member that is behind sees every answer late. A repeated write would only add to its backlog.
+    // While entries wait for their commit, the write may be among them.
     private long PatienceWith(ClientSession session) => heartbeats.RoundTripMs + core.Lag.Ms
-        + (session.Pending.Head.Length > PieceSender.MaxWholeBytes ? LargeResendMs : ResendMs);
+        + (session.Pending.Head.Length > PieceSender.MaxWholeBytes ? LargeResendMs
+            : core.Raft.Log.Commit < core.Raft.Log.LastIndex ? ResendMs << session.Pending.Head.Doublings
+            : ResendMs);
 
     /// <summary>Asks again for everything that waits for the leader, as far as this turn has room.</summary>
     public void ResendAll()
@@ -118,7 +125,7 @@ internal sealed class Resending(
         session.ProgressMs = core.Now.MonotonicMs;
         for (int i = 0; i < session.Pending.Count && !(Plants.Built && core.Has(ReplicaFaults.NeverResend)); i++)
         {
-            if (!ResendOne(session, ref session.Pending[i]))
+            if (!ResendOne(session, session.Pending[i]))
             {
                 return false;
             }
@@ -127,20 +134,10 @@ internal sealed class Resending(
         return true;
     }
 
-    private bool ResendOne(ClientSession session, ref PendingRequest request)
+    private bool ResendOne(ClientSession session, in PendingRequest request) => request.Kind switch
     {
-        if (request.Kind == PendingKind.Write)
-        {
-            return writes.TryProposeAt(session, (long)request.Ticket, request);
-        }
-
-        if (request.Kind == PendingKind.Barrier)
-        {
-            barriers.Remove(request.Ticket);
-            request.Ticket = core.NextTicket();
-            return barriers.TryAsk(session, request.Ticket);
-        }
-
-        return true;
-    }
+        PendingKind.Write => writes.TryProposeAt(session, (long)request.Ticket, request),
+        PendingKind.Barrier => barriers.TryAsk(session, request.Ticket),
+        _ => true,
+    };
 }

@@ -55,6 +55,9 @@ internal sealed class SessionWrites(
     private readonly long _maxResultBytes =
         core.Options.Memory.Fit(core.Options.EntryLimits?.ResultBytes ?? CoordLimits.MaxResultBytes);
 
+    /// <summary>Whether all writes are refused, because the members' trees differ.</summary>
+    public bool AreStopped => divergence.WritesStopped is not null;
+
     /// <summary>The lines in which sessions wait, the one for the lightest writes first.</summary>
     public WriteLine[] Lines => field ??= [_smallLine, _line, _heavyLine, credits.Line];
 
@@ -338,7 +341,7 @@ internal sealed class SessionWrites(
     public bool TryRefuse(ClientSession session, ref PendingRequest request, ReadOnlySpan<byte> body)
     {
         bool isFull = core.Disks.Reach(DiskState.Low) || core.IsTreeFull;
-        if (divergence.WritesStopped is not null || (isFull && !MayPassFull(session, request.Op, body)))
+        if (AreStopped || (isFull && !MayPassFull(session, request.Op, body)))
         {
             core.Counters.RefusedWrites += isFull ? 1 : 0;
             request.Code = CoordErrorCode.SystemError;

@@ -7,7 +7,9 @@ namespace Orleans.Coord.Replication;
 internal sealed class Joining(ReplicaCore core, Heartbeats heartbeats)
 {
     private const int JoinRetryMs = 300;
-    private const int MaxJoinAsks = 16;
+
+    // With replicas in a slow database, an answer may take many seconds.
+    private const int MaxJoinAsks = 64;
 
     private readonly Queue<(ulong Ticket, long SentMs)> _asked = [];
     private long _lastAskedMs = long.MinValue / 2;

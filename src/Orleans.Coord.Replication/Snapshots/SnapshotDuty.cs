@@ -42,6 +42,10 @@ internal sealed class SnapshotDuty(
     // Entries wait this long for a snapshot that writes nothing, or longer if a large znode waits for the disk.
     private const int StuckMs = 1000;
 
+    // That time doubles after some restarts. Otherwise a disk that stalls often would never get a whole snapshot.
+    private const int RestartsPerDoubling = 4;
+    private const int MostDoublings = 3;
+
     private readonly JuteWriter _chunk = new(ChunkBytes);
     private readonly StateSwap _swap = new(core, log, snapshots, gate, local);
     private SnapshotMetadata? _own;
@@ -50,6 +54,7 @@ internal sealed class SnapshotDuty(
     private long _begunMs;
     private long _slices;
     private long _movedMs;
+    private int _restarts;
     private LogIndex _previousSnapshot = snapshots.Latest?.Index ?? default;
     private bool _snapshotAsked;
 
@@ -174,7 +179,7 @@ internal sealed class SnapshotDuty(
             return;
         }
 
-        _own = null;
+        (_own, _restarts) = (null, 0);
         core.Disks.SnapshotDone();
         core.Raft.SnapshotTaken(metadata);
         // Members that are a little behind are better served from the log, so it reaches back to the snapshot before.
@@ -448,10 +453,13 @@ internal sealed class SnapshotDuty(
     private void RestartIfHarmful()
     {
         _movedMs = core.IsSnapshotBehind && !IsSliceDue ? _movedMs : core.RanMs;
-        long patienceMs = StuckMs * Math.Max(1, (_snapshotWriter?.PendingBytes ?? 0) / MaxPendingBytes);
+        long patienceMs = StuckMs * Math.Max(
+            1 << Math.Min(_restarts / RestartsPerDoubling, MostDoublings),
+            (_snapshotWriter?.PendingBytes ?? 0) / MaxPendingBytes);
         if (_snapshot is not null && (_snapshot != core.Machine.RunningSnapshot || core.RanMs - _movedMs > patienceMs))
         {
             AbandonOwnSnapshot();
+            _restarts++;
             _snapshotAsked = true;
         }
     }

@@ -43,7 +43,7 @@ public sealed class CoordBarrier : ICoordBarrier
     /// <summary>Removes the barrier, so that everybody who waits continues.</summary>
     /// <param name="cancellationToken">Stops waiting. The barrier may still be removed.</param>
     public Task RemoveAsync(CancellationToken cancellationToken = default) =>
-        _sessions.RepeatAsync(client => RemoveAsync(client, Path, cancellationToken), cancellationToken);
+        RemoveAsync(_sessions, Path, cancellationToken);
 
     /// <summary>
     /// Waits until the barrier is not set. If <see cref="SetAsync"/> was acknowledged before the call, the call sees
@@ -54,21 +54,23 @@ public sealed class CoordBarrier : ICoordBarrier
     public Task WaitAsync(CancellationToken cancellationToken = default) =>
         _sessions.RunAsync(client => WaitAsync(client, cancellationToken), cancellationToken);
 
-    /// <summary>Deletes the znode. Tries again after a lost connection.</summary>
-    internal static async Task<bool> RemoveAsync(
-        ICoordClient client, string path, CancellationToken cancellationToken)
+    /// <summary>Deletes the znode. After a lost answer, it tries again only if the same znode is still there.</summary>
+    internal static Task RemoveAsync(Sessions sessions, string path, CancellationToken cancellationToken)
     {
-        while (true)
+        long? czxid = null;
+        return sessions.RepeatAsync(client => client.InsistAsync(() => TryAsync(client)), cancellationToken);
+
+        async Task<bool> TryAsync(ICoordClient client)
         {
-            try
+            await client.CatchUpAsync(path, cancellationToken).ConfigureAwait(false);
+            if (await client.ExistsAsync(path, cancellationToken).ConfigureAwait(false) is not { } stat
+                || stat.Czxid != (czxid ??= stat.Czxid))
             {
-                await client.TryDeleteAsync(path, CoordClient.AnyVersion, cancellationToken).ConfigureAwait(false);
-                return true;
+                return false;
             }
-            catch (OutcomeUnknownException)
-            {
-                // A second delete does no harm.
-            }
+
+            await client.TryDeleteAsync(path, CoordClient.AnyVersion, cancellationToken).ConfigureAwait(false);
+            return true;
         }
     }
 

@@ -223,7 +223,7 @@ public sealed class CoordDoubleBarrier : ICoordDoubleBarrier
         // The order matters: when others see that this participant is gone, the round must already be closed.
         if (children?.Names.Contains(ReadyName) == true)
         {
-            await CoordBarrier.RemoveAsync(client, _ready, CancellationToken.None).ConfigureAwait(false);
+            await client.InsistAsync(() => client.TryDeleteAsync(_ready)).ConfigureAwait(false);
         }
 
         if (isPresent)

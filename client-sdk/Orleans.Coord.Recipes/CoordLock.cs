@@ -78,6 +78,33 @@ public sealed class CoordLock : ICoordLock
     /// <param name="cancellationToken">Cancels the call. The holder may still have been asked.</param>
     /// <returns>False if nobody holds the lock.</returns>
     /// <exception cref="CoordException">The caller may not write the holder's znode.</exception>
-    public Task<bool> RequestRevocationAsync(CancellationToken cancellationToken = default) => _sessions.RepeatAsync(
-        client => new WaitingLine(client, Path, _options).RequestRevocationAsync(cancellationToken), cancellationToken);
+    public Task<bool> RequestRevocationAsync(CancellationToken cancellationToken = default)
+    {
+        string? asked = null;
+        return _sessions.RepeatAsync(
+            client => client.InsistAsync(() => AskAsync(new WaitingLine(client, Path, _options))), cancellationToken);
+
+        async Task<bool> AskAsync(WaitingLine line)
+        {
+            if (asked is not null)
+            {
+                // The answer was lost. If that holder has obeyed, the request must not reach the next one.
+                await line.TryRevokeAsync(asked, cancellationToken).ConfigureAwait(false);
+                return true;
+            }
+
+            while (await line.ListNamesAsync(cancellationToken).ConfigureAwait(false) is [string holder, ..])
+            {
+                asked = holder;
+                if (await line.TryRevokeAsync(holder, cancellationToken).ConfigureAwait(false))
+                {
+                    return true;
+                }
+
+                asked = null;
+            }
+
+            return false;
+        }
+    }
 }

@@ -87,9 +87,7 @@ public sealed class CoordTtlNode : ICoordTtlNode
     public async Task DeleteAsync(CancellationToken cancellationToken = default)
     {
         await DisposeAsync().ConfigureAwait(false);
-        await _sessions.RepeatAsync(
-            client => CoordBarrier.RemoveAsync(client, Path, cancellationToken), cancellationToken)
-            .ConfigureAwait(false);
+        await CoordBarrier.RemoveAsync(_sessions, Path, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>

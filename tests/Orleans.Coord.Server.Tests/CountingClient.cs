@@ -19,6 +19,9 @@ public class CountingClient : DispatchProxy
     /// <summary>The method that fails as it does on a full disk; null for none.</summary>
     public string? Refused { get; set; }
 
+    /// <summary>The method whose next answer is lost, and what happens before the caller learns that.</summary>
+    public (string? Method, Func<Task> Meanwhile) Lost { get; set; }
+
     public int this[string method]
     {
         get
@@ -39,6 +42,12 @@ public class CountingClient : DispatchProxy
         }
 
         object? result = targetMethod.Invoke(_client, args);
+        if (targetMethod.Name == Lost.Method)
+        {
+            (Func<Task> meanwhile, Lost) = (Lost.Meanwhile, default);
+            return LoseAsync((dynamic)result!, meanwhile);
+        }
+
         if (result is Task task)
         {
             _ = task.ContinueWith(
@@ -49,6 +58,13 @@ public class CountingClient : DispatchProxy
         }
 
         return result;
+    }
+
+    private static async Task<T> LoseAsync<T>(Task<T> answer, Func<Task> meanwhile)
+    {
+        await answer;
+        await meanwhile();
+        throw new OutcomeUnknownException("/");
     }
 
     private void Count(string method)

@@ -141,6 +141,34 @@ public sealed class LockHandOverTests : IAsyncLifetime
         Assert.Equal("bob", Assert.Single(await mutex.GetContendersAsync()).Identifier);
     }
 
+    [Fact]
+    public async Task A_revocation_whose_answer_is_lost_does_not_reach_the_next_holder()
+    {
+        (ICoordClient client, CountingClient calls) = await NewAsync();
+        var mutex = new CoordLock((await NewAsync()).Client, Path, new() { Identifier = "ann" });
+        CoordHandle holder = await mutex.AcquireAsync();
+        calls.Lost = (nameof(ICoordClient.TrySetAsync), HandOverAsync);
+        Assert.True(await new CoordLock(client, Path).RequestRevocationAsync());
+        Assert.Equal("ann", Assert.Single(await mutex.GetContendersAsync()).Identifier);
+
+        async Task HandOverAsync()
+        {
+            await holder.DisposeAsync();
+            await mutex.AcquireAsync();
+        }
+    }
+
+    [Fact]
+    public async Task A_removal_whose_answer_is_lost_does_not_remove_the_next_barrier()
+    {
+        (ICoordClient client, CountingClient calls) = await NewAsync();
+        var barrier = new CoordBarrier(client, Path);
+        await barrier.SetAsync();
+        calls.Lost = (nameof(ICoordClient.TryDeleteAsync), () => barrier.SetAsync());
+        await barrier.RemoveAsync();
+        Assert.NotNull(await client.ExistsAsync(Path));
+    }
+
     private static string[] WaitersOf(IReadOnlyList<string> names) =>
         [.. names.OrderBy(static name => name[^10..], StringComparer.Ordinal)];
 

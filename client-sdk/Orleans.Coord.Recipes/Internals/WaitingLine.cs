@@ -102,32 +102,10 @@ internal sealed class WaitingLine(ICoordClient client, string path, CoordLockOpt
     public static LockContender Describe(ZnodeData node) =>
         new(Encoding.UTF8.GetString(node.Data.Span), node.Stat.Czxid);
 
-    /// <summary>Asks the holder to release the lock. Returns false if there is none.</summary>
-    public async Task<bool> RequestRevocationAsync(CancellationToken cancellationToken)
-    {
-        while (true)
-        {
-            List<string> names = await ListNamesAsync(cancellationToken).ConfigureAwait(false);
-            if (names.Count == 0)
-            {
-                return false;
-            }
-
-            try
-            {
-                CoordResult<Stat> asked = await client.TrySetAsync(
-                    Paths.Join(path, names[0]), Revoke, cancellationToken: cancellationToken).ConfigureAwait(false);
-                if (asked.Succeeded)
-                {
-                    return true;
-                }
-            }
-            catch (CoordException e) when (client.ShouldRetry(e))
-            {
-                // Asking twice does no harm.
-            }
-        }
-    }
+    /// <summary>Asks a contender to release the lock. Returns false if it has left.</summary>
+    public async Task<bool> TryRevokeAsync(string name, CancellationToken cancellationToken) =>
+        (await client.TrySetAsync(Paths.Join(path, name), Revoke, cancellationToken: cancellationToken)
+            .ConfigureAwait(false)).Succeeded;
 
     /// <summary>Whether somebody has asked the holder to release the lock.</summary>
     public static bool IsRevoked(ZnodeData node) => node.Data.Span.SequenceEqual(Revoke);

@@ -112,6 +112,7 @@ internal sealed class RemoveCommand : CliCommand
         using ProgressLine progress = context.Progress("deleting");
         progress.Total = doomed.Count;
         long deleted = 0;
+        bool isGone = false;
         doomed.Reverse();
         foreach (TreeNode[] some in doomed.Chunk(Batch))
         {
@@ -120,6 +121,13 @@ internal sealed class RemoveCommand : CliCommand
             deleted += results.Count(static result => result.Succeeded);
             ThrowIfRefused(some, results, deleted);
             progress.Show(deleted);
+            isGone = some[^1].Path == path && results[^1].Code != CoordErrorCode.NotEmpty;
+        }
+
+        if (isGone)
+        {
+            // If somebody has created the path again, that tree is theirs.
+            return deleted;
         }
 
         // Deletes what others have created below it meanwhile.

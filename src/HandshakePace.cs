@@ -105,3 +105,43 @@ internal sealed class HandshakePace(HandshakeTurns turns, EndPoint? remote)
         lane.Release();
     }
 }
+
+/// <summary>
+/// Follows the headers of incoming TLS records (RFC 5246, section 6.2), and refuses a second handshake before TLS sees
+/// it. OpenSSL answers each refused hello with an alert. Those would pile up in memory that no limit counts.
+/// </summary>
+internal sealed class TlsRecords
+{
+    private const int HeaderBytes = 5;
+    private const int LengthAt = 3;
+    private const byte Handshake = 22;
+    private const byte FirstOfSsl2 = 0x80;
+
+    private byte _type;
+    private int _at;
+    private int _length;
+
+    /// <summary>Takes the next bytes that TLS reads.</summary>
+    /// <exception cref="IOException">They belong to a handshake, and the first one is over.</exception>
+    public void Follow(ReadOnlySpan<byte> bytes, bool isEstablished)
+    {
+        while (!bytes.IsEmpty)
+        {
+            // SSL 2's hello has another header, so the records after it cannot be found.
+            _type = _at == 0 && _type < FirstOfSsl2 ? bytes[0] : _type;
+            if (isEstablished && _type is Handshake or >= FirstOfSsl2)
+            {
+                throw new IOException("it began a second TLS handshake. This server does not renegotiate");
+            }
+
+            _length = _at is >= LengthAt and < HeaderBytes ? (_length << 8) | bytes[0] : _length;
+            int step = _at < HeaderBytes ? 1 : Math.Min(bytes.Length, HeaderBytes + _length - _at);
+            bytes = bytes[step..];
+            _at += step;
+            if (_at == HeaderBytes + _length)
+            {
+                (_at, _length) = (0, 0);
+            }
+        }
+    }
+}

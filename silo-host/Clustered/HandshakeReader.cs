@@ -1,14 +1,17 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using System.Runtime.CompilerServices;
 
 namespace Orleans.Coord.SiloHost.Clustered;
 
-/// <summary>What TLS reads at one of Orleans' ports. Limits its handshake, and then only passes the bytes on.</summary>
+/// <summary>What TLS reads at one of Orleans' ports. Limits its handshake, and refuses a second one.</summary>
 /// <param name="inner">What the other side sends.</param>
 /// <param name="limits">The limits of its handshake.</param>
 /// <param name="closed">Cancelled when the connection ends, so that it leaves the line for a turn.</param>
 internal sealed class HandshakeReader(PipeReader inner, HandshakePace limits, CancellationToken closed) : PipeReader
 {
+    private readonly TlsRecords _records = new();
+
     // Null after the handshake.
     private HandshakePace? _pace = limits;
     private ReadOnlySequence<byte> _given;
@@ -18,29 +21,45 @@ internal sealed class HandshakeReader(PipeReader inner, HandshakePace limits, Ca
     public void EndHandshake()
     {
         _pace?.EndTurn();
-        (_pace, _given) = (null, default);
+        _pace = null;
     }
 
     public override ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default) =>
-        _pace is { } pace ? ReadInTurnAsync(pace, cancellationToken) : inner.ReadAsync(cancellationToken);
+        _pace is { } pace ? ReadInTurnAsync(pace, cancellationToken) : ReadRecordsAsync(cancellationToken);
 
     public override bool TryRead(out ReadResult result)
     {
         result = default;
-        return _pace is null && inner.TryRead(out result);
+        bool hasRead = _pace is null && inner.TryRead(out result);
+        _given = result.Buffer;
+        return hasRead;
     }
 
     public override void AdvanceTo(SequencePosition consumed) => AdvanceTo(consumed, consumed);
 
     public override void AdvanceTo(SequencePosition consumed, SequencePosition examined)
     {
-        _taken = _pace is null ? 0 : _given.Slice(0, consumed).Length;
+        (ReadOnlySequence<byte> taken, _given) = (_given.Slice(0, consumed), default);
+        _taken = taken.Length;
+        foreach (ReadOnlyMemory<byte> bytes in taken)
+        {
+            _records.Follow(bytes.Span, isEstablished: _pace is null);
+        }
+
         inner.AdvanceTo(consumed, examined);
     }
 
     public override void CancelPendingRead() => inner.CancelPendingRead();
 
     public override void Complete(Exception? exception = null) => inner.Complete(exception);
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    private async ValueTask<ReadResult> ReadRecordsAsync(CancellationToken cancellationToken)
+    {
+        ReadResult read = await inner.ReadAsync(cancellationToken);
+        _given = read.Buffer;
+        return read;
+    }
 
     // Only what TLS has taken counts, because a trusted client may send large calls right behind its handshake.
     private async ValueTask<ReadResult> ReadInTurnAsync(HandshakePace pace, CancellationToken cancellationToken)

@@ -52,7 +52,7 @@ public static partial class CoordLimits
     public const int DepartedPart = 8;
 
     /// <summary>Connections to the admin port.</summary>
-    [Limit(LimitTopic.Clients, "", "The oldest one is closed")]
+    [Limit(LimitTopic.Clients, "", "The address with most of them loses its oldest one")]
     public const int MaxAdminConnections = 100;
 
     /// <summary>Size of one write in the log: the request, the caller's identities and what the member adds.</summary>

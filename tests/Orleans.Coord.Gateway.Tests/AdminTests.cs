@@ -66,6 +66,34 @@ public sealed class AdminTests
     }
 
     [LinuxFact]
+    public async Task Connections_from_other_addresses_do_not_replace_a_slow_probe()
+    {
+        await using GatewayFixture gateway = await GatewayFixture.StartAsync(
+            new GatewayOptions { AdminEndPoint = new(IPAddress.Loopback, 0), HandshakeTimeout = Eventually.Patience },
+            new FakeReport());
+        using var probe = new TcpClient();
+        await probe.ConnectAsync(gateway.Server.AdminEndPoint!);
+        List<TcpClient> silent = [];
+        try
+        {
+            for (int i = 0; i < 2 * CoordLimits.MaxAdminConnections; i++)
+            {
+                silent.Add(new TcpClient(new IPEndPoint(IPAddress.Parse($"127.0.1.{1 + (i % 10)}"), 0)));
+                await silent[i].ConnectAsync(gateway.Server.AdminEndPoint!);
+            }
+
+            await Eventually.TrueAsync(() => gateway.Server.Counters.ConnectionsOverLimit > 50, "many are replaced");
+            await probe.GetStream().WriteAsync("GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n"u8.ToArray());
+            using var answer = new StreamReader(probe.GetStream());
+            Assert.Equal("HTTP/1.1 200 OK", await answer.ReadLineAsync());
+        }
+        finally
+        {
+            silent.ForEach(one => one.Dispose());
+        }
+    }
+
+    [LinuxFact]
     public async Task A_caller_that_never_reads_its_last_answers_leaves_nothing_in_the_kernel()
     {
         await using GatewayFixture gateway = await GatewayFixture.StartAsync(

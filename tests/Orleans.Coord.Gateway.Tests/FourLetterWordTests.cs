@@ -48,6 +48,30 @@ public sealed partial class FourLetterWordTests
     }
 
     [Fact]
+    public async Task A_stop_does_not_wait_until_everybody_who_waits_for_mntr_has_an_answer()
+    {
+        const int Askers = 50;
+        var gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        int made = 0;
+        var report = new FakeReport
+        {
+            Before = () =>
+            {
+                Interlocked.Increment(ref made);
+                return gate.Task;
+            },
+        };
+        await using GatewayFixture gateway = await GatewayFixture.StartAsync(_all, report: report);
+        Task asked = Task.WhenAll(Enumerable.Range(0, Askers).Select(_ => gateway.AskAsync("mntr")));
+        await Eventually.TrueAsync(() => gateway.Server.Counters.PacketsReceived == Askers, "the words to be read");
+        Task stopped = gateway.Server.StopAsync();
+        await Task.WhenAny(asked);
+        gate.SetResult();
+        await stopped;
+        Assert.InRange(made, 1, Askers / 2);
+    }
+
+    [Fact]
     public async Task Isro_of_a_read_only_server()
     {
         var report = new FakeReport { Statistics = FakeReport.Sample with { Mode = "read-only" } };

@@ -355,20 +355,36 @@ public sealed class LoadLimitTests
     }
 
     [Fact]
+    public void One_address_cannot_take_all_new_connections()
+    {
+        long now = 1000;
+        var bucket = new TokenBucket(10, () => now);
+        int taken = 0;
+        for (; now < 11_000; now++)
+        {
+            taken += bucket.TryTake("flood") ? 1 : 0;
+            Assert.True(now % 500 != 0 || bucket.TryTake(now));
+        }
+
+        Assert.InRange(taken, 100, 110);
+        Assert.InRange(Enumerable.Range(0, 100).Count(other => bucket.TryTake(other)), 3, 4);
+    }
+
+    [Fact]
     public void A_bucket_lets_a_burst_through_and_then_its_rate()
     {
         long now = 1000;
         var bucket = new TokenBucket(10, () => now);
-        Assert.Equal(10, Enumerable.Range(0, 15).Count(_ => bucket.TryTake()));
+        Assert.Equal(10, Enumerable.Range(0, 15).Count(_ => bucket.TryTake("one")));
         now += 99;
-        Assert.False(bucket.TryTake());
+        Assert.False(bucket.TryTake("one"));
         now += 1;
-        Assert.True(bucket.TryTake());
-        Assert.False(bucket.TryTake());
+        Assert.True(bucket.TryTake("one"));
+        Assert.False(bucket.TryTake("one"));
         now += 60_000;
-        Assert.Equal(10, Enumerable.Range(0, 15).Count(_ => bucket.TryTake()));
+        Assert.Equal(10, Enumerable.Range(0, 15).Count(_ => bucket.TryTake("one")));
         now -= 5_000;
-        Assert.False(bucket.TryTake());
+        Assert.False(bucket.TryTake("one"));
     }
 
     // It knows that replies are small, so only the limits themselves count.

@@ -124,6 +124,26 @@ public sealed class TlsTests : IDisposable
     }
 
     [Theory]
+    [InlineData(1)]
+    [InlineData(7)]
+    [InlineData(1000)]
+    public async Task A_second_handshake_never_reaches_TLS(int bytesPerRead)
+    {
+        byte[] hello = [22, 3, 3, 0, 4, 1, 0, 0, 0];
+        byte[] data = [23, 3, 3, 1, 22, .. Enumerable.Repeat((byte)22, 256 + 22), 23, 3, 3, 0, 0];
+        await using var transport =
+            new TransportStream(new MemoryStream([.. hello, .. data, .. hello]), Stream.Null, new());
+        await transport.ReadExactlyAsync(new byte[hello.Length + 2]);
+        transport.EndHandshake();
+        foreach (byte[] part in data[2..].Chunk(bytesPerRead))
+        {
+            await transport.ReadExactlyAsync(part);
+        }
+
+        await Assert.ThrowsAsync<IOException>(() => transport.ReadAsync(new byte[bytesPerRead]).AsTask());
+    }
+
+    [Theory]
     [InlineData(true, 1)]
     [InlineData(false, 2)]
     public void The_thread_that_polls_sockets_neither_shakes_hands_nor_reads_a_flood(bool shakesHands, int mostReads)

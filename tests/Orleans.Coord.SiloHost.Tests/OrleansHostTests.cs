@@ -60,6 +60,18 @@ public sealed class OrleansHostTests
         Assert.Contains("./coord key new", grouped.Warning, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_second_handshake_at_a_port_of_Orleans_never_reaches_TLS()
+    {
+        byte[] data = [23, 3, 3, 0, 1, 22];
+        var input = System.IO.Pipelines.PipeReader.Create(new MemoryStream([.. data, 22, 3, 3, 0, 0]));
+        var reader = new HandshakeReader(input, new(new(), remote: null), default);
+        reader.EndHandshake();
+        await using Stream stream = reader.AsStream();
+        await stream.ReadExactlyAsync(data);
+        await Assert.ThrowsAsync<IOException>(() => stream.ReadAsync(data).AsTask());
+    }
+
     private static OrleansHost Create(CoordSettings settings) =>
         new(settings, NullLoggerFactory.Instance, CancellationToken.None);
 }

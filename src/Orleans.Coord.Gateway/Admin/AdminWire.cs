@@ -33,8 +33,8 @@ internal sealed class AdminWire(
     private readonly TlsAcceptor? _tls = options.AdminTls is not { } tls ? null : new TlsAcceptor(
         tls with { ClientCertificates = ClientCertificates.None, AuthoritiesFile = null }, complain);
 
-    // If there are too many connections, the oldest is closed, so that nobody can keep a probe out.
-    private readonly ConnectionTable _callers = new(CoordLimits.MaxAdminConnections, maxPerAddress: 0);
+    // If there are too many connections, the address with most of them loses one. So nobody can keep a probe out.
+    private readonly Strangers<Action<string>> _callers = new(CoordLimits.MaxAdminConnections);
 
     /// <summary>Serves a connection until it ends.</summary>
     /// <param name="connection">The connection.</param>
@@ -43,8 +43,8 @@ internal sealed class AdminWire(
     {
         var caller = (IPEndPoint)connection.RemoteEndPoint!;
         Socket socket = connection.Features.Get<IConnectionSocketFeature>()!.Socket;
-        Admission place = _callers.TryAdmit(
-            caller.Address, () => End("the admin port has too many connections (MaxAdminConnections)"), out _)!;
+        Action<string> place = End;
+        _callers.Add(place, caller)?.Invoke("the admin port has too many connections (MaxAdminConnections)");
         try
         {
             KernelQueue.Limit(socket);
@@ -65,7 +65,7 @@ internal sealed class AdminWire(
         }
         finally
         {
-            _callers.Leave(place);
+            _callers.Remove(place);
         }
 
         void End(string reason)

@@ -172,6 +172,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
     {
         _output.Kill();
         _gate.Stop();
+        _ = _admission.Eviction.CancelAsync();
         _wire.Abort();
         _lastByteSent.TrySetResult();
     }
@@ -250,7 +251,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
             return false;
         }
 
-        if (!_gateway.NewSessions.TryTake())
+        if (!_gateway.NewSessions.TryTake(RemoteEndPoint.Address))
         {
             _gateway.Counters.AddRefused();
             _gateway.Log.Refused(RemoteEndPoint, "it would exceed the limit on new connections per second");

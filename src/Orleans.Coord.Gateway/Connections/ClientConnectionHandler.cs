@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Authentication;
+using System.Security.Cryptography;
 
 namespace Orleans.Coord.Gateway;
 
@@ -124,7 +125,7 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway)
             }
         }
         catch (Exception exception) when (exception is AuthenticationException or IOException or SocketException
-            or OperationCanceledException or ObjectDisposedException)
+            or OperationCanceledException or ObjectDisposedException or CryptographicException)
         {
             gateway.Counters.AddFailedHandshake();
             if (!admission.Eviction.IsCancellationRequested)

@@ -11,8 +11,8 @@ internal sealed class TlsAcceptor(ClientTlsOptions options, Action<string> compl
     // The first byte of TLS's hello. As the first byte of a frame's length it would mean hundreds of megabytes.
     private const byte HelloByte = 0x16;
 
-    private static readonly HandshakeTurns _turns = new();
-
+    // Each acceptor has its own, so that a flood of clients does not delay the admin port's probes.
+    private readonly HandshakeTurns _turns = new();
     private readonly TlsMaterial _material = new(options, complain);
 
     /// <summary>Whether the plain port accepts TLS too.</summary>

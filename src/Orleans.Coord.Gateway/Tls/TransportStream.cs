@@ -15,6 +15,7 @@ internal sealed class TransportStream(Stream input, Stream output, HandshakeTurn
     private const int BytesInARow = 16 * 1024;
 
     private readonly Lock _lock = new();
+    private readonly TlsRecords _records = new();
 
     // Null after the handshake.
     private HandshakePace? _pace = new(turns, client);
@@ -88,6 +89,7 @@ internal sealed class TransportStream(Stream input, Stream output, HandshakeTurn
         pace.EndTurn();
         int count = await input.ReadAsync(buffer, cancellationToken);
         pace.Count(count);
+        _records.Follow(buffer.Span[..count], isEstablished: false);
         await pace.BeginTurnAsync(offered: 0, cancellationToken);
         return count;
     }
@@ -105,6 +107,7 @@ internal sealed class TransportStream(Stream input, Stream output, HandshakeTurn
         ValueTask<int> read = input.ReadAsync(buffer, cancellationToken);
         _bytes = read.IsCompleted ? _bytes : 0;
         int count = await read;
+        _records.Follow(buffer.Span[..count], isEstablished: true);
         _bytes += count;
         BeginDecrypting();
         return count;

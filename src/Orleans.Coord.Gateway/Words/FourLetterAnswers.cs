@@ -13,7 +13,7 @@ internal sealed class FourLetterAnswers(ReportSource source)
     /// <summary>The answer to a word. Never fails: a server that cannot tell says that it is not serving.</summary>
     /// <param name="word">The word.</param>
     /// <param name="argument">What followed it; 0 for most.</param>
-    /// <param name="evicted">Cancelled if a new connection replaces the asker's.</param>
+    /// <param name="evicted">Cancelled if this server ends the asker's connection.</param>
     public async ValueTask<string> AnswerAsync(string word, long argument, CancellationToken evicted)
     {
         if (!_allowed.Contains(word))

@@ -332,7 +332,7 @@ internal sealed class CoordSettings
     public long MaxLargeRequestsBytes { get; set; } = 256 << 20;
 
     [Setting("New connections per second. 0 means no limit", Min = 0, Max = 1000000, ZooKeeper = "connectionMaxTokens")]
-    [Limit(LimitTopic.Clients, "", "The connection is closed at once")]
+    [Limit(LimitTopic.Clients, "", "The connection is closed. A quarter more may come from other addresses")]
     public int MaxConnectsPerSecond { get; set; }
 
     [Setting(

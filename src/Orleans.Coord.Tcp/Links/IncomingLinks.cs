@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Authentication;
+using System.Security.Cryptography;
 using Orleans.Coord.Replication;
 
 namespace Orleans.Coord.Tcp;
@@ -163,7 +164,7 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
         }
         catch (Exception exception) when (
             exception is OperationCanceledException or AuthenticationException or InvalidDataException or IOException
-                or SocketException or ObjectDisposedException)
+                or SocketException or ObjectDisposedException or CryptographicException)
         {
             if (!stopping.IsCancellationRequested && !newcomer.Eviction.IsCancellationRequested)
             {

@@ -35,16 +35,27 @@ internal static class Database
     /// The connection string for the replicas' data. They run the same few statements all the time, and the database
     /// takes longer to plan them than to run them. What the operator has set stays.
     /// </summary>
-    public static string ForReplicas(string connectionString)
-    {
-        var tuned = new NpgsqlConnectionStringBuilder { MaxAutoPrepare = 16, NoResetOnClose = true };
-        var chosen = new NpgsqlConnectionStringBuilder(connectionString);
-        foreach (string key in chosen.Keys)
-        {
-            tuned[key] = chosen[key];
-        }
+    /// <remarks>
+    /// After a time-out, the driver must not read the answer. If a commit waits for a standby and is cancelled,
+    /// PostgreSQL reports success.
+    /// </remarks>
+    public static string ForReplicas(string connectionString) =>
+        WithDefaults(connectionString, new() { MaxAutoPrepare = 16, NoResetOnClose = true, CancellationTimeout = -1 });
 
-        return tuned.ConnectionString;
+    /// <summary>
+    /// The connection string for the table of silos. Its connections are renewed often, because after a failover they
+    /// may lead to a standby.
+    /// </summary>
+    public static string ForClustering(string connectionString) =>
+        WithDefaults(connectionString, new() { ConnectionLifetime = 30 });
+
+    /// <summary>Drops all pooled connections if one has reached a standby. New ones may reach the primary.</summary>
+    public static void LeaveStandby(Exception failure)
+    {
+        if (failure.GetBaseException() is DbException { SqlState: PostgresErrorCodes.ReadOnlySqlTransaction })
+        {
+            NpgsqlConnection.ClearAllPools();
+        }
     }
 
     /// <summary>Identifies a database. It contains no password.</summary>
@@ -149,6 +160,17 @@ internal static class Database
         {
             throw e is ArgumentException malformed ? Malformed(malformed) : Cannot(e);
         }
+    }
+
+    private static string WithDefaults(string connectionString, NpgsqlConnectionStringBuilder tuned)
+    {
+        var chosen = new NpgsqlConnectionStringBuilder(connectionString);
+        foreach (string key in chosen.Keys)
+        {
+            tuned[key] = chosen[key];
+        }
+
+        return tuned.ConnectionString;
     }
 
     private static async Task CheckForReplicasAsync(NpgsqlDataSource source)

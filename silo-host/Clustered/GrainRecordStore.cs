@@ -73,6 +73,7 @@ internal sealed class GrainRecordStore(IGrainStorage storage, ReplicaId replica)
         catch (Exception e)
 #pragma warning restore CA1031
         {
+            Database.LeaveStandby(e);
             throw new IOException(e.Message, e);
         }
     }

@@ -29,6 +29,7 @@ internal sealed partial class PatientMembership(
     // Orleans reads the whole table before each vote.
     private volatile MembershipEntry[] _silos = [];
     private volatile SiloAddress? _self;
+    private volatile int _version;
 
     /// <summary>Learns that the table has lost this silo. Orleans ignores that, but new silos cannot find it.</summary>
     public Action<string>? Lost { get; init; }
@@ -53,13 +54,19 @@ internal sealed partial class PatientMembership(
 
     public async Task<MembershipTableData> ReadAll()
     {
-        SiloAddress? self = _self;
+        (SiloAddress? self, int version) = (_self, _version);
         MembershipTableData table = await stored.ReadAllAsync();
         if (self is not null && table.TryGet(self) is null)
         {
             Lost?.Invoke("The table of silos has lost its row.");
         }
+        else if (table.Version.Version < version)
+        {
+            // Orleans would ignore all changes until the table reaches its former version again.
+            Lost?.Invoke("The table of silos has gone back in time.");
+        }
 
+        _version = table.Version.Version;
         _silos = [.. table.Members.Select(static row => row.Item1)];
         return table;
     }

@@ -31,6 +31,7 @@ WHERE service_id = @ServiceId AND state_name = @GrainTypeString AND n0 = @GrainI
     AND key = coalesce(@GrainIdExtensionString::text, '''')'),
 
 -- No row comes back where the record is not as the caller knows it. The version starts anew before it overflows.
+-- The commit is durable even if somebody has turned synchronous_commit off since the silo started.
 ('WriteToStorageKey', '
 WITH made AS (
     INSERT INTO coord_record (service_id, state_name, n0, n1, key, payload, version)
@@ -46,7 +47,9 @@ changed AS (
     WHERE service_id = @ServiceId AND state_name = @GrainTypeString AND n0 = @GrainIdN0 AND n1 = @GrainIdN1
         AND key = coalesce(@GrainIdExtensionString::text, '''') AND version = @GrainStateVersion::integer
     RETURNING version)
-SELECT version AS NewGrainStateVersion FROM made UNION ALL SELECT version FROM changed'),
+SELECT version AS NewGrainStateVersion FROM (TABLE made UNION ALL TABLE changed) AS written
+WHERE CASE current_setting(''synchronous_commit'')
+    WHEN ''off'' THEN set_config(''synchronous_commit'', ''on'', true) = ''on'' ELSE true END'),
 
 ('ClearStorageKey', '
 UPDATE coord_record

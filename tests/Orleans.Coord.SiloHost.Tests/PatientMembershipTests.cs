@@ -65,6 +65,25 @@ public sealed class PatientMembershipTests : IDisposable
         Assert.True(await DeclareDeadAsync(await AddAsync(Silent, SiloStatus.Active)));
 
     [Fact]
+    public async Task A_silo_notices_that_the_table_was_put_back_even_if_its_own_row_is_there()
+    {
+        string? lost = null;
+        var reader = new PatientMembership(_table.Stored, new ReplicaId(Own), _ => true, _time, NullLogger.Instance)
+        {
+            Lost = reason => lost = reason,
+        };
+        await AddAsync(Own, SiloStatus.Active);
+        var copies = _folder.GetFiles().Where(static file => file.Extension is not (".alive" or ".lock"))
+            .Select(file => (file.FullName, Bytes: File.ReadAllBytes(file.FullName))).ToList();
+        await AddAsync(Linked, SiloStatus.Active);
+        await reader.ReadAll();
+        Assert.Null(lost);
+        copies.ForEach(copy => File.WriteAllBytes(copy.FullName, copy.Bytes));
+        await reader.ReadAll();
+        Assert.Contains("back in time", lost);
+    }
+
+    [Fact]
     public async Task A_silo_changes_its_own_rows_at_once() =>
         Assert.True(await DeclareDeadAsync(await AddAsync(Own, SiloStatus.Joining)));
 

@@ -101,6 +101,41 @@ public sealed class RecordDiskTests
     }
 
     [Fact]
+    public void A_failover_that_loses_only_unconfirmed_writes_stops_nobody()
+    {
+        using RecordDisk disk = _records.Disk();
+        disk.TryLock("/", out _);
+        _records.BeforeHead = () =>
+        {
+            // The standby has the last confirmed head, but not under the etag that the owner has tried.
+            _records.BeforeHead = null;
+            StoredRecord head = _records.Read(RecordDisk.HeadName)!.Value;
+            _records.Write(RecordDisk.HeadName, head.Bytes, head.Etag);
+        };
+        disk.Create("/a").Sync();
+        Assert.False(disk.IsLost);
+    }
+
+    [Fact]
+    public void A_sync_names_no_blocks_that_a_failover_has_lost()
+    {
+        using RecordDisk disk = _records.Disk();
+        disk.TryLock("/", out _);
+        IDiskFile file = disk.Create("/a");
+        file.Write(0, Enumerable.Repeat((byte)1, 20_000).ToArray());
+        _records.BeforeHead = () =>
+        {
+            _records.BeforeHead = null;
+            _records.DeleteAll([_records.Blocks[^1]]);
+            throw new IOException("the primary has died");
+        };
+        Assert.Equal(DiskError.RolledBack, Assert.Throws<DiskException>(file.Sync).Error);
+        using RecordDisk next = _records.Disk();
+        next.TryLock("/", out _);
+        Assert.Empty(next.List("/"));
+    }
+
+    [Fact]
     public void An_owner_keeps_the_disk_if_the_next_one_no_longer_wants_it()
     {
         using RecordDisk own = _records.Disk("its own silo"), late = _records.Disk("a stand-in");

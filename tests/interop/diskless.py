@@ -2,6 +2,8 @@
 """Silos of an Orleans cluster whose replicas are in a PostgreSQL database, as processes: killed for good and frozen,
 while others stand in for them."""
 
+import concurrent.futures
+import contextlib
 import os
 import re
 import shutil
@@ -18,6 +20,9 @@ import postgres
 import servers
 import suite
 import zkwire
+
+END_CONNECTIONS = ("SELECT pg_terminate_backend(pid) FROM pg_stat_activity "
+                   "WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()")
 
 
 class Silos(ensemble.Ensemble):
@@ -345,6 +350,64 @@ def test_little_memory(silos, _):
     silos.wait(lambda: silos.logged("too little memory for another tree") and silos.mode(1) in ("leader", "follower"),
                "the last silo to serve")
     zkwire.Client(silos.ports[0]).must(zkwire.create("/with-two-of-three"))
+
+
+@contextlib.contextmanager
+def _own_database(timeout_s=30):
+    """Yields a new database, and a client of a silo that keeps its replica there."""
+    with postgres.Postgres() as database:
+        assert postgres.coord("init-db", "--set", database.setting())[0] == 0
+        settings = [f"{database.setting()};Command Timeout={timeout_s}", "Coord:Storage=GrainStorage"]
+        with servers.Server("coord", settings) as silo:
+            yield database, zkwire.Client(silo.port, timeout_ms=40_000)
+
+
+def _configure(database, setting):
+    database.query(f"ALTER SYSTEM SET {setting}")
+    database.query("SELECT pg_reload_conf(), pg_sleep(1)")
+
+
+def _waits_for_standby(database, client, disturb=lambda: None):
+    _configure(database, "synchronous_standby_names = 'nobody'")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        write = pool.submit(client.must, zkwire.create("/replicated"))
+        for _ in range(7):
+            early, _ = concurrent.futures.wait([write], timeout=1)
+            disturb()
+        _configure(database, "synchronous_standby_names = ''")
+        write.result()
+    assert not early, "the write was acknowledged without the standby"
+
+
+def test_standby_and_timeout(*_):
+    """a write waits for the database's synchronous standby, even beyond the driver's time-out"""
+    with _own_database(timeout_s=2) as (database, client):
+        _waits_for_standby(database, client)
+
+
+def test_standby_and_lost_connection(*_):
+    """a write waits for the database's synchronous standby, even if its connection is ended"""
+    with _own_database() as (database, client):
+        _waits_for_standby(database, client, lambda: database.query(END_CONNECTIONS))
+
+
+def test_standby_and_forgetful_setting(*_):
+    """a write waits for the database's synchronous standby, even if synchronous_commit is turned off later"""
+    with _own_database() as (database, client):
+        _configure(database, "synchronous_commit = off")
+        _waits_for_standby(database, client)
+
+
+def test_read_only_connections(*_):
+    """a silo gives up connections that reached a read-only standby, and writes again"""
+    with _own_database() as (database, client), concurrent.futures.ThreadPoolExecutor() as pool:
+        # Each connection keeps this setting, just as it keeps its server when a name moves to another one.
+        database.query("ALTER DATABASE postgres SET default_transaction_read_only = on")
+        database.query(END_CONNECTIONS)
+        write = pool.submit(client.must, zkwire.create("/after"))
+        suite.eventually(lambda: (database.folder / "log").read_text().count("read-only transaction") > 3, "refusals")
+        database.query("BEGIN READ WRITE; ALTER DATABASE postgres RESET default_transaction_read_only; COMMIT")
+        write.result()
 
 
 def main():

@@ -39,13 +39,14 @@ public sealed class RecordDisk : IDisk, IDisposable
     private readonly SortedSet<long> _inDoubt = [];
     private Dictionary<string, RecordFile> _files = [];
     private Timer? _cleaner;
-    private string? _etag;
+    private StoredRecord? _head;
     private long _epoch;
     private long _sequence;
     private long _nextBlock;
     private long _reservedEnd;
     private bool _changed;
     private int _cleaning;
+    private int _failures;
     private volatile DiskException? _lost;
 
     /// <summary>A disk in a store. Nobody owns it until <see cref="TryLock"/>.</summary>
@@ -235,6 +236,7 @@ public sealed class RecordDisk : IDisk, IDisposable
     internal void Sync(RecordFile file)
     {
         CheckOwned();
+        int failures = _failures;
         ILookup<bool, (long Block, byte[] Content)> blocks =
             file.ToSeal().ToLookup(static one => one.Content.AsSpan().IndexOfAnyExcept((byte)0) < 0);
         List<(long Block, BlockId? Id)> written = [.. blocks[true].Select(static one => (one.Block, (BlockId?)null))];
@@ -245,7 +247,7 @@ public sealed class RecordDisk : IDisk, IDisposable
             written.AddRange(some.Zip(ids, static (one, id) => (one.Block, (BlockId?)id)));
         }
 
-        Publish(file, written);
+        Publish(file, written, () => RequireStored(failures == _failures ? [] : written.Select(static one => one.Id)));
     }
 
     /// <summary>Reads a block. Returns false if its record does not exist.</summary>
@@ -328,7 +330,7 @@ public sealed class RecordDisk : IDisk, IDisposable
         {
             _epoch = head.Epoch + 1;
             _sequence = head.Sequence;
-            _etag = record?.Etag;
+            _head = record;
             _files = new Dictionary<string, RecordFile>(head.Files);
             _garbage.Clear();
             _garbage.AddRange(head.Garbage);
@@ -420,7 +422,7 @@ public sealed class RecordDisk : IDisk, IDisposable
     }
 
     // Makes names, lengths and a file's new bytes durable, in one update of the head record.
-    private void Publish(RecordFile? file, IReadOnlyList<(long Block, BlockId? Id)> written)
+    private void Publish(RecordFile? file, IReadOnlyList<(long Block, BlockId? Id)> written, Action? check = null)
     {
         lock (_publishing)
         {
@@ -448,7 +450,7 @@ public sealed class RecordDisk : IDisk, IDisposable
                 image = Encode(reservedEnd);
             }
 
-            Put(image);
+            Put(image, check);
             lock (Gate)
             {
                 _reservedEnd = reservedEnd;
@@ -470,11 +472,11 @@ public sealed class RecordDisk : IDisk, IDisposable
         Files = _files,
     }.Encode();
 
-    private void Put(byte[] image)
+    private void Put(byte[] image, Action? check)
     {
         try
         {
-            if (!TryPut(image))
+            if (!TryPut(image, check))
             {
                 throw WhyLost();
             }
@@ -485,24 +487,43 @@ public sealed class RecordDisk : IDisk, IDisposable
         }
     }
 
-    // Returns false if the head is not as this owner left it.
-    private bool TryPut(byte[] image)
+    // Returns false if the head is not as this owner left it. The check runs before each attempt.
+    private bool TryPut(byte[] image, Action? check = null)
     {
-        try
+        for (int attempts = 0; ;)
         {
-            _etag = Ask(() => _store.Write(HeadName, image, _etag));
-            return true;
-        }
-        catch (RecordConflictException)
-        {
-            // An earlier attempt may have succeeded although the store did not say so.
-            if (Ask(() => _store.Read(HeadName)) is not { } head || !head.Bytes.Span.SequenceEqual(image))
+            try
             {
-                return false;
-            }
+                return Ask(() =>
+                {
+                    // An earlier attempt may have arrived. But only a confirmed write shows that a standby has it too.
+                    StoredRecord? head = attempts++ == 0 ? _head : _store.Read(HeadName);
+                    if (!Holds(head, _head?.Bytes ?? default) && !Holds(head, image))
+                    {
+                        return false;
+                    }
 
-            _etag = head.Etag;
-            return true;
+                    check?.Invoke();
+                    _head = new StoredRecord(image, _store.Write(HeadName, image, head?.Etag));
+                    return true;
+                });
+            }
+            catch (RecordConflictException)
+            {
+                // The next attempt finds out who has written it.
+            }
+        }
+    }
+
+    private static bool Holds(StoredRecord? record, ReadOnlyMemory<byte> bytes) =>
+        record.GetValueOrDefault().Bytes.Span.SequenceEqual(bytes.Span);
+
+    // A failure may have been a failover that lost the newest blocks. The head's etag would not show that.
+    private void RequireStored(IEnumerable<BlockId?> blocks)
+    {
+        if (blocks.Any(block => block is { } id && _store.Read(id.Name) is null))
+        {
+            throw WhyLost();
         }
     }
 
@@ -539,6 +560,7 @@ public sealed class RecordDisk : IDisk, IDisposable
                 if (!told)
                 {
                     told = true;
+                    Interlocked.Increment(ref _failures);
                     _availability(e);
                 }
 

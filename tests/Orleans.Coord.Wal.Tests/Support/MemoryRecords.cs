@@ -21,6 +21,9 @@ internal sealed class MemoryRecords(ulong seed) : IRecordStore
     /// <summary>Fails every call.</summary>
     internal bool IsAway { get; set; }
 
+    /// <summary>Called before each write of the head.</summary>
+    internal Action? BeforeHead { get; set; }
+
     /// <summary>The records but the head.</summary>
     internal IReadOnlyList<string> Blocks => [.. _records.Keys.Where(name => name != RecordDisk.HeadName)];
 
@@ -62,6 +65,11 @@ internal sealed class MemoryRecords(ulong seed) : IRecordStore
 
     public string Write(string name, ReadOnlyMemory<byte> bytes, string? etag)
     {
+        if (name == RecordDisk.HeadName)
+        {
+            BeforeHead?.Invoke();
+        }
+
         Change(() =>
         {
             if (_records.GetValueOrDefault(name).Etag != etag)

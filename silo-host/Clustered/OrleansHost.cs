@@ -27,6 +27,7 @@ internal sealed partial class OrleansHost : ISiloHost
     private readonly PeerSecurity _security;
     private readonly ILoggerFactory _loggers;
     private readonly CancellationTokenSource _stop;
+    private readonly CancellationTokenSource _replicaEnds = new();
     // Replicas that any silo may run are reached through their grains. Replicas with a home of their own use sockets.
     private GrainPeerTransport? _grainLinks;
     private SiloLinks? _siloLinks;
@@ -184,6 +185,7 @@ internal sealed partial class OrleansHost : ISiloHost
             Describe = Describe,
             Founders = Beginning.TextOf(replica.Founders),
             ExpectedFounders = _settings.VoterIds,
+            Failed = _replicaEnds.Token,
         });
         _grainLinks?.Start(_host!.Services, identity, replica.Pump);
         _staying = Task.Run(() => StayAsync(replica));
@@ -197,6 +199,8 @@ internal sealed partial class OrleansHost : ISiloHost
 
     public async ValueTask StopAsync()
     {
+        // Orleans waits for running grain calls, and the replica will not answer them any more.
+        await _replicaEnds.CancelAsync();
         await _stop.CancelAsync();
         await _staying;
         await (_roster?.DisposeAsync() ?? default);
@@ -217,6 +221,7 @@ internal sealed partial class OrleansHost : ISiloHost
         }
 
         _stop.Dispose();
+        _replicaEnds.Dispose();
     }
 
     private LocalReplicas NewReplicas(GrainRefusals refusals) => new(_settings.Replica)
@@ -483,7 +488,7 @@ internal sealed partial class OrleansHost : ISiloHost
         silo.UseAdoNetClustering(options =>
         {
             options.Invariant = Database.Invariant;
-            options.ConnectionString = _settings.Database;
+            options.ConnectionString = Database.ForClustering(_settings.Database);
         });
     }
 

@@ -323,10 +323,10 @@ internal sealed partial class StandIns : IAsyncDisposable
         _local.Remove(id);
         await running.Roster.DisposeAsync();
         await running.Host.HandOverAsync();
-        running.Links.Stop();
         running.Disk.StopWaiting();
         running.Memory.Dispose();
         await running.Host.DisposeAsync();
+        running.Links.Stop();
         _store.Release(running.Disk);
         Stopped(_logger, id, reason);
     }

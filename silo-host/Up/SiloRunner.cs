@@ -20,6 +20,8 @@ internal static class SiloRunner
         OtlpTarget? collector = OtlpTarget.Of(settings);
         using var loggers = new CalmLoggers(CreateLoggers(configuration, collector), TimeProvider.System);
         ILogger log = loggers.CreateLogger("Orleans.Coord.Silo");
+        // A signal limits the time for a stop, but a failure does not. No supervisor restarts a process that hangs.
+        await using var lastResort = new Timer(static _ => Environment.Exit(1));
         // Ends after the replica, which transfers leadership first.
         await using ISiloHost host = Hosts.Choose(settings) == Hosts.Orleans
             ? new Clustered.OrleansHost(settings, loggers, cancelled)
@@ -39,6 +41,8 @@ internal static class SiloRunner
 
         Clustered.ReplicaClaim.RememberStorage(settings);
         await using RunningSilo silo = Open(settings, host, loggers, storage);
+        _ = Task.WhenAny(silo.Failure, host.Failure).ContinueWith(
+            _ => lastResort.Change(Program.StopTime, Timeout.InfiniteTimeSpan), TaskScheduler.Default);
         await using OtlpExport? export = await OtlpExport.StartAsync(collector, silo.Gateway);
         await using var manager = new ServiceManager();
         StartWarnings.OfData(log, settings, silo);

@@ -40,6 +40,9 @@ internal sealed class ClientShares(CallMemory calls, GrainRefusals refusals)
         SmallCalls,
     }
 
+    /// <summary>Ends all waits, because Orleans cannot stop before its running calls have ended.</summary>
+    public CancellationToken Stopping { get; set; }
+
     /// <summary>Runs a read as soon as its client's share has room for the answer.</summary>
     /// <param name="call">The call of a grain's method.</param>
     /// <param name="isLong">Whether it may take long. Short reads have a share of their own.</param>
@@ -165,9 +168,13 @@ internal sealed class ClientShares(CallMemory calls, GrainRefusals refusals)
         }
 
         calls.Add(turn.WaitingBytes);
-        bool isServed = await turn.Task;
+        // If the client is gone, only a garbage collection makes room. A quiet silo may have none.
+        Task waiting = turn.Task.WaitAsync(TimeSpan.FromMilliseconds(MaxAgeMs), Stopping);
+        await waiting.ConfigureAwait(
+            ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        turn.TrySetResult(false);
         calls.Add(-turn.WaitingBytes);
-        return isServed ? turn : null;
+        return await turn.Task ? turn : null;
     }
 
     private void Leave(Share share, int bytes)
@@ -187,8 +194,7 @@ internal sealed class ClientShares(CallMemory calls, GrainRefusals refusals)
 
                 share.Waiting.Dequeue();
                 share.WaitingBytes -= next.WaitingBytes;
-                share.Bytes += isLate ? 0 : next.Bytes;
-                next.SetResult(!isLate);
+                share.Bytes += next.TrySetResult(!isLate) && !isLate ? next.Bytes : 0;
             }
 
             if (share.Bytes == 0 && _shares.GetValueOrDefault(share.Key) == share)

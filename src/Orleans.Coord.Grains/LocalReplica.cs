@@ -28,7 +28,7 @@ public sealed record LocalReplica(
     /// <summary>Whether it has admitted a member before. Only then may that member name other founders.</summary>
     public Func<ReplicaId, bool> HasMet { get; init; } = static _ => false;
 
-    /// <summary>Cancelled if it fails and its silo goes on. That ends the grains' connections.</summary>
+    /// <summary>Cancelled if it fails or stops before Orleans does. That ends the grains' connections.</summary>
     public CancellationToken Failed { get; init; }
 
     /// <summary>Its <see cref="ReplicaOptions.LargeBuffers"/>. Connections exchange buffers with it.</summary>

@@ -100,6 +100,10 @@ public sealed class LocalReplicas
     {
         ArgumentNullException.ThrowIfNull(replica);
         _replicas[replica.Id] = replica;
+        if (replica.Id == OwnId)
+        {
+            Shares.Stopping = replica.Failed;
+        }
     }
 
     /// <summary>Removes a replica that no longer runs here.</summary>

@@ -27,6 +27,26 @@ public sealed class ClientSharesTests
     }
 
     [Fact]
+    public async Task Calls_that_wait_for_a_dead_client_do_not_hold_up_a_stop()
+    {
+        using var stop = new CancellationTokenSource();
+        _shares.Stopping = stop.Token;
+        ZnodeValue first = Large();
+        await _shares.ServeAsync(Call(_deaf, first), isLong: false, 0);
+        IIncomingGrainCallContext call = Call(_deaf, Large());
+        Task waiting = _shares.ServeAsync(call, isLong: false, 900_000);
+        await stop.CancelAsync();
+        await waiting;
+        Assert.IsType<ZnodeException>(call.Response?.Exception);
+
+        // The refused call has taken nothing from the share.
+        _shares.Written(first);
+        call = Call(_deaf, Large());
+        await _shares.ServeAsync(call, isLong: false, 900_000);
+        Assert.Null(call.Response?.Exception);
+    }
+
+    [Fact]
     public async Task Callers_in_this_process_need_no_connection()
     {
         foreach (GrainId caller in new[] { GrainId.Create("sys.client", "hosted-1"), GrainId.Create("app", "1") })

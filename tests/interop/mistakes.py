@@ -28,6 +28,10 @@ def members_of(silos):
     return "Coord:Members=" + ",".join(silo.member for silo in silos)
 
 
+def _leader_first(members):
+    return sorted(members, key=lambda one: "leader" not in servers.four_letter_word(one.port, "srvr"))
+
+
 def test_clones():
     """copies of two running members are refused, and the real members go on"""
     with Keyed([servers.PATIENT_ELECTIONS]).begin() as group:
@@ -124,7 +128,7 @@ def test_restore_on_unequal_members():
     """a snapshot that fits only the leader's memory is refused, and no member ends"""
     members = servers.ensemble(3, [admin.FREELY], super_digest=admin.DIGEST)
     with admin.running(members):
-        leader, *others = sorted(members, key=lambda one: "leader" not in servers.four_letter_word(one.port, "srvr"))
+        leader, *others = _leader_first(members)
         client = zkwire.Client(leader.port)
         for number in range(250):
             client.must(zkwire.create(f"/{number}", os.urandom(1_000_000)))
@@ -239,6 +243,21 @@ def test_rotating_logs():
             client.must(zkwire.create(f"/{number.name}", b""))
 
 
+def test_stop_under_grain_calls():
+    """a silo stops in order while an Orleans client calls its grains"""
+    program = servers.program_of("tests/Orleans.Coord.HostileGrains")
+    servers.build(program)
+    with servers.silos(1)[0] as server:
+        client = zkwire.Client(server.port)
+        with subprocess.Popen(["dotnet", program, server.folder / "cluster", "60", "WellBehaved"],
+                              stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as caller:
+            try:
+                suite.eventually(lambda: client.call(zkwire.get("/")).zxid > 50, "the client's writes")
+                assert server.stop() == 0, server.log_tail()
+            finally:
+                caller.kill()
+
+
 def test_read_only_snapshots():
     """a silo goes on, and starts again, after a backup job has made its snapshots read-only"""
     server = servers.Server("coord", [admin.FREELY], super_digest=admin.DIGEST)
@@ -265,11 +284,11 @@ def test_removed_program():
             member.program = ["env", "--chdir", release, "dotnet", release / "Orleans.Coord.SiloHost.dll"]
         with admin.running(members):
             shutil.rmtree(release)
-            leader, *others = sorted(members, key=lambda one: "leader" not in servers.four_letter_word(one.port, "srvr"))
             for member in members:
                 write(member, f"/{member.port}", bytes(900_000))
                 admin.take(member)
                 assert admin.ask(member, "GET", "monitor")[0] == 200, member.log_tail()
+            leader, *others = _leader_first(members)
             assert admin.restore(leader, admin.take(leader)[0])[0] == 200, leader.log_tail()
             assert leader.stop() == 0, leader.log_tail()
             for member in others:

@@ -54,7 +54,10 @@ internal sealed class ReplicaConnection(
     {
         // A replica that has failed closes nothing, so its callers would wait for ever.
         _onFailure = replica.Failed.UnsafeRegister(static own => ((ReplicaConnection)own!).Abort(), this);
-        OffGrain.Run(() => replica.Frontend.Connect(this, request));
+        if (!IsClosed)
+        {
+            OffGrain.Run(() => replica.Frontend.Connect(this, request));
+        }
     }
 
     /// <summary>Posts whole frames. Completes when there is room for more.</summary>

@@ -38,6 +38,8 @@ internal sealed class ChangeStream(SiloSession session, UnsentAnswers unsent, st
                 long before = _since;
                 if (await ReadAsync(connection) is { Length: > 0 } changes)
                 {
+                    // Orleans no longer disposes a stream whose step ends long after it was cancelled.
+                    cancellationToken.ThrowIfCancellationRequested();
                     return unsent.HasSpare ? Keep(changes) : KeepWeakly(new(changes), before);
                 }
             }

@@ -156,11 +156,11 @@ internal sealed class SiloConnection : IOutputSink
         }
     }
 
-    /// <summary>Ends the session.</summary>
+    /// <summary>Ends the session, and the calls that still wait for an answer.</summary>
     public void Leave()
     {
         Post(ZnodeRequest.Close, ZnodeRequest.UnaskedXid);
-        _connection.Disconnect();
+        _connection.Abort();
     }
 
     public bool TryAdd(ReadOnlySpan<byte> frames) => TakeAll(frames, owned: default);

@@ -69,7 +69,7 @@ internal sealed class SiloSession : IDisposable
                 return (connection, CoordErrorCode.Ok);
             }
 
-            if (Environment.TickCount64 > deadline)
+            if (Environment.TickCount64 > deadline || _replicas.Own.Failed.IsCancellationRequested)
             {
                 return (null, CoordErrorCode.ConnectionLoss);
             }

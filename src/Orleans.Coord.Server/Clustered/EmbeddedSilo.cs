@@ -96,7 +96,12 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
         return Task.CompletedTask;
     }
 
-    public async ValueTask StopAsync() => await (_roster?.DisposeAsync() ?? default);
+    public async ValueTask StopAsync()
+    {
+        // Orleans waits for running grain calls, and the replica will not answer them any more.
+        await _failed.CancelAsync();
+        await (_roster?.DisposeAsync() ?? default);
+    }
 
     public async ValueTask DisposeAsync()
     {

@@ -1,5 +1,7 @@
 using System.CommandLine;
+using System.Text;
 using Orleans.Coord.Tcp;
+using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.SiloHost;
 
@@ -35,8 +37,10 @@ internal static class KeyCommand
             options.UnixCreateMode = OwnerOnly;
         }
 
-        using var writer = new StreamWriter(file, options);
-        writer.WriteLine(EnsembleKey.NewText());
+        using var stream = new FileStream(file, options);
+        stream.Write(Encoding.ASCII.GetBytes(EnsembleKey.NewText() + "\n"));
+        DurableFile.Sync(stream);
+        DurableFile.SyncName(file);
     }
 
     private static int Run(string file)

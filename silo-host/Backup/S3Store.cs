@@ -99,7 +99,14 @@ internal sealed class S3Store : IBackupStore
                 cancellationToken)
             : PutInPartsAsync(key, content, cancellationToken));
         GetObjectMetadataResponse kept = await _client.GetObjectMetadataAsync(_bucket, key, cancellationToken);
-        return kept.ContentLength == length ? true : throw new BackupException(
+        if (kept.ContentLength == length)
+        {
+            return true;
+        }
+
+        // Otherwise the next listing would count it as a backup.
+        await DeleteAsync(name, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        throw new BackupException(
             $"{Scheme}{_bucket}/{key}: the store keeps {kept.ContentLength} bytes, but was sent {length}. It cannot "
             + "keep backups. Use another store, or a newer version of it.");
     });

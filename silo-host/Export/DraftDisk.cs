@@ -23,7 +23,7 @@ internal sealed class DraftDisk : IDisk
     public IDiskFile Open(string path)
     {
         Draft draft = Find(path, "open");
-        return new DraftFile(draft, draft.Copy is null ? _real.Open(draft.RealPath) : null);
+        return new DraftFile(draft, draft.Copy is null ? _real.OpenRead(draft.RealPath) : null);
     }
 
     public IReadOnlyList<string> List(string directory) =>

@@ -1,6 +1,7 @@
 using Orleans.Coord.Jute;
 using Orleans.Coord.SiloHost.Import;
 using Orleans.Coord.Tree;
+using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.SiloHost.Export;
 
@@ -40,10 +41,11 @@ internal sealed class ZooKeeperSnapshotFile
         using (FileStream output = PrivateFiles.Open(aside, FileMode.CreateNew, 1 << 16))
         {
             new ZooKeeperSnapshotFile(output).Write(machine);
-            output.Flush(flushToDisk: true);
+            DurableFile.Sync(output);
         }
 
         File.Move(aside, file);
+        DurableFile.SyncName(file);
         return file;
     }
 

@@ -172,6 +172,19 @@ def slow_syncs(member, seconds):
             tracer.terminate()
 
 
+def test_failed_sync_of_a_backup():
+    """snapshot save fails and leaves no file if the disk reports its error only at the sync"""
+    with servers.Server("coord", super_digest=admin.DIGEST) as server:
+        file = server.folder / "saved.snap"
+        done = subprocess.run(
+            ["strace", "-f", "-o", os.devnull, "-P", f"{file}.part", "-e", "inject=fsync:error=ENOSPC", "./coord",
+             "snapshot", "save", file, f"--admin={servers.HOST}:{server.admin_port}", f"--auth=digest:{admin.SUPER}"],
+            cwd=servers.REPOSITORY, capture_output=True, text=True, timeout=servers.START_DEADLINE)
+        if "ptrace" in done.stderr:
+            raise unittest.SkipTest("tracing is not permitted")
+        assert done.returncode != 0 and "No space left" in done.stderr and not file.exists(), done
+
+
 def elect_slowly(members):
     with admin.running(members):
         leader = next(member for member in members if "leader" in servers.four_letter_word(member.port, "srvr"))

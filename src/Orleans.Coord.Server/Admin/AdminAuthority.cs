@@ -4,6 +4,7 @@ using System.Text;
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Server.Requests;
 using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Server.Admin;
 
@@ -105,6 +106,7 @@ internal sealed class AdminAuthority(ReplicaPump pump, string? tokenFile, AuditL
         using var stream = new FileStream(file, options);
         stream.Write(Encoding.ASCII.GetBytes(
             Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(TokenBytes)) + "\n"));
+        DurableFile.Sync(stream);
     }
 
     private static string TextOf(string base64)

@@ -29,6 +29,9 @@ internal sealed class SnapshotAdmin(
     /// <summary>How long to wait for a snapshot even if none is under way.</summary>
     public TimeSpan SnapshotPatience { get; init; } = _patience;
 
+    /// <summary>How long to wait for the next mebibyte of an upload.</summary>
+    public TimeSpan UploadPatience { get; init; } = _patience;
+
     public async Task<SnapshotDownload?> TakeAsync(CancellationToken cancellationToken)
     {
         long wanted = await pump.AskAsync(replica =>
@@ -68,16 +71,17 @@ internal sealed class SnapshotAdmin(
             return new RestoreResult(0, "Another restore is in progress; wait until it ends.");
         }
 
-        string copy = Path.Combine(directory.Path, "restore.upload");
+        // The next start deletes a temporary file, in case this silo stops meanwhile.
+        string copy = Path.Combine(directory.Path, "restore.tmp");
         try
         {
             return await ReceiveAsync(snapshot, copy, cancellationToken)
                 ?? await CheckAsync(copy)
-                ?? await ProposeAsync(copy);
+                ?? await ProposeAsync(copy, cancellationToken);
         }
         finally
         {
-            await DeletedFile.DeleteAsync(copy);
+            await DeletedFile.DeleteAsync(copy).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             Volatile.Write(ref _restoring, 0);
         }
     }
@@ -88,8 +92,8 @@ internal sealed class SnapshotAdmin(
     {
         await using FileStream file = File.Create(copy);
         byte[] buffer = new byte[CopyBytes];
-        int read;
-        while ((read = await snapshot.ReadAtLeastAsync(buffer, CopyBytes, false, cancellationToken)) > 0)
+        int? read;
+        while ((read = await TryReadAsync(snapshot, buffer, cancellationToken)) > 0)
         {
             // The snapshot needs its space twice: here and in the log.
             if (disk.FreeBytes(directory.Path) < settings.DiskReserveBytes + file.Length + CopyBytes)
@@ -98,10 +102,25 @@ internal sealed class SnapshotAdmin(
                     + "log.");
             }
 
-            await file.WriteAsync(buffer.AsMemory(0, read), cancellationToken);
+            await file.WriteAsync(buffer.AsMemory(0, read.Value), cancellationToken);
         }
 
-        return null;
+        return read is null ? new RestoreResult(0, "The upload has stalled. Nothing was restored. Try again.") : null;
+    }
+
+    // Returns null if it takes too long. Kestrel's least rate is an average, so a large upload could stall for days.
+    private async Task<int?> TryReadAsync(Stream snapshot, byte[] buffer, CancellationToken cancellationToken)
+    {
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        deadline.CancelAfter(UploadPatience);
+        try
+        {
+            return await snapshot.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, deadline.Token);
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            return null;
+        }
     }
 
     private async Task<RestoreResult?> CheckAsync(string copy)
@@ -178,7 +197,7 @@ internal sealed class SnapshotAdmin(
         return machine.MemoryBytes <= most ? machine : null;
     }
 
-    private async Task<RestoreResult> ProposeAsync(string copy)
+    private async Task<RestoreResult> ProposeAsync(string copy, CancellationToken cancellationToken)
     {
         long id = Random.Shared.NextInt64(1, long.MaxValue);
         int parts = SnapshotParts.Cut(SnapshotFile.ReadChunks(copy, disk)).Count();
@@ -186,7 +205,7 @@ internal sealed class SnapshotAdmin(
         foreach (ReadOnlyMemory<byte> part in SnapshotParts.Cut(SnapshotFile.ReadChunks(copy, disk)))
         {
             number++;
-            if (await OfferAsync(id, number, parts, part) is { } refusal)
+            if (await OfferAsync(id, number, parts, part, cancellationToken) is { } refusal)
             {
                 return new RestoreResult(0, refusal);
             }
@@ -195,7 +214,8 @@ internal sealed class SnapshotAdmin(
         return await AwaitEndAsync(id);
     }
 
-    private async Task<string?> OfferAsync(long id, int number, int parts, ReadOnlyMemory<byte> part)
+    private async Task<string?> OfferAsync(
+        long id, int number, int parts, ReadOnlyMemory<byte> part, CancellationToken cancellationToken)
     {
         long began = Stopwatch.GetTimestamp();
         while (Stopwatch.GetElapsedTime(began) < _patience)
@@ -203,6 +223,7 @@ internal sealed class SnapshotAdmin(
             switch (await pump.AskAsync(OfferIfItFits))
             {
                 case null:
+                    cancellationToken.ThrowIfCancellationRequested();
                     return NoMemory;
                 case PartVerdict.Taken:
                     return null;
@@ -211,7 +232,7 @@ internal sealed class SnapshotAdmin(
                 case PartVerdict.NotAgreed:
                     return "Some members run a version that cannot restore snapshots. Upgrade them first.";
                 default:
-                    await Task.Delay(_pause);
+                    await Task.Delay(_pause, CancellationToken.None);
                     break;
             }
         }
@@ -222,7 +243,8 @@ internal sealed class SnapshotAdmin(
         // member, at every start.
         PartVerdict? OfferIfItFits(Replica replica)
         {
-            if (HeldBytes(replica) + _neededBytes <= peers.RestoreBytes(replica.Raft.Configuration))
+            if (!cancellationToken.IsCancellationRequested
+                && HeldBytes(replica) + _neededBytes <= peers.RestoreBytes(replica.Raft.Configuration))
             {
                 return replica.OfferPart(id, number, parts, part.Span);
             }

@@ -71,10 +71,12 @@ internal sealed class FolderStore(string folder) : IBackupStore
             await using (var file = new FileStream(partial, options))
             {
                 await content.CopyToAsync(file, cancellationToken);
-                file.Flush(flushToDisk: true);
+                DurableFile.Sync(file);
             }
 
             File.Move(partial, path, overwrite: true);
+            DurableFile.SyncName(path);
+            DurableFile.SyncName(Path.GetDirectoryName(path)!);
             _isWriter = true;
             return true;
         }

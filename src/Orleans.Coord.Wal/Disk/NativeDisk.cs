@@ -35,7 +35,7 @@ public sealed class NativeDisk : IDisk
             throw new DiskException(fileInTheWay ? DiskError.NotADirectory : DiskError.Io, "mkdir", path, e.Message);
         }
 
-        SyncDirectory(Path.GetDirectoryName(Path.GetFullPath(path)) ?? "/");
+        SyncDirectory(Path.GetDirectoryName(Path.TrimEndingDirectorySeparator(Path.GetFullPath(path))) ?? "/");
     }
 
     /// <inheritdoc/>

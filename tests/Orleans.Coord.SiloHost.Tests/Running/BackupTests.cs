@@ -292,6 +292,44 @@ public sealed class BackupTests : IDisposable
     }
 
     [Fact]
+    public async Task A_restore_that_fails_or_stalls_does_not_block_the_next_one()
+    {
+        RunningSilo? running = null;
+        await using var silo = new TestEnsemble(1) { WhileStarting = started => Task.FromResult(running = started) };
+        await silo.StartAndServeAsync();
+        var admin = new SnapshotAdmin(
+            running!.Replica.Pump, running.Replica.Directory, new Wal.NativeDisk(), new(), running.Replica.PeerSettings)
+        {
+            UploadPatience = TimeSpan.Zero,
+        };
+        using Stream stalled = new System.IO.Pipelines.Pipe().Reader.AsStream();
+        DirectoryInfo obstacle = new DirectoryInfo(running.Replica.Directory.Path).CreateSubdirectory("restore.tmp");
+        await Assert.ThrowsAsync<UnauthorizedAccessException>(() => admin.RestoreAsync(stalled, default));
+        obstacle.Delete();
+        for (int attempt = 0; attempt < 2; attempt++)
+        {
+            (_, string? refusal) = await admin.RestoreAsync(stalled, default).WaitAsync(Eventually.Patience);
+            Assert.Contains("has stalled", refusal);
+        }
+    }
+
+    [Fact]
+    public async Task A_restore_that_is_cancelled_after_its_upload_changes_nothing()
+    {
+        RunningSilo? running = null;
+        await using var silo = new TestEnsemble(1) { WhileStarting = started => Task.FromResult(running = started) };
+        await silo.StartAndServeAsync();
+        using var client = Writer.Connect(silo, 1);
+        ReplicaHost host = running!.Replica;
+        var admin = new SnapshotAdmin(host.Pump, host.Directory, new Wal.NativeDisk(), new(), host.PeerSettings);
+        await using Stream snapshot = (await admin.TakeAsync(default))!.Content;
+        using var upload = new AbandonedUpload(snapshot);
+        await Assert.ThrowsAsync<OperationCanceledException>(() => admin.RestoreAsync(upload, upload.Gone.Token));
+        // A restore would have ended this session.
+        client.Create("/after");
+    }
+
+    [Fact]
     public async Task The_mark_of_a_log_costs_one_entry_however_large_those_before_it_are()
     {
         RunningSilo? running = null;
@@ -502,5 +540,20 @@ public sealed class BackupTests : IDisposable
         }
 
         public void Dispose() => connection.Dispose();
+    }
+
+    // Its sender leaves when the server has stored everything, and asks for more once again.
+    private sealed class AbandonedUpload(Stream content) : MemoryStream
+    {
+        private int _ends;
+
+        public CancellationTokenSource Gone { get; } = new();
+
+        public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken)
+        {
+            int read = await content.ReadAsync(buffer, cancellationToken);
+            await (read == 0 && ++_ends == 2 ? Gone.CancelAsync() : Task.CompletedTask);
+            return read;
+        }
     }
 }

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Net.Http.Headers;
+using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Cli;
 
@@ -65,7 +66,7 @@ internal sealed class SnapshotSaveCommand : CliCommand
             await using (FileStream output = PrivateFile.Create(partial))
             {
                 await answer.Content.CopyToAsync(output, context.Cancellation);
-                output.Flush(flushToDisk: true);
+                DurableFile.Sync(output);
                 written = output.Length;
             }
 
@@ -75,6 +76,7 @@ internal sealed class SnapshotSaveCommand : CliCommand
             }
 
             File.Move(partial, file);
+            DurableFile.SyncName(file);
         }
         finally
         {

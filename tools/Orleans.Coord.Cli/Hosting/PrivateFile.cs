@@ -1,3 +1,5 @@
+using Orleans.Coord.Wal;
+
 namespace Orleans.Coord.Cli;
 
 /// <summary>Files with keys, or with znodes that access control lists protect.</summary>
@@ -23,6 +25,7 @@ internal static class PrivateFile
         {
             await using FileStream direct = Create(path);
             await write(direct);
+            DurableFile.Sync(direct);
             return;
         }
 
@@ -34,7 +37,7 @@ internal static class PrivateFile
             await using (FileStream output = Create(partial))
             {
                 await write(output);
-                output.Flush(flushToDisk: true);
+                DurableFile.Sync(output);
             }
 
             if (!OperatingSystem.IsWindows())
@@ -43,6 +46,7 @@ internal static class PrivateFile
             }
 
             File.Move(partial, path, overwrite: true);
+            DurableFile.SyncName(path);
         }
         finally
         {

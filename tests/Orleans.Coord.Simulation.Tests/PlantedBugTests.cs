@@ -9,7 +9,7 @@ public sealed class PlantedBugTests
     public static TheoryData<PlantedBug, ulong> Known => new()
     {
         { PlantedBug.VoteTwice, 21 },
-        { PlantedBug.PromiseEarly, 70 },
+        { PlantedBug.PromiseEarly, 75 },
         { PlantedBug.VoteForStaleLog, 15 },
         { PlantedBug.KeepConflict, 10 },
         { PlantedBug.CommitUnmatched, 54 },

@@ -172,7 +172,7 @@ internal sealed class Attaching(
         foreach (ClientSession session in table.Attaching.Values.ToArray())
         {
             session.AttachingSinceMs = null;
-            if (!session.IsLocal)
+            if (session.State != SessionState.Live)
             {
                 table.Close(session, "the leader was lost while the session was being attached");
             }
@@ -245,6 +245,7 @@ internal sealed class Attaching(
         session.Password = isNew ? table.PasswordOf(session.Id) : request.Password;
         if (!isNew && local.IsStillLocal(session))
         {
+            table.UnloggedLeases.Touch(session.Id, core.Now.MonotonicMs);
             return local.TryProbe(session);
         }
 

@@ -13,9 +13,13 @@ internal sealed class HandshakeTurns(int count)
 {
     private const int Addresses = 64;
     private const int ShortBytes = 4 << 10;
+    private const int LongPerAddress = 2;
 
     private readonly SemaphoreSlim[] _lanes =
         [.. Enumerable.Range(0, 2 * Addresses).Select(_ => new SemaphoreSlim(count))];
+
+    private readonly SemaphoreSlim[] _longPlaces =
+        [.. Enumerable.Range(0, Addresses).Select(static _ => new SemaphoreSlim(LongPerAddress))];
 
     /// <summary>Uses half of the processors, or one.</summary>
     public HandshakeTurns()
@@ -30,11 +34,16 @@ internal sealed class HandshakeTurns(int count)
     public SemaphoreSlim LongLane { get; } = new(count);
 
     /// <summary>The lane of a handshake that has sent so many bytes. Some addresses share their lanes.</summary>
-    public SemaphoreSlim LaneOf(EndPoint? remote, long bytes)
-    {
-        int address = HashCode.Combine((remote as IPEndPoint)?.Address) & (Addresses - 1);
-        return bytes > 2 * ShortBytes ? LongLane : _lanes[bytes > ShortBytes ? Addresses + address : address];
-    }
+    public SemaphoreSlim LaneOf(EndPoint? remote, long bytes) =>
+        bytes > 2 * ShortBytes ? LongLane : _lanes[(bytes > ShortBytes ? Addresses : 0) + NumberOf(remote)];
+
+    /// <summary>
+    /// A handshake above 8 KiB keeps one of these places until it ends, because its certificates may take a megabyte.
+    /// </summary>
+    public SemaphoreSlim LongPlacesOf(EndPoint? remote) => _longPlaces[NumberOf(remote)];
+
+    private static int NumberOf(EndPoint? remote) =>
+        HashCode.Combine((remote as IPEndPoint)?.Address) & (Addresses - 1);
 }
 
 /// <summary>
@@ -50,6 +59,7 @@ internal sealed class HandshakePace(HandshakeTurns turns, EndPoint? remote)
     // Null between turns.
     private SemaphoreSlim? _lane;
     private long _began;
+    private SemaphoreSlim? _place;
 
     /// <summary>A name in a stranger's certificate, made safe for the log.</summary>
     public static string ForLog(string name) => string.Concat(name.Take(256).Select(c => char.IsControl(c) ? '?' : c));
@@ -74,6 +84,13 @@ internal sealed class HandshakePace(HandshakeTurns turns, EndPoint? remote)
     {
         await Task.Yield();
         SemaphoreSlim lane = turns.LaneOf(remote, _bytes + offered);
+        if (lane == turns.LongLane && _place is null)
+        {
+            SemaphoreSlim places = turns.LongPlacesOf(remote);
+            await places.WaitAsync(cancellationToken);
+            _place = places;
+        }
+
         await lane.WaitAsync(cancellationToken);
         try
         {
@@ -99,49 +116,16 @@ internal sealed class HandshakePace(HandshakeTurns turns, EndPoint? remote)
         }
     }
 
+    /// <summary>The handshake is over, or has failed.</summary>
+    public void End()
+    {
+        EndTurn();
+        Interlocked.Exchange(ref _place, null)?.Release();
+    }
+
     private static async Task ReleaseAsync(SemaphoreSlim lane, TimeSpan pause)
     {
         await Task.Delay(pause);
         lane.Release();
-    }
-}
-
-/// <summary>
-/// Follows the headers of incoming TLS records (RFC 5246, section 6.2), and refuses a second handshake before TLS sees
-/// it. OpenSSL answers each refused hello with an alert. Those would pile up in memory that no limit counts.
-/// </summary>
-internal sealed class TlsRecords
-{
-    private const int HeaderBytes = 5;
-    private const int LengthAt = 3;
-    private const byte Handshake = 22;
-    private const byte FirstOfSsl2 = 0x80;
-
-    private byte _type;
-    private int _at;
-    private int _length;
-
-    /// <summary>Takes the next bytes that TLS reads.</summary>
-    /// <exception cref="IOException">They belong to a handshake, and the first one is over.</exception>
-    public void Follow(ReadOnlySpan<byte> bytes, bool isEstablished)
-    {
-        while (!bytes.IsEmpty)
-        {
-            // SSL 2's hello has another header, so the records after it cannot be found.
-            _type = _at == 0 && _type < FirstOfSsl2 ? bytes[0] : _type;
-            if (isEstablished && _type is Handshake or >= FirstOfSsl2)
-            {
-                throw new IOException("it began a second TLS handshake. This server does not renegotiate");
-            }
-
-            _length = _at is >= LengthAt and < HeaderBytes ? (_length << 8) | bytes[0] : _length;
-            int step = _at < HeaderBytes ? 1 : Math.Min(bytes.Length, HeaderBytes + _length - _at);
-            bytes = bytes[step..];
-            _at += step;
-            if (_at == HeaderBytes + _length)
-            {
-                (_at, _length) = (0, 0);
-            }
-        }
     }
 }

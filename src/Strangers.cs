@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 
 namespace Orleans.Coord;
 
@@ -11,7 +12,7 @@ namespace Orleans.Coord;
 internal sealed class Strangers<T>(int limit)
     where T : class
 {
-    private readonly List<(T Connection, IPAddress? Address)> _waiting = [];
+    private readonly List<(T Connection, IPAddress? Address, object? Network)> _waiting = [];
 
     /// <summary>How many there are.</summary>
     public int Count
@@ -33,15 +34,26 @@ internal sealed class Strangers<T>(int limit)
     {
         lock (_waiting)
         {
-            _waiting.Add((connection, (remote as IPEndPoint)?.Address));
+            IPAddress? address = (remote as IPEndPoint)?.Address;
+            _waiting.Add((connection, address, NetworkOf(address)));
             if (!isFull && _waiting.Count <= limit)
             {
                 return null;
             }
 
-            T oldest = _waiting.GroupBy(one => one.Address).MaxBy(group => group.Count())!.First().Connection;
+            T oldest = _waiting.GroupBy(one => one.Network).MaxBy(group => group.Count())!
+                .GroupBy(one => one.Address).MaxBy(group => group.Count())!.First().Connection;
             Remove(oldest);
             return oldest;
+        }
+    }
+
+    /// <summary>Whether a connection is among them.</summary>
+    public bool Contains(T connection)
+    {
+        lock (_waiting)
+        {
+            return _waiting.Exists(one => one.Connection == connection);
         }
     }
 
@@ -54,4 +66,10 @@ internal sealed class Strangers<T>(int limit)
             return _waiting.RemoveAll(one => one.Connection == connection) > 0;
         }
     }
+
+    // With IPv6, one machine may own all addresses that have the same first 64 bits.
+    private static object? NetworkOf(IPAddress? address) =>
+        address is { AddressFamily: AddressFamily.InterNetworkV6, IsIPv4MappedToIPv6: false }
+            ? BitConverter.ToInt64(address.GetAddressBytes())
+            : address;
 }

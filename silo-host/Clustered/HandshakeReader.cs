@@ -20,7 +20,8 @@ internal sealed class HandshakeReader(PipeReader inner, HandshakePace limits, Ca
     /// <summary>The handshake is over, or has failed. From now on there is no limit.</summary>
     public void EndHandshake()
     {
-        _pace?.EndTurn();
+        _records.EndHandshake();
+        _pace?.End();
         _pace = null;
     }
 
@@ -43,7 +44,7 @@ internal sealed class HandshakeReader(PipeReader inner, HandshakePace limits, Ca
         _taken = taken.Length;
         foreach (ReadOnlyMemory<byte> bytes in taken)
         {
-            _records.Follow(bytes.Span, isEstablished: _pace is null);
+            _records.Follow(bytes.Span);
         }
 
         inner.AdvanceTo(consumed, examined);

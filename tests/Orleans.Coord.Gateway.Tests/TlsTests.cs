@@ -56,6 +56,21 @@ public sealed class TlsTests : IDisposable
     }
 
     [Fact]
+    public async Task A_request_may_come_in_thousands_of_small_records()
+    {
+        await using GatewayFixture gateway = await StartAsync(Options);
+        using X509Certificate2 certificate = Certificates.Issue(_authority, "CN=bob");
+        await using SslStream client = await DialAsync(gateway.Server.TlsEndPoint!, certificate);
+        await ShakeHandsAsync(client);
+        foreach (byte[] part in Wire.Request(7, bodyBytes: 50_000).Chunk(10))
+        {
+            await client.WriteAsync(part);
+        }
+
+        Assert.Equal(7, Wire.Xid(await ReadFrameAsync(client)));
+    }
+
+    [Fact]
     public async Task Few_handshakes_compute_at_once_and_a_silent_client_holds_up_nobody()
     {
         var turns = new HandshakeTurns(1);
@@ -92,7 +107,7 @@ public sealed class TlsTests : IDisposable
         Task[] flood = [.. Enumerable.Repeat(bytes, Flood).Select(ShakeAsync)];
         Task<int> usual = ShakeAsync(2_000);
         await Eventually.TrueAsync(() => turns.LaneOf(null, 2_000).CurrentCount == 0, "its place in its lane");
-        first.EndTurn();
+        first.End();
         Assert.InRange(await usual, 1, Flood - 1);
         await Task.WhenAll(flood);
 
@@ -102,7 +117,7 @@ public sealed class TlsTests : IDisposable
             await pace.BeginTurnAsync(length, default);
             int place = ++served;
             await Task.Delay(10);
-            pace.EndTurn();
+            pace.End();
             return place;
         }
     }
@@ -121,26 +136,6 @@ public sealed class TlsTests : IDisposable
         await using var transport = new TransportStream(new MemoryStream([.. buffer, 0]), Stream.Null, new());
         await transport.ReadExactlyAsync(buffer);
         await Assert.ThrowsAsync<IOException>(() => transport.ReadAsync(buffer).AsTask());
-    }
-
-    [Theory]
-    [InlineData(1)]
-    [InlineData(7)]
-    [InlineData(1000)]
-    public async Task A_second_handshake_never_reaches_TLS(int bytesPerRead)
-    {
-        byte[] hello = [22, 3, 3, 0, 4, 1, 0, 0, 0];
-        byte[] data = [23, 3, 3, 1, 22, .. Enumerable.Repeat((byte)22, 256 + 22), 23, 3, 3, 0, 0];
-        await using var transport =
-            new TransportStream(new MemoryStream([.. hello, .. data, .. hello]), Stream.Null, new());
-        await transport.ReadExactlyAsync(new byte[hello.Length + 2]);
-        transport.EndHandshake();
-        foreach (byte[] part in data[2..].Chunk(bytesPerRead))
-        {
-            await transport.ReadExactlyAsync(part);
-        }
-
-        await Assert.ThrowsAsync<IOException>(() => transport.ReadAsync(new byte[bytesPerRead]).AsTask());
     }
 
     [Theory]

@@ -265,6 +265,17 @@ public sealed class HandshakeTests
     }
 
     [Fact]
+    public void The_many_IPv6_addresses_of_one_machine_do_not_replace_a_member()
+    {
+        var strangers = new Strangers<string>(3);
+        strangers.Add("member", IPEndPoint.Parse("[2001:db8:0:1::1]:1"));
+        for (int i = 1; i < 10; i++)
+        {
+            Assert.NotEqual("member", strangers.Add($"{i}", IPEndPoint.Parse($"[2001:db8:0:2::{i}]:1")));
+        }
+    }
+
+    [Fact]
     public void Of_strangers_the_address_with_most_of_them_gives_way()
     {
         var strangers = new Strangers<Socket>(3);

@@ -16,13 +16,17 @@ internal static class KernelQueue
     private const int LimitOption = 25;
     private const int InfoOption = 11;
 
-    // In struct tcp_info: the value TCP_CLOSE of its first byte, and the places of tcpi_bytes_acked and
-    // tcpi_notsent_bytes.
+    // In struct tcp_info: the value TCP_CLOSE of its first byte, and the places of tcpi_unacked, tcpi_bytes_acked
+    // and tcpi_notsent_bytes.
     private const byte ClosedState = 7;
+    private const int UnackedOffset = 24;
     private const int AckedOffset = 120;
     private const int UnsentOffset = 144;
 
     private const long FirstPauseMs = 50;
+
+    // Sent segments take memory until they are acknowledged. An ordinary close need not wait for a few.
+    private const int FewSegments = 16;
 
     // The input of this many connections may grow as far as the system's settings allow.
     private const int FewConnections = 16;
@@ -71,7 +75,7 @@ internal static class KernelQueue
     /// </summary>
     public static async Task<bool> DrainsAsync(Socket socket, TimeSpan patience, CancellationToken stopping)
     {
-        for (long waitedMs = 0; HasBytes(socket) && !stopping.IsCancellationRequested;)
+        for (long waitedMs = 0; HoldsMemory(socket) && !stopping.IsCancellationRequested;)
         {
             // The pauses grow, because thousands of hostile connections may wait here.
             long pauseMs = Math.Min(FirstPauseMs + (waitedMs / 2), (long)patience.TotalMilliseconds - waitedMs);
@@ -93,7 +97,9 @@ internal static class KernelQueue
     /// <summary>How many bytes the client's machine has acknowledged so far; 0 if the system does not say.</summary>
     public static long Delivered(Socket socket) => Read(socket).Delivered;
 
-    private static (int Unsent, long Delivered) Read(Socket socket)
+    private static bool HoldsMemory(Socket socket) => Read(socket) is { Unsent: > 0 } or { Unacked: > FewSegments };
+
+    private static (int Unsent, int Unacked, long Delivered) Read(Socket socket)
     {
         Span<byte> info = stackalloc byte[UnsentOffset + sizeof(int)];
         try
@@ -102,7 +108,8 @@ internal static class KernelQueue
                 && socket.GetRawSocketOption((int)SocketOptionLevel.Tcp, InfoOption, info) == info.Length
                 && info[0] != ClosedState;
             return isKnown
-                ? (BitConverter.ToInt32(info[UnsentOffset..]), BitConverter.ToInt64(info[AckedOffset..]))
+                ? (BitConverter.ToInt32(info[UnsentOffset..]), BitConverter.ToInt32(info[UnackedOffset..]),
+                    BitConverter.ToInt64(info[AckedOffset..]))
                 : default;
         }
         catch (Exception exception) when (exception is SocketException or ObjectDisposedException)

@@ -30,7 +30,7 @@ internal sealed class TlsAcceptor(ClientTlsOptions options, Action<string> compl
     {
         TlsMaterial.State material = _material.Current;
         var transport = new TransportStream(input, connection, _turns, connection.Socket.RemoteEndPoint);
-        var stream = new SslStream(transport, leaveInnerStreamOpen: true);
+        SslStream stream = transport.Secure();
         string? refusal = null;
         X509ChainPolicy? revocation = options.CheckRevocation ? material.Policy : null;
         TlsWire? wire = null;

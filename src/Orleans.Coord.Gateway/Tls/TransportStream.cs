@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Security;
 using System.Runtime.CompilerServices;
 
 namespace Orleans.Coord.Gateway;
@@ -14,6 +15,10 @@ internal sealed class TransportStream(Stream input, Stream output, HandshakeTurn
     // TLS reads key updates in a loop without returning. Other sockets of this thread must not wait for that.
     private const int BytesInARow = 16 * 1024;
 
+    // OpenSSL keeps its answers to key updates until the next write. So records must carry data, on average.
+    private const int LeastRecordBytes = 8;
+    private const int MaxOwedBytes = 1024 * LeastRecordBytes;
+
     private readonly Lock _lock = new();
     private readonly TlsRecords _records = new();
 
@@ -22,6 +27,8 @@ internal sealed class TransportStream(Stream input, Stream output, HandshakeTurn
 
     // The bytes that were read since the last wait.
     private int _bytes;
+    private int _owedBytes;
+    private volatile bool _hasWritten;
     private bool _decrypts;
     private Action? _deferred;
 
@@ -34,6 +41,7 @@ internal sealed class TransportStream(Stream input, Stream output, HandshakeTurn
     /// <inheritdoc/>
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
     {
+        _hasWritten = true;
         // TLS checks the client's certificates after its last write. So only a wait ends the turn.
         ValueTask sent = output.WriteAsync(buffer, cancellationToken);
         if (!sent.IsCompleted)
@@ -47,9 +55,13 @@ internal sealed class TransportStream(Stream input, Stream output, HandshakeTurn
     /// <summary>The handshake is over. From now on there is no limit.</summary>
     public void EndHandshake()
     {
-        _pace?.EndTurn();
+        _records.EndHandshake();
+        _pace?.End();
         _pace = null;
     }
+
+    /// <summary>Puts TLS on top of this stream.</summary>
+    public SslStream Secure() => new Secured(this);
 
     /// <summary>TLS may decrypt from now on, until it reads again or <see cref="EndDecrypting"/> is called.</summary>
     public void BeginDecrypting()
@@ -89,7 +101,7 @@ internal sealed class TransportStream(Stream input, Stream output, HandshakeTurn
         pace.EndTurn();
         int count = await input.ReadAsync(buffer, cancellationToken);
         pace.Count(count);
-        _records.Follow(buffer.Span[..count], isEstablished: false);
+        _records.Follow(buffer.Span[..count]);
         await pace.BeginTurnAsync(offered: 0, cancellationToken);
         return count;
     }
@@ -104,12 +116,36 @@ internal sealed class TransportStream(Stream input, Stream output, HandshakeTurn
             await Task.Yield();
         }
 
+        if (_hasWritten)
+        {
+            (_hasWritten, _owedBytes) = (false, 0);
+        }
+        else if (_owedBytes > MaxOwedBytes)
+        {
+            throw new IOException("it sends too many TLS records without data");
+        }
+
         ValueTask<int> read = input.ReadAsync(buffer, cancellationToken);
         _bytes = read.IsCompleted ? _bytes : 0;
         int count = await read;
-        _records.Follow(buffer.Span[..count], isEstablished: true);
+        _owedBytes += LeastRecordBytes * _records.Follow(buffer.Span[..count]);
         _bytes += count;
         BeginDecrypting();
         return count;
+    }
+
+    private sealed class Secured(TransportStream transport) : SslStream(transport, leaveInnerStreamOpen: true)
+    {
+        public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
+            buffer.IsEmpty ? base.ReadAsync(buffer, cancellationToken) : ReadDataAsync(buffer, cancellationToken);
+
+        [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+        private async ValueTask<int> ReadDataAsync(Memory<byte> buffer, CancellationToken cancellationToken)
+        {
+            int count = await base.ReadAsync(buffer, cancellationToken);
+            var beneath = (TransportStream)InnerStream;
+            beneath._owedBytes = Math.Max(0, beneath._owedBytes - count);
+            return count;
+        }
     }
 }

@@ -49,7 +49,7 @@ internal sealed class PeerTls(PeerCertificates certificates)
         }
         finally
         {
-            pace.EndTurn();
+            pace.End();
         }
 
         inner.IsTrusted = true;
@@ -87,6 +87,8 @@ internal sealed class PeerTls(PeerCertificates certificates)
 
     private sealed class StrangerStream(Stream inner, HandshakePace pace) : AsyncStream
     {
+        private readonly TlsRecords _records = new();
+
         public bool IsTrusted { get; set; }
 
         public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
@@ -109,6 +111,7 @@ internal sealed class PeerTls(PeerCertificates certificates)
             pace.EndTurn();
             int count = await inner.ReadAsync(buffer, cancellationToken);
             pace.Count(count);
+            _records.Follow(buffer.Span[..count]);
             await pace.BeginTurnAsync(offered: 0, cancellationToken);
             return count;
         }

@@ -57,6 +57,7 @@ internal ref struct CallJudge
     private long _elements;
     private bool _hasInnerType;
     private bool _hasReferences;
+    private bool _hasSilos;
     private int _credentialReferences;
 
     // In a batch: the depth of each field that is an object, or 0.
@@ -96,7 +97,7 @@ internal ref struct CallJudge
     public static string? FaultOfBody(CallTypes types, in ReadOnlySequence<byte> body, ClientClaims claims)
     {
         var judge = new CallJudge(types, body, isHeader: false);
-        Type? call = judge.ReadValue();
+        Type? call = judge.ReadValue(claims);
 
         // Any other call would create a grain that no limit counts.
         return judge.End()
@@ -133,7 +134,7 @@ internal ref struct CallJudge
         {
             // The key's length counts from 1.
             Skip(Math.Max(0, ReadNumber() - 1));
-            ReadValue();
+            ReadValue(claims);
         }
     }
 
@@ -192,6 +193,16 @@ internal ref struct CallJudge
             && length == known.Name.Length && _reader.IsNext(known.Name, advancePast: true);
         Require(isKnown, fault);
         return known.Interface;
+    }
+
+    private Type? ReadValue(ClientClaims claims)
+    {
+        (SequencePosition start, _hasSilos) = (_reader.Position, false);
+        Type? type = ReadValue();
+        Require(
+            _fault is not null || !_hasSilos || claims.Gateways.Admit(_reader.Sequence.Slice(start, _reader.Position)),
+            "clients have sent too many different addresses of silos");
+        return type;
     }
 
     // Reads one field, with all that it contains. Returns the type that it names.
@@ -285,6 +296,8 @@ internal ref struct CallJudge
         Require(
             type is not null && CallTypes.IsOfContext(type) == _isHeader,
             _isHeader ? "its request context has a value of a type that is not allowed" : "its call is not allowed");
+
+        _hasSilos |= _types.HasSilos(type);
 
         // With any other type, Orleans might decode the target again for each reference.
         Require(

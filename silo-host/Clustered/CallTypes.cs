@@ -18,11 +18,12 @@ internal sealed class CallTypes
 {
     private const string Manifest = "IClusterManifestSystemTarget";
 
-    // What Orleans' client library calls. Some of these interfaces are internal.
+    // What Orleans' client library calls. Some of these interfaces are internal. No grain here takes a
+    // GrainCancellationToken, and its extension would keep each token that a client names.
     private static readonly string[] _orleansInterfaces =
     [
         nameof(IManagementGrain), nameof(IGrainManagementExtension), nameof(IAsyncEnumerableGrainExtension),
-        Manifest, "IGrainCallCancellationExtension", "ICancellationSourcesExtension",
+        Manifest, "IGrainCallCancellationExtension",
     ];
 
     private static readonly HashSet<Type> _ofContext =
@@ -37,6 +38,7 @@ internal sealed class CallTypes
 
     private readonly WellKnownTypeCollection _wellKnown;
     private readonly Dictionary<Type, Type> _interfaceOfCall = [];
+    private readonly HashSet<Type> _withSilos;
 
     // By the hash that Orleans sends before the name. Orleans would remember a name once for each hash.
     private readonly Dictionary<uint, (byte[] Name, Type Type)> _named = [];
@@ -45,6 +47,7 @@ internal sealed class CallTypes
     public CallTypes(TypeConverter names, WellKnownTypeCollection wellKnown, GrainInterfaceTypeResolver interfaces)
     {
         _wellKnown = wellKnown;
+        _withSilos = [typeof(SiloAddress), .. Requests().Where(TakesSilos)];
         foreach (Type type in Requests().Concat(_ofContext))
         {
             byte[] name = Encoding.UTF8.GetBytes(names.Format(type));
@@ -80,6 +83,9 @@ internal sealed class CallTypes
     /// <summary>Whether a call takes an array of records, as those of <see cref="IZnodeBatchGrain"/> do.</summary>
     public bool IsBatch(Type? call) =>
         call is not null && _interfaceOfCall.GetValueOrDefault(call) == typeof(IZnodeBatchGrain);
+
+    /// <summary>Whether Orleans may find addresses of silos in a call or in a value of a context.</summary>
+    public bool HasSilos(Type? type) => type is not null && _withSilos.Contains(type);
 
     /// <summary>Whether a grain with this interface can serve a call. Each grain serves Orleans' extensions.</summary>
     public bool Fits(Type? call, Type? grain) => call is not null && _interfaceOfCall.TryGetValue(call, out Type? face)
@@ -121,6 +127,9 @@ internal sealed class CallTypes
     // A reference to a grain has the name of its interface, which Orleans would parse.
     private static bool TakesGrain(Type request) => request.GetFields().Any(
         static argument => argument.FieldType.IsAssignableTo(typeof(IAddressable)));
+
+    private static bool TakesSilos(Type request) => request.GetFields().Any(
+        static argument => argument.FieldType == typeof(SiloAddress[]) || argument.FieldType == typeof(SiloAddress));
 
     private static Type? InterfaceOf(Type request) => request.Name.StartsWith("Invokable_", StringComparison.Ordinal)
         ? request.GetCustomAttributes<CompoundTypeAliasAttribute>().FirstOrDefault()?.Components.OfType<Type>().Last()

@@ -18,6 +18,9 @@ internal sealed class JudgedReader(PipeReader inner, CallTypes types, NamedGatew
     private long _judged;
     private bool _hasGreeted;
 
+    /// <summary>Learns how many bytes of an unfinished message Orleans keeps now.</summary>
+    public Action<long>? Keeps { get; init; }
+
     public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default) =>
         Judge(await inner.ReadAsync(cancellationToken));
 
@@ -61,6 +64,7 @@ internal sealed class JudgedReader(PipeReader inner, CallTypes types, NamedGatew
             _hasGreeted = true;
         }
 
+        Keeps?.Invoke(Math.Max(0, _given.Length - _judged));
         return read;
     }
 

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Net;
 
 namespace Orleans.Coord.SiloHost.Clustered;
@@ -9,6 +10,14 @@ namespace Orleans.Coord.SiloHost.Clustered;
 /// <param name="own">The address of this silo's port for Orleans clients.</param>
 internal sealed class NamedGateways(IPEndPoint own)
 {
+    // Orleans also keeps each address in an argument or a context, for ten minutes, at ten times its size.
+    private const int MaxValueBytes = 1 << 20;
+    private const int PeriodMs = 600_000;
+
+    private readonly HashSet<int> _values = [];
+    private long _valueBytes;
+    private long _periodEndsMs;
+
     // This silo is there from the start, so that nobody can take its place.
     private readonly HashSet<(IPEndPoint Address, int Hash)> _named =
         [WithHash(own), WithHash(new IPEndPoint(IPAddress.Loopback, own.Port))];
@@ -20,6 +29,29 @@ internal sealed class NamedGateways(IPEndPoint own)
         {
             return _named.Contains((address, hash))
                 || (_named.Count < CoordLimits.MaxNamedGateways && _named.Add((address, hash)));
+        }
+    }
+
+    /// <summary>Whether a call may contain this value, which has addresses of silos. A repeated one is free.</summary>
+    public bool Admit(in ReadOnlySequence<byte> value)
+    {
+        if (value.Length > MaxValueBytes)
+        {
+            return false;
+        }
+
+        HashCode hash = default;
+        hash.AddBytes(value.IsSingleSegment ? value.FirstSpan : value.ToArray());
+        lock (_values)
+        {
+            if (Environment.TickCount64 >= _periodEndsMs)
+            {
+                _values.Clear();
+                (_valueBytes, _periodEndsMs) = (0, Environment.TickCount64 + PeriodMs);
+            }
+
+            return _values.Contains(hash.ToHashCode())
+                || ((_valueBytes += value.Length) <= MaxValueBytes && _values.Add(hash.ToHashCode()));
         }
     }
 

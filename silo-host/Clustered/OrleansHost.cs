@@ -18,8 +18,6 @@ namespace Orleans.Coord.SiloHost.Clustered;
 /// <summary>One silo of an Orleans cluster: its replica, its sessions and its znodes are grains.</summary>
 internal sealed partial class OrleansHost : ISiloHost
 {
-    private const int CachedAddresses = 10_000;
-
     private static readonly TimeSpan _clientAbsence = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(5);
 
@@ -448,8 +446,7 @@ internal sealed partial class OrleansHost : ISiloHost
                 (options.KeepAliveIntervalSeconds, options.KeepAliveRetryCount) = (10, 3))
             // Each znode's grain has one worker, so there are no idle ones to look for twice a second.
             .Configure<StatelessWorkerOptions>(options => options.RemoveIdleWorkers = false)
-            // Orleans reserves 20 MiB for the addresses of a million grains. Here only callers of sessions have some.
-            .Configure<GrainDirectoryOptions>(options => options.CacheSize = CachedAddresses)
+            .ConfigureServices(ShortKeyCache.Use)
             .UseCoordMembershipTimings(homes)
             .AddCoordGrains(_replicas, homes)
             // This filter comes after CallGuard, because CallGuard must see refused calls too.

@@ -24,8 +24,14 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
     private const int MaxGreetingBytes = 2048;
 
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan _lastWords = TimeSpan.FromMilliseconds(100);
 
     private readonly Strangers<ConnectionContext> _strangers = new(CoordLimits.MaxOrleansStrangers);
+
+    // Orleans lets each connection keep an unfinished message of 110 MiB, for any time.
+    private readonly SharedMemory<UnfinishedCall> _unfinished = new(
+        replicas.MaxUnreadBytes == 0 ? 0 : 2 * Math.Max(replicas.MaxUnreadBytes, replicas.MaxFrameBytes));
+
     private int _count;
     private int _clients;
     private int _notReading;
@@ -105,6 +111,13 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
         }
         finally
         {
+            // After a failed handshake, the socket would stay open until the stranger has read all output.
+            if (_strangers.Contains(connection))
+            {
+                await Task.Delay(_lastWords);
+                connection.Abort();
+            }
+
             _strangers.Remove(connection);
             Interlocked.Decrement(ref _count);
         }
@@ -137,12 +150,17 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
             return;
         }
 
+        var unfinished = new UnfinishedCall(
+            _unfinished, () => Refuse(connection, "unfinished calls take too much memory (Coord:MaxUnsentBytes)"));
         try
         {
             if (Interlocked.Increment(ref _clients) <= most - Math.Min(most / 4, KeptForSilos))
             {
                 var input = new JudgedReader(
-                    connection.Transport.Input, types.Value, gateways, why => Refuse(connection, why));
+                    connection.Transport.Input, types.Value, gateways, why => Refuse(connection, why))
+                {
+                    Keeps = unfinished.Keep,
+                };
                 connection.Transport = new DuplexPipe(input, connection.Transport.Output);
                 await next(connection);
             }
@@ -155,6 +173,7 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
         }
         finally
         {
+            unfinished.End();
             Interlocked.Decrement(ref _clients);
         }
     }
@@ -260,4 +279,39 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
         "Refused {Stranger} at the port for other silos, because this silo is alone. To let other silos join, set "
         + "Coord:Voters")]
     private static partial void NoOtherSilos(ILogger logger, EndPoint? stranger);
+
+    private sealed class UnfinishedCall(SharedMemory<UnfinishedCall> all, Action disconnect)
+    {
+        private readonly Lock _lock = new();
+        private readonly Action _disconnect = disconnect;
+        private long _bytes;
+        private volatile bool _hasEnded;
+
+        public void Keep(long bytes)
+        {
+            Count(bytes);
+            while (all.TryEvict(out UnfinishedCall? worst))
+            {
+                worst.End();
+                worst._disconnect();
+            }
+        }
+
+        public void End()
+        {
+            _hasEnded = true;
+            Count(0);
+        }
+
+        private void Count(long bytes)
+        {
+            lock (_lock)
+            {
+                // Small holders never have to go, so they must not use up the limit.
+                bytes = _hasEnded || bytes <= SharedMemory<UnfinishedCall>.LittleBytes ? 0 : bytes;
+                all.Change(this, _bytes, bytes);
+                _bytes = bytes;
+            }
+        }
+    }
 }

@@ -174,6 +174,25 @@ public sealed class CallJudgeTests : IDisposable
         Assert.All([FaultAt(1), FaultAt(2)], Assert.Null);
     }
 
+    [Fact]
+    public void Clients_can_send_only_a_limited_number_of_different_addresses_as_values()
+    {
+        static SiloAddress Silo(int generation) => SiloAddress.New(new IPAddress((uint)generation), 1, generation);
+        byte[] usual = Encode(Batch([]), Silo(-1));
+        Assert.Null(FaultOf(usual));
+        object call = Call(nameof(IManagementGrain), nameof(IManagementGrain.GetRuntimeStatistics));
+        string? fault = null;
+        for (int first = 0; first < 200_000 && fault is null; first += 5000)
+        {
+            call.GetType().GetField("arg0")!.SetValue(call, Enumerable.Range(first, 5000).Select(Silo).ToArray());
+            fault = FaultOf(Encode(call));
+        }
+
+        Assert.Contains("different addresses", fault);
+        Assert.Equal(fault, FaultOf(Encode(Batch([]), Silo(-2))));
+        Assert.Null(FaultOf(usual));
+    }
+
     // Orleans would end the process.
     [Fact]
     public void A_call_for_a_silo_must_name_that_silo()

@@ -33,6 +33,18 @@ internal sealed class Leaks(IGrainFactory grains, Func<Action<IClientBuilder>?, 
         await Keep(client.NewCoordClient(new CoordClientOptions())).ExistsAsync("/").WaitAsync(patience.Token);
     });
 
+    /// <summary>Calls with huge paths, one after the other. The silo refuses each, and must not keep it.</summary>
+    public async Task<Tally> LeakedPaths()
+    {
+        var tally = new Tally();
+        for (int i = 0; i < 150; i++)
+        {
+            await tally.CountAsync(() => grains.GetGrain<IZnodeGrain>($"/{i}{new string('p', 9_000_000)}").GetAsync());
+        }
+
+        return tally;
+    }
+
     private async Task<Tally> LeakAsync(int count, Func<IGrainFactory, Task> open)
     {
         using IHost other = await connect(null);

@@ -52,7 +52,7 @@ else if (args[^1].StartsWith("Leaked", StringComparison.Ordinal))
 {
     // Each of these needs a fresh silo.
     var leaks = new Leaks(grains, ConnectAsync);
-    all = [leaks.LeakedGrains, leaks.LeakedStreams, leaks.LeakedCredentials, leaks.LeakedSessions];
+    all = [leaks.LeakedGrains, leaks.LeakedStreams, leaks.LeakedCredentials, leaks.LeakedSessions, leaks.LeakedPaths];
 }
 
 int unclear = 0;

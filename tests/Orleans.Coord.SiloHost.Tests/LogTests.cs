@@ -76,6 +76,14 @@ public sealed class LogTests : IDisposable
     }
 
     [Fact]
+    public void A_line_of_megabytes_is_cut_short()
+    {
+        ILogger logger = new CalmLoggers(_log, _time).CreateLogger("Orleans.Coord.Tcp");
+        Log(logger, LogLevel.Warning, new string('k', 2_000_000));
+        Assert.InRange(Assert.Single(_log.Lines).Text.Length, 1000, 40_000);
+    }
+
+    [Fact]
     public void An_event_in_a_hundred_forms_is_held_back_too_but_news_faults_and_details_pass()
     {
         ILogger logger = new CalmLoggers(_log, _time).CreateLogger("Orleans.Coord.Tcp");

@@ -1134,6 +1134,30 @@ def orleans_leaks():
     return "; ".join(notes)
 
 
+@suite.long_only
+def test_huge_keys():
+    """a small silo keeps none of the huge paths of an Orleans client's refused calls"""
+    with servers.silos(1, container_mib=512)[0] as server:
+        call_grains(server.folder / "cluster", "LeakedPaths")
+        assert server.running and "OutOfMemory" not in server.log.read_text(), server.log_tail()[-2000:]
+        return f"{server.resident_mib('VmHWM')} MiB at most"
+
+
+@suite.long_only
+def test_unfinished_calls():
+    """a small silo disconnects Orleans clients that begin huge calls and never finish them"""
+    port = servers.free_port()
+    with servers.Server("coord", [f"Coord:GrainClientPort={port}"], container_mib=512) as server:
+        begun = struct.pack("<ii", 100, 100 << 20) + bytes(20 << 20)
+        with contextlib.ExitStack() as held:
+            for number in range(40):
+                held.enter_context(orleanswire.sent(port, orleanswire.greeting(b"%d" % number) + begun))
+            zkwire.Client(server.port).must(zkwire.create("/large", bytes(900_000)))
+        said = server.log.read_text()
+        assert "unfinished calls" in said and "OutOfMemory" not in said, said[-2000:]
+        return f"{server.resident_mib('VmHWM')} MiB at most"
+
+
 def orleans_calls_that_expire():
     """an Orleans client's calls expire while their grains start: no such grain stays"""
     group = Group("one silo", servers.silos(1), long=True)

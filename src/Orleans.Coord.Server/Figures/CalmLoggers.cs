@@ -13,6 +13,7 @@ internal sealed partial class CalmLoggers(ILoggerFactory inner, TimeProvider tim
     private const int MostKept = 1000;
     private const int WarningsAtOnce = 3;
     private const int NewsAtOnce = 20;
+    private const int MostChars = 32_000;
     private const int MostComparedChars = 1000;
     private const int LinesOfEventAtOnce = 30;
     private const long MsBetweenLines = 10_000;
@@ -118,6 +119,9 @@ internal sealed partial class CalmLoggers(ILoggerFactory inner, TimeProvider tim
             }
 
             string text = formatter(state, null);
+            // Orleans logs the keys of grains, and a client may choose megabytes.
+            bool isTooLong = text.Length > MostChars;
+            text = isTooLong ? text[..MostChars] + " ..." : text;
             // The same text may come with another exception, and the same exception with another stack.
             long? held = owner.Judge(
                 category, eventId.Id, text + exception?.Message,
@@ -132,7 +136,14 @@ internal sealed partial class CalmLoggers(ILoggerFactory inner, TimeProvider tim
                 SiloLog.RepeatsSuppressed(inner, held.Value, seconds, eventId.Id, category, text);
             }
 
-            inner.Log(logLevel, eventId, state, exception, formatter);
+            if (isTooLong)
+            {
+                inner.Log(logLevel, eventId, text, exception, static (shortened, _) => shortened);
+            }
+            else
+            {
+                inner.Log(logLevel, eventId, state, exception, formatter);
+            }
         }
     }
 }

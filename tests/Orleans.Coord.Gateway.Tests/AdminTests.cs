@@ -93,6 +93,10 @@ public sealed class AdminTests
         }
     }
 
+    [Fact]
+    public void A_host_name_that_looks_like_a_huge_number_stays_a_text() =>
+        Assert.Equal("\"482913e75016\"", AdminText.Value("482913e75016").ToJsonString());
+
     [LinuxFact]
     public async Task A_caller_that_never_reads_its_last_answers_leaves_nothing_in_the_kernel()
     {

@@ -30,6 +30,7 @@ import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import admin
 import ensemble
 import orleanswire
 import postgres
@@ -1156,6 +1157,16 @@ def test_unfinished_calls():
         said = server.log.read_text()
         assert "unfinished calls" in said and "OutOfMemory" not in said, said[-2000:]
         return f"{server.resident_mib('VmHWM')} MiB at most"
+
+
+@suite.long_only
+def test_huge_watched_path():
+    """the admin port shortens a watched path that is longer than any znode's"""
+    with servers.Server("coord") as server:
+        client = zkwire.Client(server.port)
+        client.must((ADD_WATCH, zkwire.text("/<" + "a" * 1_000_000) + zkwire.integer(0)))
+        status, _, answer = admin.ask(server, "GET", "watches")
+        assert status == 200 and b"aaa..." in answer and len(answer) < 20_000, (status, len(answer))
 
 
 def orleans_calls_that_expire():

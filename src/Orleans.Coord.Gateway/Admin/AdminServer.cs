@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Net;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -31,7 +32,7 @@ internal sealed class AdminServer : IHttpApplication<HttpContext>, IAsyncDisposa
     // Kestrel reads an unwanted body to its end. Megabytes of tiny chunks would keep the thread pool busy.
     private const int ChunkedBytes = 1024;
 
-    private static readonly JsonSerializerOptions _indented = new() { WriteIndented = true };
+    private static readonly JsonWriterOptions _indented = new() { Indented = true };
 
     private readonly AdminAnswers _answers;
     private readonly AdminCommands _commands;
@@ -157,8 +158,18 @@ internal sealed class AdminServer : IHttpApplication<HttpContext>, IAsyncDisposa
     }
 
     /// <summary>Answers in JSON.</summary>
-    public static Task WriteAsync(HttpContext context, JsonObject answer) =>
-        WriteAsync(context, "application/json; charset=utf-8", answer.ToJsonString(_indented));
+    public static Task WriteAsync(HttpContext context, JsonObject answer)
+    {
+        // Not pooled, because .NET's pool would keep the buffers of a long list once for each thread.
+        var bytes = new ArrayBufferWriter<byte>();
+        using (var json = new Utf8JsonWriter(bytes, _indented))
+        {
+            answer.WriteTo(json);
+        }
+
+        context.Response.ContentType = "application/json; charset=utf-8";
+        return context.Response.Body.WriteAsync(bytes.WrittenMemory).AsTask();
+    }
 
     private static Task AnswerDashboardAsync(Dashboard dashboard, HttpContext context, string path) =>
         HttpMethods.IsPost(context.Request.Method) ? dashboard.ChangeAsync(context, path)

@@ -25,7 +25,8 @@ internal static class AdminText
     /// <summary>A text as a number, if it is one.</summary>
     public static JsonNode Value(string text) =>
         long.TryParse(text, CultureInfo.InvariantCulture, out long whole) ? JsonValue.Create(whole)
-        : double.TryParse(text, CultureInfo.InvariantCulture, out double number) ? JsonValue.Create(number)
+        : double.TryParse(text, CultureInfo.InvariantCulture, out double number) && double.IsFinite(number)
+            ? JsonValue.Create(number)
         : JsonValue.Create(text);
 
     /// <summary>A member, as in ZooKeeper's view of the quorum.</summary>

@@ -75,7 +75,7 @@ internal sealed class ReplicaListings(ReplicaPump pump, MemoryScale memory)
                 bytes += WatchBytes + SizeOf(path);
                 if (bytes < _maxBytes)
                 {
-                    reports.Add(new WatchReport(Encoding.UTF8.GetString(path), id));
+                    reports.Add(new WatchReport(TextOf(path), id));
                 }
             }
         }
@@ -90,6 +90,11 @@ internal sealed class ReplicaListings(ReplicaPump pump, MemoryScale memory)
     /// <summary>What a path counts for in a report. JSON may take six characters for a byte.</summary>
     public static long SizeOf(byte[] path) => path.Length
         + (5L * path.Count(static b => !char.IsAsciiLetterOrDigit((char)b) && !"/-_.:"u8.Contains(b)));
+
+    // A watched path may be far longer than any znode's. To escape it, JSON would keep 16 MiB for each thread.
+    private static string TextOf(byte[] path) => path.Length <= CoordLimits.MaxPathBytes
+        ? Encoding.UTF8.GetString(path)
+        : Encoding.UTF8.GetString(path, 0, CoordLimits.MaxPathBytes) + "...";
 
     // Each step reads the replica's state, so it must run in a turn.
     private static IEnumerator<(long, byte[])> WatchesOf(Replica replica) =>

@@ -9,8 +9,14 @@ internal static class Program
     /// <summary>The time for a stop, which transfers leadership, closes clients' connections and syncs.</summary>
     public static readonly TimeSpan StopTime = TimeSpan.FromSeconds(20);
 
+    /// <summary>Gives .NET a setting that it reads only from the environment. The operator's value stays.</summary>
+    public static void SetDefault(string variable, string value) =>
+        Environment.SetEnvironmentVariable(variable, Environment.GetEnvironmentVariable(variable) ?? value);
+
     private static Task<int> Main(string[] arguments)
     {
+        // .NET's pool keeps 32 buffers of each size for each core, and no limit counts them. This must come first.
+        SetDefault("DOTNET_SYSTEM_BUFFERS_SHAREDARRAYPOOL_MAXPARTITIONCOUNT", "2");
         var showSettings = new Command("settings", "Print all settings, as docs/SETTINGS.md has them");
         showSettings.SetAction(_ => Console.Out.Write(SettingsPage.Text()));
         var root = new RootCommand("Orleans.Coord: a coordination service that speaks ZooKeeper's protocol")

@@ -98,11 +98,8 @@ internal static class UpCommand
 
     // For the sockets that .NET polls, such as those of Orleans. It saves a switch between threads for each read. .NET
     // reads the variable when the process opens its first socket.
-    private static void AnswerOnPollingThread()
-    {
-        const string Variable = "DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS";
-        Environment.SetEnvironmentVariable(Variable, Environment.GetEnvironmentVariable(Variable) ?? "1");
-    }
+    private static void AnswerOnPollingThread() =>
+        Program.SetDefault("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS", "1");
 
     // Port, data and identity are each member's own. Everything else is passed on unchanged.
     private static string[] ForEveryMember(ParseResult parsed)

@@ -1169,6 +1169,26 @@ def test_huge_watched_path():
         assert status == 200 and b"aaa..." in answer and len(answer) < 20_000, (status, len(answer))
 
 
+@suite.long_only
+def test_many_cores():
+    """a silo with 64 cores does not keep the buffers of unfinished requests once for each core"""
+    def heap_mib():
+        return int(servers.four_letter_word(server.port, "mntr").split("zk_coord_heap_bytes\t")[1].split()[0]) >> 20
+
+    server = servers.Server("coord", ["Coord:Host=standalone"], container_mib=8192)
+    server.program = ["env", "DOTNET_PROCESSOR_COUNT=64", "./coord"]
+    with server:
+        for size, count in ((512 << 10, 400), (256 << 10, 800), (128 << 10, 900)):
+            clients = [zkwire.Client(server.port, timeout_ms=40_000) for _ in range(count)]
+            for client in clients:
+                client.send_bytes(zkwire.integer(size + 8) + bytes(size + 1))
+            time.sleep(1)
+            for client in clients:
+                client.abort()
+        suite.eventually(lambda: heap_mib() < 700, "the heap to shrink")
+        return f"{heap_mib()} MiB"
+
+
 def orleans_calls_that_expire():
     """an Orleans client's calls expire while their grains start: no such grain stays"""
     group = Group("one silo", servers.silos(1), long=True)

@@ -62,7 +62,7 @@ internal sealed class GrainRecordStore(IGrainStorage storage, ReplicaId replica)
         var id = GrainId.Create(GrainType, $"{replica}/{name}");
         try
         {
-            await operation(StateName, id, state);
+            await ReplicaConnections.RunAsync(() => operation(StateName, id, state));
             return state;
         }
         catch (InconsistentStateException e)

@@ -31,7 +31,7 @@ internal sealed partial class ReplicaStore(IServiceProvider silo, CoordSettings 
         silo.AddAdoNetGrainStorage(ProviderName, options =>
         {
             options.Invariant = Database.Invariant;
-            options.ConnectionString = Database.ForReplicas(settings.Database);
+            options.DataSource = new ReplicaConnections(Database.ForReplicas(settings.Database));
             options.GrainStorageSerializer = new RecordSerializer();
             options.DeleteStateOnClear = true;
         });

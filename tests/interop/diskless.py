@@ -391,6 +391,13 @@ def test_standby_and_lost_connection(*_):
         _waits_for_standby(database, client, lambda: database.query(END_CONNECTIONS))
 
 
+def test_standby_and_cancellation(*_):
+    """a write waits for the database's synchronous standby, even if an operator cancels that wait"""
+    cancel = "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'"
+    with _own_database() as (database, client):
+        _waits_for_standby(database, client, lambda: database.query(cancel))
+
+
 def test_standby_and_forgetful_setting(*_):
     """a write waits for the database's synchronous standby, even if synchronous_commit is turned off later"""
     with _own_database() as (database, client):

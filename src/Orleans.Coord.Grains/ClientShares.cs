@@ -26,6 +26,7 @@ internal sealed class ClientShares(CallMemory calls, GrainRefusals refusals)
 
     // Orleans does not send answers to calls that are older.
     private const int MaxAgeMs = 30_000;
+    private const int StallMs = 2_000;
 
     // This is the lock too. A finalizer takes it, and a `Lock` may already be finalized once its silo is gone.
     private readonly Dictionary<(GrainId Client, Lane Lane), Share> _shares = [];
@@ -42,6 +43,9 @@ internal sealed class ClientShares(CallMemory calls, GrainRefusals refusals)
 
     /// <summary>Ends all waits, because Orleans cannot stop before its running calls have ended.</summary>
     public CancellationToken Stopping { get; set; }
+
+    /// <summary>Starts a garbage collection, which gives the shares of dropped answers back.</summary>
+    public Action? Collect { get; init; }
 
     /// <summary>Runs a read as soon as its client's share has room for the answer.</summary>
     /// <param name="call">The call of a grain's method.</param>
@@ -67,6 +71,7 @@ internal sealed class ClientShares(CallMemory calls, GrainRefusals refusals)
             if (size > UnsentAnswers.LargeBytes && IsRemote(client) && call.Result is { } answer and not string[])
             {
                 left = size;
+                turn.Share.HasLargeAnswers = true;
                 _unwritten.Add(answer, new Unwritten(this, turn.Share, size));
             }
         }
@@ -168,14 +173,22 @@ internal sealed class ClientShares(CallMemory calls, GrainRefusals refusals)
         }
 
         calls.Add(turn.WaitingBytes);
-        // If the client is gone, only a garbage collection makes room. A quiet silo may have none.
-        Task waiting = turn.Task.WaitAsync(TimeSpan.FromMilliseconds(MaxAgeMs), Stopping);
-        await waiting.ConfigureAwait(
-            ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        await WaitAsync(turn, StallMs);
+        if (!turn.Task.IsCompleted && turn.Share.ProgressMs <= turn.SinceMs && turn.Share.HasLargeAnswers)
+        {
+            // Orleans drops the answers to calls that have timed out. A quiet silo would not notice that for long.
+            Collect?.Invoke();
+        }
+
+        await WaitAsync(turn, MaxAgeMs - StallMs);
         turn.TrySetResult(false);
         calls.Add(-turn.WaitingBytes);
         return await turn.Task ? turn : null;
     }
+
+    private ConfiguredTaskAwaitable WaitAsync(Turn turn, int ms) =>
+        ((Task)turn.Task).WaitAsync(TimeSpan.FromMilliseconds(ms), Stopping).ConfigureAwait(
+            ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
 
     private void Leave(Share share, int bytes)
     {
@@ -255,6 +268,8 @@ internal sealed class ClientShares(CallMemory calls, GrainRefusals refusals)
         public long Bytes { get; set; }
 
         public int ExpectedBytes { get; set; } = FirstBytes;
+
+        public bool HasLargeAnswers { get; set; }
 
         public long ProgressMs { get; set; }
 

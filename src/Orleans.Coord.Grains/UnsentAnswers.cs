@@ -82,6 +82,17 @@ internal sealed class UnsentAnswers(long maxBytes)
         }
     }
 
+    /// <summary>Lets the garbage collector find the answers that Orleans has dropped.</summary>
+    public void Collect()
+    {
+        long now = Environment.TickCount64;
+        if (now - Interlocked.Read(ref _collectedMs) > CollectionMs)
+        {
+            Interlocked.Exchange(ref _collectedMs, now);
+            GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
+        }
+    }
+
     private bool IsAbove(long limit)
     {
         if (maxBytes == 0 || Volatile.Read(ref _bytes) <= limit)
@@ -99,13 +110,7 @@ internal sealed class UnsentAnswers(long maxBytes)
         }
 
         // Most of it may be garbage that nobody has noticed yet.
-        long now = Environment.TickCount64;
-        if (now - Interlocked.Read(ref _collectedMs) > CollectionMs)
-        {
-            Interlocked.Exchange(ref _collectedMs, now);
-            GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
-        }
-
+        Collect();
         return true;
     }
 

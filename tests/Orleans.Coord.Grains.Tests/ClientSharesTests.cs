@@ -47,6 +47,19 @@ public sealed class ClientSharesTests
     }
 
     [Fact]
+    public async Task A_read_that_waits_behind_a_dropped_answer_asks_for_a_collection()
+    {
+        var asked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var shares = new ClientShares(new CallMemory(0), new GrainRefusals()) { Collect = asked.SetResult };
+        ZnodeValue first = Large();
+        await shares.ServeAsync(Call(_deaf, first), isLong: false, 0);
+        Task waiting = shares.ServeAsync(Call(_deaf, Large()), isLong: false, 900_000);
+        Assert.Same(asked.Task, await Task.WhenAny(asked.Task, waiting));
+        shares.Written(first);
+        await waiting;
+    }
+
+    [Fact]
     public async Task Callers_in_this_process_need_no_connection()
     {
         foreach (GrainId caller in new[] { GrainId.Create("sys.client", "hosted-1"), GrainId.Create("app", "1") })

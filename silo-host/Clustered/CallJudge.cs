@@ -39,6 +39,9 @@ internal ref struct CallJudge
     // More than MaxCallContextBytes holds. So a context that is a little too large gets that limit's clearer error.
     private const int MaxContextValues = CoordLimits.MaxCallValues / 20;
 
+    // Orleans repeats the context in its answer, even if the call is refused.
+    private const int MaxHeaderBytes = 1 << 20;
+
     // With larger steps, field ids could wrap around to 0, which is the length of an array.
     private const int MaxFieldIdStep = 32;
 
@@ -48,6 +51,12 @@ internal ref struct CallJudge
     // A length looks like any other first field, for instance the permissions of an ACL. So it counts for less.
     private const int ElementsPerValue = 8;
 
+    // What a decoded message takes of the heap. A key becomes a text, and each error repeats it.
+    private const int CallBytes = 2048;
+    private const int BytesPerHeaderByte = 8;
+    private const int ValueBytes = 72;
+    private const int ElementBytes = 24;
+
     private readonly CallTypes _types;
     private readonly bool _isHeader;
     private bool _isGreeting;
@@ -55,6 +64,7 @@ internal ref struct CallJudge
     private string? _fault;
     private long _values;
     private long _elements;
+    private long _heapBytes;
     private bool _hasInnerType;
     private bool _hasReferences;
     private bool _hasSilos;
@@ -90,6 +100,8 @@ internal ref struct CallJudge
     {
         var judge = new CallJudge(types, header, isHeader: true);
         judge.ReadHeader(claims);
+        judge.Require(header.Length <= MaxHeaderBytes, "its request context is too large (MaxCallContextBytes)");
+        claims.HeapBytes += CallBytes + (BytesPerHeaderByte * header.Length) + judge._heapBytes;
         return judge.End();
     }
 
@@ -98,6 +110,7 @@ internal ref struct CallJudge
     {
         var judge = new CallJudge(types, body, isHeader: false);
         Type? call = judge.ReadValue(claims);
+        claims.HeapBytes += (sizeof(char) * body.Length) + judge._heapBytes;
 
         // Any other call would create a grain that no limit counts.
         return judge.End()
@@ -119,9 +132,10 @@ internal ref struct CallJudge
         Skip(sizeof(long));
         ReadSender(claims);
         claims.Target = ReadKnownName(_types.Grains, "it calls a kind of grain that is not there");
-        SkipName(most: int.MaxValue);
+        SkipName(most: claims.Target == typeof(IZnodeGrain) ? CoordLimits.MaxCallKeyBytes : MaxNameBytes);
         Require(ReadNumber() == 0, Posing);
-        Require(ReadGateway(claims) || claims.Target?.IsAssignableTo(typeof(IGrain)) == true, "its call names no silo");
+        bool isForGrain = claims.Target?.IsAssignableTo(typeof(IGrain)) == true;
+        Require(ReadGateway(claims, isForGrain) || isForGrain, "its call names no silo");
         Skip((flags & HasTimeToLive) != 0 ? sizeof(int) : 0);
         if ((flags & HasInterfaceType) != 0)
         {
@@ -152,10 +166,10 @@ internal ref struct CallJudge
         claims.Sender = _reader.Sequence.Slice(start, _reader.Position).ToArray();
     }
 
-    // Returns whether the call names a silo.
-    private bool ReadGateway(ClientClaims claims)
+    // Returns whether the call names a silo. Orleans ignores that silo in a call for a grain.
+    private bool ReadGateway(ClientClaims claims, bool isForGrain)
     {
-        if (claims.Gateway is { } known && _reader.IsNext(known, advancePast: true))
+        if (isForGrain && claims.Gateway is { } known && _reader.IsNext(known, advancePast: true))
         {
             return true;
         }
@@ -178,8 +192,10 @@ internal ref struct CallJudge
         // Clients know silos without their generation. With it, a wrong hash would replace that of the real silo.
         Require(ReadFixed(sizeof(int)) == 0, "it names a silo as only silos do");
         Require(port <= IPEndPoint.MaxPort && _reader.Consumed == end, Damaged);
+        var address = new IPEndPoint(new IPAddress(ip), (ushort)port);
+        Require(isForGrain || !claims.Gateways.IsForSilos(address), "it names a port that is only for silos");
         Require(
-            _fault is null && claims.Gateways.Admit(new IPEndPoint(new IPAddress(ip), (int)port), hash),
+            _fault is null && claims.Gateways.Admit(address, hash),
             "clients have named too many other silos (MaxNamedGateways)");
         claims.Gateway = _fault is null ? _reader.Sequence.Slice(start, _reader.Position).ToArray() : null;
         return true;
@@ -242,7 +258,7 @@ internal ref struct CallJudge
             mayBeLength &= step == 0;
 
             // A set and a dictionary have their length after their comparer.
-            Count(mayBeLength || IsTable(outer) ? number : 0);
+            Count(mayBeLength || IsTable(outer) ? number : 0, isArgument: !_isHeader && depth == 1);
             if (tag.WireType == WireType.TagDelimited)
             {
                 Require(!awaitsBaseEnd, Damaged);
@@ -259,10 +275,12 @@ internal ref struct CallJudge
     private static bool IsTable(Type? type) =>
         type == typeof(HashSet<string>) || type == typeof(Dictionary<string, string>);
 
-    private void Count(long length)
+    private void Count(long length, bool isArgument)
     {
         _values++;
-        _elements += Math.Min(length, Math.Max(_reader.Length, UncheckedLength));
+        length = Math.Min(length, Math.Max(_reader.Length, UncheckedLength));
+        _elements += length;
+        _heapBytes += ValueBytes + (isArgument ? 0 : ElementBytes * length);
         Require(
             _values + (_elements / ElementsPerValue) <= (_isHeader ? MaxContextValues : CoordLimits.MaxCallValues),
             "its call has too many values (MaxCallValues)");
@@ -394,7 +412,7 @@ internal ref struct CallJudge
     private bool SkipName(scoped ReadOnlySpan<byte> prefix = default, long most = MaxNameBytes)
     {
         long length = ReadNumber();
-        Require(length <= most, Damaged);
+        Require(length <= most, "its call has a path or a key that is too long (MaxCallKeyBytes)");
         Skip(length == 0 ? 0 : sizeof(int));
         bool hasPrefix = length >= prefix.Length && _reader.IsNext(prefix);
         Skip(length);

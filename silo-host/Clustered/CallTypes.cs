@@ -61,7 +61,9 @@ internal sealed class CallTypes
         foreach (Type face in _interfaceOfCall.Values.Distinct())
         {
             Add(Interfaces, interfaces.GetGrainInterfaceType(face).Value, face);
-            if (!face.IsAssignableTo(typeof(IGrainExtension)))
+
+            // Calls for a replica would travel to other silos, in line with the messages of the consensus.
+            if (!face.IsAssignableTo(typeof(IGrainExtension)) && face != typeof(IReplicaGrain))
             {
                 Add(Grains, IdSpan.Create(GrainNameOf(face)), face);
             }

@@ -1,6 +1,6 @@
 namespace Orleans.Coord.SiloHost.Clustered;
 
-/// <summary>What <see cref="CallJudge"/> remembers from the headers of one client's connection.</summary>
+/// <summary>What <see cref="CallJudge"/> remembers from the messages of one client's connection.</summary>
 /// <param name="gateways">The silos that all clients together may name.</param>
 internal sealed class ClientClaims(NamedGateways gateways)
 {
@@ -14,4 +14,7 @@ internal sealed class ClientClaims(NamedGateways gateways)
 
     /// <summary>The interface of the grain that the last header names.</summary>
     public Type? Target { get; set; }
+
+    /// <summary>About how much of the heap the judged messages will take, once Orleans has decoded them.</summary>
+    public long HeapBytes { get; set; }
 }

@@ -10,12 +10,19 @@ namespace Orleans.Coord.SiloHost.Clustered;
 /// <param name="closed">Cancelled when the connection ends, so that it leaves the line for a turn.</param>
 internal sealed class HandshakeReader(PipeReader inner, HandshakePace limits, CancellationToken closed) : PipeReader
 {
+    // OpenSSL keeps 27 bytes for each key update until the next write. Updates look like any other record.
+    private const int MaxUnansweredRecords = 32_768;
+
     private readonly TlsRecords _records = new();
 
     // Null after the handshake.
     private HandshakePace? _pace = limits;
     private ReadOnlySequence<byte> _given;
     private long _taken;
+    private (int Flush, int Records) _unanswered;
+
+    /// <summary>The answers to a client. Null for another silo, which may get its answers on another link.</summary>
+    public PacedWriter? Answers { get; init; }
 
     /// <summary>The handshake is over, or has failed. From now on there is no limit.</summary>
     public void EndHandshake()
@@ -44,7 +51,7 @@ internal sealed class HandshakeReader(PipeReader inner, HandshakePace limits, Ca
         _taken = taken.Length;
         foreach (ReadOnlyMemory<byte> bytes in taken)
         {
-            _records.Follow(bytes.Span);
+            Count(_records.Follow(bytes.Span));
         }
 
         inner.AdvanceTo(consumed, examined);
@@ -53,6 +60,20 @@ internal sealed class HandshakeReader(PipeReader inner, HandshakePace limits, Ca
     public override void CancelPendingRead() => inner.CancelPendingRead();
 
     public override void Complete(Exception? exception = null) => inner.Complete(exception);
+
+    private void Count(int records)
+    {
+        if (Answers?.Flushes is not { } flush)
+        {
+            return;
+        }
+
+        _unanswered = (flush, records + (flush == _unanswered.Flush ? _unanswered.Records : 0));
+        if (_unanswered.Records > MaxUnansweredRecords)
+        {
+            throw new IOException("it sends too many TLS records that need no answer");
+        }
+    }
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<ReadResult> ReadRecordsAsync(CancellationToken cancellationToken)

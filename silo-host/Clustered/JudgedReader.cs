@@ -11,24 +11,33 @@ namespace Orleans.Coord.SiloHost.Clustered;
 internal sealed class JudgedReader(PipeReader inner, CallTypes types, NamedGateways gateways, Action<string> refused)
     : PipeReader
 {
-    private readonly ClientClaims _claims = new(gateways);
+    // What Orleans keeps for a new client.
+    private const int ClientBytes = 64 << 10;
+
+    private readonly ClientClaims _claims = new(gateways) { HeapBytes = ClientBytes };
     private ReadOnlySequence<byte> _given;
 
     // The bytes at the start of the input that are judged. Orleans decodes a message only when all of it is there.
     private long _judged;
     private bool _hasGreeted;
 
-    /// <summary>Learns how many bytes of an unfinished message Orleans keeps now.</summary>
-    public Action<long>? Keeps { get; init; }
+    /// <summary>Counts the client's bytes, and holds its calls back while the heap is full.</summary>
+    public CallIntake? Intake { get; init; }
 
-    public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default) =>
-        Judge(await inner.ReadAsync(cancellationToken));
+    public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
+    {
+        ReadResult read = Judge(await inner.ReadAsync(cancellationToken));
+        (long heapBytes, _claims.HeapBytes) = (_claims.HeapBytes, 0);
+        return Intake is null || read.Buffer.IsEmpty || await Intake.AdmitAsync(_given.Length, _judged, heapBytes)
+            ? read
+            : End();
+    }
 
+    // Calls may have to wait for room.
     public override bool TryRead(out ReadResult result)
     {
-        bool isThere = inner.TryRead(out result);
-        result = isThere ? Judge(result) : result;
-        return isThere;
+        result = default;
+        return false;
     }
 
     public override void AdvanceTo(SequencePosition consumed) => AdvanceTo(consumed, consumed);
@@ -36,6 +45,7 @@ internal sealed class JudgedReader(PipeReader inner, CallTypes types, NamedGatew
     public override void AdvanceTo(SequencePosition consumed, SequencePosition examined)
     {
         _judged -= _given.Slice(0, consumed).Length;
+        Intake?.Decoded();
         inner.AdvanceTo(consumed, examined);
     }
 
@@ -56,7 +66,7 @@ internal sealed class JudgedReader(PipeReader inner, CallTypes types, NamedGatew
             if (FaultOf(reader.UnreadSequence, header, body) is { } fault)
             {
                 refused(fault);
-                return new ReadResult(_given = _given.Slice(0, 0), isCanceled: false, isCompleted: true);
+                return End();
             }
 
             reader.Advance((long)header + body);
@@ -64,9 +74,10 @@ internal sealed class JudgedReader(PipeReader inner, CallTypes types, NamedGatew
             _hasGreeted = true;
         }
 
-        Keeps?.Invoke(Math.Max(0, _given.Length - _judged));
         return read;
     }
+
+    private ReadResult End() => new(_given = _given.Slice(0, 0), isCanceled: false, isCompleted: true);
 
     private string? FaultOf(in ReadOnlySequence<byte> message, int header, int body) =>
         header < 0 || body < 0 ? "its message has a negative length"

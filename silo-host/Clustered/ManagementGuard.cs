@@ -18,7 +18,7 @@ internal sealed class ManagementGuard(GrainRefusals refusals) : IIncomingGrainCa
         EndIfUnusual(context.TargetContext);
         if (!IsManagement(context) || context.SourceId is not { } caller || !caller.IsClient())
         {
-            return context.Invoke();
+            return ServeAsync(context);
         }
 
         refusals.Add();
@@ -31,6 +31,19 @@ internal sealed class ManagementGuard(GrainRefusals refusals) : IIncomingGrainCa
 
     /// <summary>Finds the grains whose calls expired before they reached this filter.</summary>
     public void OnIdle(IActivationWorkingSetMember member) => EndIfUnusual(member as IGrainContext);
+
+    // CallGuard looks only after our own grains.
+    private Task ServeAsync(IIncomingGrainCallContext call)
+    {
+        if (call.TargetContext.GrainInstance is ICountedGrain || !ClientShares.IsRemote(call.SourceId ?? default))
+        {
+            return call.Invoke();
+        }
+
+        // Orleans would send the context to each silo that it asks.
+        RequestContext.Clear();
+        return ExtensionCalls.ServeAsync(call, refusals);
+    }
 
     // Each key is a grain of its own, and no limit counts these. A forged hash of the usual key makes one too.
     private static void EndIfUnusual(IGrainContext? grain)

@@ -8,7 +8,8 @@ namespace Orleans.Coord.SiloHost.Clustered;
 /// has just lost that silo. Orleans keeps some memory for each address, and does not free all of it.
 /// </summary>
 /// <param name="own">The address of this silo's port for Orleans clients.</param>
-internal sealed class NamedGateways(IPEndPoint own)
+/// <param name="siloPorts">Lists the ports at which the silos of the cluster listen for each other.</param>
+internal sealed class NamedGateways(IPEndPoint own, Func<IEnumerable<IPEndPoint>> siloPorts)
 {
     // Orleans also keeps each address in an argument or a context, for ten minutes, at ten times its size.
     private const int MaxValueBytes = 1 << 20;
@@ -21,6 +22,10 @@ internal sealed class NamedGateways(IPEndPoint own)
     // This silo is there from the start, so that nobody can take its place.
     private readonly HashSet<(IPEndPoint Address, int Hash)> _named =
         [WithHash(own), WithHash(new IPEndPoint(IPAddress.Loopback, own.Port))];
+
+    /// <summary>Whether Orleans would pass a call for this address on, over the links that silos need.</summary>
+    public bool IsForSilos(IPEndPoint address) => siloPorts().Any(
+        silo => silo.Port == address.Port && silo.Address.MapToIPv6().Equals(address.Address.MapToIPv6()));
 
     /// <summary>Whether a call may name this address. With another hash, it is another address to Orleans.</summary>
     public bool Admit(IPEndPoint address, int hash)

@@ -422,7 +422,8 @@ internal sealed partial class OrleansHost : ISiloHost
         ReplicaHomes homes = _settings.IsInGrainStorage ? ReplicaHomes.AnySilo : ReplicaHomes.OwnSilo;
         ILogger logger = _loggers.CreateLogger("Orleans.Coord.Silo");
         int most = DescriptorLimits.MaxOthers(_settings.UsableConnections);
-        var ports = new OrleansPorts(most, _replicas, logger) { IsAlone = IsAlone };
+        var room = HeapRoom.OfProcess(TreeMemory.HeapFor(_settings.UsableTreeBytes, _settings.Memory));
+        var ports = new OrleansPorts(most, _replicas, room, logger) { IsAlone = IsAlone };
         var management = new ManagementGuard(_replicas.Refusals);
         builder.UseOrleans(silo => silo
             .Configure<ClusterOptions>(options =>
@@ -441,6 +442,7 @@ internal sealed partial class OrleansHost : ISiloHost
             })
             .ConfigureServices(OrleansSockets.Use)
             .ConfigureServices(SiloDialer.Use)
+            .ConfigureServices(UnhintedPlacement.Use)
             // A dead client's connection ends after two minutes.
             .Configure<SocketConnectionOptions>(options =>
                 (options.KeepAliveIntervalSeconds, options.KeepAliveRetryCount) = (10, 3))
@@ -454,17 +456,7 @@ internal sealed partial class OrleansHost : ISiloHost
             .Services.AddSingleton<IActivationWorkingSetObserver>(management));
         builder.UseOrleans(UseClustering);
         PatientMembership.Use(builder.Services, _settings.Replica, member => IsLinkedTo(member) == true, logger);
-        if (_security.Tls is { } tls)
-        {
-            builder.Services.Configure<SiloConnectionOptions>(new TlsConnections(tls, _settings.ClusterId).Protect);
-        }
-
-        if (_security.Key is { } key)
-        {
-            builder.Services.Configure<SiloConnectionOptions>(
-                new KeyedConnections(key, _replicas.Refusals, logger).Protect);
-        }
-
+        ProtectPorts(builder.Services, logger);
         builder.Services.Configure<SiloConnectionOptions>(ports.Recognise);
         if (_settings.IsInGrainStorage)
         {
@@ -472,6 +464,19 @@ internal sealed partial class OrleansHost : ISiloHost
         }
 
         return builder.Build();
+    }
+
+    private void ProtectPorts(IServiceCollection services, ILogger logger)
+    {
+        if (_security.Tls is { } tls)
+        {
+            services.Configure<SiloConnectionOptions>(new TlsConnections(tls, _settings.ClusterId).Protect);
+        }
+
+        if (_security.Key is { } key)
+        {
+            services.Configure<SiloConnectionOptions>(new KeyedConnections(key, _replicas.Refusals, logger).Protect);
+        }
     }
 
     private void UseClustering(ISiloBuilder silo)

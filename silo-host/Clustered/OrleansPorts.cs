@@ -17,8 +17,9 @@ namespace Orleans.Coord.SiloHost.Clustered;
 /// </summary>
 /// <param name="most">The most connections at both ports together.</param>
 /// <param name="replicas">Knows how much is under way for Orleans clients.</param>
+/// <param name="room">Knows whether the heap has room for further calls.</param>
 /// <param name="logger">Learns why a client was disconnected.</param>
-internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILogger logger)
+internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, HeapRoom room, ILogger logger)
 {
     private const int KeptForSilos = 256;
     private const int MaxGreetingBytes = 2048;
@@ -29,7 +30,7 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
     private readonly Strangers<ConnectionContext> _strangers = new(CoordLimits.MaxOrleansStrangers);
 
     // Orleans lets each connection keep an unfinished message of 110 MiB, for any time.
-    private readonly SharedMemory<UnfinishedCall> _unfinished = new(
+    private readonly SharedMemory<CallIntake> _unfinished = new(
         replicas.MaxUnreadBytes == 0 ? 0 : 2 * Math.Max(replicas.MaxUnreadBytes, replicas.MaxFrameBytes));
 
     private int _count;
@@ -74,7 +75,10 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
             var types = new Lazy<CallTypes>(
                 () => ActivatorUtilities.CreateInstance<CallTypes>(builder.ApplicationServices));
             var gateways = new NamedGateways(
-                builder.ApplicationServices.GetRequiredService<ILocalSiloDetails>().GatewayAddress.Endpoint);
+                builder.ApplicationServices.GetRequiredService<ILocalSiloDetails>().GatewayAddress.Endpoint,
+                () => builder.ApplicationServices.GetRequiredService<IClusterMembershipService>().CurrentSnapshot
+                    .Members.Values.Where(static silo => silo.Status != SiloStatus.Dead)
+                    .Select(static silo => silo.SiloAddress.Endpoint));
             builder.Use(next => connection => ServeClientAsync(connection, types, gateways, next));
         });
     }
@@ -82,7 +86,10 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
     private static void Pace(IConnectionBuilder port, HandshakeTurns turns) => port.Use(next => async connection =>
     {
         var pace = new HandshakePace(turns, connection.RemoteEndPoint);
-        var input = new HandshakeReader(connection.Transport.Input, pace, connection.ConnectionClosed);
+        var input = new HandshakeReader(connection.Transport.Input, pace, connection.ConnectionClosed)
+        {
+            Answers = connection.Transport.Output as PacedWriter,
+        };
         connection.Transport = new DuplexPipe(input, connection.Transport.Output);
         connection.Features.Set(input);
         try
@@ -150,8 +157,9 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
             return;
         }
 
-        var unfinished = new UnfinishedCall(
-            _unfinished, () => Refuse(connection, "unfinished calls take too much memory (Coord:MaxUnsentBytes)"));
+        var intake = new CallIntake(_unfinished, room, why => Refuse(connection, why)) { Refusals = replicas.Refusals };
+        using CancellationTokenRegistration closed = connection.ConnectionClosed.Register(intake.End);
+        using CancellationTokenRegistration stopped = replicas.Shares.Stopping.Register(intake.End);
         try
         {
             if (Interlocked.Increment(ref _clients) <= most - Math.Min(most / 4, KeptForSilos))
@@ -159,7 +167,7 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
                 var input = new JudgedReader(
                     connection.Transport.Input, types.Value, gateways, why => Refuse(connection, why))
                 {
-                    Keeps = unfinished.Keep,
+                    Intake = intake,
                 };
                 connection.Transport = new DuplexPipe(input, connection.Transport.Output);
                 await next(connection);
@@ -173,7 +181,8 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
         }
         finally
         {
-            unfinished.End();
+            intake.End();
+            intake.Decoded();
             Interlocked.Decrement(ref _clients);
         }
     }
@@ -279,39 +288,4 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, ILo
         "Refused {Stranger} at the port for other silos, because this silo is alone. To let other silos join, set "
         + "Coord:Voters")]
     private static partial void NoOtherSilos(ILogger logger, EndPoint? stranger);
-
-    private sealed class UnfinishedCall(SharedMemory<UnfinishedCall> all, Action disconnect)
-    {
-        private readonly Lock _lock = new();
-        private readonly Action _disconnect = disconnect;
-        private long _bytes;
-        private volatile bool _hasEnded;
-
-        public void Keep(long bytes)
-        {
-            Count(bytes);
-            while (all.TryEvict(out UnfinishedCall? worst))
-            {
-                worst.End();
-                worst._disconnect();
-            }
-        }
-
-        public void End()
-        {
-            _hasEnded = true;
-            Count(0);
-        }
-
-        private void Count(long bytes)
-        {
-            lock (_lock)
-            {
-                // Small holders never have to go, so they must not use up the limit.
-                bytes = _hasEnded || bytes <= SharedMemory<UnfinishedCall>.LittleBytes ? 0 : bytes;
-                all.Change(this, _bytes, bytes);
-                _bytes = bytes;
-            }
-        }
-    }
 }

@@ -13,6 +13,9 @@ internal sealed class PacedWriter(PipeWriter inner, Func<Task, Task> waits) : Pi
     /// <summary>Completes when there is room for more answers.</summary>
     public Task Written { get; private set; } = Task.CompletedTask;
 
+    /// <summary>Changes with each flush.</summary>
+    public int Flushes { get; private set; }
+
     public override bool CanGetUnflushedBytes => inner.CanGetUnflushedBytes;
 
     public override long UnflushedBytes => inner.UnflushedBytes;
@@ -29,6 +32,7 @@ internal sealed class PacedWriter(PipeWriter inner, Func<Task, Task> waits) : Pi
 
     public override ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken = default)
     {
+        Flushes++;
         ValueTask<FlushResult> flush = inner.FlushAsync(cancellationToken);
         if (flush.IsCompleted)
         {

@@ -13,46 +13,26 @@ internal sealed class CallGuard(LocalReplicas replicas, Serializer serializer) :
 {
     // What an entry takes besides its key and its value.
     private const int EntryBytes = 32;
+    private const int QuietMs = 50;
 
     public Task Invoke(IIncomingGrainCallContext context)
     {
-        if (context.TargetContext.GrainInstance is ICountedGrain grain)
+        if (context.TargetContext.GrainInstance is not ICountedGrain { Place: var place })
         {
-            // A client chooses its own id, which may be long. So the silo keeps only a hash.
-            int client = HashCode.Combine(context.SourceId);
-            CallerSessions.NoteClient(client);
-            if (!grain.Place.TryTake(client))
-            {
-                context.TargetContext.Deactivate(new(DeactivationReasonCode.ApplicationRequested, "It has no place."));
-            }
+            return ServeAsync(context);
         }
 
-        if (context.TargetContext.GrainInstance?.GetType().Assembly != typeof(CallGuard).Assembly
-            || !ClientShares.IsRemote(context.SourceId ?? default))
-        {
-            return context.Invoke();
-        }
+        int client = ClientOf(context);
+        CallerSessions.NoteClient(client);
 
-        // A znode's key is its path, which has limits of its own.
-        int keyBytes = context.TargetContext.GrainInstance is ZnodeGrain ? 0 : context.TargetId.Key.AsSpan().Length;
-        if (keyBytes + SizeOfContext(serializer) <= CoordLimits.MaxCallContextBytes)
-        {
-            return context.Invoke();
-        }
-
-        if (keyBytes > CoordLimits.MaxCallContextBytes)
-        {
-            context.TargetContext.Deactivate(new(DeactivationReasonCode.ApplicationRequested, "Its key is too long."));
-        }
-
-        replicas.Refusals.Add($"a call's request context is too large ({nameof(CoordLimits.MaxCallContextBytes)})");
-        // Not thrown, because thousands of exceptions would take much time.
-        context.Response = Response.FromException(ZnodeArguments.Refusal(
-            null,
-            $"the call's request context and the grain's key take more than {CoordLimits.MaxCallContextBytes} bytes. "
-            + "Remove large entries from RequestContext before the call"));
-        return Task.CompletedTask;
+        // After a failover, late calls for old streams wake their grains here. These must not take places.
+        return place.Client is not null || (!ExtensionCalls.FollowsAnother(context) && place.TryTake(client))
+            ? ServeAsync(context)
+            : ServeWithoutPlaceAsync(context, place);
     }
+
+    /// <summary>Who calls. A client chooses its own id, which may be long. So the silo keeps only a hash.</summary>
+    public static int ClientOf(IIncomingGrainCallContext call) => HashCode.Combine(call.SourceId);
 
     /// <summary>Estimates the memory of the present call's request context, in bytes.</summary>
     /// <param name="serializer">Measures values of unusual types; null to skip them.</param>
@@ -76,6 +56,58 @@ internal sealed class CallGuard(LocalReplicas replicas, Serializer serializer) :
         }
 
         return bytes;
+    }
+
+    private Task ServeAsync(IIncomingGrainCallContext context)
+    {
+        if (context.TargetContext.GrainInstance?.GetType().Assembly != typeof(CallGuard).Assembly
+            || !ClientShares.IsRemote(context.SourceId ?? default))
+        {
+            return context.Invoke();
+        }
+
+        // A znode's key is its path, which has limits of its own.
+        int keyBytes = context.TargetContext.GrainInstance is ZnodeGrain ? 0 : context.TargetId.Key.AsSpan().Length;
+        if (keyBytes + SizeOfContext(serializer) <= CoordLimits.MaxCallContextBytes)
+        {
+            return ExtensionCalls.ServeAsync(context, replicas.Refusals);
+        }
+
+        if (keyBytes > CoordLimits.MaxCallContextBytes)
+        {
+            context.TargetContext.Deactivate(new(DeactivationReasonCode.ApplicationRequested, "Its key is too long."));
+        }
+
+        replicas.Refusals.Add($"a call's request context is too large ({nameof(CoordLimits.MaxCallContextBytes)})");
+        // Not thrown, because thousands of exceptions would take much time.
+        context.Response = Response.FromException(ZnodeArguments.Refusal(
+            null,
+            $"the call's request context and the grain's key take more than {CoordLimits.MaxCallContextBytes} bytes. "
+            + "Remove large entries from RequestContext before the call"));
+        return Task.CompletedTask;
+    }
+
+    private async Task ServeWithoutPlaceAsync(IIncomingGrainCallContext context, GrainPlace place)
+    {
+        place.RecentCalls++;
+        try
+        {
+            await ServeAsync(context);
+        }
+        finally
+        {
+            _ = EndWhenQuietAsync(context.TargetContext, place);
+        }
+    }
+
+    // Orleans passes a call on to a new activation only twice. If each ended at once, overlapping calls would fail.
+    private static async Task EndWhenQuietAsync(IGrainContext grain, GrainPlace place)
+    {
+        await Task.Delay(QuietMs);
+        if (--place.RecentCalls == 0 && place.Client is null)
+        {
+            grain.Deactivate(new(DeactivationReasonCode.ApplicationRequested, "It has no place."));
+        }
     }
 
     private static long SizeOf(string? text) => EntryBytes + (sizeof(char) * (text?.Length ?? 0L));

@@ -4,6 +4,7 @@ using Orleans.Configuration;
 using Orleans.Coord.Grains.Links;
 using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Grains.Znodes;
+using Orleans.Runtime.GrainDirectory;
 using Orleans.Runtime.Hosting;
 using Orleans.Serialization.Configuration;
 
@@ -24,6 +25,7 @@ public static class CoordSiloBuilderExtensions
         ArgumentNullException.ThrowIfNull(replicas);
         silo.AddPlacementDirector<PinnedPlacement, PinnedPlacementDirector>();
         silo.AddGrainDirectory(EchoDirectory.Name, (_, _) => new EchoDirectory());
+        silo.Services.AddSingleton<IGrainDirectoryResolver, EchoDirectory>();
         silo.Services.AddSingleton(services =>
         {
             replicas.Refusals.Logger = services.GetRequiredService<ILoggerFactory>().CreateLogger("Orleans.Coord.Silo");

@@ -66,6 +66,9 @@ internal sealed class GrainPlace(GrainPlaces? places) : IDisposable
     /// <summary>The client that has it; null if none has.</summary>
     public int? Client { get; private set; }
 
+    /// <summary>The calls that found the grain without a place, and that run or have just ended.</summary>
+    public int RecentCalls { get; set; }
+
     /// <summary>Returns whether the grain may stay. The first call decides.</summary>
     public bool TryTake(int client)
     {

@@ -123,6 +123,23 @@ public static partial class CoordLimits
     [Limit(LimitTopic.Clients, "", "The silo program disconnects the client")]
     public const int MaxCallValues = 2_000_000;
 
+    /// <summary>The path in an Orleans client's call of a znode's grain. Other keys may have 512 bytes.</summary>
+    [Limit(LimitTopic.Clients, "bytes", "The silo program disconnects the client")]
+    public const int MaxCallKeyBytes = 4 * MaxPathBytes;
+
+    /// <summary>
+    /// How full the heap may be, in percent of the silo's memory, when Orleans decodes a client's calls. Clients that
+    /// have sent much must leave up to an eighth of the memory to others.
+    /// </summary>
+    [Limit(LimitTopic.Clients, "", "The calls wait. After 20 s, the silo program disconnects the client")]
+    public const int MaxCallHeapPercent = 80;
+
+    /// <summary>
+    /// Streams that Orleans clients may start at one grain, and steps and cancellations that may wait there at a time.
+    /// </summary>
+    [Limit(LimitTopic.Clients, "", "The silo refuses the call, or drops the cancellation")]
+    public const int MaxStreamCalls = 2 * MaxSessionStreams;
+
     /// <summary>
     /// Callers of one silo's znode grains that have different credentials. The last eighth is for clients that have
     /// few.

@@ -25,6 +25,8 @@ public sealed class CallJudgeTests : IDisposable
     private const byte End = 0xE0;
     private const byte BaseEnd = 0xE8;
 
+    private const int SiloPort = 11_111;
+
     private static readonly byte[] _greeting = [2, 0, 0, 0, Open, End];
 
     private static readonly object[] _contextValues =
@@ -42,7 +44,8 @@ public sealed class CallJudgeTests : IDisposable
         .UseOrleansClient(static client => client.UseLocalhostClustering()).Build();
 
     private readonly CallTypes _types;
-    private readonly NamedGateways _gateways = new(new IPEndPoint(IPAddress.Loopback, 1));
+    private readonly NamedGateways _gateways =
+        new(new IPEndPoint(IPAddress.Loopback, 1), static () => [new(IPAddress.Loopback, SiloPort)]);
 
     // Orleans' own encoder and decoder of messages. The class is internal.
     private readonly object _orleans;
@@ -205,12 +208,51 @@ public sealed class CallJudgeTests : IDisposable
 
     [Theory]
     [InlineData("other", "kind of grain")]
+    [InlineData("replica", "kind of grain")]
     [InlineData("memorystorage", "kind of grain")]
     [InlineData("sys.client", "kind of grain")]
     [InlineData("sys.svc.clustering", "kind of grain")]
     [InlineData("znode", "does not have")]
     public void A_call_must_fit_a_grain_that_is_there_for_clients(string grain, string fault) =>
         Assert.Contains(fault, FaultOf(CallWith(("TargetGrain", GrainId.Create(grain, "1")))));
+
+    [Theory]
+    [InlineData("127.0.0.1")]
+    [InlineData("::ffff:127.0.0.1")]
+    public void A_call_cannot_travel_on_to_another_silo(string host)
+    {
+        (string, object) silo = ("TargetSilo", SiloAddress.New(IPAddress.Parse(host), SiloPort, 0));
+        byte[] call = EncodeWith(
+            Call("IClusterManifestSystemTarget", "GetClusterManifest"), [], silo,
+            ("TargetGrain", GrainId.Create("sys.svc.manifest", "1")));
+        Assert.Contains("only for silos", FaultOf([.. CallWith(silo), .. call]));
+    }
+
+    [Theory]
+    [InlineData("IZnodeGrain", "GetAsync", CoordLimits.MaxCallKeyBytes)]
+    [InlineData("ISessionGrain", "CloseAsync", 512)]
+    public void Keys_and_contexts_have_limits(string face, string method, int most)
+    {
+        object call = Call(face, method);
+        string? FaultAt(int bytes) =>
+            FaultOf(EncodeWith(call, [], ("TargetGrain", GrainId.Create(GrainOf(call), new string('k', bytes)))));
+        Assert.Null(FaultAt(most));
+        Assert.All([most + 1, 9_000_000], bytes => Assert.Contains("MaxCallKeyBytes", FaultAt(bytes)));
+        Assert.Contains("MaxCallContextBytes", FaultOf(Encode(call, new byte[1 << 20])));
+    }
+
+    [Fact]
+    public void The_estimate_for_a_call_is_close_to_what_Orleans_allocates()
+    {
+        byte[] message = Encode(Batch([.. Enumerable.Range(0, 20_000).Select(static i => ZnodeWrite.Check($"/{i}"))]));
+        var parts = new ReadOnlySequence<byte>(message.AsMemory(2 * sizeof(int)));
+        var claims = new ClientClaims(_gateways);
+        Assert.Null(CallJudge.FaultOfHeader(_types, parts.Slice(0, BitConverter.ToInt32(message)), claims));
+        Assert.Null(CallJudge.FaultOfBody(_types, parts.Slice(BitConverter.ToInt32(message)), claims));
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        _orleans.GetType().GetMethod("TryRead")!.Invoke(_orleans, [new ReadOnlySequence<byte>(message), null]);
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, claims.HeapBytes / 4, claims.HeapBytes);
+    }
 
     [Fact]
     public void A_header_may_say_only_what_a_real_client_says()
@@ -381,7 +423,8 @@ public sealed class CallJudgeTests : IDisposable
         ZnodeWrite write = ZnodeWrite.Create("/a", [1, 2]) with { Acl = [Acl.Open, Acl.Open] };
         return
         [
-            .. Calls(typeof(IZnodeGrain).Assembly, "").Select(call => Encode(call)),
+            .. Calls(typeof(IZnodeGrain).Assembly, "").Where(static call => GrainOf(call) != "replica")
+                .Select(call => Encode(call)),
             .. _contextValues.Select(value => Encode(Batch([write, write]), value)),
             Encode(Batch([write, write with { Path = "/b" }, ZnodeWrite.Check("/b"), write])),
             Encode(Batch([]), "same", "same", new List<string>(), new List<string>()),
@@ -418,7 +461,8 @@ public sealed class CallJudgeTests : IDisposable
     {
         string? fault = null;
         var input = PipeReader.Create(new ReadOnlySequence<byte>([.. greeting ?? _greeting, .. message]));
-        Assert.True(new JudgedReader(input, _types, _gateways, why => fault = why).TryRead(out _));
+        Assert.True(new JudgedReader(input, _types, _gateways, why => fault = why).ReadAsync().AsTask()
+            .IsCompletedSuccessfully);
         return fault;
     }
 }

@@ -8,7 +8,7 @@ namespace Orleans.Coord.Grains.Tests;
 public sealed class GrainPlacesTests(TestGrid grid) : IClassFixture<TestGrid>
 {
     [Fact]
-    public async Task Without_a_place_sessions_and_streams_are_refused_and_znodes_end_after_each_call()
+    public async Task Without_a_place_sessions_and_streams_are_refused_and_znodes_end_after_their_calls()
     {
         IGrainFactory grains = grid.Silo(0).GetRequiredService<IGrainFactory>();
         LocalReplicas replicas = grid.Silo(0).GetRequiredService<LocalReplicas>();
@@ -40,6 +40,29 @@ public sealed class GrainPlacesTests(TestGrid grid) : IClassFixture<TestGrid>
         }
 
         Assert.Null(await grains.GetGrain<IZnodeGrain>("/without-a-place").ExistsAsync());
+    }
+
+    [Fact]
+    public async Task Overlapping_calls_for_a_grain_without_a_place_all_succeed()
+    {
+        IZnodeGrain znode = grid.Client.GetGrain<IZnodeGrain>("/placeless".PadRight(2000, 'p'));
+        await Task.WhenAll(Enumerable.Range(0, 100).Select(async _ =>
+        {
+            for (int i = 0; i < 30; i++)
+            {
+                Assert.Null(await znode.ExistsAsync(0));
+            }
+        }));
+    }
+
+    [Fact]
+    public async Task A_late_call_for_a_stream_that_is_gone_takes_no_place()
+    {
+        GrainPlaces places = grid.Silo(1).GetRequiredService<LocalReplicas>().Streams;
+        int before = places.Taken;
+        await grid.Silo(1).GetRequiredService<IGrainFactory>().GetGrain<IZnodeWatchGrain>(Guid.NewGuid())
+            .Cast<IAsyncEnumerableGrainExtension>().MoveNext<ZnodeChanges>(Guid.NewGuid());
+        Assert.Equal(before, places.Taken);
     }
 
     [Fact]

@@ -53,8 +53,9 @@ public sealed partial class LimitsPageTests
 
         ## Memory in all
 
-        This bound does not hold for a hostile Orleans client ([SECURITY](SECURITY.md#what-a-client-can-do)). Nor does
-        it hold for a hostile leader, which can fill the log and the tree of every member.
+        This bound does not hold for a hostile Orleans client. It can fill the heap up to `MaxCallHeapPercent`
+        ([SECURITY](SECURITY.md#what-a-client-can-do)).
+        Nor does it hold for a hostile leader, which can fill the log and the tree of every member.
         Whatever other clients and members do, a silo with default settings needs at most this much memory besides its
         tree. It needs all of it only if all limits are reached at the same time. The table is for the full
         limits. With TLS for clients, add 200 KiB for each of `MaxConnections`. While a snapshot is written, the

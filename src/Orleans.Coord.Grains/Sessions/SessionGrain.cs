@@ -15,7 +15,7 @@ namespace Orleans.Coord.Grains.Sessions;
 [PreferLocalPlacement]
 [GrainDirectory(EchoDirectory.Name)]
 [CollectionAgeLimit(Minutes = 2)]
-internal sealed class SessionGrain : IGrainBase, ISessionGrain, ICountedGrain, IDisposable
+internal sealed class SessionGrain : IGrainBase, ISessionGrain, IStreamingGrain, IDisposable
 {
     // A waiting call keeps its whole message, which no limit counts. A client with more calls does not wait anyway.
     private const int MostWaitingCalls = 16;
@@ -47,6 +47,8 @@ internal sealed class SessionGrain : IGrainBase, ISessionGrain, ICountedGrain, I
     public IGrainContext GrainContext { get; }
 
     public GrainPlace Place { get; }
+
+    public ExtensionCalls Extensions { get; } = new();
 
     public Task SendAsync(long number, long received, byte[] frames)
     {

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Orleans.Concurrency;
 using Orleans.Coord.Grains.Placement;
 using Orleans.GrainDirectory;
 using Orleans.Placement;
@@ -6,17 +7,20 @@ using Orleans.Placement;
 namespace Orleans.Coord.Grains.Znodes;
 
 /// <summary>Carries one stream of changes, and ends with it.</summary>
+[Reentrant]
 [PreferLocalPlacement]
 [GrainDirectory(EchoDirectory.Name)]
 [CollectionAgeLimit(Minutes = 2)]
 internal sealed class ZnodeWatchGrain(IGrainContext context, CallerSessions callers, LocalReplicas replicas)
-    : IGrainBase, IZnodeWatchGrain, ICountedGrain, IDisposable
+    : IGrainBase, IZnodeWatchGrain, IStreamingGrain, IDisposable
 {
     private bool _isUsed;
 
     public IGrainContext GrainContext { get; } = context;
 
     public GrainPlace Place { get; } = new(replicas.Streams);
+
+    public ExtensionCalls Extensions { get; } = new();
 
     /// <summary>Orleans does this at the end of every grain, even if it never became active.</summary>
     public void Dispose() => Place.Dispose();

@@ -19,7 +19,7 @@ internal static class OrleansSockets
     private const int OutputBytes = 256 << 10;
 
     // Kestrel's default is a megabyte. A thousand strangers could each fill that while their handshakes wait.
-    private const int ReadAheadBytes = 64 << 10;
+    internal const int ReadAheadBytes = 64 << 10;
 
     /// <summary>
     /// Replaces the sockets for connections of clients and of other silos, unless an application has chosen others.

@@ -15,7 +15,7 @@ internal sealed class Attacks(IGrainFactory grains, TimeSpan time)
         string[] paths =
         [
             "x", "//", "/a//b", "/a/", "/a/../b", "/.", "/\0", "/\u0001", "\\", "/\uD800",
-            "/" + new string('p', 2_000_000), "/" + new string('n', 20_000),
+            "/" + new string('p', 60_000), "/" + new string('n', 20_000),
             string.Concat(Enumerable.Repeat("/d", 300)),
         ];
         var tally = new Tally();

@@ -1,28 +1,21 @@
-using System.Buffers;
 using System.Diagnostics;
-using System.IO.Pipelines;
 using System.Net;
 using System.Net.Sockets;
-using System.Reflection;
-using Microsoft.Extensions.DependencyInjection;
-using Orleans.Configuration;
 using Orleans.Coord.Grains;
-using Orleans.Messaging;
-using Orleans.Metadata;
-using Orleans.Serialization;
 using Orleans.Serialization.Invocation;
 
 namespace Orleans.Coord.HostileGrains;
 
-/// <summary>Sends messages that Orleans' client library would never send. Orleans' own encoder writes them.</summary>
-internal sealed class Forger(IServiceProvider services, TimeSpan time)
+/// <summary>Sends messages that Orleans' client library would never send.</summary>
+internal sealed class Forger(IServiceProvider services, TimeSpan time) : RawClient(services)
 {
     private const int CallsOfConnection = 200;
 
     private static readonly string[] _grains =
-        ["znode", "znodebatch", "znodewatch", "session", "replica", "management", "sys.svc.manifest"];
+        ["znode", "znodebatch", "znodewatch", "session", "management", "sys.svc.manifest"];
 
-    private static readonly string[] _otherGrains = ["other", "memorystorage", "sys.client", "sys.svc.catalog"];
+    private static readonly string[] _otherGrains =
+        ["other", "replica", "memorystorage", "sys.client", "sys.svc.catalog"];
 
     private static readonly string[] _orleansInterfaces =
     [
@@ -38,14 +31,11 @@ internal sealed class Forger(IServiceProvider services, TimeSpan time)
     ];
 
     private readonly Random _random = new(13);
-    private readonly object _encoder = services.GetRequiredService(Internal("Messaging.MessageSerializer"));
 
-    // Orleans generates a class for each method. All arguments of these calls are null or zero.
+    // All arguments of these calls are null or zero.
     private readonly IInvokable[] _calls =
     [
-        .. new[] { typeof(IZnodeGrain), typeof(IGrain), typeof(IManagementGrain) }
-            .SelectMany(static type => type.Assembly.GetTypes())
-            .Where(static type => type.Name.StartsWith("Invokable_", StringComparison.Ordinal) && !type.IsGenericType)
+        .. Calls.SelectMany(static types => types)
             .Select(static type => (IInvokable)Activator.CreateInstance(type)!)
             .Where(static call => call.GetType().Assembly == typeof(IZnodeGrain).Assembly
                 || _orleansInterfaces.Contains(call.GetInterfaceName().Split('.')[^1])),
@@ -57,9 +47,13 @@ internal sealed class Forger(IServiceProvider services, TimeSpan time)
         var tally = new Tally();
         SiloAddress silo = await FindSiloAsync();
 
-        // The silo refuses calls that take a grain, so those come only last.
-        IInvokable[] taken = [.. _calls.Where(static call => !Array.Exists(
-            call.GetType().GetFields(), static field => field.FieldType.IsAssignableTo(typeof(IAddressable))))];
+        // The silo disconnects a client for the other calls, so those come only last.
+        IInvokable[] taken =
+        [
+            .. _calls.Where(static call =>
+                call.GetInterfaceType().Name is not (nameof(IReplicaGrain) or "ICancellationSourcesExtension")
+                && !call.GetType().GetFields().Any(static one => one.FieldType.IsAssignableTo(typeof(IAddressable)))),
+        ];
         for (var watch = Stopwatch.StartNew(); watch.Elapsed < time;)
         {
             var client = GrainId.Create("sys.client", $"{_random.NextInt64()}");
@@ -81,7 +75,7 @@ internal sealed class Forger(IServiceProvider services, TimeSpan time)
     {
         var tally = new Tally();
         SiloAddress silo = await FindSiloAsync();
-        IManagementGrain counter = services.GetRequiredService<IGrainFactory>().GetGrain<IManagementGrain>(0);
+        IManagementGrain counter = Grains.GetGrain<IManagementGrain>(0);
         int before = await counter.GetTotalActivationCount();
         IInvokable[] calls =
         [
@@ -118,15 +112,6 @@ internal sealed class Forger(IServiceProvider services, TimeSpan time)
         return tally;
     }
 
-    private static Type Internal(string name) =>
-        typeof(ClusterOptions).Assembly.GetType($"Orleans.Runtime.{name}", throwOnError: true)!;
-
-    private static void Set(object target, string name, object? value)
-    {
-        PropertyInfo property = target.GetType().GetProperty(name)!;
-        property.SetValue(target, property.PropertyType.IsEnum ? Enum.Parse(property.PropertyType, $"{value}") : value);
-    }
-
     private static async Task SendAsync(IPEndPoint silo, byte[] bytes)
     {
         using var connection = new TcpClient();
@@ -148,12 +133,6 @@ internal sealed class Forger(IServiceProvider services, TimeSpan time)
 
     private T Any<T>(params T[] choices) => choices[_random.Next(choices.Length)];
 
-    private async Task<SiloAddress> FindSiloAsync()
-    {
-        Uri gateway = (await services.GetRequiredService<IGatewayListProvider>().GetGateways())[0];
-        return SiloAddress.New(IPAddress.Parse(gateway.Host), gateway.Port, 0);
-    }
-
     private string GrainOf(IInvokable call)
     {
         Type face = call.GetInterfaceType();
@@ -162,30 +141,13 @@ internal sealed class Forger(IServiceProvider services, TimeSpan time)
             : _grains[^1];
     }
 
-    private byte[] Greeting(GrainId client)
-    {
-        Type type = Internal("Messaging.ConnectionPreamble");
-        object greeting = Activator.CreateInstance(type)!;
-        Set(greeting, "NodeIdentity", client);
-        Set(greeting, "ClusterId", "coord");
-        object codec = services.GetRequiredService(typeof(Serializer<>).MakeGenericType(type));
-        byte[] bytes = (byte[])codec.GetType().GetMethod("SerializeToArray")!.Invoke(codec, [greeting])!;
-        return [.. BitConverter.GetBytes(bytes.Length), .. bytes];
-    }
-
     private object NewMessage(IInvokable call, GrainId client, SiloAddress silo)
     {
         string key =
             Any("", "0", "1", "+", "1+@", "/", $"/{_random.Next()}", $"{_random.Next():X}", $"{Guid.NewGuid():N}");
-        object message = Activator.CreateInstance(Internal("Message"))!;
-        Set(message, "BodyObject", call);
-        Set(message, "Id", Activator.CreateInstance(Internal("CorrelationId"), Any(1L, _random.NextInt64())));
+        var target = new GrainId(GrainType.Create(GrainOf(call)), IdSpan.Create(key));
+        object message = Request(call, client, target, silo, number: Any(1L, _random.NextInt64()));
         Set(message, "Direction", Any("Request", "OneWay"));
-        Set(message, "SendingGrain", client);
-        Set(message, "TargetGrain", new GrainId(GrainType.Create(GrainOf(call)), IdSpan.Create(key)));
-        Set(message, "TargetSilo", silo);
-        Set(message, "InterfaceType",
-            services.GetRequiredService<GrainInterfaceTypeResolver>().GetGrainInterfaceType(call.GetInterfaceType()));
         Set(message, "TimeToLive", Any<TimeSpan?>(null, TimeSpan.FromMilliseconds(_random.Next(-1, 20))));
         Set(message, "RequestContextData", _contextKeys.Where(_ => _random.Next(8) == 0).ToDictionary(
             static name => name, _ => Any<object?>(null, true, 1, key, Guid.NewGuid(), silo, new CallerCredential[1])));
@@ -217,13 +179,5 @@ internal sealed class Forger(IServiceProvider services, TimeSpan time)
         byte[] bytes = Encode(message);
         bytes[_random.Next(bytes.Length)] ^= (byte)(1 << _random.Next(8));
         return bytes;
-    }
-
-    private byte[] Encode(object message)
-    {
-        var pipe = new Pipe(new PipeOptions(pauseWriterThreshold: 0));
-        _encoder.GetType().GetMethod("Write")!.Invoke(_encoder, [pipe.Writer, message]);
-        pipe.Writer.Complete();
-        return pipe.Reader.TryRead(out ReadResult read) ? read.Buffer.ToArray() : [];
     }
 }

@@ -37,11 +37,13 @@ internal sealed class Leaks(IGrainFactory grains, Func<Action<IClientBuilder>?, 
     public async Task<Tally> LeakedPaths()
     {
         var tally = new Tally();
-        for (int i = 0; i < 150; i++)
+        for (int i = 0; i < 8_000; i++)
         {
-            await tally.CountAsync(() => grains.GetGrain<IZnodeGrain>($"/{i}{new string('p', 9_000_000)}").GetAsync());
+            await tally.CountAsync(() => grains.GetGrain<IZnodeGrain>($"/{i}{new string('p', 60_000)}").GetAsync());
         }
 
+        // This one ends the connection.
+        await tally.CountAsync(() => grains.GetGrain<IZnodeGrain>("/".PadRight(9_000_000, 'p')).GetAsync());
         return tally;
     }
 

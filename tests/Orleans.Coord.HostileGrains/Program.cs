@@ -37,8 +37,10 @@ var deaf = new DeafClients(grains, ConnectAsync);
 Func<Task<Tally>>[] all =
 [
     attacks.Arguments, attacks.Batches, attacks.Flood, attacks.LargeWrites, attacks.LargeLists, attacks.Subtrees,
-    attacks.LargeReads, attacks.Keys, attacks.Watches, attacks.Sessions, attacks.Replicas, attacks.Credentials,
+    attacks.LargeReads, attacks.Keys, attacks.Watches, attacks.Sessions, attacks.Credentials,
     attacks.Management, deaf.NotReading, deaf.NotReadingSmall, new Forger(host.Services, time).Forgeries,
+    // This comes last, because the silo disconnects the client.
+    attacks.Replicas,
 ];
 if (args.Contains(nameof(Neighbour.WellBehaved)))
 {
@@ -47,6 +49,10 @@ if (args.Contains(nameof(Neighbour.WellBehaved)))
 else if (args.Contains(nameof(Forger.ExpiredCalls)))
 {
     all = [new Forger(host.Services, time).ExpiredCalls];
+}
+else if (args[^1].StartsWith("Hoarded", StringComparison.Ordinal))
+{
+    all = new Hoarder(host.Services, time).All;
 }
 else if (args[^1].StartsWith("Leaked", StringComparison.Ordinal))
 {

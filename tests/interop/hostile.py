@@ -1140,6 +1140,7 @@ def test_huge_keys():
     """a small silo keeps none of the huge paths of an Orleans client's refused calls"""
     with servers.silos(1, container_mib=512)[0] as server:
         call_grains(server.folder / "cluster", "LeakedPaths")
+        assert "MaxCallKeyBytes" in server.log.read_text(), server.log_tail()[-2000:]
         assert server.running and "OutOfMemory" not in server.log.read_text(), server.log_tail()[-2000:]
         return f"{server.resident_mib('VmHWM')} MiB at most"
 

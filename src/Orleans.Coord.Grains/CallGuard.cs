@@ -15,6 +15,9 @@ internal sealed class CallGuard(LocalReplicas replicas, Serializer serializer) :
     private const int EntryBytes = 32;
     private const int QuietMs = 50;
 
+    // The hashes of the grains that have lately served a call without a place.
+    private readonly int[] _lately = new int[16_384];
+
     public Task Invoke(IIncomingGrainCallContext context)
     {
         if (context.TargetContext.GrainInstance is not ICountedGrain { Place: var place })
@@ -101,9 +104,12 @@ internal sealed class CallGuard(LocalReplicas replicas, Serializer serializer) :
     }
 
     // Orleans passes a call on to a new activation only twice. If each ended at once, overlapping calls would fail.
-    private static async Task EndWhenQuietAsync(IGrainContext grain, GrainPlace place)
+    private async Task EndWhenQuietAsync(IGrainContext grain, GrainPlace place)
     {
-        await Task.Delay(QuietMs);
+        // Most get a single call, and to keep them all would be slow.
+        int hash = grain.GrainId.GetHashCode();
+        bool isKnown = Interlocked.Exchange(ref _lately[(uint)hash % _lately.Length], hash) == hash;
+        await Task.Delay(isKnown ? QuietMs : 0);
         if (--place.RecentCalls == 0 && place.Client is null)
         {
             grain.Deactivate(new(DeactivationReasonCode.ApplicationRequested, "It has no place."));

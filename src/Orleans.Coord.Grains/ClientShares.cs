@@ -27,6 +27,7 @@ internal sealed class ClientShares(CallMemory calls, GrainRefusals refusals)
     // Orleans does not send answers to calls that are older.
     private const int MaxAgeMs = 30_000;
     private const int StallMs = 2_000;
+    private const int PauseMs = 20;
 
     // This is the lock too. A finalizer takes it, and a `Lock` may already be finalized once its silo is gone.
     private readonly Dictionary<(GrainId Client, Lane Lane), Share> _shares = [];
@@ -47,6 +48,9 @@ internal sealed class ClientShares(CallMemory calls, GrainRefusals refusals)
     /// <summary>Starts a garbage collection, which gives the shares of dropped answers back.</summary>
     public Action? Collect { get; init; }
 
+    /// <summary>The answers to all clients.</summary>
+    public UnsentAnswers? Unsent { get; init; }
+
     /// <summary>Runs a read as soon as its client's share has room for the answer.</summary>
     /// <param name="call">The call of a grain's method.</param>
     /// <param name="isLong">Whether it may take long. Short reads have a share of their own.</param>
@@ -64,8 +68,16 @@ internal sealed class ClientShares(CallMemory calls, GrainRefusals refusals)
 
         int size = 0;
         int left = 0;
+        int waitedMs = 0;
+        bool isLarge = expected > CallBytes || (expected == 0 && turn.Share.HasLargeAnswers);
         try
         {
+            while (isLarge && waitedMs < StallMs && Unsent is { IsNearlyFull: true })
+            {
+                waitedMs += PauseMs;
+                await Task.Delay(PauseMs);
+            }
+
             await call.Invoke();
             size = SizeOf(call.Result);
             if (size > UnsentAnswers.LargeBytes && IsRemote(client) && call.Result is { } answer and not string[])

@@ -48,7 +48,7 @@ public sealed class LocalReplicas
             Unanswered = new SharedMemory<ReplicaConnection>(value / 2);
             Unsent = new UnsentAnswers(value / 2);
             Calls = new CallMemory(value);
-            Shares = new ClientShares(Calls, Refusals) { Collect = Unsent.Collect };
+            Shares = new ClientShares(Calls, Refusals) { Collect = Unsent.Collect, Unsent = Unsent };
         }
     }
 

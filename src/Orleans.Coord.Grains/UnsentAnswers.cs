@@ -29,6 +29,7 @@ internal sealed class UnsentAnswers(long maxBytes)
     private int _used;
     private long _bytes;
     private long _unsampled;
+    private long _youngBytes;
     private long _nextSweep = maxBytes / 8;
     private long _collectedMs;
     private int _seenCollections;
@@ -48,6 +49,9 @@ internal sealed class UnsentAnswers(long maxBytes)
 
     /// <summary>Whether a large answer to a read must be refused.</summary>
     public bool IsFull => IsAbove(maxBytes);
+
+    /// <summary>Whether a large read should wait for a collection, so that it need not be refused.</summary>
+    public bool IsNearlyFull => IsAbove(maxBytes / 4 * 3);
 
     /// <summary>A call begins that will have an answer.</summary>
     public void Expect() => Interlocked.Increment(ref _calls);
@@ -75,11 +79,22 @@ internal sealed class UnsentAnswers(long maxBytes)
             sample.Answer.SetTarget(answer);
             sample.Bytes = all;
             _bytes += all;
+            _youngBytes += all;
             if (_bytes > _nextSweep)
             {
                 Sweep();
             }
         }
+    }
+
+    /// <summary>
+    /// Counts bytes as long as the returned object lives. A large array itself would count until a full collection.
+    /// </summary>
+    public object NewToken(int bytes)
+    {
+        object token = new();
+        Add(token, bytes);
+        return token;
     }
 
     /// <summary>Lets the garbage collector find the answers that Orleans has dropped.</summary>
@@ -103,6 +118,14 @@ internal sealed class UnsentAnswers(long maxBytes)
         lock (_lock)
         {
             Sweep();
+            if (_bytes > limit && _youngBytes > maxBytes / 4)
+            {
+                // Large data cause no collection of young objects. One takes little time, and finds the sent answers.
+                _youngBytes = 0;
+                GC.Collect(1);
+                Sweep();
+            }
+
             if (_bytes <= limit)
             {
                 return false;

@@ -32,4 +32,18 @@ internal sealed class Neighbour(IGrainFactory grains, TimeSpan time)
 
         return tally;
     }
+
+    /// <summary>Reads a large znode again and again. It takes each answer before it asks for the next.</summary>
+    public async Task<Tally> SteadyReads()
+    {
+        IZnodeGrain znode = grains.GetGrain<IZnodeGrain>("/steady");
+        await znode.EnsureAsync(new byte[900_000]);
+        var tally = new Tally();
+        for (int i = 0; i < 1_000; i++)
+        {
+            await tally.CountAsync(() => znode.GetAsync(0));
+        }
+
+        return tally;
+    }
 }

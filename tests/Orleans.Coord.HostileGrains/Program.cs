@@ -4,7 +4,7 @@
 //
 // CLUSTER is where the silos find each other: a folder, or a connection string for PostgreSQL. Prints for each attack
 // how its calls ended. The exit code is the number of attacks that got an answer which does not tell what was wrong.
-// WellBehaved is no attack, but a client beside them.
+// WellBehaved and SteadyReads are no attacks, but ordinary clients.
 using System.Diagnostics;
 using System.Globalization;
 using Microsoft.Extensions.DependencyInjection;
@@ -42,9 +42,10 @@ Func<Task<Tally>>[] all =
     // This comes last, because the silo disconnects the client.
     attacks.Replicas,
 ];
-if (args.Contains(nameof(Neighbour.WellBehaved)))
+if (args.Contains(nameof(Neighbour.WellBehaved)) || args.Contains(nameof(Neighbour.SteadyReads)))
 {
-    all = [new Neighbour(grains, time).WellBehaved];
+    var neighbour = new Neighbour(grains, time);
+    all = [neighbour.WellBehaved, neighbour.SteadyReads];
 }
 else if (args.Contains(nameof(Forger.ExpiredCalls)))
 {

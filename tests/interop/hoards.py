@@ -57,8 +57,14 @@ def attack_of(hoard, cluster):
 
 
 def run_group(report, name, members, cluster, hoards):
+    def steady_reads(_):
+        """a client that takes each large answer before it asks again is never refused"""
+        output = run(cluster, 1, "SteadyReads")
+        assert re.match(r"SteadyReads: \d+ ok, the slowest", output), output
+
+    attacks = [attack_of(hoard, cluster) for hoard in hoards]
     group = hostile.Group(name, members, long=True, most_mib=MIB + memory.CODE_MIB)
-    hostile.run_group(report, "", group, [memory.full_tree, *(attack_of(hoard, cluster) for hoard in hoards)])
+    hostile.run_group(report, "", group, [memory.full_tree, steady_reads, *attacks])
 
 
 def main():

@@ -247,15 +247,13 @@ internal sealed class SiloConnection : IOutputSink
         if (body.Length > owned.Length / 2 && owned.Span.Overlaps(body, out int at)
             && MemoryMarshal.TryGetArray(owned, out ArraySegment<byte> buffer) && !question.GetsData)
         {
-            _unsent.Add(buffer.Array!, buffer.Array!.Length);
-            return answer with { Body = owned.Slice(at, body.Length) };
+            return answer with { Body = owned.Slice(at, body.Length), Token = _unsent.NewToken(buffer.Array!.Length) };
         }
 
         var reader = new JuteReader(body);
         byte[]? data = question.GetsData ? reader.ReadBuffer().ToArray() : null;
         byte[] rest = reader.Rest.ToArray();
-        _unsent.Add(data ?? rest, body.Length);
-        return answer with { Data = data, Body = rest };
+        return answer with { Data = data, Body = rest, Token = _unsent.NewToken(body.Length) };
     }
 
     private void Post(ZnodeRequest request, int xid)
@@ -318,11 +316,14 @@ internal readonly record struct Answer(
     /// <summary>A znode's data if they are large; otherwise null. The body then has only what follows them.</summary>
     public byte[]? Data { get; init; }
 
+    /// <summary>Keeps a large answer counted while it waits for its grain.</summary>
+    public object? Token { get; init; }
+
     /// <summary>Counts what was read from the body, because Orleans will keep it until the client reads.</summary>
     public T Counted<T>(T result)
         where T : class
     {
-        Unsent?.Add(result, Body.Length);
+        Unsent?.Add(result, Body.Length + (Data?.Length ?? 0));
         return result;
     }
 }

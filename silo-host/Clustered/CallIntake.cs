@@ -24,6 +24,9 @@ internal sealed class CallIntake(SharedMemory<CallIntake> unfinished, HeapRoom r
     /// <summary>Learns of calls that have waited for a second.</summary>
     public GrainRefusals? Refusals { get; init; }
 
+    /// <summary>Ends a wait, so that the silo can stop.</summary>
+    public CancellationToken Stopping { get; init; }
+
     /// <summary>Waits until Orleans may decode the whole calls. Returns false if the connection ends instead.</summary>
     /// <param name="bytes">What the client has sent, and Orleans has not taken yet.</param>
     /// <param name="wholeBytes">How many of them are whole calls.</param>
@@ -35,7 +38,7 @@ internal sealed class CallIntake(SharedMemory<CallIntake> unfinished, HeapRoom r
         for (int waitedMs = 0; heapBytes > 0 && !room.TryReserve(_account, heapBytes);)
         {
             Keep(bytes + OrleansSockets.ReadAheadBytes);
-            if (_hasEnded)
+            if (_hasEnded || Stopping.IsCancellationRequested)
             {
                 return false;
             }

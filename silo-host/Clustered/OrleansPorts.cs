@@ -157,9 +157,12 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, Hea
             return;
         }
 
-        var intake = new CallIntake(_unfinished, room, why => Refuse(connection, why)) { Refusals = replicas.Refusals };
+        var intake = new CallIntake(_unfinished, room, why => Refuse(connection, why))
+        {
+            Refusals = replicas.Refusals,
+            Stopping = replicas.Shares.Stopping,
+        };
         using CancellationTokenRegistration closed = connection.ConnectionClosed.Register(intake.End);
-        using CancellationTokenRegistration stopped = replicas.Shares.Stopping.Register(intake.End);
         try
         {
             if (Interlocked.Increment(ref _clients) <= most - Math.Min(most / 4, KeptForSilos))

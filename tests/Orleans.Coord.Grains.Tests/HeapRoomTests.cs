@@ -70,6 +70,16 @@ public sealed class HeapRoomTests
         Assert.False(await admitted);
     }
 
+    [Fact]
+    public async Task While_the_silo_stops_nobody_waits_but_unfinished_calls_still_count()
+    {
+        List<string> reasons = [];
+        CallIntake Connect() => new(new(Megabyte), _room, reasons.Add) { Stopping = new(canceled: true) };
+        Assert.False(await Connect().AdmitAsync(100, 100, 700 * Megabyte));
+        await Connect().AdmitAsync(2 * Megabyte, 0, 0);
+        Assert.Contains("unfinished calls", Assert.Single(reasons));
+    }
+
     // Returns the megabytes in the heap when a call finds no room.
     private long Fill(Func<HeapRoom.Account> caller)
     {

@@ -76,9 +76,7 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, Hea
                 () => ActivatorUtilities.CreateInstance<CallTypes>(builder.ApplicationServices));
             var gateways = new NamedGateways(
                 builder.ApplicationServices.GetRequiredService<ILocalSiloDetails>().GatewayAddress.Endpoint,
-                () => builder.ApplicationServices.GetRequiredService<IClusterMembershipService>().CurrentSnapshot
-                    .Members.Values.Where(static silo => silo.Status != SiloStatus.Dead)
-                    .Select(static silo => silo.SiloAddress.Endpoint));
+                () => SiloDialer.SiloPorts(builder.ApplicationServices));
             builder.Use(next => connection => ServeClientAsync(connection, types, gateways, next));
         });
     }

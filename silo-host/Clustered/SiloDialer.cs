@@ -21,10 +21,14 @@ internal sealed class SiloDialer(IConnectionFactory sockets, IServiceProvider se
             new SiloDialer((IConnectionFactory)own.KeyedImplementationFactory!(provider, key), provider));
     }
 
+    /// <summary>Where the living silos of this cluster listen for each other.</summary>
+    public static IEnumerable<IPEndPoint> SiloPorts(IServiceProvider services) =>
+        services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot.Members.Values
+            .Where(static silo => silo.Status != SiloStatus.Dead).Select(static silo => silo.SiloAddress.Endpoint);
+
     public ValueTask<ConnectionContext> ConnectAsync(
         EndPoint endpoint, CancellationToken cancellationToken = default) =>
-        services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot.Members.Values.Any(
-            silo => silo.Status != SiloStatus.Dead && silo.SiloAddress.Endpoint.Equals(endpoint))
+        SiloPorts(services).Contains(endpoint)
             ? sockets.ConnectAsync(endpoint, cancellationToken)
             : ValueTask.FromException<ConnectionContext>(
                 new ConnectionAbortedException($"No silo of this cluster listens on {endpoint}."));

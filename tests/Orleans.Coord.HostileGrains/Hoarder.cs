@@ -17,7 +17,7 @@ internal sealed class Hoarder(IServiceProvider services, TimeSpan time) : RawCli
     public Func<Task<Tally>>[] All =>
     [
         HoardedForTwin, HoardedForAbsent, HoardedAtReplicas, HoardedCancels, HoardedSteps, HoardedStreams,
-        HoardedElsewhere, HoardedValues, HoardedTexts, HoardedKeys, HoardedCounts,
+        HoardedElsewhere, HoardedValues, HoardedTexts, HoardedKeys, HoardedHugeKeys, HoardedCounts,
     ];
 
     /// <summary>A second connection with the same name gets the answers, and does not read them.</summary>
@@ -71,9 +71,10 @@ internal sealed class Hoarder(IServiceProvider services, TimeSpan time) : RawCli
     }
 
     /// <summary>Calls with long keys, which expire while their grains start.</summary>
-    public Task<Tally> HoardedKeys() => FloodAsync(4, client => Enumerable.Range(0, int.MaxValue).Select(i => Bytes(
-        Call(nameof(IZnodeGrain.ExistsAsync)), client,
-        GrainId.Create("znode", $"/{Guid.NewGuid()}".PadRight(60_000, 'k')), lifeMs: 1 + (i % 20))));
+    public Task<Tally> HoardedKeys() => FloodAsync(4, client => ExpiringCalls(client, 60_000));
+
+    /// <summary>The same with keys of megabytes.</summary>
+    public Task<Tally> HoardedHugeKeys() => FloodAsync(4, client => ExpiringCalls(client, 8_000_000));
 
     /// <summary>Each of these calls reads the table of silos, and then calls every silo.</summary>
     public Task<Tally> HoardedCounts() => FloodAsync(4, client => Endless(Bytes(
@@ -100,6 +101,11 @@ internal sealed class Hoarder(IServiceProvider services, TimeSpan time) : RawCli
 
         return call;
     }
+
+    private IEnumerable<byte[]> ExpiringCalls(GrainId client, int keyBytes) =>
+        Enumerable.Range(0, int.MaxValue).Select(i => Bytes(
+            Call(nameof(IZnodeGrain.ExistsAsync)), client,
+            GrainId.Create("znode", $"/{Guid.NewGuid()}".PadRight(keyBytes, 'k')), lifeMs: 1 + (i % 20)));
 
     // An answer repeats the key of its grain.
     private IEnumerable<byte[]> Echoes(GrainId client) =>

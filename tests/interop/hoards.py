@@ -25,6 +25,7 @@ HOARDS = {
     "Values": "short messages become many objects",
     "Texts": "cancellations name a huge caller",
     "Keys": "calls with long keys expire",
+    "HugeKeys": "calls with huge keys expire",
     "Counts": "large calls count the grains of all silos",
     # Streams stay for a minute, so they come last.
     "Elsewhere": "large streams ask for a place on another silo",

@@ -45,7 +45,7 @@ internal sealed class CallIntake(SharedMemory<CallIntake> unfinished, HeapRoom r
 
             if (waitedMs >= PatienceMs)
             {
-                _disconnect(NoRoom);
+                _disconnect($"{NoRoom}. If its calls are ordinary ones, give the silo more memory");
                 return false;
             }
 

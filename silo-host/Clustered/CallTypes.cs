@@ -62,7 +62,7 @@ internal sealed class CallTypes
         {
             Add(Interfaces, interfaces.GetGrainInterfaceType(face).Value, face);
 
-            // Calls for a replica would travel to other silos, in line with the messages of the consensus.
+            // Calls for a replica would travel to other silos, and delay the messages of the consensus.
             if (!face.IsAssignableTo(typeof(IGrainExtension)) && face != typeof(IReplicaGrain))
             {
                 Add(Grains, IdSpan.Create(GrainNameOf(face)), face);

@@ -24,7 +24,7 @@ internal sealed class HandshakeReader(PipeReader inner, HandshakePace limits, Ca
     /// <summary>The answers to a client. Null for another silo, which may get its answers on another link.</summary>
     public PacedWriter? Answers { get; init; }
 
-    /// <summary>The handshake is over, or has failed. From now on there is no limit.</summary>
+    /// <summary>The handshake is over, or has failed. Its limits no longer apply.</summary>
     public void EndHandshake()
     {
         _records.EndHandshake();

@@ -106,7 +106,7 @@ internal sealed class CallGuard(LocalReplicas replicas, Serializer serializer) :
     // Orleans passes a call on to a new activation only twice. If each ended at once, overlapping calls would fail.
     private async Task EndWhenQuietAsync(IGrainContext grain, GrainPlace place)
     {
-        // Most get a single call, and to keep them all would be slow.
+        // Most grains get only one call, and keeping them all is slow. So only those that come back stay.
         int hash = grain.GrainId.GetHashCode();
         bool isKnown = Interlocked.Exchange(ref _lately[(uint)hash % _lately.Length], hash) == hash;
         await Task.Delay(isKnown ? QuietMs : 0);

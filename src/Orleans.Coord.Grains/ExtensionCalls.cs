@@ -47,7 +47,7 @@ internal sealed class ExtensionCalls
     // Not thrown, because thousands of exceptions would take much time.
     private static Response Refusal(GrainRefusals refusals)
     {
-        refusals.Add($"it asks one grain for too many streams or steps ({nameof(CoordLimits.MaxStreamCalls)})");
+        refusals.Add("it asks for a stream that is not its own, or makes too many such calls (MaxStreamCalls)");
         return Response.FromException(new ReplicaRefusedException(
             "This grain belongs to another client, or serves no further streams. Use a new key."));
     }

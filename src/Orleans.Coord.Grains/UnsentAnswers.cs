@@ -120,7 +120,7 @@ internal sealed class UnsentAnswers(long maxBytes)
             Sweep();
             if (_bytes > limit && _youngBytes > maxBytes / 4)
             {
-                // Large data cause no collection of young objects. One takes little time, and finds the sent answers.
+                // A collection of young objects is quick, and finds the sent answers. Large arrays do not start one.
                 _youngBytes = 0;
                 GC.Collect(1);
                 Sweep();

@@ -16,7 +16,7 @@ internal static class TreeMemory
     /// <summary>The bytes for the old and the new state together, during a restore.</summary>
     public static long RestoreLimitFor(MemoryScale memory) => 2 * LimitFor(setting: 0, memory);
 
-    /// <summary>The heap that a silo may fill. A large tree or a very low plan needs more than was planned.</summary>
+    /// <summary>The heap that a silo may fill. It exceeds the planned memory if the tree needs that.</summary>
     public static long HeapFor(long treeBytes, MemoryScale memory) => Math.Min(
         Math.Max(memory.Bytes, (treeBytes / 2 * 5) + (4 * BufferBytes)),
         GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);

@@ -23,6 +23,21 @@ public sealed class WatchRoomTests
         Assert.True(_table.Count <= max && _table.Bytes <= maxBytes);
     }
 
+    [Theory]
+    [InlineData(60, 100)]
+    [InlineData(1256, 1100)]
+    public void A_further_watcher_of_a_path_takes_less_room(int length, int bytes)
+    {
+        _table.Limits = new WatchLimits { MaxBytes = 1100 * bytes };
+        for (int session = 0; session <= 900; session++)
+        {
+            Assert.True(_table.HasRoom(session, new byte[length]));
+            _table.Add(session, _who, new byte[length], WatchKinds.Data);
+        }
+
+        Assert.Equal(250 + length + (900 * bytes), _table.Bytes);
+    }
+
     [Fact]
     public void Watches_that_come_and_go_in_any_order_match_a_plain_set()
     {

@@ -9,6 +9,6 @@ public sealed record WatchLimits
     /// <summary>Watches of one session.</summary>
     public int MaxOfSession { get; init; } = 200_000;
 
-    /// <summary>Bytes of all watches together: 250 for each, and its path.</summary>
+    /// <summary>Bytes of all watches together: 250 for each, and its path. A shared path counts less.</summary>
     public long MaxBytes { get; init; } = 512L << 20;
 }

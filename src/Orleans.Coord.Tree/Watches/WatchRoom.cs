@@ -31,17 +31,19 @@ internal sealed class WatchRoom
     public bool Allows(WatchLimits limits, long sessionId, Watcher? watcher, ReadOnlySpan<byte> path)
     {
         (int count, long bytes) = _byOrigin.GetValueOrDefault(watcher?.Origin ?? OriginOf(sessionId));
+        // The sums of sessions and origins count a shared path for each of its watchers.
+        bytes = Math.Min(bytes, _all.Bytes);
         int own = watcher?.Paths.Count ?? 0;
         return own < limits.MaxOfSession && Allows(limits.Max, _all.Count + 1, count + 1, own)
             && Allows(limits.MaxBytes, _all.Bytes + BytesOf(path), bytes + BytesOf(path), watcher?.Bytes ?? 0);
     }
 
-    /// <summary>Counts a watch that was set (1) or removed (−1).</summary>
-    public void Note(Watcher watcher, ReadOnlySpan<byte> path, int change)
+    /// <summary>Counts a watch that was set (1) or removed (−1). It is shared if the path has other watchers.</summary>
+    public void Note(Watcher watcher, ReadOnlySpan<byte> path, int change, bool isShared)
     {
         long bytes = change * BytesOf(path);
         watcher.Bytes += bytes;
-        _all = (_all.Count + change, _all.Bytes + bytes);
+        _all = (_all.Count + change, _all.Bytes + (isShared ? change * SharedBytesOf(path) : bytes));
         ref (int Count, long Bytes) origin =
             ref CollectionsMarshal.GetValueRefOrAddDefault(_byOrigin, watcher.Origin, out _);
         origin = (origin.Count + change, origin.Bytes + bytes);
@@ -57,4 +59,7 @@ internal sealed class WatchRoom
 
     // An entry in the session's table with its spare room, and the path with its record, which its watchers share.
     private static long BytesOf(ReadOnlySpan<byte> path) => 250 + path.Length;
+
+    // The same without the record. A long path still counts, because it makes work for each watcher.
+    private static long SharedBytesOf(ReadOnlySpan<byte> path) => 100 + Math.Max(0, path.Length - 256);
 }

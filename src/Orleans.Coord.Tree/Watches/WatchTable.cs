@@ -201,7 +201,7 @@ public sealed class WatchTable
         WatchKinds before = _paths.KindsOf(watcher, watched);
         if (before == WatchKinds.None)
         {
-            _room.Note(watcher, path, 1);
+            _room.Note(watcher, path, 1, isShared: _paths.CountAt(watched) > 0);
         }
 
         Update(watcher, watched, before, before | kinds);
@@ -367,7 +367,7 @@ public sealed class WatchTable
             return;
         }
 
-        _room.Note(watcher, _paths[watched], -1);
+        _room.Note(watcher, _paths[watched], -1, isShared: _paths.CountAt(watched) > 1);
         _paths.Remove(watcher, watched);
         if (watcher.Paths.Count == 0 && !watcher.HasLeft)
         {

@@ -154,6 +154,10 @@ public sealed class AclTests
     }
 
     [Fact]
+    public void A_link_local_address_is_an_identity_without_its_interface() =>
+        Assert.Equal(new CallerIdentities("fe80::1").Encoded, new CallerIdentities("fe80::1%2").Encoded);
+
+    [Fact]
     public void GetAcl_hides_digests_from_those_who_are_not_admin()
     {
         Acl[] list = [Acl.ReadOnly, new(Permissions.All, "digest", Bob), new(Permissions.Read, "sasl", "a:b")];

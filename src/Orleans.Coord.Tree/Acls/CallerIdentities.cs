@@ -27,7 +27,8 @@ public sealed class CallerIdentities
         ArgumentNullException.ThrowIfNull(address);
         _schemes = schemes ?? [];
         Encoded = [];
-        Add("ip", address);
+        // A link-local IPv6 address ends with its interface, which no access control list can name.
+        Add("ip", address.Split('%')[0]);
     }
 
     /// <summary>The identities as a jute vector of scheme and id, for <see cref="CommandCodec"/>.</summary>

@@ -89,6 +89,14 @@ public sealed class DashboardEditorTests(DashboardEditorTests.OneSilo fixture)
     public async Task What_no_page_of_ours_sends_is_refused(string body) =>
         Assert.Equal(400, (await _silo.AskAdminAsync(1, "/dashboard/api/znode?path=/a", body)).Status);
 
+    [Fact]
+    public async Task A_change_that_is_far_too_large_is_refused_before_it_is_parsed()
+    {
+        (int status, string text) = await _silo.AskAdminAsync(1, "/dashboard/api/znode?path=/a", new('[', 3_000_000));
+        Assert.Equal(413, status);
+        Assert.Contains("MaxFrameBytes", text);
+    }
+
     private static string Data(string text) => Convert.ToBase64String(Encoding.UTF8.GetBytes(text));
 
     private async Task<(string Code, string Path)> ChangeAsync(string path, JsonObject wish, string? user = null)

@@ -61,7 +61,15 @@ internal sealed class Dashboard(
             return;
         }
 
-        AdminServer.AllowBody(context, AdminServer.MaxBodyBytes);
+        if (context.Request.ContentLength > writer.MaxJsonBytes)
+        {
+            await AdminAccess.AnswerAsync(
+                context, "znode", StatusCodes.Status413PayloadTooLarge, "The data are too large (Coord:MaxFrameBytes)");
+            return;
+        }
+
+        // Parsed JSON takes many times its own size.
+        AdminServer.AllowBody(context, writer.MaxJsonBytes);
         string znode = context.Request.Query["path"].ToString();
         if (CallerOf(context) is not { } caller
             || await ZnodeChange.TryReadAsync(znode, context.Request.Body, context.RequestAborted) is not { } change)

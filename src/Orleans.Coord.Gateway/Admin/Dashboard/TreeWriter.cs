@@ -18,6 +18,9 @@ internal sealed class TreeWriter(ICoordFrontend frontend, int maxFrameBytes)
     private const int ContainerMode = 4;
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(10);
 
+    /// <summary>The most JSON that a change within the limit on frames needs.</summary>
+    public long MaxJsonBytes => Math.Min(AdminServer.MaxBodyBytes, (2L * maxFrameBytes) + CoordLimits.MaxAclBytes);
+
     /// <summary>Makes the change.</summary>
     /// <returns>
     /// The code, and a new znode's path. <see cref="CoordErrorCode.NotReadOnly"/> if the silo serves no clients now;

@@ -21,6 +21,10 @@ internal static class Database
         "SELECT count(*) FROM OrleansQuery WHERE QueryKey = 'MembershipReadAllKey' "
         + "OR (QueryKey = 'WriteToStorageKey' AND QueryText LIKE '%coord_record%')";
 
+    // An older init-db wrote a statement that trusts synchronous_commit to stay on.
+    private const string CommitsDurably =
+        "SELECT QueryText LIKE '%synchronous_commit%' FROM OrleansQuery WHERE QueryKey = 'WriteToStorageKey'";
+
     private const string EmptyWrite = "UPDATE coord_silo SET cluster_id = cluster_id WHERE false";
 
     // Without this right, old blocks would fill the database, and nobody would notice.
@@ -175,6 +179,12 @@ internal static class Database
 
     private static async Task CheckForReplicasAsync(NpgsqlDataSource source)
     {
+        await using NpgsqlCommand durable = source.CreateCommand(CommitsDurably);
+        if (await durable.ExecuteScalarAsync() is not true)
+        {
+            throw NotInitialized(null);
+        }
+
         await using NpgsqlCommand delete = source.CreateCommand(EmptyDelete);
         await delete.ExecuteNonQueryAsync();
         await using NpgsqlCommand forgetful = source.CreateCommand(Forgetful);

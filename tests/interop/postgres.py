@@ -106,6 +106,18 @@ def test_initialize(database):
         assert code == 0 and "ready" in text, text
 
 
+def test_old_statements(database):
+    """a silo keeps no replica in a database that an older version has prepared"""
+    database.query("UPDATE OrleansQuery SET QueryText = split_part(QueryText, 'WHERE CASE current_setting', 1)")
+    try:
+        with tempfile.TemporaryDirectory() as folder:
+            code, text = coord("up", "--port", "0", "--data", folder, "--set", database.setting(),
+                               "--set", "Coord:Storage=GrainStorage")
+        assert code == 1 and "Run ./coord init-db" in text, text
+    finally:
+        coord("init-db", "--set", database.setting())
+
+
 def test_starts_later(database):
     """a silo that starts while the database is away says so, serves on if it comes back broken, and is ready later"""
     stopped, patient = silos = [

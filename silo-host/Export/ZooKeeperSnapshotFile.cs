@@ -1,3 +1,4 @@
+using System.Text;
 using Orleans.Coord.Jute;
 using Orleans.Coord.SiloHost.Import;
 using Orleans.Coord.Tree;
@@ -26,9 +27,10 @@ internal sealed class ZooKeeperSnapshotFile
     /// <param name="data">The directory (<c>dataDir</c>).</param>
     /// <param name="machine">The state, without ephemeral znodes.</param>
     /// <returns>The file.</returns>
-    /// <exception cref="StartupException">The directory has a ZooKeeper's data already.</exception>
+    /// <exception cref="StartupException">The directory has data already, or ZooKeeper would not start.</exception>
     public static string Write(string data, CoordStateMachine machine)
     {
+        machine.Visit(RefuseQuotaOfRoot);
         string folder = Path.Combine(data, "version-2");
         Directory.CreateDirectory(folder);
         if (Directory.EnumerateFileSystemEntries(folder).Any())
@@ -47,6 +49,18 @@ internal sealed class ZooKeeperSnapshotFile
         File.Move(aside, file);
         DurableFile.SyncName(file);
         return file;
+    }
+
+    // ZooKeeper takes the text before the first /zookeeper_limits for a quota's path, and fails if that is empty.
+    private static void RefuseQuotaOfRoot(in VisitedZnode znode)
+    {
+        if (znode.Path.StartsWith("/zookeeper/quota/zookeeper_limits"u8) && znode.Path.EndsWith("/zookeeper_limits"u8)
+            && znode.Stat.NumChildren == 0)
+        {
+            throw new StartupException(
+                $"ZooKeeper cannot start with the znode {Encoding.UTF8.GetString(znode.Path)}. Delete it, and export "
+                + "again.");
+        }
     }
 
     private void Write(CoordStateMachine machine)

@@ -10,6 +10,7 @@ internal static class UpCommand
 {
     private const int LinuxSigUsr1 = 10;
     private const int LinuxSigUsr2 = 12;
+    private const int LinuxSigXfsz = 25;
 
     private static readonly Option<int?> Port = new("--port")
     {
@@ -71,6 +72,8 @@ internal static class UpCommand
         HeapPages.Enlarge();
         // Not disposed, because a late signal may still use it.
         var stop = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
+        // A write beyond `ulimit -f` then fails with a reason. The signal would end the process without one.
+        using PosixSignalRegistration? fileSize = Ignore(LinuxSigXfsz);
         // Jobs that rotate logs send these three signals, to all members at once.
         using PosixSignalRegistration? firstUser = Ignore(LinuxSigUsr1), secondUser = Ignore(LinuxSigUsr2);
         bool isService = parsed.GetValue(Nodes) is null

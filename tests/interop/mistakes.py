@@ -7,6 +7,7 @@ Some tests pause to give a fault time to show. On a slow machine they may miss i
 import contextlib
 import fcntl
 import os
+import resource
 import shutil
 import signal
 import subprocess
@@ -16,6 +17,7 @@ import time
 import admin
 import ensemble
 import membership
+import postgres
 import servers
 import suite
 import zkwire
@@ -273,6 +275,44 @@ def test_read_only_snapshots():
         assert server.stop() == 0, server.log_tail()
         server.start()
         assert read(server, "/5") == b"x"
+
+
+def test_read_only_segments():
+    """a silo starts again after a backup job has made its older log files read-only"""
+    server = servers.Server("coord", ["Coord:SegmentBytes=1048576"])
+    if os.geteuid() == 0:
+        server.program = ["setpriv", "--bounding-set=-dac_override", "./coord"]
+    with server:
+        for number in range(5):
+            write(server, f"/{number}", bytes(600_000))
+        server.kill()
+        *older, _ = sorted(server.data.glob("*.wal"))
+        assert older
+        for file in older:
+            file.chmod(0o400)
+        server.start()
+        assert read(server, "/0") == bytes(600_000)
+
+
+def test_limit_on_files():
+    """a silo says which file is larger than `ulimit -f` allows"""
+    with servers.Server("coord") as server:
+        client = zkwire.Client(server.port)
+        resource.prlimit(server.pid, resource.RLIMIT_FSIZE, (1 << 20, 1 << 20))
+        with contextlib.suppress(zkwire.Disconnected):
+            for number in range(3):
+                client.call(zkwire.create(f"/{number}", bytes(600_000)))
+        suite.eventually(lambda: not server.running, "the silo to stop")
+        assert "File too large" in server.log.read_text(), server.log_tail()
+
+
+def test_quota_of_root():
+    """an export is refused if ZooKeeper could not start from it"""
+    with servers.Server("coord") as server:
+        write(server, "/zookeeper/quota/zookeeper_limits", b"count=5")
+        server.stop()
+        code, text = postgres.coord("export", "--from-data", server.data, "--to-data", server.folder / "back")
+        assert code == 1 and "ZooKeeper cannot start" in text, text
 
 
 def test_removed_program():

@@ -95,7 +95,8 @@ internal sealed class LogRecovery(string directory, Manifest manifest, IDisk dis
     private void Visit(long number, bool newest)
     {
         string path = PathOf(number);
-        IDiskFile file = disk.Open(path);
+        // A backup job may have made the older segments read-only.
+        IDiskFile file = newest ? disk.Open(path) : disk.OpenRead(path);
         byte[] sector = new byte[Sector.Bytes];
         int length = file.Read(0, sector);
         if (!SegmentHeader.TryDecode(sector.AsSpan(0, length), manifest.Incarnation, number, out SegmentHeader header))

@@ -35,10 +35,20 @@ internal sealed class SharedMemory<T>(long maxBytes, Func<T, object>? originOf =
     /// <summary>Whether they hold more than half of the limit.</summary>
     public bool IsHigh => maxBytes > 0 && Bytes > maxBytes / 2;
 
+    /// <summary>Whether they hold more than a quarter of it, so that it pays to save memory.</summary>
+    public bool IsShort => maxBytes > 0 && Bytes > maxBytes / 4;
+
+    /// <summary>Counts bytes that several clients hold together.</summary>
+    public void Add(long bytes) => Invariant.Check(Interlocked.Add(ref _bytes, bytes) >= 0);
+
     /// <summary>Notes what a client holds now. Calls for the same client must not overlap.</summary>
-    public void Change(T client, long from, long to)
+    /// <param name="client">The client.</param>
+    /// <param name="from">What it held before.</param>
+    /// <param name="to">What it holds now.</param>
+    /// <param name="common">The part of the difference that <see cref="Add"/> counts. It only ranks the client.</param>
+    public void Change(T client, long from, long to, long common = 0)
     {
-        Invariant.Check(Interlocked.Add(ref _bytes, to - from) >= 0);
+        Add(to - from - common);
         if (Math.Max(from, to) <= LittleBytes)
         {
             return;

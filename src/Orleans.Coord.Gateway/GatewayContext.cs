@@ -14,5 +14,6 @@ internal sealed record GatewayContext(
     TlsAcceptor? Tls,
     SharedIntake Intake,
     SharedMemory<IOutputOwner> Output,
+    CommonOutputs Common,
     SharedMemory<UnfinishedRequests> Unfinished,
     TokenBucket NewSessions);

@@ -57,17 +57,20 @@ public sealed class GatewayServer : IAsyncDisposable
         var intake = new SharedIntake(
             options.MaxOutstandingRequestsOfAll, options.LargeRequestBytes, options.MaxLargeRequestsBytes);
         var reports = new ReportSource(options, counters, connections, intake, new TraceMask(), report, Ports);
+        var pools = new BufferPools();
+        var output = new SharedMemory<IOutputOwner>(options.UnsentBytesOfAll);
         _context = new GatewayContext(
             options,
             frontend,
-            new BufferPools(),
+            pools,
             counters,
             new ConnectionLog(_logger, options.MaxLogLinesPerSecond),
             connections,
             new FourLetterAnswers(reports),
             options.Tls is null ? null : new TlsAcceptor(options.Tls, why => GatewayLog.OldCertificates(_logger, why)),
             intake,
-            new SharedMemory<IOutputOwner>(options.UnsentBytesOfAll),
+            output,
+            new CommonOutputs(output, pools),
             new SharedMemory<UnfinishedRequests>(options.MaxLargeRequestsBytes, static one => one.Origin),
             new TokenBucket(options.MaxConnectsPerSecond, static () => Environment.TickCount64));
         if (options.AdminEndPoint is { } admin)

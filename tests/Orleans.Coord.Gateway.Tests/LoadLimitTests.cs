@@ -117,7 +117,7 @@ public sealed class LoadLimitTests
     }
 
     [Fact]
-    public async Task A_large_request_without_room_waits_until_a_later_one_needs_its_memory()
+    public async Task A_large_request_without_room_waits_until_an_unfinished_one_needs_its_memory()
     {
         await using GatewayFixture gateway = await GatewayFixture.StartAsync(new GatewayOptions
         {
@@ -131,13 +131,18 @@ public sealed class LoadLimitTests
         await Eventually.TrueAsync(() => gateway.Frontend.Requests == 1, "the first is under way");
         await second.TrySendAsync(Wire.Request(2, bodyBytes: 140_000));
         await Eventually.TrueAsync(() => gateway.Server.Intake.Waits == 1, "the second waits");
-        await third.SendAsync(Wire.Request(2, bodyBytes: 140_000));
+        // These are too small to need a turn before they arrive.
+        using TestClient fourth = await gateway.ConnectAsync();
+        byte[] small = Wire.Request(2, bodyBytes: 60_000);
+        await Task.WhenAll(third.SendAsync(small.AsMemory(..^1)), fourth.SendAsync(small.AsMemory(..^1)));
         Assert.Empty(await second.ReadToEndAsync());
-        await Eventually.TrueAsync(() => gateway.Server.Intake.Waits == 2, "the third waits");
         Assert.Equal((1, 1), (gateway.Frontend.Requests, gateway.Server.Intake.RejectedLarge));
+        await third.SendAsync((byte[])[small[^1], .. Wire.Request(3, bodyBytes: 140_000)]);
+        await Eventually.TrueAsync(() => gateway.Server.Intake.Waits == 2, "the third waits");
         gateway.Frontend.Hold = false;
         gateway.Frontend.ReleaseHeld();
         Assert.NotNull(await third.ReadFrameAsync());
+        Assert.Equal(3, Wire.Xid((await third.ReadFrameAsync())!));
         Assert.NotNull(await first.ReadFrameAsync());
         for (int xid = 3; xid < 6; xid++)
         {

@@ -25,7 +25,7 @@ public sealed class OutputChannelTests : IDisposable
         _far.Connect(listener.LocalEndPoint!);
         _near = listener.Accept();
         _near.SendBufferSize = 8 * 1024;
-        _channel = new OutputChannel(_owner, new SocketWire(new(_near)), _pools, _gate, _shared, Pause);
+        _channel = new(_owner, new SocketWire(new(_near)), _pools, _gate, _shared, new(_shared, _pools), Pause);
     }
 
     public void Dispose()
@@ -46,7 +46,7 @@ public sealed class OutputChannelTests : IDisposable
             _channel.Turn.WriteInt(xid);
         }
 
-        Assert.Equal(hasOnlyEvents, _channel.HasOnlyEvents);
+        Assert.Equal(hasOnlyEvents, OutputChannel.AreEvents(_channel.TurnBytes));
     }
 
     [Fact]
@@ -270,7 +270,7 @@ public sealed class OutputChannelTests : IDisposable
     public async Task A_fast_reader_does_not_keep_the_thread_that_flushes(int turns, int bytes)
     {
         using var wire = new FastWire(_far);
-        var channel = new OutputChannel(_owner, wire, _pools, _gate, new(long.MaxValue), Pause);
+        var channel = new OutputChannel(_owner, wire, _pools, _gate, _shared, new(_shared, _pools), Pause);
         for (int turn = 1; turn <= turns; turn++)
         {
             channel.Turn.Reserve(bytes);

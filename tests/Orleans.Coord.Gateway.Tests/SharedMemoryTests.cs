@@ -95,6 +95,8 @@ public sealed class SharedMemoryTests
             new GatewayOptions { UnsentBytesOfAll = 10L * reply.Length });
         gateway.Frontend.OnRequest = (connection, _) =>
         {
+            // Equal replies would share their memory.
+            reply[^1]++;
             connection.Output.WriteRaw(reply);
             connection.FlushAfterTurn();
         };
@@ -110,6 +112,7 @@ public sealed class SharedMemoryTests
         TestClient[] crowd = await Task.WhenAll(Enumerable.Range(0, 30).Select(_ => gateway.ConnectAsync()));
         foreach (IClientConnection connection in gateway.Frontend.Connections)
         {
+            reply[^1]++;
             gateway.Frontend.Turn(() =>
             {
                 connection.Output.WriteRaw(reply);

@@ -174,10 +174,68 @@ public sealed class NoRoomTests
             }));
     }
 
+    [Fact]
+    public void A_pipeline_gets_no_more_in_a_turn_than_its_host_has_room_for()
+    {
+        var silo = new TestSilo();
+        TestClient client = silo.Join();
+        client.AddCreate("/a", new string('x', 1_000));
+        client.Send();
+        client.ForgetOutput();
+        (client.TurnBytes, client.IsOutputFull) = (20_000, true);
+        for (int i = 0; i < 100; i++)
+        {
+            client.AddGet("/a");
+        }
+
+        client.Send();
+        Assert.InRange(client.Output.Length, 20_000, 21_100);
+    }
+
+    [Fact]
+    public void A_crowd_of_shorter_lists_does_not_pass_a_long_one_all_at_once()
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 10_000, MaxReplyBytes = 400_000 });
+        TestClient[] clients = [.. Enumerable.Range(0, 120).Select(_ => silo.Join())];
+        TestClient owner = silo.Join();
+        owner.AddCreate("/long");
+        owner.AddCreate("/short");
+        for (int i = 0; i < 8_000; i++)
+        {
+            owner.AddCreate($"/{(i < 6_000 ? "long" : "short")}/{i:D45}");
+        }
+
+        owner.Send();
+        silo.AutoSync = false;
+        Array.ForEach(clients[..20], static client => List(client, "/long"));
+        for (int turn = 0; turn < 100_000 && !clients.Any(static client => client.HasFrame); turn++)
+        {
+            silo.Turn(static _ => { });
+        }
+
+        Array.ForEach(clients[20..], static client => List(client, "/short"));
+        silo.Sync();
+        Assert.All(clients, static client => Assert.True(client is { Closed: null, HasFrame: true }));
+
+        static void List(TestClient client, string path)
+        {
+            client.Add(OpCode.GetChildren, w =>
+            {
+                w.WriteString(path);
+                w.WriteBool(false);
+            });
+            client.Send();
+        }
+    }
+
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void A_crowd_that_lists_many_children_waits_for_memory_and_keeps_its_connections(bool someStopReading)
+    [InlineData(OpCode.GetChildren, "00", false)]
+    [InlineData(OpCode.GetChildren, "00", true)]
+    [InlineData(OpCode.FilteredList, "0000", false)]
+    [InlineData(OpCode.FilteredListWithStatsAndData, "00000001", false)]
+    [InlineData(OpCode.ListRecursive, "FFFFFFFF", false)]
+    public void A_crowd_that_lists_many_children_waits_for_memory_and_keeps_its_connections(
+        OpCode op, string options, bool someStopReading)
     {
         var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 10_000, MaxReplyBytes = 200_000 });
         TestClient owner = silo.Join();
@@ -192,10 +250,10 @@ public sealed class NoRoomTests
         silo.AutoSync = false;
         foreach (TestClient client in clients)
         {
-            client.Add(OpCode.GetChildren, static w =>
+            client.Add(op, w =>
             {
                 w.WriteString("/a");
-                w.WriteBool(false);
+                w.WriteRaw(Convert.FromHexString(options));
             });
             client.Send();
         }

@@ -110,15 +110,19 @@ public sealed class SharedEventsTests
         Assert.Null(reader.Closed);
     }
 
-    [Fact]
-    public void Equal_watchers_are_cut_before_a_turn_has_one_and_a_half_times_its_limit()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Watchers_that_share_no_output_are_cut_before_a_turn_has_one_and_a_half_times_its_limit(bool share)
     {
         // The limit is 8 MiB here, and the events take 11.6 MB.
         var silo = new TestSilo(TestSilo.DefaultOptions with { Memory = new MemoryScale(0), MaxReplyBytes = 2 << 20 });
         string path = "/".PadRight(60, 'a');
         TestClient[] watchers = [.. Enumerable.Range(0, 70).Select(_ => Watch(silo.Join(), path, Persistent))];
+        Array.ForEach(watchers, watcher => watcher.SharesOutput = share);
         Multi(silo.Join(), [Create(path, isSecret: false), .. Enumerable.Repeat(Change(OpCode.SetData, path), 1_800)]);
-        Assert.Contains(watchers, watcher => watcher.Closed?.EndsWith("in one turn", StringComparison.Ordinal) == true);
+        Assert.Equal(
+            !share, watchers.Any(one => one.Closed?.EndsWith("in one turn", StringComparison.Ordinal) == true));
     }
 
     [Fact]

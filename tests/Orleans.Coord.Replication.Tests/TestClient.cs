@@ -20,6 +20,10 @@ internal sealed class TestClient(ITurns silo) : IClientConnection
 
     public bool IsOutputFull { get; set; }
 
+    public int TurnBytes { get; set; } = int.MaxValue;
+
+    public bool SharesOutput { get; set; }
+
     /// <summary>Why the replica closed the connection, or null.</summary>
     public string? Closed { get; private set; }
 
@@ -39,6 +43,16 @@ internal sealed class TestClient(ITurns silo) : IClientConnection
 
     public void FlushAfterTurn()
     {
+    }
+
+    public bool TryShareOutput()
+    {
+        if (SharesOutput)
+        {
+            ForgetOutput();
+        }
+
+        return SharesOutput;
     }
 
     public void Close(string reason) => Closed ??= reason;

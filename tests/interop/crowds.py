@@ -60,6 +60,7 @@ def unread_output(group):
         for client in clients:
             client.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
             client.send(*(zkwire.get("/large") for _ in range(10)))
+            hostile.touch(other, "/large")
         suite.eventually(lambda: "MaxUnsentBytes" in group.members[-1].log_tail(), "the limit to be reached")
         write_and_read(other)
 

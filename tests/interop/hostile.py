@@ -255,6 +255,11 @@ def check(path):
     return CHECK, zkwire.text(path) + zkwire.integer(-1)
 
 
+def touch(client, path):
+    """Changes a znode's stat. Equal replies would share their memory, and that would weaken an attack."""
+    client.must(zkwire.set_acl(path, zkwire.WORLD_ALL))
+
+
 def set_watches(paths):
     return zkwire.SET_WATCHES, (struct.pack(">q", 0) + zkwire.vector([])
                                 + zkwire.vector([zkwire.text(path) for path in paths]) + zkwire.vector([]))
@@ -506,13 +511,14 @@ def attack_not_reading(group):
     """clients that ask for much and never read take little memory, and are let go in the end"""
     client = group.client()
     client.must(zkwire.create("/unread", bytes(1_000_000)))
-    client.close()
     before = group.resident_mib()
     hogs = []
     for number in range(30):
         hog = group.client(number)
         hog.send_bytes(hog.encode(*(zkwire.get("/unread") for _ in range(500))))
         hogs.append(hog)
+        touch(client, "/unread")
+    client.close()
     time.sleep(3)
     after = group.resident_mib()
     assert after < before + 300, f"{before} MiB before, {after} MiB after"

@@ -50,13 +50,18 @@ def offer(client, data):
 
 def unread_replies(crowd):
     """clients do not read large replies"""
-    crowd.each(600, lambda client, _: client.send(*[zkwire.get("/written")] * 20))
+    def ask(client, number):
+        if number % 2:
+            hostile.touch(client, "/written")
+        client.send(*[zkwire.get("/written")] * 20)
+
+    crowd.each(600, ask)
 
 
 def long_replies(crowd):
     """clients ask for the longest replies"""
     for megabytes in (33, 17, 9, 5):
-        crowd.each(20, lambda client, _: client.send(*[hostile.gets("/tree/0", megabytes)] * 2))
+        crowd.each(20, lambda client, number: client.send(*[hostile.gets(f"/tree/{number}", megabytes)] * 2))
 
 
 def unfinished_requests(crowd):

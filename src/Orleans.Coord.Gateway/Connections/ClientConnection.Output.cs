@@ -21,13 +21,21 @@ internal sealed partial class ClientConnection
     public bool IsOutputFull => _output.IsFull;
 
     /// <inheritdoc/>
+    public int TurnBytes => _gateway.Output.IsHigh ? EqualShare : int.MaxValue;
+
+    /// <inheritdoc/>
     public JuteWriter Output => _output.Turn;
 
     /// <inheritdoc/>
     public object? Attachment { get; set; }
 
     /// <inheritdoc/>
-    public bool HasOnlyEvents => _output.HasOnlyEvents;
+    public bool HasOnlyEvents => OutputChannel.AreEvents(_output.TurnBytes);
+
+    // If all connections leave this much unread, it takes a quarter of the limit.
+    private int EqualShare => _gateway.Options.UnsentBytesOfAll == 0 ? int.MaxValue : (int)Math.Clamp(
+        _gateway.Options.UnsentBytesOfAll / 4 / Math.Max(1, _gateway.Connections.Count),
+        SharedMemory<IOutputOwner>.LittleBytes, int.MaxValue);
 
     /// <inheritdoc/>
     public void FlushAfterTurn()
@@ -71,19 +79,27 @@ internal sealed partial class ClientConnection
     public void Refused(string reason) => _gateway.Log.RequestRefused(RemoteEndPoint, reason);
 
     /// <inheritdoc/>
+    public bool TryShareOutput()
+    {
+        if (CommonOutputs.PartOf(_output.TurnBytes) is not { } part)
+        {
+            return false;
+        }
+
+        CountOutput();
+        return _output.Share(part);
+    }
+
+    /// <inheritdoc/>
     public void EndTurn()
     {
         _flushAsked = false;
-        ReadOnlySpan<byte> written = _output.TurnBytes;
-        if (!written.IsEmpty)
+        if (_gateway.Output.IsShort)
         {
-            FrameScan scan = FrameDecoder.Scan(written, 0, int.MaxValue);
-            Invariant.Check(scan.Bytes == written.Length);
-            Statistics.NoteSent(scan.Frames, written, scan.LastFrame);
-            _gate.NoteReplies(scan.Bytes, scan.Frames);
-            _gateway.Counters.AddSent(scan.Frames, scan.Bytes);
+            TryShareOutput();
         }
 
+        CountOutput();
         bool last = _closeReason is not null;
         long unsent = _output.EndTurn(last);
         if (last && !_isClosing)
@@ -157,6 +173,19 @@ internal sealed partial class ClientConnection
     {
         _gateway.Log.Ended(RemoteEndPoint, exception.Message);
         Stop();
+    }
+
+    private void CountOutput()
+    {
+        ReadOnlySpan<byte> written = _output.TurnBytes;
+        if (!written.IsEmpty)
+        {
+            FrameScan scan = FrameDecoder.Scan(written, 0, int.MaxValue);
+            Invariant.Check(scan.Bytes == written.Length);
+            Statistics.NoteSent(scan.Frames, written, scan.LastFrame);
+            _gate.NoteReplies(scan.Bytes, scan.Frames, _gateway.Unfinished.IsShort ? EqualShare : TurnBytes);
+            _gateway.Counters.AddSent(scan.Frames, scan.Bytes);
+        }
     }
 
     private void StartClosing(TimeSpan patience)

@@ -56,7 +56,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
             gateway.Options.MaxOutstandingBytes, gateway.Options.MaxOutstandingRequestsOfConnection, gateway.Intake);
         _unfinished = new UnfinishedRequests(this, _gate, gateway.Intake, gateway.Unfinished);
         _output = new OutputChannel(
-            this, wire, gateway.Pools, _gate, gateway.Output, gateway.Options.UnsentBytesToPause);
+            this, wire, gateway.Pools, _gate, gateway.Output, gateway.Common, gateway.Options.UnsentBytesToPause);
         _deadline = Environment.TickCount64 + (long)gateway.Options.HandshakeTimeout.TotalMilliseconds;
     }
 
@@ -120,6 +120,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
         // The replica may refer to this connection for a while, but no limit counts it any more.
         _input.Skip(_input.Length);
         _input.Shrink();
+        _unfinished.EndPart();
         _unfinished.KeepPart(0);
         if (connected)
         {
@@ -290,7 +291,10 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
             if (reads >= ReadsInARow || bytes >= BytesInARow || (_input.IsFull && _input.Length >= BytesInARow))
             {
                 (reads, bytes) = (0, 0);
-                await reader.TurnFor(ArrivedBytes);
+                ReadLine.Turn turn = reader.TurnFor(ArrivedBytes);
+                _unfinished.Arrivals?.NoteHeldUp(1);
+                await turn;
+                _unfinished.Arrivals?.NoteHeldUp(-1);
             }
 
             ValueTask<int> read = _wire.ReceiveAsync(_input.Room());
@@ -304,6 +308,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
             }
 
             _input.Add(count);
+            _unfinished.Arrivals?.NoteArrived(count);
             bool isStart = reads == 0 || count == _input.Length;
             if (isStart && _input.IsFull && (_gateway.Intake.IsFull || _gateway.Intake.Line.IsLong))
             {
@@ -325,6 +330,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
         if (_isClosing)
         {
             _input.Skip(_input.Length);
+            _unfinished.EndPart();
         }
 
         if (_input.Length < FrameDecoder.PrefixBytes)
@@ -342,8 +348,13 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
         int needed = FrameDecoder.PrefixBytes + length;
         if (_input.Length < needed)
         {
-            // The buffer doubles as the request arrives.
             _input.Shrink();
+            if (_unfinished.NeedsTurn(needed))
+            {
+                return null;
+            }
+
+            // The buffer doubles as the request arrives.
             _unfinished.KeepPart(Math.Min(needed, 2 * _input.Length));
             return 0;
         }
@@ -352,18 +363,20 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
             ? PostAdmitted() : null;
     }
 
-    // A connection that is closing reads on, and discards the request.
-    private async ValueTask<int> PostInTurnAsync(ReadLine.Reader reader) =>
-        await _unfinished.PostInTurnAsync(reader, NextLength, _input.Length, PostAdmitted)
-        ?? (_isClosing ? Post()!.Value : -1);
+    private async ValueTask<int> PostInTurnAsync(ReadLine.Reader reader)
+    {
+        int needed = FrameDecoder.PrefixBytes + NextLength;
+        int? posted = _input.Length >= needed
+            ? await _unfinished.PostInTurnAsync(reader, NextLength, _input.Length, PostAdmitted)
+            : await _unfinished.WaitForTurnAsync(reader, needed, _input.Length) ? Post() : null;
+
+        // A connection that is closing reads on, and discards the request.
+        return posted ?? (_isClosing ? Post()!.Value : -1);
+    }
 
     private int PostAdmitted()
     {
-        if (_unfinished.Part > 0)
-        {
-            _unfinished.KeepPart(0);
-        }
-
+        _unfinished.EndPart();
         (int max, int needed) = (_gateway.Options.MaxFrameBytes, FrameDecoder.PrefixBytes + NextLength);
         int most = Math.Min(_input.Length, Math.Max(needed, _gateway.Intake.IsFull ? SmallBatchBytes : MaxBatchBytes));
         FrameScan scan = FrameDecoder.Scan(_input.Bytes[..most], FrameDecoder.MinRequestBytes, max, _gate.Room);

@@ -10,7 +10,7 @@ namespace Orleans.Coord.Gateway;
 /// </summary>
 internal sealed class OutputChannel(
     IOutputOwner owner, ClientWire wire, BufferPools pools, IntakeGate gate, SharedMemory<IOutputOwner> shared,
-    int unsentBytesToPause)
+    CommonOutputs common, int unsentBytesToPause)
 {
     // The pending buffer does not grow beyond this. Otherwise one turn would copy the buffers of all watchers.
     private const int PieceBytes = 128 * 1024;
@@ -18,17 +18,26 @@ internal sealed class OutputChannel(
     // The sending thread may have turns to run, or sockets to poll. A client that reads fast could keep it for long.
     private const int BytesInARow = 4 << 20;
 
+    // What a client needs for each common copy: three pieces, and the room for them.
+    private const int BytesPerCopy = 512;
+
     private readonly Lock _lock = new();
     private JuteWriter? _turn;
     private JuteWriter? _pending;
 
     // Full buffers that leave before the pending one.
-    private Queue<JuteWriter>? _pieces;
+    private Queue<Piece>? _pieces;
 
-    // The buffer that is being sent, if the client does not take it at once.
-    private JuteWriter? _stalled;
+    // The piece that is being sent, and whether the client does not take it at once.
+    private Piece _current;
+    private volatile bool _isStalled;
     private long _unsent;
-    private long _held;
+
+    // The unsent bytes that common copies count instead.
+    private long _saved;
+
+    // What the shared limit knows of.
+    private (long Bytes, long Saved) _held;
     private bool _sending;
     private bool _full;
     private bool _last;
@@ -55,7 +64,7 @@ internal sealed class OutputChannel(
     }
 
     /// <summary>Whether a send waits for the client to read.</summary>
-    public bool IsStalled => Volatile.Read(ref _stalled) is not null;
+    public bool IsStalled => _isStalled;
 
     private bool MustWait => _unsent > (shared.IsHigh ? 0 : unsentBytesToPause / 2);
 
@@ -65,21 +74,55 @@ internal sealed class OutputChannel(
     /// <summary>What the turn wrote.</summary>
     public ReadOnlySpan<byte> TurnBytes => _turn is null ? default : _turn.Written;
 
-    /// <summary>Whether the turn has written no reply.</summary>
-    public bool HasOnlyEvents
+    /// <summary>Whether none of the frames is a reply.</summary>
+    public static bool AreEvents(ReadOnlySpan<byte> frames)
     {
-        get
+        const int EventXid = -1;
+        for (var reader = new JuteReader(frames); !reader.Rest.IsEmpty;)
         {
-            const int EventXid = -1;
-            for (var frames = new JuteReader(TurnBytes); !frames.Rest.IsEmpty;)
+            if (new JuteReader(reader.ReadBuffer()).ReadInt() != EventXid)
             {
-                if (new JuteReader(frames.ReadBuffer()).ReadInt() != EventXid)
-                {
-                    return false;
-                }
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    /// <summary>Hands over what the turn has written so far, and shares a part of it with other clients.</summary>
+    /// <returns>Whether that part takes no further memory.</returns>
+    public bool Share(Range part)
+    {
+        JuteWriter turn = _turn!;
+        _turn = null;
+        lock (_lock)
+        {
+            if (_dead)
+            {
+                pools.Return(turn);
+                return true;
             }
 
-            return true;
+            if (Slack(_pending) > 0)
+            {
+                Enqueue(new Piece(_pending!.Written.ToArray()));
+                pools.Return(_pending);
+            }
+            else if (_pending is not null)
+            {
+                Enqueue(new Piece(_pending));
+            }
+
+            _pending = null;
+            (int length, byte[] rest) = (turn.Length, turn.Written[part.End..].ToArray());
+            Enqueue(new Piece(turn.Written[..part.Start].ToArray()));
+            CommonOutputs.Copy copy = common.Join(turn, part);
+            Enqueue(new Piece(copy.Bytes, Copy: copy));
+            Enqueue(new Piece(rest));
+            _saved += SavedBy(copy);
+            Add(length);
+            UpdateGate();
+            return copy.Buffer != turn;
         }
     }
 
@@ -111,7 +154,7 @@ internal sealed class OutputChannel(
             }
             else if (_pending.Length + turn.Length > Math.Max(PieceBytes, _pending.Capacity))
             {
-                (_pieces ??= []).Enqueue(_pending);
+                Enqueue(new Piece(_pending));
                 _pending = turn;
                 Add(turn.Length);
             }
@@ -135,25 +178,24 @@ internal sealed class OutputChannel(
             other.Evict();
         }
 
-        JuteWriter? buffer;
+        ReadOnlyMemory<byte> bytes;
         lock (_lock)
         {
-            if (_sending || _dead || (_pending is null && !_last))
+            if (_sending || _dead || (_unsent == 0 && !_last))
             {
                 return;
             }
 
-            buffer = TakeNext();
-            _sending = buffer is not null;
+            bytes = BeginNext();
         }
 
-        if (buffer is null)
+        if (bytes.IsEmpty)
         {
             owner.LastByteSent();
         }
         else
         {
-            Send(buffer);
+            Send(bytes);
         }
     }
 
@@ -163,48 +205,81 @@ internal sealed class OutputChannel(
         lock (_lock)
         {
             _dead = true;
-            Add(-_unsent);
-            while (TakeNext() is { } buffer)
+            Release(_current, isSending: true);
+            _current = default;
+            while (TakeNext() is { Bytes.IsEmpty: false } piece)
             {
-                pools.Return(buffer);
+                Release(piece, isSending: false);
             }
+
+            Add(-_unsent);
         }
     }
 
-    private JuteWriter? TakeNext()
+    private void Enqueue(Piece piece)
     {
-        if (_pieces is null || !_pieces.TryDequeue(out JuteWriter? next))
+        if (!piece.Bytes.IsEmpty)
         {
-            (next, _pending, _pieces) = (_pending, null, null);
+            (_pieces ??= []).Enqueue(piece);
+        }
+    }
+
+    private Piece TakeNext()
+    {
+        if (_pieces is null || !_pieces.TryDequeue(out Piece next))
+        {
+            (next, _pending, _pieces) = (_pending is null ? default : new Piece(_pending), null, null);
         }
 
         return next;
     }
 
+    private ReadOnlyMemory<byte> BeginNext()
+    {
+        _current = TakeNext();
+        _sending = !_current.Bytes.IsEmpty;
+        return _current.Bytes;
+    }
+
+    private void Release(in Piece piece, bool isSending)
+    {
+        if (piece.Copy is { } copy)
+        {
+            _saved -= SavedBy(copy);
+            common.Leave(copy, isSending);
+        }
+        else if (piece.Buffer is { } buffer && !isSending)
+        {
+            pools.Return(buffer);
+        }
+    }
+
+    private static int SavedBy(CommonOutputs.Copy copy) => copy.Bytes.Length - BytesPerCopy;
+
     // Most sends complete at once, without an allocation.
-    private void Send(JuteWriter? buffer)
+    private void Send(ReadOnlyMemory<byte> bytes)
     {
         try
         {
-            for (long inARow = 0; buffer is not null;)
+            for (long inARow = 0; !bytes.IsEmpty;)
             {
-                SizeKernelQueue(buffer.Length);
-                inARow += buffer.Length;
+                SizeKernelQueue(bytes.Length);
+                inARow += bytes.Length;
                 if (inARow > BytesInARow)
                 {
-                    _ = FinishSendAsync(default, buffer, rest: buffer.WrittenMemory);
+                    _ = FinishSendAsync(default, rest: bytes);
                     return;
                 }
 
-                ValueTask send = wire.SendAsync(buffer.WrittenMemory);
+                ValueTask send = wire.SendAsync(bytes);
                 if (!send.IsCompletedSuccessfully)
                 {
-                    _ = FinishSendAsync(send, buffer, rest: default);
+                    _ = FinishSendAsync(send, rest: default);
                     return;
                 }
 
                 send.GetAwaiter().GetResult();
-                buffer = Sent(buffer);
+                bytes = Sent();
             }
         }
         catch (Exception exception) when (IsBroken(exception))
@@ -213,12 +288,13 @@ internal sealed class OutputChannel(
         }
     }
 
-    // Hundreds of clients may read a large znode at the same moment. Their replies would exceed the shared limit before
+    // Hundreds of clients may read large znodes at the same moment. Their replies would exceed the shared limit before
     // they can read them. So the kernel takes a whole buffer when memory is short, but not a second one. It never
     // takes the last one, because a stranger could leave that behind on one connection after the other.
     private void SizeKernelQueue(int bytes)
     {
-        bool lifts = bytes > KernelQueue.MaxBytes && shared.IsHigh && !_last && !KernelQueue.HasBytes(wire.Socket);
+        bool lifts = bytes > KernelQueue.MaxBytes && shared.IsHigh && !_last
+            && _current.Copy is not { Readers: > 1 } && !KernelQueue.HasBytes(wire.Socket);
         if (lifts)
         {
             KernelQueue.LiftLimit(wire.Socket);
@@ -234,15 +310,15 @@ internal sealed class OutputChannel(
     private static bool IsBroken(Exception exception) =>
         exception is SocketException or IOException or ObjectDisposedException;
 
-    private async Task FinishSendAsync(ValueTask send, JuteWriter buffer, ReadOnlyMemory<byte> rest)
+    private async Task FinishSendAsync(ValueTask send, ReadOnlyMemory<byte> rest)
     {
         lock (_lock)
         {
-            _stalled = buffer;
+            _isStalled = true;
             Add(0);
         }
 
-        JuteWriter? next;
+        ReadOnlyMemory<byte> next;
         try
         {
             await send;
@@ -252,13 +328,12 @@ internal sealed class OutputChannel(
                 await wire.SendAsync(rest.Slice(sent, Math.Min(BytesInARow, rest.Length - sent)));
             }
 
-            next = Sent(buffer);
+            next = Sent();
         }
         catch (Exception exception) when (IsBroken(exception))
         {
             Fail(exception);
-            // The replica may refer to this connection for a while, but no limit counts it any more.
-            Volatile.Write(ref _stalled, null);
+            _isStalled = false;
             return;
         }
 
@@ -269,7 +344,8 @@ internal sealed class OutputChannel(
     // full, and stay closed.
     private void UpdateGate()
     {
-        bool full = _unsent > (_full ? unsentBytesToPause / 2 : unsentBytesToPause);
+        bool full = _unsent > (_full ? unsentBytesToPause / 2 : unsentBytesToPause)
+            || (_isStalled && shared.IsHigh && _held.Bytes - _held.Saved > SharedMemory<IOutputOwner>.LittleBytes);
         if (full != _full)
         {
             _full = full;
@@ -280,9 +356,9 @@ internal sealed class OutputChannel(
     private void Add(long bytes)
     {
         _unsent += bytes;
-        long held = _stalled is null || _dead ? _unsent : _unsent + Slack(_stalled) + Slack(_pending);
-        shared.Change(owner, _held, held);
-        _held = held;
+        long held = _unsent + (_isStalled ? Slack(_current.Buffer) + Slack(_pending) : 0);
+        shared.Change(owner, _held.Bytes, held, _saved - _held.Saved);
+        _held = (held, _saved);
     }
 
     // A short reply may be in a large buffer that another client has left in the pool.
@@ -295,30 +371,25 @@ internal sealed class OutputChannel(
         owner.SendFailed(exception);
     }
 
-    // Returns the next buffer. Null if nothing has come meanwhile. The sending is then over, and another thread may
+    // Returns the next bytes, or none if nothing has come meanwhile. The sending is then over, and another thread may
     // start one as soon as the lock is released.
-    private JuteWriter? Sent(JuteWriter buffer)
+    private ReadOnlyMemory<byte> Sent()
     {
-        JuteWriter? next;
+        ReadOnlyMemory<byte> next;
         bool finished;
         bool drained;
         lock (_lock)
         {
-            _stalled = null;
-            if (!_dead)
-            {
-                Add(-buffer.Length);
-            }
-
-            next = TakeNext();
-            _sending = next is not null;
-            finished = _last && next is null;
+            _isStalled = false;
+            Release(_current, isSending: false);
+            Add(-_current.Bytes.Length);
+            next = BeginNext();
+            finished = _last && next.IsEmpty;
             UpdateGate();
             drained = _toldFull && !MustWait;
             _toldFull &= !drained;
         }
 
-        pools.Return(buffer);
         owner.Sent();
         if (drained)
         {
@@ -331,6 +402,16 @@ internal sealed class OutputChannel(
         }
 
         return next;
+    }
+
+    // Bytes for one send. They lie in a pooled buffer, in a common copy, or in an array of their own.
+    private readonly record struct Piece(
+        ReadOnlyMemory<byte> Bytes, JuteWriter? Buffer = null, CommonOutputs.Copy? Copy = null)
+    {
+        public Piece(JuteWriter buffer)
+            : this(buffer.WrittenMemory, buffer)
+        {
+        }
     }
 }
 

@@ -92,11 +92,15 @@ internal sealed class IntakeGate(int maxBytes, int maxFrames, SharedIntake share
     /// Learns the size of replies. A thousand requests of fifty bytes can produce a gigabyte of replies, so the size
     /// decides how many requests to accept. One turn at a time calls this.
     /// </summary>
-    public void NoteReplies(int bytes, int frames)
+    /// <param name="bytes">What a turn has written.</param>
+    /// <param name="frames">The number of its replies and events.</param>
+    /// <param name="turnBytes">What a turn may write. Requests for more than a few turns would only wait.</param>
+    public void NoteReplies(int bytes, int frames, int turnBytes = int.MaxValue)
     {
+        long expected = Math.Min(ExpectedReplyBytes, 4L * turnBytes);
         long mean = bytes / frames;
         _replyBytes = Math.Max(mean, ((_replyBytes * 3) + mean) / 4);
-        int limit = (int)Math.Clamp(ExpectedReplyBytes / Math.Max(1, _replyBytes), 1, maxFrames);
+        int limit = (int)Math.Clamp(expected / Math.Max(1, _replyBytes), 1, maxFrames);
         Volatile.Write(ref _frameLimit, limit);
     }
 
@@ -227,7 +231,7 @@ internal sealed class IntakeGate(int maxBytes, int maxFrames, SharedIntake share
         }
     }
 
-    /// <summary>Waits for a request's turn, and admits it. Returns false if the connection closes first.</summary>
+    /// <summary>Waits for a request's turn. Returns false if the connection closes first.</summary>
     public async ValueTask<bool> WaitForRoomAsync(RoomLine.Place place)
     {
         lock (_lock)
@@ -242,7 +246,6 @@ internal sealed class IntakeGate(int maxBytes, int maxFrames, SharedIntake share
 
         bool hasTurn = await place.Turn.Task;
         Volatile.Write(ref _place, null);
-        shared.Admit(hasTurn ? place.Bytes : 0);
         return hasTurn;
     }
 

@@ -1,8 +1,8 @@
 namespace Orleans.Coord.Gateway;
 
 /// <summary>
-/// Whole requests that wait for room among those in progress. They take fair turns, because the client that finds the
-/// room full is rarely the one that has filled it. Any thread may call this.
+/// Requests that wait for room. They take fair turns, because the client that finds the room full is rarely the one
+/// that has filled it. Any thread may call this.
 /// </summary>
 /// <param name="freeBytes">Tells how much room there is.</param>
 internal sealed class RoomLine(Func<long> freeBytes)
@@ -16,6 +16,18 @@ internal sealed class RoomLine(Func<long> freeBytes)
 
     /// <summary>Whether nobody has a place. Otherwise a new request must not pass.</summary>
     public bool IsEmpty => Volatile.Read(ref _count) == 0;
+
+    /// <summary>Whether a request has not got its turn yet.</summary>
+    public bool HasWaiters
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _waiting.Count > 0;
+            }
+        }
+    }
 
     /// <summary>Adds a request. The caller disposes of its place once it has posted it, or has given up.</summary>
     public Place Join(IWaiting connection, int bytes)

@@ -37,6 +37,7 @@ internal sealed class SharedIntake
         (_maxLargeBytes, _maxSmallBytes) = (maxLargeBytes, maxLargeBytes / 4);
         _largeLine = new RoomLine(() => maxLargeBytes - Volatile.Read(ref _largeBytes));
         _smallLine = new RoomLine(FreeSmallBytes);
+        Arrivals = NewArrivals();
         Line = new ReadLine
         {
             IsAhead = () =>
@@ -46,6 +47,9 @@ internal sealed class SharedIntake
 
     /// <summary>Connections that wait to read many bytes.</summary>
     public ReadLine Line { get; }
+
+    /// <summary>Connections that wait to read the rest of a large request.</summary>
+    public ArrivalLine Arrivals { get; private set; }
 
     /// <summary>Requests of all connections that are not executed yet.</summary>
     public int Outstanding => Volatile.Read(ref _requests) + Volatile.Read(ref _parked);
@@ -200,6 +204,8 @@ internal sealed class SharedIntake
 
     /// <summary>Counts a request that could not wait any longer, because others needed its memory.</summary>
     public void NoteRejected() => Interlocked.Increment(ref _rejectedLarge);
+
+    private ArrivalLine NewArrivals() => new(_maxLargeBytes / 2, () => Arrivals = NewArrivals());
 
     private long FreeSmallBytes() => (2 * Math.Min(_maxLargeBytes, long.MaxValue / 2)) - Volatile.Read(ref _smallBytes);
 

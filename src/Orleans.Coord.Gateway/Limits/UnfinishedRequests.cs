@@ -11,17 +11,48 @@ internal sealed class UnfinishedRequests(
     private long _counted;
     private volatile bool _waitsForRoom;
 
+    // The place of the request that arrives, if it needed one. Only the read loop uses it.
+    private RoomLine.Place? _arrival;
+
     /// <summary>The client's address.</summary>
     public object Origin => connection.RemoteEndPoint.Address;
 
     /// <summary>The memory that a request takes while it arrives.</summary>
     public int Part { get; private set; }
 
+    /// <summary>The line in which that request has its turn; null if it needed none.</summary>
+    public ArrivalLine? Arrivals { get; private set; }
+
     /// <summary>Changes <see cref="Part"/>. This may end any connection.</summary>
     public void KeepPart(int bytes)
     {
         Count(bytes);
         Evict();
+    }
+
+    /// <summary>The request was posted, or the connection is over.</summary>
+    public void EndPart()
+    {
+        if (Part > 0)
+        {
+            Count(0);
+        }
+
+        _arrival?.Dispose();
+        (_arrival, Arrivals) = (null, null);
+    }
+
+    /// <summary>Whether a request of this size needs a turn before more of it is read.</summary>
+    public bool NeedsTurn(int bytes) => bytes > InputBuffer.MaxReadBytes && _arrival is null && all.IsShort;
+
+    /// <summary>Waits for that turn. Returns false if the connection closes first.</summary>
+    public ValueTask<bool> WaitForTurnAsync(IWaiting reader, int bytes, int heldBytes)
+    {
+        // Every connection may keep one read while it waits.
+        KeepPart(heldBytes > InputBuffer.MaxReadBytes ? Math.Max(Part, heldBytes) : 0);
+        Arrivals = intake.Arrivals;
+        _arrival = Arrivals.Join(reader, bytes);
+        return gate.WaitForRoomAsync(_arrival);
     }
 
     /// <summary>Keeps a whole request until there is room, and posts it. This may end any connection.</summary>
@@ -31,7 +62,10 @@ internal sealed class UnfinishedRequests(
         _waitsForRoom = true;
         KeepPart(heldBytes);
         using RoomLine.Place place = intake.Join(reader, length);
+        Arrivals?.NoteHeldUp(1);
         bool hasTurn = await gate.WaitForRoomAsync(place);
+        Arrivals?.NoteHeldUp(-1);
+        intake.Admit(hasTurn ? length : 0);
         _waitsForRoom = false;
         return hasTurn ? post() : null;
     }

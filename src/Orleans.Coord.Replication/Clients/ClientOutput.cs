@@ -122,7 +122,7 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
             {
                 ReadOnlySpan<byte> frames = _frames.Written[_starts[range.First].._starts[range.End]];
                 session.Connection.Output.WriteRaw(frames);
-                NoteEvents(session, frames.Length);
+                NoteEvents(session, frames.Length, zxid);
             }
         }
 
@@ -140,7 +140,7 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
                 JuteWriter output = session.Connection.Output;
                 int before = output.Length;
                 WireFrames.Event(output, zxid, (int)e.Type, e.Path);
-                NoteEvents(session, output.Length - before);
+                NoteEvents(session, output.Length - before, zxid);
             }
         }
     }
@@ -158,11 +158,30 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
         return session;
     }
 
-    private void NoteEvents(ClientSession session, int bytes)
+    private void NoteEvents(ClientSession session, int bytes, long zxid)
     {
         core.Counters.EventBytes += bytes;
         session.Connection.FlushAfterTurn();
+        // Sharing replaces the output's writer, and the answer to an operation on watches still needs that.
+        if (_turnBytes > _maxTurnBytes / 4 && _maxTurnBytes < CoordLimits.MaxTurnOutputBytes
+            && zxid != WireFrames.NoZxid)
+        {
+            Share(session.Connection, bytes);
+        }
+
         JudgeOutput(session, bytes - WireFrames.ReplyHeaderBytes);
+    }
+
+    // Watchers that get the same events pass each step with the same output. So the host can keep one copy for all.
+    private void Share(IClientConnection connection, int addedBytes)
+    {
+        const int StepBytes = 16 << 10;
+        int own = connection.Output.Length;
+        if (own % StepBytes < addedBytes && own >= StepBytes && connection.TryShareOutput())
+        {
+            // The events still take time. So they count as on a silo with the full limit.
+            _turnBytes -= own - (own * _maxTurnBytes / CoordLimits.MaxTurnOutputBytes);
+        }
     }
 
     // All events of one change are next to each other and share their path.

@@ -1,3 +1,4 @@
+using System.Numerics;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Tree;
 
@@ -11,6 +12,7 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
 {
     // What one turn writes to one client before it looks at that client again.
     private const int TurnOutputBytes = 1 << 20;
+    private const int LeastTurnOutputBytes = 8 << 10;
 
     private const int ShortRequestBytes = 64;
     private const int LargeRequestBytes = 16 << 10;
@@ -20,9 +22,8 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
     // Thousands of sessions that were idle may begin a flood at the same moment. So short requests pass long ones.
     private readonly FairQueue<ClientSession> _modest = new();
 
-    // Sessions whose long lists wait for memory, and the one that may finish its list meanwhile.
-    private readonly FairQueue<ClientSession> _listers = new();
-    private (ClientSession? Session, long Weight) _lister;
+    // Sessions whose long lists wait for memory. A line exists while one of its lists runs.
+    private readonly List<ListLine> _listers = [];
     private bool _servesOthers;
     private bool _wasLong;
 
@@ -34,7 +35,7 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
     {
         _ready.Sweep(ClientSession.IsDead);
         _modest.Sweep(ClientSession.IsDead);
-        ChooseLister();
+        ChooseListers();
 
         // A short turn follows a long one. So no client waits for two long turns in a row.
         int others = _wasLong ? 0 : _ready.Count;
@@ -57,7 +58,8 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
     /// <summary>Whether the session being served has had its share.</summary>
     public bool MustPause(ClientSession session) =>
         (budget.IsSliceSpent && !(Plants.Built && core.Has(ReplicaFaults.ReadAll)))
-        || session.Connection.Output.Length >= TurnOutputBytes;
+        || (session.Connection.Output.Length is >= LeastTurnOutputBytes and int written
+            && written >= Math.Min(TurnOutputBytes, session.Connection.TurnBytes));
 
     /// <summary>
     /// Moves the session being served to the other line, if it has asked for little so far and now asks for much.
@@ -87,7 +89,7 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
 
     /// <summary>
     /// Lets long lists of children run one after the other while memory is short. Otherwise all of them would grow
-    /// together until most lose their connections. Lists that are much shorter than the running one pass.
+    /// together until most lose their connections. A list waits only for those of a similar length.
     /// </summary>
     /// <returns>Whether the read has to wait.</returns>
     public bool WaitsForMemory(ClientSession session, in PendingRequest read, bool isMemoryShort)
@@ -100,24 +102,18 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
         }
 
         long weight = core.Machine.WeightOfRead(read.Op, read.Body.Span, identityBytes: 0);
-        if (session == _lister.Session)
-        {
-            _lister.Weight = weight;
-            return false;
-        }
-
-        if (weight <= Math.Max(core.Options.MaxReplyBytes / ReplyBytesPerWeight, _lister.Weight / 2))
+        if (weight <= core.Options.MaxReplyBytes / ReplyBytesPerWeight || LineRunning(session) is not null)
         {
             return false;
         }
 
         session.Pause = SessionPause.Turn;
-        _listers.Enqueue(session, weight, maySkip: session.Backlog.IsEmpty);
+        LineFor(BitOperations.Log2((ulong)weight)).Waiting.Enqueue(session, weight, maySkip: session.Backlog.IsEmpty);
         return true;
     }
 
     /// <summary>A session's long read is answered. Its next one must queue again.</summary>
-    public void EndRead(ClientSession session) => _lister = session == _lister.Session ? default : _lister;
+    public void EndRead(ClientSession session) => LineRunning(session)?.Running = null;
 
     /// <summary>Pauses a session if the replies of earlier turns fill its output. Returns whether they do.</summary>
     public bool WaitsForClient(ClientSession session)
@@ -167,20 +163,55 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
         }
     }
 
-    // Nobody waits for a client that is gone, or does not read.
-    private void ChooseLister()
+    private void ChooseListers()
     {
-        if (_lister.Session is { State: SessionState.Live, Pause: SessionPause.Turn })
+        foreach (ListLine line in _listers)
         {
-            return;
+            // Nobody waits for a client that is gone, or does not read.
+            if (line.Running is not { State: SessionState.Live, Pause: SessionPause.Turn })
+            {
+                line.Running = null;
+                line.Waiting.Sweep(ClientSession.IsDead);
+                if (line.Waiting.Count > 0)
+                {
+                    MakeReady(line.Running = line.Waiting.Dequeue());
+                }
+            }
         }
 
-        _lister = default;
-        _listers.Sweep(ClientSession.IsDead);
-        if (_listers.Count > 0)
+        _listers.RemoveAll(static line => line.Running is null);
+    }
+
+    private ListLine? LineRunning(ClientSession session)
+    {
+        foreach (ListLine line in _listers)
         {
-            _lister.Session = _listers.Dequeue();
-            MakeReady(_lister.Session);
+            if (line.Running == session)
+            {
+                return line;
+            }
         }
+
+        return null;
+    }
+
+    private ListLine LineFor(int size)
+    {
+        if (_listers.Find(other => other.Size == size) is not { } line)
+        {
+            _listers.Add(line = new ListLine(size));
+        }
+
+        return line;
+    }
+
+    // Lists whose weights have the same logarithm.
+    private sealed class ListLine(int size)
+    {
+        public int Size => size;
+
+        public FairQueue<ClientSession> Waiting { get; } = new();
+
+        public ClientSession? Running { get; set; }
     }
 }

@@ -65,6 +65,12 @@ public interface IClientConnection
     /// </summary>
     bool IsOutputFull => false;
 
+    /// <summary>
+    /// After so many bytes in <see cref="Output"/>, further requests wait for another turn. The host lowers this when
+    /// its memory is short. The replica may write a few kilobytes in any case.
+    /// </summary>
+    int TurnBytes => int.MaxValue;
+
     /// <summary>The replica's own state for this connection, kept here to save a look-up.</summary>
     object? Attachment { get; set; }
 
@@ -72,6 +78,12 @@ public interface IClientConnection
     /// Something was appended to <see cref="Output"/>: send it when the turn ends. Repeated calls cost little.
     /// </summary>
     void FlushAfterTurn();
+
+    /// <summary>
+    /// Other clients may have the same bytes in <see cref="Output"/>. The host may take them out now, to keep one copy
+    /// for all. The caller must not use the old writer afterwards. Returns whether the host had such a copy already.
+    /// </summary>
+    bool TryShareOutput() => false;
 
     /// <summary>
     /// Sends what is in <see cref="Output"/>, then closes the connection. The reason goes to the log.

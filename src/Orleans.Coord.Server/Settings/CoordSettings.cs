@@ -294,8 +294,8 @@ internal sealed class CoordSettings
     public int MaxSessionWatches { get; set; } = 200_000;
 
     [Setting(
-        "Memory for all watches: 250 bytes for each, plus its path. Beyond this limit, the same happens as for "
-        + "`MaxWatches`",
+        "Memory for all watches: 250 bytes for each, plus its path. Further watchers of a path take 100 bytes, plus "
+        + "the path's bytes after the first 256. Beyond this limit, the same happens as for `MaxWatches`",
         Min = 1, Max = 1L << 40, Unit = "bytes")]
     [Limit(LimitTopic.Clients, "bytes", "`THROTTLEDOP`, or the connection is closed")]
     public long MaxWatchBytes { get; set; } = 512L << 20;
@@ -303,7 +303,8 @@ internal sealed class CoordSettings
     [Setting(
         "Replies and events that the clients of this silo have not read yet, in total. Above half of this limit, the "
         + "silo does not serve clients that do not read. Above the limit, it disconnects those that have left much "
-        + "unread for long. Answers to grain calls may take as much again. 0 means no limit",
+        + "unread for long. From a quarter of the limit on, equal large replies share their memory. Answers to grain "
+        + "calls may take as much again. 0 means no limit",
         Min = 0, Max = 1L << 40, Unit = "bytes")]
     [Limit(LimitTopic.Clients, "bytes", "Connections that have left much unread for long are closed")]
     public long MaxUnsentBytes { get; set; } = 512L << 20;
@@ -327,8 +328,8 @@ internal sealed class CoordSettings
         Min = 1, Unit = "bytes", ZooKeeper = "largeRequestMaxBytes")]
     [Limit(
         LimitTopic.Requests, "bytes",
-        "Requests above an equal share wait for their turn. If too many wait, the connection that has held the most "
-        + "for the longest is closed")]
+        "Requests above an equal share wait for their turn. If too many wait, or their senders are slow, the "
+        + "connection that has held the most for the longest is closed")]
     public long MaxLargeRequestsBytes { get; set; } = 256 << 20;
 
     [Setting("New connections per second. 0 means no limit", Min = 0, Max = 1000000, ZooKeeper = "connectionMaxTokens")]

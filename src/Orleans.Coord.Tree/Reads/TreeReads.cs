@@ -118,10 +118,12 @@ internal sealed class TreeReads(TreeCore core, VirtualNodes virtualNodes)
         }
 
         bool mayBeLarge = op is OpCode.GetChildren or OpCode.GetChildren2 or OpCode.GetAcl or OpCode.GetTurn
+            or OpCode.FilteredList or OpCode.FilteredListWithStatsAndData or OpCode.ListRecursive
             || (op == OpCode.GetData && core.Tree.Root.Store.HasLargeBodies);
         return !mayBeLarge || virtualNodes.FindReadable(reader.ReadBuffer()) is not { } node ? 0
             : op == OpCode.GetData ? node.Data.Length / BytesPerZnode
             : op == OpCode.GetAcl ? node.Acl.Encoded.Length / BytesPerZnode
+            : op == OpCode.ListRecursive ? node.Below / NamesPerZnode
             : node.ChildTable is { HasLongNames: true } ? node.ChildCount * (CoordLimits.MaxPathBytes / BytesPerZnode)
             : node.ChildCount / NamesPerZnode;
     }

@@ -6,7 +6,8 @@ public enum WatchEventKind
     /// <summary>
     /// The watch is active from now on, but earlier changes may have been missed: read the znodes now. This is the
     /// first event of every stream. It comes again after each reconnect, and whenever the client had to drop events
-    /// because the consumer was too slow.
+    /// because the consumer was too slow. A one-shot watch ends with this event if it was removed, or if a server
+    /// refuses the session's watches after a reconnect: read and watch again.
     /// </summary>
     Resync = 0,
 
@@ -50,7 +51,8 @@ public enum WatchScope
 /// <summary>The result of a read, and a task that completes when the result is out of date.</summary>
 /// <typeparam name="T">What was read.</typeparam>
 /// <param name="Value">The value.</param>
-/// <param name="Changed">Completes with the first change after the read, even across reconnects. Fails with
+/// <param name="Changed">Completes with the first change after the read, even across reconnects, or with
+/// <see cref="WatchEventKind.Resync"/> if the server no longer keeps the watch. Fails with
 /// <see cref="SessionLostException"/> if the session is lost, and with <see cref="ObjectDisposedException"/> if the
 /// client is disposed.</param>
 public readonly record struct Watched<T>(T Value, Task<WatchEvent> Changed);

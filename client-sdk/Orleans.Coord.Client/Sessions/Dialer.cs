@@ -65,12 +65,11 @@ internal sealed class Dialer(CoordClientOptions options, ILogger log)
     public string NameOf(DnsEndPoint server) =>
         options.ConnectCallback is null ? ServerList.NameOf(server) : "the connect callback's server";
 
-    /// <summary>Makes the next wait short again, because a server has accepted the session.</summary>
-    public void NoteSuccess()
-    {
-        _failures = 0;
-        _said.Clear();
-    }
+    /// <summary>Notes that a server has accepted the session. The next failures are logged again.</summary>
+    public void NoteSuccess() => _said.Clear();
+
+    /// <summary>Makes the next wait short again, because a connection has worked.</summary>
+    public void ResetBackOff() => _failures = 0;
 
     /// <summary>Notes a failed attempt, and logs the reason if it is new.</summary>
     public void NoteFailure(DnsEndPoint server, Exception error)

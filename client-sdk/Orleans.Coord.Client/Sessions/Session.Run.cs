@@ -106,6 +106,14 @@ internal sealed partial class Session
             EndClosed();
         }
 
+        if (!Watches.IsRearmed)
+        {
+            // The watches may have ended this connection, and may end the next one too.
+            await _dialer.BackOffAsync(_stop.Token).ConfigureAwait(false);
+            return;
+        }
+
+        _dialer.ResetBackOff();
         // Otherwise all clients of a dead server would connect to the next one in the same millisecond.
         await _dialer.PauseAsync(Options.ReconnectDelay, _stop.Token).ConfigureAwait(false);
     }

@@ -12,6 +12,8 @@ internal sealed class WatchTable
     private readonly Lock _gate = new();
     private readonly Dictionary<(OneShotKind Kind, string Path), OneShot> _oneShots = [];
     private readonly Dictionary<(WatchScope Scope, string Path), List<WatchBuffer>> _streams = [];
+    private List<WatchPaths> _unconfirmed = [];
+    private volatile bool _wasThrottled;
     private Exception? _dead;
     private long _toldUpTo;
 
@@ -20,6 +22,9 @@ internal sealed class WatchTable
 
     /// <summary>The server has sent all events up to this zxid. A new connection asks for the later ones.</summary>
     public long ToldUpTo => Volatile.Read(ref _toldUpTo);
+
+    /// <summary>Whether the last connection's server has answered for all old watches, and had room for them.</summary>
+    public bool IsRearmed => Volatile.Read(ref _rearming) == 0 && !_wasThrottled;
 
     /// <summary>
     /// Notes a reply, which comes after all events up to its zxid. But it says nothing about watches that this
@@ -187,13 +192,16 @@ internal sealed class WatchTable
             }
 
             _rearming = portions.Count;
+            _unconfirmed = [.. portions];
+            _wasThrottled = false;
         }
 
         return portions;
     }
 
     /// <summary>
-    /// Sends a resync to the streams whose watches the server has set again. They saw nothing in between.
+    /// Sends a resync to the streams whose watches the server has set again. They saw nothing in between. If the
+    /// server refuses, the streams fail and the one-shot watches get a resync.
     /// </summary>
     public void Rearmed(WatchPaths portion, CoordErrorCode code)
     {
@@ -201,6 +209,15 @@ internal sealed class WatchTable
         {
             portion.Persistent.ForEach(path => Rearmed(WatchScope.Znode, path, code));
             portion.Recursive.ForEach(path => Rearmed(WatchScope.Subtree, path, code));
+            if (code != CoordErrorCode.Ok)
+            {
+                // A server without room closes the connection now. Each later portion would cost another one.
+                _unconfirmed.ForEach(ResyncOneShots);
+                _unconfirmed.Clear();
+                _wasThrottled |= code == CoordErrorCode.ThrottledOp;
+            }
+
+            _unconfirmed.Remove(portion);
             _rearming--;
         }
     }
@@ -249,6 +266,13 @@ internal sealed class WatchTable
         // This server does not support persistent watches, or refuses them. Asking again would not help.
         _streams.Remove((scope, path));
         buffers.ForEach(buffer => buffer.Refuse(code));
+    }
+
+    private void ResyncOneShots(WatchPaths portion)
+    {
+        portion.Data.ForEach(path => Fire(OneShotKind.Data, path, WatchEventKind.Resync, -1));
+        portion.Exist.ForEach(path => Fire(OneShotKind.Exist, path, WatchEventKind.Resync, -1));
+        portion.Children.ForEach(path => Fire(OneShotKind.Children, path, WatchEventKind.Resync, -1));
     }
 
     private static WatchPaths Portion(List<WatchPaths> portions)

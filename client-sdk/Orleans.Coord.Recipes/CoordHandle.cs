@@ -34,7 +34,8 @@ public abstract class CoordHandle : IAsyncDisposable
     /// <summary>
     /// Cancelled when the lock or place is lost. If the session is lost, this happens before the server can grant it to
     /// anybody else. Releasing it does not cancel the token. The client watches the znode itself from the first use of
-    /// this property on.
+    /// this property on. While the server has no room for that watch, the client reads the znode once a second. It then
+    /// notices a delete by somebody else up to a second later.
     /// </summary>
     public abstract CancellationToken HandleLostToken { get; }
 

@@ -41,6 +41,33 @@ public sealed class RefusalTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    public async Task Without_room_for_watches_holders_stay_and_still_notice_changes()
+    {
+        await using CoordTestServer server = await CoordTestServer.StartAsync(
+            static options => options.Settings["MaxWatches"] = "1");
+        await using CoordDataSource source = server.CreateDataSource();
+        (ICoordClient client, CountingClient calls) = CountingClient.Of(await source.GetAsync());
+        await client.ExistsAndWatchAsync("/filler");
+        await using CoordRegistration here = source.StartRegistration("/who/ann");
+        await using CoordLeaderLatch latch = source.StartLeaderLatch("/latch", "me");
+        long czxid = await here.WaitAsync().Soon();
+        CoordHandle term = await latch.WaitAsync().Soon();
+        var mutex = new CoordLock(client, "/lock");
+        await using CoordHandle held = await mutex.AcquireAsync();
+        CancellationToken lost = held.HandleLostToken;
+        await Eventually.TrueAsync(
+            () => lost.IsCancellationRequested || calls[nameof(ICoordClient.TryGetAndWatchAsync)] > 1, "two refusals");
+        Assert.Equal((true, true, true), (held.IsHeld, term.IsHeld, here.IsRegistered));
+        Assert.Equal(czxid, (await client.ExistsAsync(here.Path))?.Czxid);
+
+        await mutex.RequestRevocationAsync();
+        await client.DeleteAsync(term.Path);
+        await client.CreateTransaction().Delete(here.Path).Create(here.Path).CommitAsync();
+        await Eventually.TrueAsync(() => held.RevocationRequested.IsCancellationRequested, "the revocation");
+        await Eventually.TrueAsync(() => !term.IsHeld && !here.IsRegistered, "both losses");
+    }
+
+    [Fact]
     public async Task A_lock_counts_as_lost_if_its_znode_cannot_be_watched_and_can_still_be_released()
     {
         CoordHandle held = await new CoordLock(_owner, "/lock").AcquireAsync();

@@ -27,7 +27,7 @@ internal sealed class HeldZnode : CoordHandle
     /// <summary>Whether another session can take its name after somebody has deleted it.</summary>
     public bool HasSharedName { get; init; }
 
-    /// <summary>Why the server refused to watch the znode, which then counts as lost; null if it did not.</summary>
+    /// <summary>Why the server refused to read the znode, which then counts as lost; null if it did not.</summary>
     public CoordException? Refusal => _refusal;
 
     public override string Path { get; }
@@ -108,26 +108,45 @@ internal sealed class HeldZnode : CoordHandle
     {
         try
         {
-            // Another member may have taken over the name before the watch was set.
-            while (await _client.ReadAndWatchAsync(Path, signals.LostToken).ConfigureAwait(false) is { } node
-                && node.Value.Stat.Czxid == FencingToken)
+            while (Volatile.Read(ref _release) is null)
             {
-                if (WaitingLine.IsRevoked(node.Value))
+                (ZnodeData? node, Task? changed) = await ReadAsync(signals.LostToken).ConfigureAwait(false);
+                // Another member may have taken over the name before the watch was set.
+                if (node?.Stat.Czxid != FencingToken)
+                {
+                    break;
+                }
+
+                if (WaitingLine.IsRevoked(node))
                 {
                     Cancel(signals.Revoked);
                 }
 
-                await node.Changed.WaitAsync(signals.LostToken).ConfigureAwait(false);
+                await (changed ?? Task.Delay(Refusals.Pause)).WaitAsync(signals.LostToken).ConfigureAwait(false);
             }
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            // The server refuses the watch, for instance because of the znode's access control list. From now on nobody
+            // The server refuses the read, for instance because of the znode's access control list. From now on nobody
             // would notice a loss, so code that relies on the token must not continue.
             _refusal = e is SessionLostException ? null : e as CoordException;
         }
 
         Cancel(signals.Lost);
+    }
+
+    // Sets a watch if the server has room for one. A lack of room says nothing about the znode.
+    private async Task<(ZnodeData? Node, Task? Changed)> ReadAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            Watched<ZnodeData>? node = await _client.ReadAndWatchAsync(Path, cancellationToken).ConfigureAwait(false);
+            return (node?.Value, node?.Changed);
+        }
+        catch (CoordException e) when (e.Code == CoordErrorCode.ThrottledOp)
+        {
+            return (await _client.ReadAsync(Path, cancellationToken).ConfigureAwait(false), null);
+        }
     }
 
     private void Cancel(CancellationTokenSource source)

@@ -1,11 +1,13 @@
 using System.Net;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Primitives;
 using Microsoft.Extensions.ServiceDiscovery;
 
 namespace Orleans.Coord.ServiceDiscovery;
 
 /// <summary>The instances of one service, watched from the first request on.</summary>
-internal sealed class CoordEndpointProvider(CoordServiceDirectory directory, string service) : IServiceEndpointProvider
+internal sealed partial class CoordEndpointProvider(CoordServiceDirectory directory, string service, ILogger log)
+    : IServiceEndpointProvider
 {
     private static readonly TimeSpan _pause = TimeSpan.FromSeconds(1);
 
@@ -15,6 +17,7 @@ internal sealed class CoordEndpointProvider(CoordServiceDirectory directory, str
     private IReadOnlyList<ServiceInstance> _instances = [];
     private CancellationTokenSource _changed = new();
     private Task? _watch;
+    private bool _isRefusalLogged;
 
     public async ValueTask PopulateAsync(IServiceEndpointBuilder endpoints, CancellationToken cancellationToken)
     {
@@ -58,11 +61,7 @@ internal sealed class CoordEndpointProvider(CoordServiceDirectory directory, str
         {
             try
             {
-                await foreach (IReadOnlyList<ServiceInstance> instances in
-                    directory.WatchAsync(service, _stop.Token).ConfigureAwait(false))
-                {
-                    await PublishAsync(instances).ConfigureAwait(false);
-                }
+                await FollowAsync().ConfigureAwait(false);
             }
             catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
             {
@@ -70,13 +69,50 @@ internal sealed class CoordEndpointProvider(CoordServiceDirectory directory, str
                 _first.TrySetCanceled(CancellationToken.None);
                 return;
             }
-            catch (CoordException)
+            catch (CoordException e)
             {
                 // The caller may not read it now, but that can change.
-                await Task.Delay(_pause, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                LogOnce(e);
             }
+
+            await Task.Delay(_pause, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
+
+    private async Task FollowAsync()
+    {
+        try
+        {
+            await foreach (IReadOnlyList<ServiceInstance> instances in
+                directory.WatchAsync(service, _stop.Token).ConfigureAwait(false))
+            {
+                _isRefusalLogged = false;
+                await PublishAsync(instances).ConfigureAwait(false);
+            }
+        }
+        catch (CoordException e)
+        {
+            // The server may have no room for the watch, but a plain read needs none.
+            LogOnce(e);
+            await PublishAsync(await directory.GetInstancesAsync(service, _stop.Token).ConfigureAwait(false))
+                .ConfigureAwait(false);
+        }
+    }
+
+    // Logs the first of several refusals in a row. The client itself logs problems with connections.
+    private void LogOnce(CoordException error)
+    {
+        if (!_isRefusalLogged
+            && error is not (CoordTimeoutException or SessionLostException or OutcomeUnknownException))
+        {
+            _isRefusalLogged = true;
+            LogRefused(log, service, error.Message);
+        }
+    }
+
+    [LoggerMessage(1, LogLevel.Warning,
+        "The server refused to watch the service {Service}: {Reason}. The client keeps trying")]
+    private static partial void LogRefused(ILogger logger, string service, string reason);
 
     private async Task PublishAsync(IReadOnlyList<ServiceInstance> instances)
     {

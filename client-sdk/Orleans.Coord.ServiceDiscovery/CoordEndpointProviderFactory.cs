@@ -1,4 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.ServiceDiscovery;
 
 namespace Orleans.Coord.ServiceDiscovery;
@@ -7,16 +9,20 @@ namespace Orleans.Coord.ServiceDiscovery;
 internal sealed class CoordEndpointProviderFactory : IServiceEndpointProviderFactory
 {
     private readonly CoordServiceDirectory _directory;
+    private readonly ILogger _log;
 
-    public CoordEndpointProviderFactory(CoordDataSource source, string path) =>
+    public CoordEndpointProviderFactory(CoordDataSource source, string path)
+    {
         _directory = source.CreateServiceDirectory(path);
+        _log = (source.LoggerFactory ?? NullLoggerFactory.Instance).CreateLogger<CoordEndpointProvider>();
+    }
 
     public bool TryCreateProvider(
         ServiceEndpointQuery query, [NotNullWhen(true)] out IServiceEndpointProvider? provider)
     {
         // Registrations have no named endpoints. Another source may know the service by such a name.
         bool isMine = query.EndpointName is null && !query.ServiceName.Contains('/', StringComparison.Ordinal);
-        provider = isMine ? new CoordEndpointProvider(_directory, query.ServiceName) : null;
+        provider = isMine ? new CoordEndpointProvider(_directory, query.ServiceName, _log) : null;
         return isMine;
     }
 }

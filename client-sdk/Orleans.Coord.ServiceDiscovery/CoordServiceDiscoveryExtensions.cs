@@ -10,7 +10,8 @@ public static class CoordServiceDiscoveryExtensions
     /// Finds services that are registered in a <see cref="Orleans.Coord.Recipes.CoordServiceDirectory"/> by their
     /// names: <c>http://orders</c> goes to the instances of <c>orders</c>. Changes take effect at once. Needs
     /// <c>AddCoordClient</c>, or another <see cref="CoordDataSource"/> among the services, and
-    /// <c>AddServiceDiscovery</c> or <c>AddServiceDiscoveryCore</c>.
+    /// <c>AddServiceDiscovery</c> or <c>AddServiceDiscoveryCore</c>. While the server has no room for watches, the
+    /// provider reads the instances once a second.
     /// </summary>
     /// <param name="services">The application's services.</param>
     /// <param name="path">The directory's path.</param>

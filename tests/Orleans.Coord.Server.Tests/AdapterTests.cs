@@ -108,6 +108,31 @@ public sealed class AdapterTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Without_room_for_watches_services_are_discovered_and_one_refusal_is_logged()
+    {
+        using var log = new TestLog();
+        await using CoordTestServer server = await CoordTestServer.StartAsync(
+            static options => options.Settings["MaxWatches"] = "1");
+        await using CoordDataSource source = server.CreateDataSource(options => options.LoggerFactory = log);
+        CoordClient client = await source.GetAsync();
+        await client.ExistsAndWatchAsync("/filler");
+        await client.EnsurePathAsync("/services/orders");
+        await client.CreateAsync("/services/orders/1", """{"id":"1","address":"a","port":1}"""u8.ToArray());
+        var services = new ServiceCollection();
+        services.AddSingleton(source);
+        services.AddServiceDiscoveryCore();
+        services.AddCoordServiceEndpointProvider();
+        await using ServiceProvider provider = services.BuildServiceProvider();
+        ServiceEndpointResolver resolver = provider.GetRequiredService<ServiceEndpointResolver>();
+        Assert.Single((await resolver.GetEndpointsAsync("http://orders", default).AsTask().Soon()).Endpoints);
+        await client.CreateAsync("/services/orders/2", """{"id":"2","address":"b","port":2}"""u8.ToArray());
+        await Eventually.TrueAsync(
+            async () => (await resolver.GetEndpointsAsync("http://orders", default)).Endpoints.Count == 2,
+            "the second instance");
+        Assert.Single(log.Lines, static line => line.Text.Contains("refused", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task A_disposed_data_source_lets_nobody_wait_for_a_services_instances()
     {
         CoordDataSource source = _server.CreateDataSource();

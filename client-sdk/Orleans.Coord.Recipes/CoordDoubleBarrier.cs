@@ -11,7 +11,7 @@ public sealed class CoordDoubleBarrier : ICoordDoubleBarrier
     private readonly string _ready;
     private Place? _own;
     private Task _leaving = Task.CompletedTask;
-    private bool _isLeavingForbidden;
+    private volatile bool _isLeavingForbidden;
     private HashSet<string> _round = [];
 
     /// <summary>Prepares a double barrier. Sends nothing yet.</summary>
@@ -102,12 +102,26 @@ public sealed class CoordDoubleBarrier : ICoordDoubleBarrier
         Task<ZnodeData?> ready = own.Client.ReadAsync(_ready, CancellationToken.None);
         ready.Forget();
         await OwnNode.DeletePatientlyAsync(own.Client, own.Znode.Path, czxid: null).ConfigureAwait(false);
-        ZnodeChildren? children = await own.Client.ListAsync(Path, CancellationToken.None).ConfigureAwait(false);
-        // Others may have begun another round meanwhile.
-        ZnodeData? now = await own.Client.ReadAsync(_ready, CancellationToken.None).ConfigureAwait(false);
-        if (!MembersOf(children).Overlaps(_round) && now?.Stat.Czxid == (await ready.ConfigureAwait(false))?.Stat.Czxid)
+        long? czxid = (await ready.ConfigureAwait(false))?.Stat.Czxid;
+        await OwnNode.RepeatPatientlyAsync(own.Client, () => EndRoundIfLastAsync(own, czxid)).ConfigureAwait(false);
+    }
+
+    private async Task EndRoundIfLastAsync(Place own, long? readyCzxid)
+    {
+        try
         {
-            await EndRoundAsync(own.Client, own.Znode, isPresent: false, children).ConfigureAwait(false);
+            ZnodeChildren? children = await own.Client.ListAsync(Path, CancellationToken.None).ConfigureAwait(false);
+            // Others may have begun another round meanwhile.
+            ZnodeData? now = await own.Client.ReadAsync(_ready, CancellationToken.None).ConfigureAwait(false);
+            if (!MembersOf(children).Overlaps(_round) && now?.Stat.Czxid == readyCzxid)
+            {
+                await EndRoundAsync(own.Client, own.Znode, isPresent: false, children).ConfigureAwait(false);
+            }
+        }
+        catch (CoordException e) when (e.Code == CoordErrorCode.NoAuth)
+        {
+            _isLeavingForbidden = true;
+            throw;
         }
     }
 

@@ -96,6 +96,26 @@ public sealed class RefusalTests : IAsyncLifetime, IDisposable
         await Eventually.TrueAsync(async () => await _owner.ExistsAsync("/round") is { NumChildren: 0 }, "its end");
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_double_barrier_closes_after_the_delete_of_ready_was_refused(bool isDiskFull)
+    {
+        const string Delete = nameof(ICoordClient.TryDeleteAsync);
+        (ICoordClient client, CountingClient calls) = CountingClient.Of(_owner);
+        var barrier = new CoordDoubleBarrier(client, "/round", 1);
+        await barrier.EnterAsync();
+        IReadOnlyList<string> names = (await _owner.GetChildrenAsync("/round")).Names;
+        await _owner.DeleteAsync("/round/" + names.Single(static name => name != "ready"));
+        await _owner.SetAclAsync("/round", ReadOnly);
+        calls.Refused = isDiskFull ? Delete : null;
+        await Assert.ThrowsAnyAsync<CoordException>(() => barrier.LeaveAsync());
+        await Eventually.TrueAsync(() => calls[Delete] > 1, "a refusal in the background");
+        await _owner.SetAclAsync("/round", Open);
+        calls.Refused = null;
+        await Eventually.TrueAsync(async () => await _owner.ExistsAsync("/round/ready") is null, "its end");
+    }
+
     [Fact]
     public async Task A_participant_of_a_double_barrier_comes_back_after_somebody_has_deleted_the_folder()
     {

@@ -196,21 +196,26 @@ internal static class OwnNode
     }
 
     /// <summary>Like <see cref="DeleteAsync"/>, but waits for as long as the server refuses.</summary>
-    public static async Task DeletePatientlyAsync(ICoordClient client, string path, long? czxid)
+    public static Task DeletePatientlyAsync(ICoordClient client, string path, long? czxid) =>
+        RepeatPatientlyAsync(client, async () =>
+        {
+            // This session may create another znode of the same name meanwhile.
+            if (await ReadOwnAsync(client, path).ConfigureAwait(false) is { } node
+                && node.Stat.Czxid == (czxid ??= node.Stat.Czxid))
+            {
+                await client.TryDeleteAsync(path).ConfigureAwait(false);
+            }
+        });
+
+    /// <summary>Repeats a cleanup for as long as the server refuses it and the session lives.</summary>
+    public static async Task RepeatPatientlyAsync(ICoordClient client, Func<Task> cleanUp)
     {
         int pauses = 1;
         while (true)
         {
             try
             {
-                // This session may create another znode of the same name meanwhile.
-                if (await ReadOwnAsync(client, path).ConfigureAwait(false) is not { } node
-                    || node.Stat.Czxid != (czxid ??= node.Stat.Czxid))
-                {
-                    return;
-                }
-
-                await client.TryDeleteAsync(path).ConfigureAwait(false);
+                await cleanUp().ConfigureAwait(false);
                 return;
             }
             catch (CoordException e) when (client.ShouldRetry(e) || IsRefusedForNow(client, e))

@@ -219,8 +219,9 @@ public sealed class CoordQueue : ICoordQueue
 
         ZnodeChildren? delayed = await waiting.ConfigureAwait(false);
         ZnodeChildren? entries = await listing.ConfigureAwait(false);
-        (bool hasMoved, CoordException? refusal) =
-            await Delayed(client).MoveDueAsync(delayed?.Names ?? [], cancellationToken).ConfigureAwait(false);
+        bool hasOthers = (entries?.Names.Count ?? 0) > (taken?.Names.Count ?? 0);
+        (bool hasMoved, CoordException? refusal) = await Delayed(client)
+            .MoveDueAsync(delayed?.Names ?? [], hasOthers, cancellationToken).ConfigureAwait(false);
         if (hasMoved)
         {
             entries = await client.ListAsync(_entries, cancellationToken).ConfigureAwait(false);

@@ -244,6 +244,31 @@ public sealed class RefusalTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    public async Task A_queue_at_its_quota_can_be_drained_although_delayed_entries_are_due()
+    {
+        const string Quota = "/zookeeper/quota/q/entries";
+        await using CoordTestServer server = await CoordTestServer.StartAsync(
+            static options => options.Settings["EnforceQuota"] = "true");
+        await using CoordClient client = await server.ConnectAsync();
+        var queue = new CoordQueue(client, "/q");
+        await queue.EnqueueAsync("a"u8.ToArray());
+        await client.EnsurePathAsync(Quota);
+        await client.CreateAsync(Quota + "/zookeeper_limits", "count=-1,bytes=-1=;byteHardLimit=1"u8.ToArray());
+        await client.CreateAsync(Quota + "/zookeeper_stats", "count=0,bytes=0"u8.ToArray());
+        await queue.EnqueueAfterAsync("never fits"u8.ToArray(), TimeSpan.Zero);
+        await queue.EnqueueAfterAsync("b"u8.ToArray(), TimeSpan.Zero);
+        foreach (char expected in "ab")
+        {
+            await using QueueItem item = await queue.TakeAsync().Soon();
+            Assert.Equal(expected, (char)item.Data.Span[0]);
+            await item.CompleteAsync();
+        }
+
+        CoordException refusal = await Assert.ThrowsAnyAsync<CoordException>(() => queue.TryTakeAsync());
+        Assert.Equal(CoordErrorCode.QuotaExceeded, refusal.Code);
+    }
+
+    [Fact]
     public async Task A_folder_among_the_entries_does_not_block_a_queue()
     {
         var queue = new CoordQueue(_owner, "/jobs");

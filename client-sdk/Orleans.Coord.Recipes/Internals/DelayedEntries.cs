@@ -17,9 +17,12 @@ internal sealed class DelayedEntries(ICoordClient client, string path, string en
         CultureInfo.InvariantCulture, $"at-{clock.GetUtcNow().Add(delay).ToUnixTimeMilliseconds():x16}-{priority:D3}-");
 
     /// <summary>Moves entries that are due into the queue.</summary>
+    /// <param name="names">The delayed entries.</param>
+    /// <param name="hasOthers">Whether the queue has other entries to take.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>Whether there were any, and why the first one that stays cannot be moved.</returns>
     public async Task<(bool Any, CoordException? Refusal)> MoveDueAsync(
-        IEnumerable<string> names, CancellationToken cancellationToken)
+        IEnumerable<string> names, bool hasOthers, CancellationToken cancellationToken)
     {
         long now = clock.GetUtcNow().ToUnixTimeMilliseconds();
         bool any = false;
@@ -32,6 +35,16 @@ internal sealed class DelayedEntries(ICoordClient client, string path, string en
                 {
                     any = true;
                     await MoveAsync(name, priority, cancellationToken).ConfigureAwait(false);
+                    hasOthers = true;
+                }
+            }
+            catch (CoordException e) when (e.Code == CoordErrorCode.QuotaExceeded)
+            {
+                // Completing another entry makes room. If there is none, a smaller delayed one may still fit.
+                refusal ??= e;
+                if (hasOthers)
+                {
+                    break;
                 }
             }
             catch (CoordException e) when (CoordQueue.ConcernsOneEntry(e))

@@ -57,6 +57,9 @@ internal sealed class GrainConnection : IDisposable
     private async Task RunAsync()
     {
         using GrainConnection end = this;
+        // The session outlives the call that created it, and a silo may refuse that call's values. The caller's own
+        // flow keeps them.
+        RequestContext.Clear();
         RequestContext.Set(CallerCredentials.SecretKey, Guid.NewGuid());
         Task receiving = Task.CompletedTask;
         try

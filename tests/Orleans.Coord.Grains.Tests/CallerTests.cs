@@ -68,6 +68,17 @@ public sealed class CallerTests(TestGrid grid)
     }
 
     [Fact]
+    public async Task A_session_neither_sends_nor_changes_the_request_context_of_its_creator()
+    {
+        byte[] large = new byte[CoordLimits.MaxCallContextBytes];
+        RequestContext.Set("baggage", large);
+        await using CoordClient session = grid.Client.NewCoordClient(TestGrid.Patient);
+        Assert.NotNull(await session.ExistsAsync("/").Soon());
+        Assert.Same(large, RequestContext.Get("baggage"));
+        Assert.Null(RequestContext.Get(CallerCredentials.SecretKey));
+    }
+
+    [Fact]
     public async Task Changes_that_nobody_takes_free_their_memory_and_are_read_again()
     {
         var replicas = new LocalReplicas(grid.Members[0].Id) { MaxUnreadBytes = 8 << 20 };

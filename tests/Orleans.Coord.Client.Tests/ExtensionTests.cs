@@ -36,6 +36,39 @@ public sealed class ExtensionTests
         Assert.Equal((3, 3, OpCode.Delete), Numbers(await second.ExpectAsync(OpCode.Numbered)));
     }
 
+    [Theory]
+    [InlineData(100)]
+    [InlineData(5_000, CoordErrorCode.Ok)]
+    [InlineData(5_000, CoordErrorCode.ThrottledOp, CoordErrorCode.Ok)]
+    public async Task An_idle_session_frees_its_large_results_once(int bytes, params CoordErrorCode[] answers)
+    {
+        using var server = new FakeServer();
+        await using CoordClient client = server.NewClient();
+        using FakeConnection connection = await server.WelcomeAsync(extensions: All);
+        Task write = client.TryDeleteAsync("/a");
+        FakeRequest request = await connection.ExpectAsync(OpCode.Numbered);
+        await connection.ReplyAsync(request, 1, writer => writer.Reserve(bytes));
+        await write.Soon();
+        for (int i = 0; i < answers.Length; i++)
+        {
+            await AnswerPingAsync();
+            request = await connection.ExpectAsync(OpCode.Numbered);
+            Assert.Equal((2 + i, 2 + i, OpCode.Multi), Numbers(request));
+            await connection.ReplyAsync(request, answers[i]);
+        }
+
+        await AnswerPingAsync();
+        // A confirmation would come before the second of these.
+        for (int i = 0; i < 2; i++)
+        {
+            Task read = client.ExistsAsync("/a");
+            await connection.ReplyAsync(await connection.ExpectAsync(OpCode.Exists), CoordErrorCode.NoNode);
+            await read.Soon();
+        }
+
+        Task AnswerPingAsync() => connection.SendAsync(xid: -2, zxid: 0, CoordErrorCode.Ok, body: null);
+    }
+
     [Fact]
     public async Task A_write_that_waits_to_be_sent_again_when_its_session_ends_is_unknown()
     {

@@ -151,6 +151,7 @@ internal sealed partial class Connection
                 _session.Confirm(Interlocked.Exchange(ref _pingSentAtMs, 0));
                 // A heartbeat gives an idle client its position. It may pass a slow reply, so none may be due.
                 _session.Watches.NoteReply(_sent.IsEmpty && Has(ServerExtensions.ChangeHistory) ? zxid : 0);
+                ConfirmResults();
                 break;
             default:
                 if (xid > 0)
@@ -175,6 +176,7 @@ internal sealed partial class Connection
         if (request.Number > 0)
         {
             _writes.NoteAnswered(request);
+            _session.Numbers.NoteResult(code, body.Rest.Length);
             if (Volatile.Read(ref _waitsForAnswers))
             {
                 ScheduleFlush();

@@ -3,8 +3,17 @@ namespace Orleans.Coord.Client;
 /// <summary>The numbers of writes, which belong to the session and not to a connection.</summary>
 internal sealed class WriteNumbers
 {
+    // What the servers allow each session even when their memory for results is full.
+    private const int SmallResultBytes = 4 << 10;
+    private const int BytesPerResult = 64;
+
     private long _last;
     private long _lastAnswered;
+
+    // The sum of all results: now, when the last write was sent, and as far as the servers have dropped them.
+    private long _resultBytes;
+    private long _bytesAtLastWrite;
+    private long _confirmedBytes;
 
     /// <summary>Whether any write was sent, with or without a number. The session may then own ephemerals.</summary>
     public bool HasWritten { get; set; }
@@ -15,9 +24,24 @@ internal sealed class WriteNumbers
     /// <summary>How many numbers are unanswered.</summary>
     public long Unanswered => Volatile.Read(ref _last) - Volatile.Read(ref _lastAnswered);
 
+    /// <summary>Whether the servers keep many results, and no write is under way.</summary>
+    public bool NeedsConfirmation => Unanswered == 0 && _resultBytes - _confirmedBytes > SmallResultBytes;
+
+    /// <summary>Counts an answer. Only the reader of the one live connection calls it.</summary>
+    public void NoteResult(CoordErrorCode code, int bytes)
+    {
+        // With these codes, a write may not have reached the log. It then confirms nothing.
+        if (code is not (CoordErrorCode.ThrottledOp or CoordErrorCode.SystemError))
+        {
+            _confirmedBytes = Volatile.Read(ref _bytesAtLastWrite);
+            Volatile.Write(ref _resultBytes, _resultBytes + BytesPerResult + bytes);
+        }
+    }
+
     /// <summary>Only the writer of the one live connection calls it.</summary>
     public long Next()
     {
+        Volatile.Write(ref _bytesAtLastWrite, Volatile.Read(ref _resultBytes));
         Volatile.Write(ref _last, _last + 1);
         return _last;
     }

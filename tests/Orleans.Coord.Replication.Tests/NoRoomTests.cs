@@ -193,6 +193,25 @@ public sealed class NoRoomTests
     }
 
     [Fact]
+    public void Reads_between_writes_do_not_pile_up_for_a_slow_client()
+    {
+        var silo = new TestSilo();
+        TestClient client = silo.Join();
+        client.AddCreate("/a", new string('x', 60_000));
+        client.Send();
+        client.ForgetOutput();
+        (client.TurnBytes, client.IsOutputFull) = (200_000, true);
+        for (int i = 0; i < 100; i++)
+        {
+            client.AddSet("/", "");
+            client.AddGet("/a");
+        }
+
+        client.Send();
+        Assert.InRange(client.Output.Length, 60_000, 300_000);
+    }
+
+    [Fact]
     public void A_crowd_of_shorter_lists_does_not_pass_a_long_one_all_at_once()
     {
         var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 10_000, MaxReplyBytes = 400_000 });

@@ -82,6 +82,9 @@ internal struct PendingQueue
     /// <summary>Requests waiting.</summary>
     public int Count { get; private set; }
 
+    /// <summary>What the reads among them weighed when they came, in znodes.</summary>
+    public long ReadWeight { get; private set; }
+
     /// <summary>How many requests fit into the ring.</summary>
     public readonly int Capacity => _ring?.Length ?? 0;
 
@@ -112,6 +115,7 @@ internal struct PendingQueue
 
         _ring[(_head + Count) & (_ring.Length - 1)] = request;
         Count++;
+        ReadWeight += request.ReadWeight;
     }
 
     /// <summary>Takes the oldest request away.</summary>
@@ -121,6 +125,7 @@ internal struct PendingQueue
         _ring![_head] = default;
         _head = (_head + 1) & (_ring.Length - 1);
         _taken++;
+        ReadWeight -= request.ReadWeight;
         if (--Count == 0)
         {
             Rings.Return(_ring);

@@ -140,9 +140,11 @@ internal sealed class ReadBudget(long turnWork)
         return ofSession > MustTurns * turnWork;
     }
 
-    /// <summary>Whether reads of this weight, in znodes, are far from too much. Weights are only estimates.</summary>
-    public bool FitsBetweenWrites(long weight) =>
-        weight * LargeReplyBytes / LargeReadWeight <= MustTurns * turnWork / 4;
+    /// <summary>Whether reads are far from too much. They cannot wait for a slow client.</summary>
+    /// <param name="weight">Their estimated weight, in znodes.</param>
+    /// <param name="mostBytes">The room for their replies.</param>
+    public bool FitsBetweenWrites(long weight, int mostBytes) =>
+        weight * LargeReplyBytes / LargeReadWeight <= Math.Min(mostBytes, MustTurns * turnWork / 4);
 
     /// <summary>
     /// Judges a read between two writes, before it is answered. Its znode may have grown since the read was weighed.

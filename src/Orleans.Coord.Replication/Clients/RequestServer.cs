@@ -525,7 +525,8 @@ internal sealed class RequestServer(
 
     private bool HasLongReadsBefore(ClientSession session) =>
         session.LongReads > 0 || session.Pending.Count - session.PendingWrites > MaxReadsBeforeWrite
-        || (session.Pending.Count > 0 && !budget.FitsBetweenWrites(session.NextWrite.ReadsBefore.Weight));
+        || (session.Pending.ReadWeight > 0
+            && !budget.FitsBetweenWrites(session.Pending.ReadWeight, session.Connection.TurnBytes));
 
     private bool MustWaitItsTurn(ClientSession session, OpCode op, ReadOnlySpan<byte> body)
     {

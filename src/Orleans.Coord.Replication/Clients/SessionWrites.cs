@@ -227,9 +227,15 @@ internal sealed class SessionWrites(
     private static int BytesOf(ClientSession session, ReadOnlySpan<byte> body) =>
         Math.Max(MinBytes, session.Identities.Encoded.Length + body.Length + BytesOfReads(session));
 
-    // Some of the reads may have been answered meanwhile.
-    private static int BytesOfReads(ClientSession session) =>
-        BytesPerRead * (int)Math.Min(session.NextWrite.ReadsBefore.Count, session.Pending.Count);
+    // Some of the reads may have been answered meanwhile. Large ones count as znodes. The others count for a sixteenth
+    // of their replies, so that all of these together fit into a small silo.
+    private static int BytesOfReads(ClientSession session)
+    {
+        const int BytesPerWeight = 256;
+        long weight = Math.Min(session.NextWrite.ReadsBefore.Weight, session.Pending.ReadWeight);
+        return (BytesPerRead * (int)Math.Min(session.NextWrite.ReadsBefore.Count, session.Pending.Count))
+            + (weight < ReadBudget.LargeReadWeight ? (int)weight * BytesPerWeight : 0);
+    }
 
     /// <summary>Proposes a session's next write. Returns false if there is no room.</summary>
     public bool TryPropose(ClientSession session, ref PendingRequest request, ReadOnlySpan<byte> body)

@@ -5,18 +5,24 @@ Loopback hides what a network does, because the kernel takes megabytes at once. 
 small buffers and a limited speed. The herds run as hostile.py's attacks do.
 """
 
+import asyncio
 import contextlib
+import random
 import resource
 import socket
+import ssl
 import struct
 import sys
+import tempfile
 import time
+from pathlib import Path
 
 import bursts
 import hostile
 import memory
 import servers
 import suite
+import tls
 import zkwire
 
 CONTAINER_MIB = 512
@@ -100,6 +106,7 @@ def tree(group):
     """the tree gets a document, a long list, and other data up to about 90 % of its limit"""
     client = group.client()
     client.must(zkwire.create("/document", DOCUMENT))
+    client.must(zkwire.create("/page", bytes(60_000)))
     hostile.fill(client, "/list", CHILDREN)
     bursts.pipeline(client, [zkwire.create(path, bytes(2000)) for path in bursts.folder(group, "/cache", 5000)])
     for path in bursts.folder(group, "/ballast", 85):
@@ -135,6 +142,14 @@ def caches(group):
         ask(clients, *(zkwire.get(f"/cache/{number}") for number in range(5000)))
 
 
+def copiers(group):
+    """20 clients read 60 kB after each of their writes, in one pipeline"""
+    with herd(group, 20) as clients:
+        for _ in range(50):
+            ask(clients, zkwire.exists("/"))
+        ask(clients, *[zkwire.put("/cache", bytes(10)), zkwire.get("/page")] * 200)
+
+
 def writers(group):
     """200 clients write 900 kB"""
     with herd(group, 200) as clients:
@@ -158,17 +173,68 @@ def watchers(group):
         exchange(clients, b"", len(paths))
 
 
+def returning_with_tls(settings):
+    """1,500 clients return with TLS, and each tries again if it has no session after three seconds"""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    count, port, served = 1500, servers.free_port(), []
+
+    # The streams of asyncio are too slow for this.
+    async def complete(client, act):
+        loop, readable = asyncio.get_running_loop(), asyncio.Event()
+        loop.add_reader(client.fileno(), readable.set)
+        try:
+            while True:
+                with contextlib.suppress(ssl.SSLWantReadError):
+                    return act()
+                readable.clear()
+                await readable.wait()
+        finally:
+            loop.remove_reader(client.fileno())
+
+    async def attempt(address):
+        plain = zkwire.Connection(port, address=address).socket
+        with context.wrap_socket(plain, do_handshake_on_connect=False) as client:
+            client.setblocking(False)
+            await complete(client, client.do_handshake)
+            client.send(zkwire.connect_request())
+            if not await complete(client, client.recv):
+                raise EOFError
+
+    async def insist(number):
+        for attempts in range(1, 31):
+            await asyncio.sleep(random.random())
+            with contextlib.suppress(OSError, EOFError):
+                await asyncio.wait_for(attempt(f"127.0.1.{1 + number % 200}"), 3)
+                return served.append(attempts)
+
+    async def storm():
+        await asyncio.gather(*map(insist, range(count)))
+
+    with tempfile.TemporaryDirectory(prefix="interop-") as path:
+        folder = tls.Folder(Path(path))
+        # With a long key, the silo is slower than this one process of clients.
+        folder.issue("server", "/CN=localhost", "ours", bits=4096)
+        own = {"Port": port, "Certificate": folder.file("server.pem"), "Key": folder.file("server.key"),
+               "Authorities": folder.file("ours.pem"), "ClientAuth": "none"}
+        with servers.Server("coord", [*settings, *(f"Coord:ClientTls:{name}={value}" for name, value in own.items())]):
+            asyncio.run(storm())
+    assert len(served) == count, f"{len(served)} of {count} clients got a session in 30 attempts"
+    return f"at most {max(served)} attempts"
+
+
 def main():
     options = suite.arguments(__doc__.splitlines()[0]).parse_args()
     report = suite.Report("herds")
     _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
-    herds = [readers, listers, filtered_listers, caches, writers, returning_watchers, watchers]
+    herds = [readers, listers, filtered_listers, caches, copiers, writers, returning_watchers, watchers]
     for name, make, count in (("one silo", servers.silos, 1), ("three members", servers.ensemble, 3)):
         if chosen := [each for each in herds if options.match.lower() in f"{name}: {each.__doc__}".lower()]:
             members = make(count, [servers.LONG_SESSIONS, *options.set], container_mib=CONTAINER_MIB)
             group = hostile.Group(name, members, long=True, most_mib=CONTAINER_MIB + memory.CODE_MIB)
             hostile.run_group(report, "", group, [tree, *chosen])
+    suite.run_tests(report, options.match, [returning_with_tls], options.set)
     sys.exit(report.finish())
 
 

@@ -11,6 +11,7 @@ import ssl
 import subprocess
 import sys
 import tempfile
+import time
 from pathlib import Path
 
 from kazoo.client import KazooClient
@@ -38,9 +39,9 @@ class Folder:
     def file(self, name):
         return str(self.path / name)
 
-    def issue(self, name, subject, authority, extensions=""):
+    def issue(self, name, subject, authority, extensions="", bits=2048):
         (self.path / f"{name}.ext").write_text(extensions)
-        self._openssl("req", "-newkey", "rsa:2048", "-nodes", "-subj", subject,
+        self._openssl("req", "-newkey", f"rsa:{bits}", "-nodes", "-subj", subject,
                       "-keyout", f"{name}.key", "-out", f"{name}.csr")
         self._openssl("x509", "-req", "-in", f"{name}.csr", "-CA", f"{authority}.pem", "-CAkey", f"{authority}.key",
                       "-CAcreateserial", "-days", "2", "-extfile", f"{name}.ext", "-out", f"{name}.pem")
@@ -173,6 +174,8 @@ def test_half_handshakes(tls):
         for _ in range(count):
             with socket.create_connection((servers.HOST, tls.port), zkwire.DEADLINE) as stranger:
                 stranger.sendall(bytes.fromhex("160301000401020144"))
+                # TLS would not see the hello of a stranger that has hung up already.
+                time.sleep(0.002)
                 stranger.shutdown(socket.SHUT_WR)
                 while stranger.recv(100):
                     pass

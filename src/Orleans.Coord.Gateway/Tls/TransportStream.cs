@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Security;
+using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 
 namespace Orleans.Coord.Gateway;
@@ -102,7 +103,17 @@ internal sealed class TransportStream(Stream input, Stream output, HandshakeTurn
         int count = await input.ReadAsync(buffer, cancellationToken);
         pace.Count(count);
         _records.Follow(buffer.Span[..count]);
-        await pace.BeginTurnAsync(offered: 0, cancellationToken);
+        // TLS waits for bytes with an empty read, and computes nothing after it.
+        if (!buffer.IsEmpty)
+        {
+            await pace.BeginTurnAsync(offered: 0, cancellationToken);
+            // The answer to a hello costs a signature, and other clients may wait for this turn.
+            if (!_hasWritten && output is NetworkStream { Socket: var socket } && KernelQueue.HasHungUp(socket))
+            {
+                throw new IOException("it closed the connection before its hello was answered");
+            }
+        }
+
         return count;
     }
 

@@ -39,7 +39,7 @@ public static partial class CoordLimits
 
     /// <summary>
     /// Memory for all replies that take several turns, as a multiple of <c>MaxReplyBytes</c>. Above a quarter of it,
-    /// long replies to getChildren are made one after the other.
+    /// long lists of a similar length are made one after the other. A multiRead does not wait.
     /// </summary>
     [Limit(LimitTopic.Clients, "", "The connection with the largest one is closed")]
     public const int MaxUnfinishedReplies = 8;

@@ -36,8 +36,8 @@ public sealed partial class LimitsPageTests
         and `MaxUnsyncedBytes`, down to 32 MiB. A member enforces its limits on sessions and results for its own clients
         only, so give all members the same memory.
 
-        In a container of 512 MiB, about 30 clients can write a megabyte at the same moment. Further ones lose their
-        connections. If you need more, raise the memory or `MaxLargeRequestsBytes`.
+        In a container of 512 MiB, hundreds of clients can read the same megabyte, or write one, at the same moment.
+        [SECURITY](SECURITY.md#many-ordinary-clients-at-once) says which crowds still lose connections.
 
         `tests/interop/memory.py` uses up these limits together, beside a nearly full tree. Its silos have the heaps of
         containers of 512 MiB and 2 GiB. This is a test, not a proof: the sum of all worst cases still exceeds the
@@ -70,7 +70,7 @@ public sealed partial class LimitsPageTests
 
         Only `net.ipv4.tcp_mem` limits the sum. Near that limit, Linux drops packets of all connections, and writes
         stall. So lower `MaxConnections` if you do not trust your clients. Raise `MaxUnsentBytes` if hundreds of clients
-        read a megabyte at the same moment.
+        read different large znodes at the same moment.
 
         | What | MiB |
         |---|---:|

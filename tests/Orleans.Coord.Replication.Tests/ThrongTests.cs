@@ -422,7 +422,8 @@ public sealed class ThrongTests
         {
             client.Add(OpCode.Exists, w =>
             {
-                w.WriteString($"/{number}");
+                // A path that others watch too would take less room.
+                w.WriteString($"/{client.SessionId}-{number}");
                 w.WriteBool(true);
             });
             client.Send();

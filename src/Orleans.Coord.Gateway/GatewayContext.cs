@@ -16,4 +16,10 @@ internal sealed record GatewayContext(
     SharedMemory<IOutputOwner> Output,
     CommonOutputs Common,
     SharedMemory<UnfinishedRequests> Unfinished,
-    TokenBucket NewSessions);
+    TokenBucket NewSessions)
+{
+    /// <summary>If all connections leave this much output unread, it takes a quarter of the limit.</summary>
+    public int OutputShare => Options.UnsentBytesOfAll == 0 ? int.MaxValue : (int)Math.Clamp(
+        Options.UnsentBytesOfAll / 4 / Math.Max(1, Connections.Count),
+        SharedMemory<IOutputOwner>.LittleBytes, int.MaxValue);
+}

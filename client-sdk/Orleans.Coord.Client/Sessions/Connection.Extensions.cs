@@ -58,16 +58,6 @@ internal sealed partial class Connection
         }
     }
 
-    // The results of an idle session would take the room of other sessions. An empty transaction frees them.
-    private void ConfirmResults()
-    {
-        if (_session.Numbers.NeedsConfirmation && IsDiscovered && Has(ServerExtensions.NumberedWrites)
-            && _session is { QueueIsEmpty: true, IsReadOnly: false })
-        {
-            _ = _session.SendOwn(new Request<MultiOperation, TransactionOutcome>(new([], _session.Root)));
-        }
-    }
-
     private bool TryNextRepeat([NotNullWhen(true)] out Request? request)
     {
         while (_repeats.TryDequeue(out request) && request.Number > 0

@@ -151,7 +151,7 @@ internal sealed partial class Connection
                 _session.Confirm(Interlocked.Exchange(ref _pingSentAtMs, 0));
                 // A heartbeat gives an idle client its position. It may pass a slow reply, so none may be due.
                 _session.Watches.NoteReply(_sent.IsEmpty && Has(ServerExtensions.ChangeHistory) ? zxid : 0);
-                ConfirmResults();
+                _session.Numbers.ConfirmIfIdle(_session, IsDiscovered && Has(ServerExtensions.NumberedWrites));
                 break;
             default:
                 if (xid > 0)

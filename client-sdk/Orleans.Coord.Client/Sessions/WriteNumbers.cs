@@ -24,8 +24,19 @@ internal sealed class WriteNumbers
     /// <summary>How many numbers are unanswered.</summary>
     public long Unanswered => Volatile.Read(ref _last) - Volatile.Read(ref _lastAnswered);
 
-    /// <summary>Whether the servers keep many results, and no write is under way.</summary>
-    public bool NeedsConfirmation => Unanswered == 0 && _resultBytes - _confirmedBytes > SmallResultBytes;
+    /// <summary>
+    /// The results of an idle session would take the room of other sessions. An empty transaction frees them.
+    /// </summary>
+    /// <param name="session">The session that has these numbers.</param>
+    /// <param name="isNumbered">Whether its server accepts numbered writes.</param>
+    public void ConfirmIfIdle(Session session, bool isNumbered)
+    {
+        if (_resultBytes - _confirmedBytes > SmallResultBytes && Unanswered == 0 && isNumbered
+            && session is { QueueIsEmpty: true, IsReadOnly: false })
+        {
+            _ = session.SendOwn(new Request<MultiOperation, TransactionOutcome>(new([], session.Root)));
+        }
+    }
 
     /// <summary>Counts an answer. Only the reader of the one live connection calls it.</summary>
     public void NoteResult(CoordErrorCode code, int bytes)

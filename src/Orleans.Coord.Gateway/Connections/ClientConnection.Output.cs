@@ -21,7 +21,7 @@ internal sealed partial class ClientConnection
     public bool IsOutputFull => _output.IsFull;
 
     /// <inheritdoc/>
-    public int TurnBytes => _gateway.Output.IsHigh ? EqualShare : int.MaxValue;
+    public int TurnBytes => _gateway.Output.IsHigh ? _gateway.OutputShare : int.MaxValue;
 
     /// <inheritdoc/>
     public JuteWriter Output => _output.Turn;
@@ -31,11 +31,6 @@ internal sealed partial class ClientConnection
 
     /// <inheritdoc/>
     public bool HasOnlyEvents => OutputChannel.AreEvents(_output.TurnBytes);
-
-    // If all connections leave this much unread, it takes a quarter of the limit.
-    private int EqualShare => _gateway.Options.UnsentBytesOfAll == 0 ? int.MaxValue : (int)Math.Clamp(
-        _gateway.Options.UnsentBytesOfAll / 4 / Math.Max(1, _gateway.Connections.Count),
-        SharedMemory<IOutputOwner>.LittleBytes, int.MaxValue);
 
     /// <inheritdoc/>
     public void FlushAfterTurn()
@@ -183,7 +178,7 @@ internal sealed partial class ClientConnection
             FrameScan scan = FrameDecoder.Scan(written, 0, int.MaxValue);
             Invariant.Check(scan.Bytes == written.Length);
             Statistics.NoteSent(scan.Frames, written, scan.LastFrame);
-            _gate.NoteReplies(scan.Bytes, scan.Frames, _gateway.Unfinished.IsShort ? EqualShare : TurnBytes);
+            _gate.NoteReplies(scan.Bytes, scan.Frames, _gateway.Unfinished.IsShort ? _gateway.OutputShare : TurnBytes);
             _gateway.Counters.AddSent(scan.Frames, scan.Bytes);
         }
     }

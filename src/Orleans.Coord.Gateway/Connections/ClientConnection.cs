@@ -120,8 +120,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
         // The replica may refer to this connection for a while, but no limit counts it any more.
         _input.Skip(_input.Length);
         _input.Shrink();
-        _unfinished.EndPart();
-        _unfinished.KeepPart(0);
+        _unfinished.Close();
         if (connected)
         {
             _gateway.Frontend.Disconnected(this);
@@ -163,8 +162,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
     /// <summary>Ends the connection at once, without sending what is left.</summary>
     public void Abort(string reason)
     {
-        _gateway.Counters.AddMalformed();
-        _gateway.Log.Malformed(RemoteEndPoint, reason);
+        Malformed(reason);
         Stop();
     }
 
@@ -186,9 +184,8 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
             int length = NextLength;
             if (FourLetterWord.Find(length) is { } word)
             {
-                int more = FourLetterWord.ArgumentBytes(word);
-                await FillAsync(Prefix + more);
-                await AnswerAsync(word, ReadArgument(_input.Bytes[Prefix..], more));
+                await FillAsync(Prefix + FourLetterWord.ArgumentBytes(word));
+                await AnswerAsync(word, FourLetterWord.ReadArgument(word, _input.Bytes[Prefix..]));
                 return false;
             }
 
@@ -428,13 +425,5 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
     {
         _gateway.Counters.AddMalformed();
         _gateway.Log.Malformed(RemoteEndPoint, reason);
-    }
-
-    private static long ReadArgument(ReadOnlySpan<byte> buffer, int length)
-    {
-        Span<byte> bytes = stackalloc byte[sizeof(long)];
-        bytes.Clear();
-        buffer[..Math.Min(buffer.Length, length)].CopyTo(bytes);
-        return BinaryPrimitives.ReadInt64BigEndian(bytes);
     }
 }

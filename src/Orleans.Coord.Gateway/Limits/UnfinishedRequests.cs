@@ -30,7 +30,14 @@ internal sealed class UnfinishedRequests(
         Evict();
     }
 
-    /// <summary>The request was posted, or the connection is over.</summary>
+    /// <summary>The connection is over, so its parked requests count no longer either.</summary>
+    public void Close()
+    {
+        Count(0);
+        EndPart();
+    }
+
+    /// <summary>The request was posted, or discarded.</summary>
     public void EndPart()
     {
         if (Part > 0)

@@ -12,6 +12,15 @@ internal static class FourLetterWord
     /// <summary>All words that ZooKeeper 3.9 knows.</summary>
     public static readonly IReadOnlyList<string> All = [.. AllReports.ByWord.Keys.Order(StringComparer.Ordinal)];
 
+    /// <summary>Reads a word's argument. Missing bytes count as zeros.</summary>
+    public static long ReadArgument(string word, ReadOnlySpan<byte> buffer)
+    {
+        Span<byte> bytes = stackalloc byte[sizeof(long)];
+        bytes.Clear();
+        buffer[..Math.Min(buffer.Length, ArgumentBytes(word))].CopyTo(bytes);
+        return BinaryPrimitives.ReadInt64BigEndian(bytes);
+    }
+
     /// <summary>Bytes that follow the letters: <c>stmk</c> is followed by a mask.</summary>
     public static int ArgumentBytes(string word) => word == "stmk" ? sizeof(long) : 0;
 

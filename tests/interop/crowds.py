@@ -95,6 +95,7 @@ def large_reads(group):
         size = 20 + len(other.must(zkwire.get("/large")))
         for client in clients:
             client.send(zkwire.get("/large"))
+            hostile.touch(other, "/large")
             selector.register(client.socket, selectors.EVENT_READ, client)
         left = dict.fromkeys(clients, count * size)
         room = bytearray(size)

@@ -2,7 +2,8 @@
 """Many ordinary clients do the same thing at the same moment. A silo with little memory serves all of them.
 
 Loopback hides what a network does, because the kernel takes megabytes at once. So these clients have small packets,
-small buffers and a limited speed. The herds run as hostile.py's attacks do.
+small buffers and a limited speed. The herds run as hostile.py's attacks do. They need a quiet machine: if this
+process pauses for 150 ms, the silo takes its writers for too slow.
 """
 
 import asyncio
@@ -28,7 +29,7 @@ import zkwire
 CONTAINER_MIB = 512
 DOCUMENT = bytes(range(250)) * 3600
 CHILDREN = 100_000
-# A client moves at most so many bytes in each step and direction: about 25 Mbit/s.
+# A client moves at most this many bytes in each step and direction: about 25 Mbit/s.
 STEP_BYTES = 32_000
 STEP_SECONDS = 0.01
 
@@ -69,7 +70,7 @@ def succeeded(frame):
 
 
 def exchange(clients, data, frames, check=succeeded):
-    """Each client sends the same bytes, and receives so many frames."""
+    """Each client sends the same bytes, and receives this many frames."""
     for client in clients:
         client.unsent, client.missing = memoryview(data), frames
     lost, moved = 0, time.monotonic()

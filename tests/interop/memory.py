@@ -10,6 +10,7 @@ import resource
 import socket
 import sys
 
+import bursts
 import hostile
 import servers
 import suite
@@ -217,8 +218,18 @@ def events(crowd):
     writer.close()
 
 
-HOARDS = [events, watches, kept_results, rewritten_tree, reports, unfinished_requests, unread_replies, long_replies,
-          large_writes, connections]
+def different_events(crowd):
+    """watchers do not read events that differ, so they share no memory"""
+    paths = [f"/{number}" + "e" * 2000 for number in range(200)]
+    writer = crowd.group.client()
+    crowd.each(len(paths), lambda client, number: client.call(bursts.persistent(paths[number])))
+    for _ in range(150):
+        writer.must(zkwire.multi(*map(zkwire.create, paths), *map(zkwire.delete, paths)))
+    writer.close()
+
+
+HOARDS = [events, different_events, watches, kept_results, rewritten_tree, reports, unfinished_requests,
+          unread_replies, long_replies, large_writes, connections]
 # These need room that the hoards would take.
 OTHERS = [figures, small_results]
 

@@ -171,14 +171,17 @@ def test_java(tls):
 def test_half_handshakes(tls):
     """strangers that announce a long hello and hang up leave no memory behind"""
     def hang_up(count):
-        for _ in range(count):
-            with socket.create_connection((servers.HOST, tls.port), zkwire.DEADLINE) as stranger:
+        for _ in range(count // 25):
+            strangers = [socket.create_connection((servers.HOST, tls.port), zkwire.DEADLINE) for _ in range(25)]
+            for stranger in strangers:
                 stranger.sendall(bytes.fromhex("160301000401020144"))
-                # TLS would not see the hello of a stranger that has hung up already.
-                time.sleep(0.002)
-                stranger.shutdown(socket.SHUT_WR)
-                while stranger.recv(100):
-                    pass
+            # TLS would not see the hello of a stranger that has hung up already.
+            time.sleep(0.1)
+            for stranger in strangers:
+                with stranger:
+                    stranger.shutdown(socket.SHUT_WR)
+                    while stranger.recv(100):
+                        pass
 
     hang_up(50)
     before = tls.server.resident_mib("VmHWM")

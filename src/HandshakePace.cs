@@ -19,7 +19,7 @@ internal sealed class HandshakeTurns(int count)
     private const int ShortBytes = 4 << 10;
     private const int LongPerAddress = 2;
 
-    // Handshakes that have begun get up to so many turns for each new one.
+    // Handshakes that have begun get up to this many turns for each new one.
     private const int LaterTurns = 8;
 
     // Each address has lanes for new handshakes, for short ones that have begun, and for longer ones. A handshake needs

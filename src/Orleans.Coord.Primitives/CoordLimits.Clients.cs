@@ -33,7 +33,10 @@ public static partial class CoordLimits
     [Limit(LimitTopic.Clients, "", "Further requests of the session wait")]
     public const int MaxWaitingPings = 64;
 
-    /// <summary>Total size of the events, and of the answers to writes, that one turn sends to all clients.</summary>
+    /// <summary>
+    /// Total size of the events, and of the answers to writes, that one turn sends to all clients. On a silo with
+    /// little memory, events that clients share count only in part.
+    /// </summary>
     [Limit(LimitTopic.Clients, "bytes", "Connections with more than an equal share of its second half are closed")]
     public const long MaxTurnOutputBytes = 256 << 20;
 

@@ -41,6 +41,25 @@ public sealed class HerdTests
         }
     }
 
+    [Theory]
+    [InlineData(-1, true)]
+    [InlineData(7, false)]
+    public async Task Equal_events_free_their_memory_within_the_turn_and_replies_do_not(int xid, bool frees)
+    {
+        await using GatewayFixture gateway = await GatewayFixture.StartAsync();
+        using TestClient first = await gateway.ConnectAsync(), second = await gateway.ConnectAsync();
+        IClientConnection[] both = [.. gateway.Frontend.Connections];
+        byte[] frame = Wire.Request(xid, bodyBytes: 50_000);
+        gateway.Frontend.Turn(() =>
+        {
+            Array.ForEach(both, connection => connection.Output.WriteRaw(frame));
+            Array.ForEach(both, static connection => connection.FlushAfterTurn());
+            Assert.Equal((false, frees), (both[0].TryShareOutput(), both[1].TryShareOutput()));
+            Assert.Equal(frees, both[1].Output.Capacity < 1_000);
+        });
+        Assert.Equal(frame[sizeof(int)..], await second.ReadFrameAsync());
+    }
+
     [Fact]
     public void Outputs_that_differ_in_one_byte_share_nothing()
     {
@@ -99,11 +118,11 @@ public sealed class HerdTests
     }
 
     [Theory]
-    [InlineData(0, 0, true)]
-    [InlineData(10, 0, true)]
-    [InlineData(20, 0, false)]
-    [InlineData(0, 1, false)]
-    public void Nobody_waits_for_slow_senders(int bytesPerTick, int heldUp, bool passes)
+    [InlineData(0, false, true)]
+    [InlineData(10, false, true)]
+    [InlineData(20, false, false)]
+    [InlineData(0, true, false)]
+    public void Nobody_waits_for_slow_senders(int bytesPerTick, bool isHeldUp, bool passes)
     {
         var line = new ArrivalLine(roomBytes: 800, static () => { });
         int ticks = 0;
@@ -114,7 +133,7 @@ public sealed class HerdTests
         };
         var readers = new ReadLine();
         using RoomLine.Place first = line.Join(readers.NewReader(""), 1000);
-        line.NoteHeldUp(heldUp);
+        using ArrivalLine.HeldUp heldUp = new(isHeldUp ? line : null);
         using RoomLine.Place second = line.Join(readers.NewReader(""), 1000);
         Assert.Equal(passes, second.Turn.Task.IsCompleted);
     }

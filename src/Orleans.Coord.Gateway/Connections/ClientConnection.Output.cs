@@ -74,24 +74,15 @@ internal sealed partial class ClientConnection
     public void Refused(string reason) => _gateway.Log.RequestRefused(RemoteEndPoint, reason);
 
     /// <inheritdoc/>
-    public bool TryShareOutput()
-    {
-        if (CommonOutputs.PartOf(_output.TurnBytes) is not { } part)
-        {
-            return false;
-        }
-
-        CountOutput();
-        return _output.Share(part);
-    }
+    public bool TryShareOutput() => CommonOutputs.AreManyEvents(_output.TurnBytes) && Share(Range.All);
 
     /// <inheritdoc/>
     public void EndTurn()
     {
         _flushAsked = false;
-        if (_gateway.Output.IsShort)
+        if (_gateway.Output.IsShort && CommonOutputs.PartOf(_output.TurnBytes) is { } part)
         {
-            TryShareOutput();
+            Share(part);
         }
 
         CountOutput();
@@ -168,6 +159,12 @@ internal sealed partial class ClientConnection
     {
         _gateway.Log.Ended(RemoteEndPoint, exception.Message);
         Stop();
+    }
+
+    private bool Share(Range part)
+    {
+        CountOutput();
+        return _output.Share(part);
     }
 
     private void CountOutput()

@@ -288,10 +288,8 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
             if (reads >= ReadsInARow || bytes >= BytesInARow || (_input.IsFull && _input.Length >= BytesInARow))
             {
                 (reads, bytes) = (0, 0);
-                ReadLine.Turn turn = reader.TurnFor(ArrivedBytes);
-                _unfinished.Arrivals?.NoteHeldUp(1);
-                await turn;
-                _unfinished.Arrivals?.NoteHeldUp(-1);
+                using ArrivalLine.HeldUp heldUp = new(_unfinished.Arrivals);
+                await reader.TurnFor(ArrivedBytes);
             }
 
             ValueTask<int> read = _wire.ReceiveAsync(_input.Room());
@@ -309,6 +307,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
             bool isStart = reads == 0 || count == _input.Length;
             if (isStart && _input.IsFull && (_gateway.Intake.IsFull || _gateway.Intake.Line.IsLong))
             {
+                using ArrivalLine.HeldUp heldUp = new(_unfinished.Arrivals);
                 await reader.TurnFor(ArrivedBytes);
             }
 

@@ -24,6 +24,10 @@ internal sealed class CommonOutputs(SharedMemory<IOutputOwner> shared, BufferPoo
     private readonly Lock _lock = new();
     private readonly Dictionary<int, Copy> _byKey = [];
 
+    /// <summary>Whether all frames are events, and worth sharing as a whole.</summary>
+    public static bool AreManyEvents(ReadOnlySpan<byte> frames) =>
+        frames.Length is >= LeastBytes and <= MostBytes && OutputChannel.AreEvents(frames);
+
     /// <summary>The part of a turn's frames that other clients may get too; null if it is not worth sharing.</summary>
     public static Range? PartOf(ReadOnlySpan<byte> frames)
     {
@@ -43,7 +47,7 @@ internal sealed class CommonOutputs(SharedMemory<IOutputOwner> shared, BufferPoo
             }
         }
 
-        return OutputChannel.AreEvents(frames) ? Range.All : null;
+        return AreManyEvents(frames) ? Range.All : null;
     }
 
     /// <summary>Takes a buffer over, and returns the copy that has the same bytes as its part.</summary>
@@ -58,7 +62,7 @@ internal sealed class CommonOutputs(SharedMemory<IOutputOwner> shared, BufferPoo
         {
             if (_byKey.TryGetValue(key, out Copy? copy) && bytes.SequenceEqual(copy.Bytes.Span))
             {
-                pools.Return(buffer);
+                pools.ReturnShrunk(buffer);
             }
             else
             {

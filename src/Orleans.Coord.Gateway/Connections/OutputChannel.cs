@@ -99,7 +99,7 @@ internal sealed class OutputChannel(
         {
             if (_dead)
             {
-                pools.Return(turn);
+                pools.ReturnShrunk(turn);
                 return true;
             }
 

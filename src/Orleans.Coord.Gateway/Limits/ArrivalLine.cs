@@ -44,8 +44,7 @@ internal sealed class ArrivalLine
     /// <summary>Counts bytes of a request that has its turn.</summary>
     public void NoteArrived(int bytes) => Interlocked.Add(ref _arrivedBytes, bytes);
 
-    /// <summary>Such a request begins (1) or ceases (−1) to wait for this silo instead of its sender.</summary>
-    public void NoteHeldUp(int change) => Interlocked.Add(ref _heldUp, change);
+    private void CountHeldUp(int change) => Interlocked.Add(ref _heldUp, change);
 
     private void WatchIfNeeded()
     {
@@ -78,5 +77,20 @@ internal sealed class ArrivalLine
 
         Volatile.Write(ref _isWatched, 0);
         WatchIfNeeded();
+    }
+
+    /// <summary>While this exists, a request that has its turn waits for the silo, and not for its sender.</summary>
+    internal readonly struct HeldUp : IDisposable
+    {
+        private readonly ArrivalLine? _line;
+
+        /// <param name="line">The request's line; null if it needed no turn.</param>
+        public HeldUp(ArrivalLine? line)
+        {
+            _line = line;
+            line?.CountHeldUp(1);
+        }
+
+        public void Dispose() => _line?.CountHeldUp(-1);
     }
 }

@@ -69,9 +69,8 @@ internal sealed class UnfinishedRequests(
         _waitsForRoom = true;
         KeepPart(heldBytes);
         using RoomLine.Place place = intake.Join(reader, length);
-        Arrivals?.NoteHeldUp(1);
+        using ArrivalLine.HeldUp heldUp = new(Arrivals);
         bool hasTurn = await gate.WaitForRoomAsync(place);
-        Arrivals?.NoteHeldUp(-1);
         intake.Admit(hasTurn ? length : 0);
         _waitsForRoom = false;
         return hasTurn ? post() : null;

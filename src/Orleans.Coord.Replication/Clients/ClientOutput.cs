@@ -172,7 +172,7 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
         JudgeOutput(session, bytes - WireFrames.ReplyHeaderBytes);
     }
 
-    // Watchers that get the same events pass each step with the same output. So the host can keep one copy for all.
+    // Watchers with the same events have equal output at each 16 KiB boundary. So the host can keep one copy for all.
     private void Share(IClientConnection connection, int addedBytes)
     {
         const int StepBytes = 16 << 10;

@@ -227,8 +227,8 @@ internal sealed class SessionWrites(
     private static int BytesOf(ClientSession session, ReadOnlySpan<byte> body) =>
         Math.Max(MinBytes, session.Identities.Encoded.Length + body.Length + BytesOfReads(session));
 
-    // Some of the reads may have been answered meanwhile. Large ones count as znodes. The others count for a sixteenth
-    // of their replies, so that all of these together fit into a small silo.
+    // Some of the reads may have been answered meanwhile. Large ones add to the write's weight. The others count for a
+    // sixteenth of their replies, so that all such replies together fit into a small silo.
     private static int BytesOfReads(ClientSession session)
     {
         const int BytesPerWeight = 256;

@@ -54,8 +54,8 @@ public interface IClientConnection
     IReadOnlyList<(string Scheme, string Id)> TransportIdentities => [];
 
     /// <summary>
-    /// The replica appends reply and event frames here, each after its length. The host sends them after the turn, in
-    /// one socket write.
+    /// The replica appends reply and event frames here, each after its length. The host sends them after the turn,
+    /// usually in one socket write.
     /// </summary>
     JuteWriter Output { get; }
 
@@ -66,7 +66,7 @@ public interface IClientConnection
     bool IsOutputFull => false;
 
     /// <summary>
-    /// After so many bytes in <see cref="Output"/>, further requests wait for another turn. The host lowers this when
+    /// After this many bytes in <see cref="Output"/>, further requests wait for another turn. The host lowers this when
     /// its memory is short. The replica may write a few kilobytes in any case.
     /// </summary>
     int TurnBytes => int.MaxValue;
@@ -80,7 +80,7 @@ public interface IClientConnection
     void FlushAfterTurn();
 
     /// <summary>
-    /// Other clients may have the same bytes in <see cref="Output"/>. The host may take them out now, to keep one copy
+    /// Other clients may have the same events in <see cref="Output"/>. The host may take them out now, to keep one copy
     /// for all. The caller must not use the old writer afterwards. Returns whether the host had such a copy already.
     /// </summary>
     bool TryShareOutput() => false;

@@ -303,7 +303,7 @@ internal sealed class CoordSettings
     [Setting(
         "Replies and events that the clients of this silo have not read yet, in total. Above half of this limit, the "
         + "silo does not serve clients that do not read. Above the limit, it disconnects those that have left much "
-        + "unread for long. From a quarter of the limit on, equal large replies share their memory. Answers to grain "
+        + "unread for long. From a quarter of the limit on, equal large replies may share memory. Answers to grain "
         + "calls may take as much again. 0 means no limit",
         Min = 0, Max = 1L << 40, Unit = "bytes")]
     [Limit(LimitTopic.Clients, "bytes", "Connections that have left much unread for long are closed")]

@@ -16,8 +16,8 @@ public interface ITurnOutput
     void EndTurn();
 
     /// <summary>
-    /// Sends everything that was taken over, usually in one socket write. Called outside the turn, from any thread, even while
-    /// a later turn runs or flushes the same output. The bytes still leave in the order of the turns.
+    /// Sends everything that was taken over, usually in one socket write. Called outside the turn, from any thread,
+    /// even while a later turn runs or flushes the same output. The bytes still leave in the order of the turns.
     /// </summary>
     void Flush();
 }

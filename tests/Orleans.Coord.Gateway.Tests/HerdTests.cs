@@ -139,6 +139,21 @@ public sealed class HerdTests
     }
 
     [Fact]
+    public async Task A_line_that_opens_lets_another_address_pass_the_crowd()
+    {
+        var first = new TaskCompletionSource();
+        var line = new ArrivalLine(roomBytes: 1 << 20, static () => { });
+        var readers = new ReadLine();
+        int ticks = 0;
+        line.Delay = _ => ++ticks <= 5 ? first.Task : Task.Delay(Timeout.Infinite);
+        RoomLine.Place[] crowd = [.. Enumerable.Range(0, 50).Select(_ => line.Join(readers.NewReader(""), 1 << 20))];
+        using RoomLine.Place other = line.Join(readers.NewReader("other"), 1 << 20);
+        first.SetResult();
+        await Eventually.TrueAsync(() => Volatile.Read(ref ticks) > 5, "the line to begin to open");
+        Assert.Equal((true, 4), (other.Turn.Task.IsCompleted, crowd.Count(static one => one.Turn.Task.IsCompleted)));
+    }
+
+    [Fact]
     public void Slow_senders_have_no_places_in_the_next_line()
     {
         var intake = new SharedIntake(0, 0, maxLargeBytes: 2000);

@@ -3,7 +3,7 @@
 
 Loopback hides what a network does, because the kernel takes megabytes at once. So these clients have small packets,
 small buffers and a limited speed. The herds run as hostile.py's attacks do. They need a quiet machine: if this
-process pauses for 150 ms, the silo takes its writers for too slow.
+process pauses for 125 ms, the silo takes its writers for too slow.
 """
 
 import asyncio

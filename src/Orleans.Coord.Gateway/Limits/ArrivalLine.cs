@@ -7,10 +7,17 @@ namespace Orleans.Coord.Gateway;
 /// </summary>
 internal sealed class ArrivalLine
 {
-    // The line opens if an eighth of its room has not arrived within these ticks. It counts ticks instead of time,
+    // The line opens if a tenth of its room has not arrived within these ticks. It counts ticks instead of time,
     // so that a pause of this process does not blame the senders.
-    private const int MostSlowTicks = 6;
-    private const int StepPart = 8;
+    private const int MostSlowTicks = 5;
+    private const int StepPart = 10;
+
+    // It opens by this much in each tick. If all waiters came at once, the first would be no faster than the last.
+    private const int OpeningBytes = 4 << 20;
+
+    // With a larger room, silent senders made other large requests wait for more than 250 ms.
+    private const int MostRoomBytes = 16 << 20;
+
     private static readonly TimeSpan _tick = TimeSpan.FromMilliseconds(25);
     private static readonly TimeSpan _openFor = TimeSpan.FromSeconds(3);
 
@@ -20,15 +27,18 @@ internal sealed class ArrivalLine
     private long _arrivedBytes;
     private int _heldUp;
     private int _isWatched;
-    private volatile bool _isOpen;
+    private long _extraBytes;
 
     /// <param name="roomBytes">The total size of the requests that may arrive at the same time.</param>
     /// <param name="replace">Begins a new line, in which the slow senders have no places.</param>
     public ArrivalLine(long roomBytes, Action replace)
     {
         (_roomBytes, _replace) = (roomBytes, replace);
-        _line = new RoomLine(() => _isOpen ? long.MaxValue : roomBytes);
+        _line = new RoomLine(() => roomBytes + Volatile.Read(ref _extraBytes));
     }
+
+    /// <summary>Whether the room is small enough to need a line.</summary>
+    public bool IsUsed => _roomBytes <= MostRoomBytes;
 
     /// <summary>Lets time pass. Tests replace it.</summary>
     public Func<TimeSpan, Task> Delay { get; set; } = Task.Delay;
@@ -67,16 +77,28 @@ internal sealed class ArrivalLine
             }
             else if (Volatile.Read(ref _heldUp) == 0 && ++slowTicks == MostSlowTicks)
             {
-                _isOpen = true;
-                _line.Advance();
-                await Delay(_openFor);
-                _replace();
+                await OpenAsync();
                 return;
             }
         }
 
         Volatile.Write(ref _isWatched, 0);
         WatchIfNeeded();
+    }
+
+    private async Task OpenAsync()
+    {
+        while (_line.HasWaiters)
+        {
+            Interlocked.Add(ref _extraBytes, OpeningBytes);
+            _line.Advance();
+            await Delay(_tick);
+        }
+
+        Volatile.Write(ref _extraBytes, long.MaxValue - _roomBytes);
+        _line.Advance();
+        await Delay(_openFor);
+        _replace();
     }
 
     /// <summary>While this exists, a request that has its turn waits for the silo, and not for its sender.</summary>

@@ -50,7 +50,8 @@ internal sealed class UnfinishedRequests(
     }
 
     /// <summary>Whether a request of this size needs a turn before more of it is read.</summary>
-    public bool NeedsTurn(int bytes) => bytes > InputBuffer.MaxReadBytes && _arrival is null && all.IsShort;
+    public bool NeedsTurn(int bytes) =>
+        bytes > InputBuffer.MaxReadBytes && _arrival is null && all.IsShort && intake.Arrivals.IsUsed;
 
     /// <summary>Waits for that turn. Returns false if the connection closes first.</summary>
     public ValueTask<bool> WaitForTurnAsync(IWaiting reader, int bytes, int heldBytes)

@@ -122,7 +122,7 @@ public sealed class HerdTests
     [InlineData(10, false, true)]
     [InlineData(20, false, false)]
     [InlineData(0, true, false)]
-    public void Nobody_waits_for_slow_senders(int bytesPerTick, bool isHeldUp, bool passes)
+    public void The_line_opens_if_its_senders_are_slow(int bytesPerTick, bool isHeldUp, bool passes)
     {
         var line = new ArrivalLine(roomBytes: 800, static () => { });
         int ticks = 0;

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """Many ordinary clients do the same thing at the same moment. A silo with little memory serves all of them.
 
 Loopback hides what a network does, because the kernel takes megabytes at once. So these clients have small packets,

@@ -2,7 +2,7 @@ namespace Orleans.Coord.Gateway;
 
 /// <summary>
 /// Lets large requests arrive a few at a time while memory is short. Otherwise all of them would grow together until
-/// most lose their connections. Nobody waits for slow senders: if the line hardly moves, it opens. The limit on
+/// most lose their connections. If their senders are slow, the line opens. The limit on
 /// <see cref="UnfinishedRequests"/> then decides who must go, until a new line begins. Any thread may call this.
 /// </summary>
 internal sealed class ArrivalLine

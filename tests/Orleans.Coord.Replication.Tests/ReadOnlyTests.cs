@@ -51,6 +51,17 @@ public sealed class ReadOnlyTests
     }
 
     [Fact]
+    public void A_session_that_began_at_the_majority_is_not_called_expired()
+    {
+        TestMember alone = LoseTheQuorum();
+        _group.RunUntil(() => _group.Members[1].Replica.CanServe && _group.Leader is not null, "a new leader");
+        TestClient owner = _group.Join(_group.Members[1]);
+        TestClient moved = new TestClient(alone).Hello(owner.SessionId, owner.Password, canBeReadOnly: true);
+        Assert.NotNull(moved.Closed);
+        Assert.False(moved.HasFrame);
+    }
+
+    [Fact]
     public void Clients_come_back_to_writing_when_the_quorum_returns()
     {
         TestMember alone = LoseTheQuorum();

@@ -76,7 +76,7 @@ internal sealed class Attaching(
             case LocalAttach.Attached:
                 Welcome(session, core.TimeoutOf(request));
                 break;
-            case LocalAttach.Unknown when local.IsUpgrading(session.Id):
+            case LocalAttach.Unknown when local.MayLiveElsewhere(session):
                 connection.Attachment = null;
                 connection.Close("only a quorum can tell whether this session lives");
                 break;

@@ -74,6 +74,17 @@ internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposa
         }
     }
 
+    /// <summary>
+    /// Whether the majority may know a session that this member does not. It may have begun there while this member was
+    /// cut off, or before this process started.
+    /// </summary>
+    public bool MayLiveElsewhere(ClientSession session)
+    {
+        bool beganHere = session.Id >>> 56 == core.Options.Id.Value
+            && CryptographicOperations.FixedTimeEquals(session.Password.Span, table.PasswordOf(session.Id));
+        return IsUpgrading(session.Id) || !(session.IsLocal || beganHere);
+    }
+
     /// <summary>Accepts a session without the log, if that is allowed.</summary>
     public LocalAttach TryAttach(ClientSession session)
     {

@@ -39,6 +39,15 @@ public sealed class WatchRoomTests
     }
 
     [Fact]
+    public void A_client_that_reconnects_gets_the_room_of_its_old_watches_at_once()
+    {
+        _table.Limits = new WatchLimits { Max = 10_000 };
+        int before = Fill(1);
+        _table.Forget(1);
+        Assert.Equal(before, Fill(1));
+    }
+
+    [Fact]
     public void Watches_that_come_and_go_in_any_order_match_a_plain_set()
     {
         var random = new Random(1);

@@ -166,16 +166,25 @@ public sealed class WatchTable
             return false;
         }
 
+        bool mayHaveLeft = _leaving.Count > 0;
         while (!_room.Allows(Limits, sessionId, _bySession.GetValueOrDefault(sessionId), path)
             && !HasPlace(sessionId, path))
         {
-            if (_spent.Count == 0)
+            if (_spent.Count > 0)
+            {
+                // A client may set a new watch as soon as an old one has fired.
+                RemoveSpent(Few * CostOf(path));
+            }
+            else if (mayHaveLeft)
+            {
+                // The same after a reconnect. One step is enough, and a hopeless request must not take long.
+                mayHaveLeft = false;
+                RemovalWork += (long)ReadWork.Watch * RemoveLeaving(Few * (3 + CostOf(path)));
+            }
+            else
             {
                 return false;
             }
-
-            // A client may set a new watch as soon as an old one has fired.
-            RemoveSpent(Few * CostOf(path));
         }
 
         return true;
@@ -248,14 +257,22 @@ public sealed class WatchTable
         // Writes must pass these watches until they are gone. If they do, it pays to remove them faster.
         most = Math.Max(most, (int)Math.Min(Firing.TakePassed(), MostRemovedAtOnce));
         _removedAtOnce = 0;
-        while (most > 0 && _leaving.TryPeek(out Watcher? watcher))
+        RemoveLeaving(most);
+    }
+
+    private int RemoveLeaving(int most)
+    {
+        int removed = 0;
+        while (removed < most && _leaving.TryPeek(out Watcher? watcher))
         {
-            most -= RemoveOf(watcher, most);
+            removed += RemoveOf(watcher, most - removed);
             if (watcher.Paths.Count == 0)
             {
                 _leaving.Dequeue();
             }
         }
+
+        return removed;
     }
 
     private int RemoveOf(Watcher watcher, int most)

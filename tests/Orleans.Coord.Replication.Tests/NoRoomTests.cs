@@ -211,6 +211,79 @@ public sealed class NoRoomTests
         Assert.InRange(client.Output.Length, 60_000, 300_000);
     }
 
+    [Theory]
+    [InlineData(OpCode.GetChildren, "00")]
+    [InlineData(OpCode.FilteredListWithStatsAndData, "00000001")]
+    public void A_flood_does_not_slow_down_the_list_that_another_client_waits_for(OpCode op, string options)
+    {
+        Assert.InRange(TurnsBeside(flooders: 50), 1, 4 * TurnsBeside(flooders: 0));
+
+        int TurnsBeside(int flooders)
+        {
+            var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 10_000, MaxReplyBytes = 200_000 });
+            TestClient[] listers = [.. Enumerable.Range(0, 30).Select(_ => silo.Join())];
+            TestClient[] flood = [.. Enumerable.Range(0, flooders).Select(_ => silo.Join())];
+            TestClient other = new TestClient(silo) { RemoteEndPoint = new(2, 1) }.Hello();
+            Assert.True(other.Welcomed());
+            other.AddCreate("/a");
+            for (int i = 0; i < 2_000; i++)
+            {
+                other.AddCreate($"/a/{i:D45}");
+            }
+
+            other.Send();
+            other.ForgetOutput();
+            silo.AutoSync = false;
+            Array.ForEach(listers, client => Send(client, op, options, count: 5));
+            TurnsUntil(() => listers.Any(static client => client.HasFrame));
+            Array.ForEach(flood, client => Send(client, OpCode.Exists, "00", count: 2_000));
+            Send(other, OpCode.GetChildren, "00", count: 1);
+            return TurnsUntil(() => other.HasFrame);
+
+            int TurnsUntil(Func<bool> isDone) => Enumerable.Range(1, 100_000).First(_ =>
+            {
+                silo.RawTurn(static _ => { });
+                return isDone();
+            });
+
+            void Send(TestClient client, OpCode read, string rest, int count)
+            {
+                for (int i = 0; i < count; i++)
+                {
+                    client.Add(read, w =>
+                    {
+                        w.WriteString("/a");
+                        w.WriteRaw(Convert.FromHexString(rest));
+                    });
+                }
+
+                silo.RawTurn(client.SendIn);
+            }
+        }
+    }
+
+    [Fact]
+    public void A_list_of_a_subtree_weighs_no_more_than_its_limit()
+    {
+        var silo = new TestSilo();
+        TestClient owner = silo.Join();
+        for (int i = 0; i < 800; i++)
+        {
+            owner.AddCreate($"/{i}");
+        }
+
+        owner.Send();
+        Assert.Equal((2, 100), (WeightOf(limit: 16), WeightOf(limit: -1)));
+
+        long WeightOf(int limit)
+        {
+            var body = new JuteWriter();
+            body.WriteString("/");
+            body.WriteInt(limit);
+            return silo.Replica.Machine.WeightOfRead(OpCode.ListRecursive, body.Written, identityBytes: 0);
+        }
+    }
+
     [Fact]
     public void A_crowd_of_shorter_lists_does_not_pass_a_long_one_all_at_once()
     {

@@ -24,21 +24,28 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
 
     // Sessions whose long lists wait for memory. A line exists while one of its lists runs.
     private readonly List<ListLine> _listers = [];
+
+    // The lists that their lines wait for. They get every second long turn, so that no flood can slow them down.
+    private readonly FairQueue<ClientSession> _awaited = new();
+    private bool _awaitedGoes;
     private bool _servesOthers;
     private bool _wasLong;
 
     /// <summary>Whether sessions continue in the next turn.</summary>
-    public bool AnyReady => _ready.Count > 0 || _modest.Count > 0 || _listers.Count > 0;
+    public bool AnyReady => _ready.Count > 0 || _modest.Count > 0 || _listers.Count > 0 || _awaited.Count > 0;
 
     /// <summary>Lets as many sessions go on as this turn allows.</summary>
     public void Serve(Action<ClientSession> serve)
     {
         _ready.Sweep(ClientSession.IsDead);
         _modest.Sweep(ClientSession.IsDead);
+        _awaited.Sweep(ClientSession.IsDead);
         ChooseListers();
 
         // A short turn follows a long one. So no client waits for two long turns in a row.
-        int others = _wasLong ? 0 : _ready.Count;
+        _awaitedGoes ^= !_wasLong;
+        FairQueue<ClientSession> line = _awaited.Count > 0 && (_awaitedGoes || _ready.Count == 0) ? _awaited : _ready;
+        int others = _wasLong ? 0 : line.Count;
         budget.ServesModest = true;
         for (int left = _modest.Count; left > 0 && budget.HasTimeForModest; left--)
         {
@@ -49,7 +56,7 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
         _servesOthers = others > 0;
         for (; others > 0 && budget.HasTimeForReady; others--)
         {
-            serve(_ready.Dequeue());
+            serve(line.Dequeue());
         }
 
         (_wasLong, _servesOthers) = (_servesOthers && budget.IsTurnSpent, false);
@@ -74,8 +81,7 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
         }
 
         long weight = core.Machine.WeightOfRead(op, body, session.Identities.Encoded.Length);
-        var reader = new JuteReader(body);
-        op = op == OpCode.LinearizableRead ? WrappedRequest.Read(op, ref reader).Op : op;
+        op = Unwrapped(op, body);
         if (Operation.Of(op).Kind != OperationKind.Read
             || (body.Length <= LargeRequestBytes && weight < ReadBudget.LargeReadWeight && !LongRead.IsLong(op)))
         {
@@ -108,7 +114,11 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
         }
 
         session.Pause = SessionPause.Turn;
-        LineFor(BitOperations.Log2((ulong)weight)).Waiting.Enqueue(session, weight, maySkip: session.Backlog.IsEmpty);
+        // Data and subtrees can take much longer than the number of children suggests.
+        bool isPlain = Unwrapped(read.Op, read.Body.Span) is not (OpCode.FilteredListWithStatsAndData
+            or OpCode.ListRecursive);
+        LineFor((BitOperations.Log2((ulong)weight), isPlain))
+            .Waiting.Enqueue(session, weight, maySkip: session.Backlog.IsEmpty);
         return true;
     }
 
@@ -150,7 +160,11 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
     public void MakeReady(ClientSession session)
     {
         session.Pause = SessionPause.Turn;
-        if (budget.IsModest(session))
+        if (LineRunning(session) is not null)
+        {
+            _awaited.Enqueue(session, session.SliceWork, maySkip: false);
+        }
+        else if (budget.IsModest(session))
         {
             // Without the bounds, tens of thousands of short requests could pass a long one.
             int bytes = Math.Clamp(session.Backlog.NextBytes, ShortRequestBytes, LargeRequestBytes);
@@ -161,6 +175,12 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
             // A pipeline that has just had its turn in this line waits for all others.
             _ready.Enqueue(session, session.SliceWork, maySkip: !_servesOthers || session.Backlog.IsEmpty);
         }
+    }
+
+    private static OpCode Unwrapped(OpCode op, ReadOnlySpan<byte> body)
+    {
+        var reader = new JuteReader(body);
+        return op == OpCode.LinearizableRead ? WrappedRequest.Read(op, ref reader).Op : op;
     }
 
     private void ChooseListers()
@@ -195,20 +215,20 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
         return null;
     }
 
-    private ListLine LineFor(int size)
+    private ListLine LineFor((int Size, bool IsPlain) kind)
     {
-        if (_listers.Find(other => other.Size == size) is not { } line)
+        if (_listers.Find(other => other.Kind == kind) is not { } line)
         {
-            _listers.Add(line = new ListLine(size));
+            _listers.Add(line = new ListLine(kind));
         }
 
         return line;
     }
 
     // Lists whose weights have the same logarithm.
-    private sealed class ListLine(int size)
+    private sealed class ListLine((int Size, bool IsPlain) kind)
     {
-        public int Size => size;
+        public (int Size, bool IsPlain) Kind => kind;
 
         public FairQueue<ClientSession> Waiting { get; } = new();
 

@@ -123,7 +123,7 @@ internal sealed class TreeReads(TreeCore core, VirtualNodes virtualNodes)
         return !mayBeLarge || virtualNodes.FindReadable(reader.ReadBuffer()) is not { } node ? 0
             : op == OpCode.GetData ? node.Data.Length / BytesPerZnode
             : op == OpCode.GetAcl ? node.Acl.Encoded.Length / BytesPerZnode
-            : op == OpCode.ListRecursive ? node.Below / NamesPerZnode
+            : op == OpCode.ListRecursive ? (int)Math.Min(node.Below, (uint)reader.ReadInt()) / NamesPerZnode
             : node.ChildTable is { HasLongNames: true } ? node.ChildCount * (CoordLimits.MaxPathBytes / BytesPerZnode)
             : node.ChildCount / NamesPerZnode;
     }

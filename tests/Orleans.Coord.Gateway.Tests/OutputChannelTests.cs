@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Reflection;
 
 namespace Orleans.Coord.Gateway.Tests;
 
@@ -301,6 +302,23 @@ public sealed class OutputChannelTests : IDisposable
 
         Assert.Equal(0, _far.Available);
         Assert.Equal((0, 0, 0), (_owner.Writes, _owner.Finished, _owner.Failures));
+    }
+
+    [Fact]
+    public async Task The_queue_shrinks_although_its_last_piece_is_never_read()
+    {
+        const int Pieces = 100;
+        for (int i = 0; i <= Pieces; i++)
+        {
+            Write(i < Pieces ? 10_000 : 8 << 20, 1);
+            _channel.Share(..);
+        }
+
+        _channel.Flush();
+        await ReceiveAsync((10_000 * Pieces) + 1);
+        object queue = typeof(OutputChannel).GetField("_pieces", BindingFlags.Instance | BindingFlags.NonPublic)!
+            .GetValue(_channel)!;
+        Assert.InRange((int)queue.GetType().GetProperty(nameof(Queue<>.Capacity))!.GetValue(queue)!, 0, 16);
     }
 
     [Fact]

@@ -230,6 +230,11 @@ internal sealed class OutputChannel(
         {
             (next, _pending, _pieces) = (_pending is null ? default : new Piece(_pending), null, null);
         }
+        else if (_pieces.EnsureCapacity(0) > 4 * (_pieces.Count + 4))
+        {
+            // No limit counts the empty room, and a client may never read its last piece.
+            _pieces.TrimExcess();
+        }
 
         return next;
     }

@@ -59,7 +59,6 @@ internal ref struct CallJudge
 
     private readonly CallTypes _types;
     private readonly bool _isHeader;
-    private bool _isGreeting;
     private SequenceReader<byte> _reader;
     private string? _fault;
     private long _values;
@@ -84,18 +83,22 @@ internal ref struct CallJudge
         _isHeader = isHeader;
     }
 
-    // Each silo has a client inside, whose key begins like this. Only such a client may speak for a member.
-    private static ReadOnlySpan<byte> HostedClient => "hosted-"u8;
-
     /// <summary>Says what is wrong with a client's greeting; null if Orleans may decode it.</summary>
-    public static string? FaultOfGreeting(CallTypes types, in ReadOnlySequence<byte> greeting)
+    public static string? FaultOfGreeting(CallTypes types, in ReadOnlySequence<byte> greeting, ClientClaims claims)
     {
-        var judge = new CallJudge(types, greeting, isHeader: false) { _isGreeting = true };
-        judge.ReadValue();
-        return judge.End();
+        var judge = new CallJudge(types, greeting, isHeader: false);
+        judge.Require(judge.ReadValue() is null, Damaged);
+        if (judge.End() is { } fault)
+        {
+            return fault;
+        }
+
+        claims.Name = ClientGreeting.NameIn(greeting, types.Sessions) ?? default;
+        return claims.Name.IsDefault ? Posing : null;
     }
 
     /// <summary>Says what is wrong with the header of a message; null if Orleans may decode it.</summary>
+    /// <remarks>This changes the header's bytes: see <see cref="KeyHash"/>.</remarks>
     public static string? FaultOfHeader(CallTypes types, in ReadOnlySequence<byte> header, ClientClaims claims)
     {
         var judge = new CallJudge(types, header, isHeader: true);
@@ -132,9 +135,9 @@ internal ref struct CallJudge
         Skip(sizeof(long));
         ReadSender(claims);
         claims.Target = ReadKnownName(_types.Grains, "it calls a kind of grain that is not there");
-        SkipName(most: claims.Target == typeof(IZnodeGrain) ? CoordLimits.MaxCallKeyBytes : MaxNameBytes);
-        Require(ReadNumber() == 0, Posing);
         bool isForGrain = claims.Target?.IsAssignableTo(typeof(IGrain)) == true;
+        ReadKey(isForGrain, most: claims.Target == typeof(IZnodeGrain) ? CoordLimits.MaxCallKeyBytes : MaxNameBytes);
+        Require(ReadNumber() == 0, Posing);
         Require(ReadGateway(claims, isForGrain) || isForGrain, "its call names no silo");
         Skip((flags & HasTimeToLive) != 0 ? sizeof(int) : 0);
         if ((flags & HasInterfaceType) != 0)
@@ -152,19 +155,13 @@ internal ref struct CallJudge
         }
     }
 
-    // The silo counts its limits for each sender, so a connection may have only one.
-    private void ReadSender(ClientClaims claims)
-    {
-        if (claims.Sender is { } known)
-        {
-            Require(_reader.IsNext(known, advancePast: true), "it calls under several names");
-            return;
-        }
+    // The silo counts its limits for each sender, so a connection has only the name in its greeting.
+    private void ReadSender(ClientClaims claims) => Require(
+        IsNext(claims.Name.Type.Value) && IsNext(claims.Name.Key),
+        "it poses as somebody else, or calls under several names");
 
-        SequencePosition start = _reader.Position;
-        Require(SkipName("sys.client"u8) && !SkipName(HostedClient), Posing);
-        claims.Sender = _reader.Sequence.Slice(start, _reader.Position).ToArray();
-    }
+    private bool IsNext(IdSpan name) => ReadNumber() == name.AsSpan().Length
+        && (int)ReadFixed(sizeof(int)) == name.GetHashCode() && _reader.IsNext(name.AsSpan(), advancePast: true);
 
     // Returns whether the call names a silo. Orleans ignores that silo in a call for a grain.
     private bool ReadGateway(ClientClaims claims, bool isForGrain)
@@ -360,7 +357,7 @@ internal ref struct CallJudge
             case WireType.Fixed64:
                 return Math.Max(0, ReadFixed(sizeof(long)));
             case WireType.LengthPrefixed:
-                return ReadBytes(depth);
+                return ReadBytes();
             case WireType.Reference:
                 Require(MayReferTo(ReadNumber(), outer, depth), "its call has a reference that is not allowed");
                 break;
@@ -392,12 +389,9 @@ internal ref struct CallJudge
     }
 
     // Orleans also accepts a field of 16 bytes as a number.
-    private long ReadBytes(int depth)
+    private long ReadBytes()
     {
         long length = ReadNumber();
-
-        // A client that greets with a silo's key would get that silo's answers. Depth 1 has the cluster's name.
-        Require(!_isGreeting || depth < 2 || !_reader.IsNext(HostedClient), Posing);
         if (length != 2 * sizeof(long))
         {
             Skip(length);
@@ -408,15 +402,17 @@ internal ref struct CallJudge
         return ReadFixed(sizeof(long)) == 0 ? Math.Max(0, low) : 0;
     }
 
-    // Returns whether the name begins with the prefix. A name comes after its length and its hash.
-    private bool SkipName(scoped ReadOnlySpan<byte> prefix = default, long most = MaxNameBytes)
+    // A key comes after its length and its hash.
+    private void ReadKey(bool isForGrain, long most)
     {
         long length = ReadNumber();
         Require(length <= most, "its call has a path or a key that is too long (MaxCallKeyBytes)");
-        Skip(length == 0 ? 0 : sizeof(int));
-        bool hasPrefix = length >= prefix.Length && _reader.IsNext(prefix);
-        Skip(length);
-        return hasPrefix;
+        SequencePosition start = _reader.Position;
+        Skip(length == 0 ? 0 : sizeof(int) + length);
+        if (isForGrain && length > 0 && _fault is null)
+        {
+            KeyHash.Replace(_reader.Sequence.Slice(start, _reader.Position));
+        }
     }
 
     // The zeros at the low end of the first byte count the further bytes. Orleans writes larger numbers in full.

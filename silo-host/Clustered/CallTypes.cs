@@ -44,8 +44,11 @@ internal sealed class CallTypes
     private readonly Dictionary<uint, (byte[] Name, Type Type)> _named = [];
 
     /// <summary>Finds the types, and their names on the wire.</summary>
-    public CallTypes(TypeConverter names, WellKnownTypeCollection wellKnown, GrainInterfaceTypeResolver interfaces)
+    public CallTypes(
+        TypeConverter names, WellKnownTypeCollection wellKnown, GrainInterfaceTypeResolver interfaces,
+        SerializerSessionPool sessions)
     {
+        Sessions = sessions;
         _wellKnown = wellKnown;
         _withSilos = [typeof(SiloAddress), .. Requests().Where(TakesSilos)];
         foreach (Type type in Requests().Concat(_ofContext))
@@ -72,6 +75,9 @@ internal sealed class CallTypes
         static void Add(Dictionary<int, (byte[], Type)> known, IdSpan name, Type face) =>
             known.Add(name.GetHashCode(), (name.AsSpan().ToArray(), face));
     }
+
+    /// <summary>For Orleans' own decoder.</summary>
+    public SerializerSessionPool Sessions { get; }
 
     /// <summary>The names of the grains that a client may call, by their hashes.</summary>
     public Dictionary<int, (byte[] Name, Type Interface)> Grains { get; } = [];

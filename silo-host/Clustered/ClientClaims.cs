@@ -6,8 +6,8 @@ internal sealed class ClientClaims(NamedGateways gateways)
 {
     public NamedGateways Gateways { get; } = gateways;
 
-    /// <summary>The client's own name, as on the wire; null before its first message.</summary>
-    public byte[]? Sender { get; set; }
+    /// <summary>The name in the client's greeting.</summary>
+    public GrainId Name { get; set; }
 
     /// <summary>The address of a silo that was admitted last, as on the wire.</summary>
     public byte[]? Gateway { get; set; }

@@ -9,7 +9,7 @@ namespace Orleans.Coord.SiloHost.Clustered;
 /// <param name="gateways">The silos that it may name.</param>
 /// <param name="refused">Learns what was wrong. The input then ends.</param>
 internal sealed class JudgedReader(PipeReader inner, CallTypes types, NamedGateways gateways, Action<string> refused)
-    : PipeReader
+    : PipeReader, IDisposable
 {
     // What Orleans keeps for a new client.
     private const int ClientBytes = 64 << 10;
@@ -23,6 +23,18 @@ internal sealed class JudgedReader(PipeReader inner, CallTypes types, NamedGatew
 
     /// <summary>Counts the client's bytes, and holds its calls back while the heap is full.</summary>
     public CallIntake? Intake { get; init; }
+
+    /// <summary>The names of all clients.</summary>
+    public ClientNames? Names { get; init; }
+
+    /// <summary>The connection has ended.</summary>
+    public void Dispose()
+    {
+        if (_hasGreeted)
+        {
+            Names?.Leave(_claims.Name);
+        }
+    }
 
     public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
@@ -79,9 +91,12 @@ internal sealed class JudgedReader(PipeReader inner, CallTypes types, NamedGatew
 
     private ReadResult End() => new(_given = _given.Slice(0, 0), isCanceled: false, isCompleted: true);
 
+    private string? TakeName() =>
+        Names?.TryEnter(_claims.Name) == false ? "its name has the same hash as those of several other clients" : null;
+
     private string? FaultOf(in ReadOnlySequence<byte> message, int header, int body) =>
         header < 0 || body < 0 ? "its message has a negative length"
-        : !_hasGreeted ? CallJudge.FaultOfGreeting(types, message.Slice(0, body))
+        : !_hasGreeted ? CallJudge.FaultOfGreeting(types, message.Slice(0, body), _claims) ?? TakeName()
         : CallJudge.FaultOfHeader(types, message.Slice(0, header), _claims)
             ?? CallJudge.FaultOfBody(types, message.Slice(header, body), _claims);
 }

@@ -42,14 +42,13 @@ internal sealed class ManagementGuard(GrainRefusals refusals) : IIncomingGrainCa
 
         // Orleans would send the context to each silo that it asks.
         RequestContext.Clear();
-        return ExtensionCalls.ServeAsync(call, refusals);
+        return ExtensionCalls.ServeAsync(call, contextBytes: 0, refusals);
     }
 
-    // Each key is a grain of its own, and no limit counts these. A forged hash of the usual key makes one too.
+    // Each key is a grain of its own, and no limit counts these.
     private static void EndIfUnusual(IGrainContext? grain)
     {
-        if (grain?.GrainInstance is IManagementGrain
-            && (grain.GrainId.Key != _usualKey || grain.GrainId.Key.GetHashCode() != _usualKey.GetHashCode()))
+        if (grain?.GrainInstance is IManagementGrain && grain.GrainId.Key != _usualKey)
         {
             grain.Deactivate(new(DeactivationReasonCode.ApplicationRequested, "Its key is not 0."));
         }

@@ -33,6 +33,7 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, Hea
     private readonly SharedMemory<CallIntake> _unfinished = new(
         replicas.MaxUnreadBytes == 0 ? 0 : 2 * Math.Max(replicas.MaxUnreadBytes, replicas.MaxFrameBytes));
 
+    private readonly ClientNames _names = new(static () => Environment.TickCount64);
     private int _count;
     private int _clients;
     private int _notReading;
@@ -165,10 +166,11 @@ internal sealed partial class OrleansPorts(int most, LocalReplicas replicas, Hea
         {
             if (Interlocked.Increment(ref _clients) <= most - Math.Min(most / 4, KeptForSilos))
             {
-                var input = new JudgedReader(
+                using var input = new JudgedReader(
                     connection.Transport.Input, types.Value, gateways, why => Refuse(connection, why))
                 {
                     Intake = intake,
+                    Names = _names,
                 };
                 connection.Transport = new DuplexPipe(input, connection.Transport.Output);
                 await next(connection);

@@ -44,7 +44,7 @@ internal sealed class CallGuard(LocalReplicas replicas, Serializer serializer) :
         long bytes = 0;
         foreach ((string key, object value) in RequestContext.Entries)
         {
-            bytes += EntryBytes + (sizeof(char) * key.Length) + value switch
+            bytes += EntryBytes + (sizeof(char) * key.Length) + UnusedBytesOf(value) + value switch
             {
                 string text => sizeof(char) * text.Length,
                 byte[] data => data.Length,
@@ -71,9 +71,10 @@ internal sealed class CallGuard(LocalReplicas replicas, Serializer serializer) :
 
         // A znode's key is its path, which has limits of its own.
         int keyBytes = context.TargetContext.GrainInstance is ZnodeGrain ? 0 : context.TargetId.Key.AsSpan().Length;
-        if (keyBytes + SizeOfContext(serializer) <= CoordLimits.MaxCallContextBytes)
+        long bytes = keyBytes + SizeOfContext(serializer);
+        if (bytes <= CoordLimits.MaxCallContextBytes)
         {
-            return ExtensionCalls.ServeAsync(context, replicas.Refusals);
+            return ExtensionCalls.ServeAsync(context, bytes, replicas.Refusals);
         }
 
         if (keyBytes > CoordLimits.MaxCallContextBytes)
@@ -115,6 +116,17 @@ internal sealed class CallGuard(LocalReplicas replicas, Serializer serializer) :
             grain.Deactivate(new(DeactivationReasonCode.ApplicationRequested, "It has no place."));
         }
     }
+
+    // Orleans makes room for as many items as a client announces, even if they never come.
+    private static long UnusedBytesOf(object value) => value switch
+    {
+        List<int> list => (long)sizeof(int) * (list.Capacity - list.Count),
+        List<string> list => (long)EntryBytes * (list.Capacity - list.Count),
+        List<KeyValuePair<string, string>> list => (long)EntryBytes * (list.Capacity - list.Count),
+        HashSet<string> set => (long)EntryBytes * (set.EnsureCapacity(0) - set.Count),
+        Dictionary<string, string> map => (long)EntryBytes * (map.EnsureCapacity(0) - map.Count),
+        _ => 0,
+    };
 
     private static long SizeOf(string? text) => EntryBytes + (sizeof(char) * (text?.Length ?? 0L));
 }

@@ -255,9 +255,9 @@ internal sealed class ClientShares(CallMemory calls, GrainRefusals refusals)
         ZnodeValue value => value.Data.Length,
         ZnodeAccess access => SizeOf(access.Entries),
         ZnodeNames names => SizeOf(names.Names),
-        string[] names => (int)Math.Min(names.Sum(static name => (long)name.Length), int.MaxValue),
-        ZnodeReadings readings => (int)Math.Min(
-            readings.Found.Sum(static found => (found.Data?.Length ?? 0L) + SizeOf(found.Names)), int.MaxValue),
+        string[] names => Total(names, static name => name.Length),
+        ZnodeReadings readings =>
+            Total(readings.Found, static found => (found.Data?.Length ?? 0L) + SizeOf(found.Names)),
         _ => 0,
     };
 

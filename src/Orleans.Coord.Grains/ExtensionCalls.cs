@@ -12,11 +12,21 @@ internal sealed class ExtensionCalls
     private const string Start = "StartEnumeration<T>";
     private const string Cancel = "CancelRequestAsync";
 
+    // The start, a step, and its cancellation. The start takes room for all three, so that no step is refused.
+    private const int UsualCalls = 3;
+
+    // What Orleans keeps for each further call, besides its context.
+    private const int CallBytes = 4 << 10;
+
+    private long _contextBytes;
     private int _running;
     private long _streams;
 
+    /// <summary>What the grain keeps of its stream's arguments.</summary>
+    public int ArgumentBytes { get; set; }
+
     /// <summary>Runs a call of a client in another process. Calls of the grain's own methods pass.</summary>
-    public static Task ServeAsync(IIncomingGrainCallContext call, GrainRefusals refusals)
+    public static Task ServeAsync(IIncomingGrainCallContext call, long contextBytes, GrainRefusals refusals)
     {
         bool isOfStream = IsOfStream(call);
         if (!isOfStream && call.MethodName != Cancel)
@@ -29,7 +39,21 @@ internal sealed class ExtensionCalls
             && (grain.Place.Client is null || grain.Place.Client == CallGuard.ClientOf(call))
             && grain.Extensions.Admits(call))
         {
-            return grain.Extensions.RunAsync(call);
+            if (grain.Extensions.TryKeep(contextBytes, grain.Place))
+            {
+                return grain.Extensions.RunAsync(call);
+            }
+
+            if (call.MethodName == Start && grain.Extensions._streams == 1)
+            {
+                // Otherwise each new attempt would keep further places for minutes.
+                call.TargetContext.Deactivate(new(DeactivationReasonCode.ApplicationRequested, "It has no room."));
+            }
+
+            refusals.Add("its streams keep too many large request contexts (MaxGrains)");
+            call.Response = Response.FromException(new ReplicaRefusedException(
+                "This silo has no room for the stream. End other streams, or make the RequestContext smaller."));
+            return Task.CompletedTask;
         }
 
         // Only streams can be cancelled. A cancellation that waited in a replica's grain would block its messages.
@@ -40,6 +64,18 @@ internal sealed class ExtensionCalls
     /// <summary>Whether a call continues, ends or cancels an earlier one.</summary>
     public static bool FollowsAnother(IIncomingGrainCallContext call) =>
         IsOfStream(call) ? call.MethodName != Start : call.MethodName == Cancel;
+
+    /// <summary>
+    /// Takes places for what the streams keep. Orleans keeps the contexts of their starts and of each waiting call.
+    /// </summary>
+    public bool TryKeep(long contextBytes, GrainPlace place)
+    {
+        long largest = Math.Max(_contextBytes, contextBytes);
+        long calls = Math.Max(UsualCalls, _streams + _running);
+        bool fits = place.TryCover(ArgumentBytes + (calls * largest) + ((calls - UsualCalls) * CallBytes));
+        _contextBytes = fits ? largest : _contextBytes;
+        return fits;
+    }
 
     private static bool IsOfStream(IIncomingGrainCallContext call) =>
         call.Request.GetInterfaceType() == typeof(IAsyncEnumerableGrainExtension);

@@ -8,13 +8,29 @@ namespace Orleans.Coord.Grains;
 internal sealed class GrainPlaces(int limit)
 {
     private const int SparePart = 8;
+    private const int LeastPlaceBytes = 8 << 10;
+    private const int LeastPlaces = 4_096;
 
     private readonly Lock _lock = new();
     private readonly Dictionary<int, int> _takenBy = [];
     private int _taken;
 
+    /// <summary>The number of places.</summary>
+    public int Limit => limit;
+
+    /// <summary>The memory that one place stands for.</summary>
+    public long PlaceBytes { get; private init; } = long.MaxValue;
+
     /// <summary>How many are taken.</summary>
     public int Taken => Volatile.Read(ref _taken);
+
+    /// <summary>The places for one kind of grain in so much memory; 0 for any amount.</summary>
+    public static GrainPlaces In(long bytes)
+    {
+        bytes = bytes == 0 ? long.MaxValue : Math.Max(bytes, LeastPlaces * LeastPlaceBytes);
+        int count = (int)Math.Min(bytes / LeastPlaceBytes, CoordLimits.MaxGrains);
+        return new GrainPlaces(count) { PlaceBytes = bytes / count };
+    }
 
     /// <summary>How many places others must give back before a client gets one more.</summary>
     public int MissingFor(int client)
@@ -42,13 +58,13 @@ internal sealed class GrainPlaces(int limit)
         }
     }
 
-    /// <summary>A client gives a place back.</summary>
-    public void Leave(int client)
+    /// <summary>A client gives places back.</summary>
+    public void Leave(int client, int count = 1)
     {
         lock (_lock)
         {
-            _taken--;
-            if (--_takenBy[client] == 0)
+            _taken -= count;
+            if ((_takenBy[client] -= count) == 0)
             {
                 _takenBy.Remove(client);
             }
@@ -60,6 +76,8 @@ internal sealed class GrainPlaces(int limit)
 /// <param name="places">The places for its kind; null if it must not stay anyway.</param>
 internal sealed class GrainPlace(GrainPlaces? places) : IDisposable
 {
+    private int _count = 1;
+
     /// <summary>Whether a call has asked for the place, or the grain has ended.</summary>
     public bool IsDecided { get; private set; }
 
@@ -81,11 +99,25 @@ internal sealed class GrainPlace(GrainPlaces? places) : IDisposable
         return Client is not null;
     }
 
+    /// <summary>Takes further places if the grain keeps so many bytes. Returns false if there are too few.</summary>
+    public bool TryCover(long bytes)
+    {
+        for (; places is not null && Client is { } client && _count <= bytes / places.PlaceBytes; _count++)
+        {
+            if (!places.TryEnter(client))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
     public void Dispose()
     {
         if (Client is { } client)
         {
-            places?.Leave(client);
+            places?.Leave(client, _count);
         }
 
         (IsDecided, Client) = (true, null);

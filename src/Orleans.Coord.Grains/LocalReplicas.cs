@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using Orleans.Coord.Grains.Sessions;
+using Orleans.Coord.Grains.Znodes;
 
 namespace Orleans.Coord.Grains;
 
@@ -22,6 +23,7 @@ public sealed class LocalReplicas
     public LocalReplicas(ReplicaId own)
     {
         OwnId = own;
+        (Lists, Batches) = (new ListAnswers(this), new ListAnswers(this));
         MaxUnreadBytes = 512L << 20;
     }
 
@@ -42,6 +44,7 @@ public sealed class LocalReplicas
     {
         get => Calls.MaxBytes;
         [MemberNotNull(nameof(Unread), nameof(Unanswered), nameof(Unsent), nameof(Calls), nameof(Shares))]
+        [MemberNotNull(nameof(Sessions), nameof(Streams), nameof(Znodes))]
         init
         {
             Unread = new SharedMemory<OutputLog>(value);
@@ -49,6 +52,7 @@ public sealed class LocalReplicas
             Unsent = new UnsentAnswers(value / 2);
             Calls = new CallMemory(value);
             Shares = new ClientShares(Calls, Refusals) { Collect = Unsent.Collect, Unsent = Unsent };
+            (Sessions, Streams, Znodes) = (GrainPlaces.In(value), GrainPlaces.In(value), GrainPlaces.In(value));
         }
     }
 
@@ -71,11 +75,16 @@ public sealed class LocalReplicas
 
     internal ClientShares Shares { get; private init; }
 
-    internal GrainPlaces Sessions { get; } = new(CoordLimits.MaxGrains);
+    internal ListAnswers Lists { get; }
 
-    internal GrainPlaces Streams { get; } = new(CoordLimits.MaxGrains);
+    /// <summary>Batches of reads wait in their own line, because one of them can take long.</summary>
+    internal ListAnswers Batches { get; }
 
-    internal GrainPlaces Znodes { get; } = new(CoordLimits.MaxGrains);
+    internal GrainPlaces Sessions { get; private init; }
+
+    internal GrainPlaces Streams { get; private init; }
+
+    internal GrainPlaces Znodes { get; private init; }
 
     /// <summary>
     /// The port where the silo's own replica listens for the others. They find it in the silo's name. 0 if replicas

@@ -19,6 +19,9 @@ internal sealed class UnsentAnswers(long maxBytes)
     // How often this may ask for a collection. It runs in the background, but takes processor time.
     private const long CollectionMs = 1_000;
 
+    // The same after many new answers. Otherwise the silo could send only its limit in each second.
+    private const long BusyCollectionMs = 200;
+
     // The replica does this many reads in a few milliseconds, unless they are large.
     private const int ManyCalls = 500;
 
@@ -30,6 +33,8 @@ internal sealed class UnsentAnswers(long maxBytes)
     private long _bytes;
     private long _unsampled;
     private long _youngBytes;
+    private long _newBytes;
+    private long _busyUntilMs;
     private long _nextSweep = maxBytes / 8;
     private long _collectedMs;
     private int _seenCollections;
@@ -53,6 +58,41 @@ internal sealed class UnsentAnswers(long maxBytes)
     /// <summary>Whether a large read should wait for a collection, so that it need not be refused.</summary>
     public bool IsNearlyFull => IsAbove(maxBytes / 4 * 3);
 
+    /// <summary>The most for a reply and its objects together. It leaves room for small answers.</summary>
+    public long MostDecodedBytes => maxBytes == 0 ? long.MaxValue : maxBytes / 4 * 7;
+
+    /// <summary>Whether so many more bytes stay within <see cref="MostDecodedBytes"/>.</summary>
+    public bool HasRoom(long bytes) => !IsAbove(MostDecodedBytes - bytes);
+
+    /// <summary>Reserves room for the objects that a reply becomes. The caller must <see cref="Settle"/> it.</summary>
+    public bool TryReserve(long bytes)
+    {
+        if (!HasRoom(bytes))
+        {
+            return false;
+        }
+
+        lock (_lock)
+        {
+            bool fits = _bytes <= MostDecodedBytes - bytes;
+            _bytes += fits ? bytes : 0;
+            return fits;
+        }
+    }
+
+    /// <summary>Replaces reserved room with an answer of so many bytes. It is null if it could not be made.</summary>
+    public void Settle(long reserved, object? answer, long bytes)
+    {
+        lock (_lock)
+        {
+            _bytes -= reserved;
+            if (answer is not null)
+            {
+                Add(answer, bytes);
+            }
+        }
+    }
+
     /// <summary>A call begins that will have an answer.</summary>
     public void Expect() => Interlocked.Increment(ref _calls);
 
@@ -60,7 +100,7 @@ internal sealed class UnsentAnswers(long maxBytes)
     public void Answered() => Interlocked.Decrement(ref _calls);
 
     /// <summary>Counts what is about to be given to Orleans, as long as anybody uses it.</summary>
-    public void Add(object answer, int bytes)
+    public void Add(object answer, long bytes)
     {
         if (maxBytes == 0 || Interlocked.Add(ref _unsampled, bytes + AnswerBytes) < SampleBytes)
         {
@@ -80,6 +120,12 @@ internal sealed class UnsentAnswers(long maxBytes)
             sample.Bytes = all;
             _bytes += all;
             _youngBytes += all;
+            if ((_newBytes += all) > maxBytes / 2)
+            {
+                _newBytes = 0;
+                Volatile.Write(ref _busyUntilMs, Environment.TickCount64 + CollectionMs);
+            }
+
             if (_bytes > _nextSweep)
             {
                 Sweep();
@@ -101,7 +147,8 @@ internal sealed class UnsentAnswers(long maxBytes)
     public void Collect()
     {
         long now = Environment.TickCount64;
-        if (now - Interlocked.Read(ref _collectedMs) > CollectionMs)
+        bool isBusy = now < Volatile.Read(ref _busyUntilMs);
+        if (now - Interlocked.Read(ref _collectedMs) > (isBusy ? BusyCollectionMs : CollectionMs))
         {
             Interlocked.Exchange(ref _collectedMs, now);
             GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);

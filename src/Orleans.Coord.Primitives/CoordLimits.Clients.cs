@@ -76,7 +76,8 @@ public static partial class CoordLimits
 
     /// <summary>
     /// Grains of each kind that Orleans clients keep busy on one silo: sessions, streams of changes, and znodes. The
-    /// last eighth is for clients that have few.
+    /// last eighth is for clients that have few. A small silo allows one for each 8 KiB of <c>MaxUnsentBytes</c>, and
+    /// at least 4,096. A stream with a large request context counts as several.
     /// </summary>
     [Limit(
         LimitTopic.Clients, "",

@@ -27,8 +27,6 @@ public sealed class CallJudgeTests : IDisposable
 
     private const int SiloPort = 11_111;
 
-    private static readonly byte[] _greeting = [2, 0, 0, 0, Open, End];
-
     private static readonly object[] _contextValues =
     [
         "text", true, 'c', -1, long.MinValue, 1.5, 2.5m, Guid.NewGuid(), DateTime.UnixEpoch, TimeSpan.MaxValue,
@@ -43,6 +41,7 @@ public sealed class CallJudgeTests : IDisposable
     private readonly IHost _client = Host.CreateEmptyApplicationBuilder(new())
         .UseOrleansClient(static client => client.UseLocalhostClustering()).Build();
 
+    private readonly byte[] _greeting;
     private readonly CallTypes _types;
     private readonly NamedGateways _gateways =
         new(new IPEndPoint(IPAddress.Loopback, 1), static () => [new(IPAddress.Loopback, SiloPort)]);
@@ -54,6 +53,7 @@ public sealed class CallJudgeTests : IDisposable
     {
         _types = ActivatorUtilities.CreateInstance<CallTypes>(_client.Services);
         _orleans = _client.Services.GetRequiredService(Internal("Messaging.MessageSerializer"));
+        _greeting = Greeting("1", "coord");
     }
 
     public void Dispose() => _client.Dispose();
@@ -148,6 +148,72 @@ public sealed class CallJudgeTests : IDisposable
         }
 
         Assert.InRange(refused, Rounds / 10, Rounds * 9 / 10);
+    }
+
+    [Fact]
+    public void A_client_has_an_ordinary_name_in_its_greeting_and_its_calls()
+    {
+        GrainId[] odd =
+        [
+            GrainId.Create("sys.client.other", "1"), GrainId.Create("sys.client", "1+2"),
+            GrainId.Create("sys.client", new string('1', 100)),
+            new(new GrainType(IdSpan.UnsafeCreate([.. "sys.client"u8], 42)), IdSpan.Create("1")),
+        ];
+        Assert.All(odd, name => Assert.Contains("poses", FaultOf([], Greeting(name))));
+        Assert.All(odd, name => Assert.Contains("poses", FaultOf(CallWith(("SendingGrain", name)))));
+        Assert.Contains("several names", FaultOf(CallWith(), Greeting("2", "coord")));
+        SiloAddress silo = SiloAddress.New(IPAddress.Loopback, 1, 2);
+        Assert.Contains("poses", FaultOf([], Greeting(GrainId.Create("sys.client", "1"), silo: silo)));
+    }
+
+    [Fact]
+    public void Only_a_few_names_of_clients_have_the_same_hash()
+    {
+        long nowMs = 0;
+        var names = new ClientNames(() => nowMs);
+        static GrainId NameOf(int number) => new(GrainType.Create("sys.client"), EqualHashes.Key(number));
+        bool Enters(int number) => FaultOf([], Greeting(NameOf(number)), names) is null;
+
+        // This one stays connected.
+        Assert.True(names.TryEnter(NameOf(0)));
+        Assert.Equal(3, Enumerable.Range(1, 100).Count(Enters));
+        Assert.True(Enters(0));
+        Assert.Null(FaultOf(CallWith(), names: names));
+
+        nowMs += 10_000;
+        Assert.Equal(3, Enumerable.Range(101, 100).Count(Enters));
+    }
+
+    [Fact]
+    public async Task Orleans_gets_a_hash_that_depends_only_on_the_key_and_that_no_client_can_choose()
+    {
+        IdSpan[] keys = [.. Enumerable.Range(0, 20).Select(static i => EqualHashes.Key(i))];
+        Assert.Single(keys.DistinctBy(static key => key.GetHashCode()));
+        int[] hashes = await Task.WhenAll(keys.Select(key => HashOfAsync(key, piece: 1000)));
+        Assert.Distinct(hashes);
+        foreach (int piece in Enumerable.Range(1, 20))
+        {
+            Assert.Equal(hashes[0], await HashOfAsync(IdSpan.UnsafeCreate(keys[0].Value.ToArray(), piece), piece));
+        }
+
+        async Task<int> HashOfAsync(IdSpan key, int piece)
+        {
+            var pipe = new Pipe(new PipeOptions(minimumSegmentSize: 16));
+            byte[] call = CallWith(("TargetGrain", new GrainId(GrainType.Create("znodebatch"), key)));
+            foreach (byte[] bytes in _greeting.Concat(call).Chunk(piece))
+            {
+                bytes.CopyTo(pipe.Writer.GetSpan(piece));
+                pipe.Writer.Advance(bytes.Length);
+            }
+
+            await pipe.Writer.FlushAsync();
+            using var reader = new JudgedReader(pipe.Reader, _types, _gateways, static why => Assert.Fail(why));
+            object?[] read = [(await reader.ReadAsync()).Buffer.Slice(_greeting.Length), null];
+            _orleans.GetType().GetMethod("TryRead")!.Invoke(_orleans, read);
+            var target = (GrainId)Internal("Message").GetProperty("TargetGrain")!.GetValue(read[1])!;
+            Assert.Equal(key, target.Key);
+            return target.Key.GetHashCode();
+        }
     }
 
     [Fact]
@@ -246,7 +312,7 @@ public sealed class CallJudgeTests : IDisposable
     {
         byte[] message = Encode(Batch([.. Enumerable.Range(0, 20_000).Select(static i => ZnodeWrite.Check($"/{i}"))]));
         var parts = new ReadOnlySequence<byte>(message.AsMemory(2 * sizeof(int)));
-        var claims = new ClientClaims(_gateways);
+        var claims = new ClientClaims(_gateways) { Name = GrainId.Create("sys.client", "1") };
         Assert.Null(CallJudge.FaultOfHeader(_types, parts.Slice(0, BitConverter.ToInt32(message)), claims));
         Assert.Null(CallJudge.FaultOfBody(_types, parts.Slice(BitConverter.ToInt32(message)), claims));
         long before = GC.GetAllocatedBytesForCurrentThread();
@@ -368,10 +434,10 @@ public sealed class CallJudgeTests : IDisposable
         return [.. Small(text.Length), .. BitConverter.GetBytes(name.GetHashCode()), .. name.AsSpan()];
     }
 
-    // A request without keys and silos. The context has one entry, with an empty key.
+    // A request without a target key and silos. The context has one entry, with an empty key.
     private static byte[] Header(byte[]? context, string grain = "znodebatch")
     {
-        byte[] rest = [0, 1, 0, .. new byte[8], .. Name("sys.client"), 1, .. Name(grain), 1, 1, 1];
+        byte[] rest = [0, 1, 0, .. new byte[8], .. Name("sys.client"), .. Name("1"), .. Name(grain), 1, 1, 1];
         return context is null ? [0, .. rest] : [0x10, .. rest, 3, 3, .. context];
     }
 
@@ -393,11 +459,14 @@ public sealed class CallJudgeTests : IDisposable
         return call;
     }
 
-    private byte[] Greeting(string key, string cluster)
+    private byte[] Greeting(string key, string cluster) => Greeting(GrainId.Create("sys.client", key), cluster);
+
+    private byte[] Greeting(GrainId name, string cluster = "coord", SiloAddress? silo = null)
     {
         Type type = Internal("Messaging.ConnectionPreamble");
         object preamble = Activator.CreateInstance(type)!;
-        type.GetProperty("NodeIdentity")!.SetValue(preamble, GrainId.Create("sys.client", key));
+        type.GetProperty("NodeIdentity")!.SetValue(preamble, name);
+        type.GetProperty("SiloAddress")!.SetValue(preamble, silo);
         type.GetProperty("ClusterId")!.SetValue(preamble, cluster);
         object codec = _client.Services.GetRequiredService(typeof(Serialization.Serializer<>).MakeGenericType(type));
         byte[] bytes = (byte[])codec.GetType().GetMethod("SerializeToArray")!.Invoke(codec, [preamble])!;
@@ -457,12 +526,12 @@ public sealed class CallJudgeTests : IDisposable
         return read.Buffer.ToArray();
     }
 
-    private string? FaultOf(byte[] message, byte[]? greeting = null)
+    private string? FaultOf(byte[] message, byte[]? greeting = null, ClientNames? names = null)
     {
         string? fault = null;
         var input = PipeReader.Create(new ReadOnlySequence<byte>([.. greeting ?? _greeting, .. message]));
-        Assert.True(new JudgedReader(input, _types, _gateways, why => fault = why).ReadAsync().AsTask()
-            .IsCompletedSuccessfully);
+        using var reader = new JudgedReader(input, _types, _gateways, why => fault = why) { Names = names };
+        Assert.True(reader.ReadAsync().AsTask().IsCompletedSuccessfully);
         return fault;
     }
 }

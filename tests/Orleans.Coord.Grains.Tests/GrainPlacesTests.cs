@@ -28,10 +28,9 @@ public sealed class GrainPlacesTests(TestGrid grid) : IClassFixture<TestGrid>
             Assert.Equal(refusals + 2, replicas.Refusals.Count);
             Assert.Null(await znode.ExistsAsync());
             await grains.GetGrain<IZnodeBatchGrain>(4711).ReadAsync([ZnodeRead.Stat("/")]);
-            GrainId[] called = [znode.GetGrainId(), grains.GetGrain<IZnodeBatchGrain>(4711).GetGrainId()];
+            IZnodeBatchGrain batch = grains.GetGrain<IZnodeBatchGrain>(4711);
             await Eventually.TrueAsync(
-                async () => !(await grains.GetGrain<IManagementGrain>(0).GetDetailedGrainStatistics())
-                    .Any(grain => called.Contains(grain.GrainId)),
+                async () => !await IsActiveAsync(znode) && !await IsActiveAsync(batch),
                 "the znode's and the batch's grain end");
         }
         finally
@@ -40,6 +39,7 @@ public sealed class GrainPlacesTests(TestGrid grid) : IClassFixture<TestGrid>
         }
 
         Assert.Null(await grains.GetGrain<IZnodeGrain>("/without-a-place").ExistsAsync());
+        Assert.True(await IsActiveAsync(grains.GetGrain<IZnodeGrain>("/without-a-place")));
     }
 
     [Fact]
@@ -69,17 +69,18 @@ public sealed class GrainPlacesTests(TestGrid grid) : IClassFixture<TestGrid>
     public async Task Grains_of_batches_take_places_and_those_of_long_paths_do_not_stay()
     {
         IGrainFactory grains = grid.Silo(1).GetRequiredService<IGrainFactory>();
-        await grains.GetGrain<IZnodeGrain>("/" + new string('k', 100_000)).ExistsAsync();
-        await Assert.ThrowsAsync<ZnodeException>(
-            () => grains.GetGrain<IZnodeGrain>(new string('k', 100_000)).SetAsync([]));
+        string[] keys = ["/".PadRight(100_000, 'k'), new('k', 100_000), "/".PadRight(100_000, 'r')];
+        await grains.GetGrain<IZnodeGrain>(keys[0]).ExistsAsync();
+        await Assert.ThrowsAsync<ZnodeException>(() => grains.GetGrain<IZnodeGrain>(keys[1]).SetAsync([]));
         RequestContext.Set("large", new byte[CoordLimits.MaxCallContextBytes]);
-        await Assert.ThrowsAsync<ZnodeException>(
-            () => grid.Client.GetGrain<IZnodeGrain>("/" + new string('r', 100_000)).ExistsAsync());
+        await Assert.ThrowsAsync<ZnodeException>(() => grid.Client.GetGrain<IZnodeGrain>(keys[2]).ExistsAsync());
         RequestContext.Clear();
-        await Eventually.TrueAsync(
-            async () => !(await grains.GetGrain<IManagementGrain>(0).GetDetailedGrainStatistics())
-                .Any(static grain => grain.GrainId.Key.Value.Length > 50_000),
-            "the grains to end");
+        foreach (string key in keys)
+        {
+            await Eventually.TrueAsync(
+                async () => !await IsActiveAsync(grains.GetGrain<IZnodeGrain>(key)), "the grain to end");
+        }
+
         for (int key = 0; key < 500; key++)
         {
             await grains.GetGrain<IZnodeBatchGrain>(10_000 + key).ReadAsync([ZnodeRead.Stat("/")]);
@@ -147,6 +148,75 @@ public sealed class GrainPlacesTests(TestGrid grid) : IClassFixture<TestGrid>
         places.Leave(40);
         Assert.Equal((0, 1), (TakeAll(0), TakeAll(40)));
     }
+
+    [Theory]
+    [InlineData(1, 4_096)]
+    [InlineData(128, 16_384)]
+    [InlineData(512, CoordLimits.MaxGrains)]
+    [InlineData(0, CoordLimits.MaxGrains)]
+    public void A_small_silo_has_fewer_places(long mebibytes, int places) =>
+        Assert.Equal(places, new LocalReplicas(default) { MaxUnreadBytes = mebibytes << 20 }.Streams.Limit);
+
+    [Fact]
+    public void A_grain_gives_all_its_places_back()
+    {
+        var places = GrainPlaces.In(32 << 20);
+        using (var place = new GrainPlace(places))
+        {
+            Assert.True(place.TryTake(client: 1) && place.TryCover(80 << 10));
+            Assert.Equal(11, places.Taken);
+            Assert.False(place.TryCover(32 << 20));
+        }
+
+        Assert.Equal(0, places.Taken);
+    }
+
+    [Fact]
+    public async Task A_stream_with_a_large_context_or_path_needs_several_places()
+    {
+        IZnodeWatchGrain Watch() => grid.Client.GetGrain<IZnodeWatchGrain>(Guid.NewGuid());
+        long zxid = await grid.Client.GetGrain<IZnodeGrain>("/heavy").EnsureAsync([]);
+        async Task ReadAsync() => await Watch().ReadAsync("/heavy", ZnodeScope.Znode, zxid - 1, default).FirstAsync();
+        List<GrainPlace> taken = [.. grid.Members.SelectMany(static member => TakeAllBut(member.Replicas.Streams, 8))];
+        try
+        {
+            ZnodeException refused = await Assert.ThrowsAsync<ZnodeException>(
+                async () => await Watch().ReadAsync("/".PadRight(16_000, 'p'), ZnodeScope.Znode, zxid).FirstAsync());
+            Assert.Equal(CoordErrorCode.ThrottledOp, refused.Code);
+            await Eventually.TrueAsync(
+                () => grid.Members.All(static one => one.Replicas.Streams.Taken <= CoordLimits.MaxGrains - 8),
+                "the refused grain gives its place back");
+            RequestContext.Set("large", new byte[45_000]);
+            Assert.Contains("RequestContext", (await Assert.ThrowsAsync<ReplicaRefusedException>(ReadAsync)).Message);
+        }
+        finally
+        {
+            taken.ForEach(static place => place.Dispose());
+        }
+
+        await ReadAsync();
+        await Eventually.TrueAsync(
+            () => grid.Members.All(static one => one.Replicas.Streams.Taken == 0), "all places are given back");
+    }
+
+    [Fact]
+    public void The_empty_room_in_a_context_counts()
+    {
+        object[] values =
+        [
+            new List<int>(20_000), new List<string>(20_000), new List<KeyValuePair<string, string>>(20_000),
+            new HashSet<string>(20_000), new Dictionary<string, string>(20_000),
+        ];
+        Assert.All(values, static value =>
+        {
+            RequestContext.Set("empty", value);
+            Assert.True(CallGuard.SizeOfContext(serializer: null) > CoordLimits.MaxCallContextBytes);
+        });
+    }
+
+    // Orleans' detailed statistics leave out stateless workers.
+    private async Task<bool> IsActiveAsync(IAddressable grain) =>
+        await grid.Client.GetGrain<IManagementGrain>(0).GetGrainActivationCount((GrainReference)grain) > 0;
 
     // Each place goes to another client.
     private static List<GrainPlace> TakeAllBut(GrainPlaces places, int left)

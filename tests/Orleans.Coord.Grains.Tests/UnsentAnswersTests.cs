@@ -1,4 +1,6 @@
 using System.Runtime.CompilerServices;
+using Orleans.Coord.Grains.Znodes;
+using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Grains.Tests;
 
@@ -26,6 +28,58 @@ public sealed class UnsentAnswersTests
         answers.Add(answer, int.MaxValue);
         Assert.False(answers.IsHigh || answers.IsFull || answers.IsOver);
         GC.KeepAlive(answer);
+    }
+
+    [Fact]
+    public async Task Short_names_count_with_their_size_as_objects()
+    {
+        var replicas = new LocalReplicas(default) { MaxUnreadBytes = 2 * MaxBytes };
+        UnsentAnswers answers = replicas.Unsent;
+        var lists = new ListAnswers(replicas) { PatienceMs = 0 };
+        async Task<CoordErrorCode> RefusalOf(int names) =>
+            (await Assert.ThrowsAsync<ZnodeException>(() => DecodeAsync(lists, names))).Code;
+
+        // These replies have only 1.2 MB and 0.7 MB.
+        Assert.Equal(CoordErrorCode.BadArguments, await RefusalOf(names: 200_000));
+        string[] unsent = await DecodeAsync(lists, names: 120_000);
+        Assert.Equal(CoordErrorCode.ThrottledOp, await RefusalOf(names: 120_000));
+        Assert.Equal((true, false), (answers.IsFull, answers.IsOver));
+        Assert.Equal(10_000, (await DecodeAsync(lists, names: 10_000)).Length);
+        GC.KeepAlive(unsent);
+    }
+
+    [Fact]
+    public async Task A_list_waits_for_room_and_passes_a_longer_one_that_has_none()
+    {
+        var replicas = new LocalReplicas(default) { MaxUnreadBytes = 2 * MaxBytes };
+        var lists = new ListAnswers(replicas) { PatienceMs = int.MaxValue };
+        long all = replicas.Unsent.MostDecodedBytes;
+        Assert.True(replicas.Unsent.TryReserve(all));
+        (Task<string[]> longer, Task<string[]> shorter) = (DecodeAsync(lists, 120_000), DecodeAsync(lists, 1_000));
+        Assert.False(longer.IsCompleted || shorter.IsCompleted);
+
+        replicas.Unsent.Settle(all - MaxBytes, answer: null, bytes: 0);
+        await Eventually.TrueAsync(() => shorter.IsCompleted, "the shorter list passes");
+        Assert.Equal((1_000, false), ((await shorter).Length, longer.IsCompleted));
+        replicas.Unsent.Settle(MaxBytes, answer: null, bytes: 0);
+        Assert.Equal(120_000, (await longer).Length);
+    }
+
+    private static async Task<string[]> DecodeAsync(ListAnswers lists, int names)
+    {
+        var body = new JuteWriter();
+        body.WriteInt(names);
+        for (int i = 0; i < names; i++)
+        {
+            body.WriteString("ab");
+        }
+
+        var answer = new Answer(CoordErrorCode.Ok, 0, body.Written.ToArray());
+        return await lists.ReadAsync("/", () => Task.FromResult(answer), ListAnswers.SizeOfTexts, static reply =>
+        {
+            var reader = new JuteReader(reply.Body.Span);
+            return reader.ReadTexts();
+        });
     }
 
     // A method of its own, so that no register still refers to the answers.

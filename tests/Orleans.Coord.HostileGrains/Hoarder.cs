@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using Orleans.Coord.Grains;
+using Orleans.Coord.Testing;
 using Orleans.Runtime.Placement;
 using Orleans.Serialization.Invocation;
 
@@ -13,11 +14,14 @@ internal sealed class Hoarder(IServiceProvider services, TimeSpan time) : RawCli
     private readonly Lock _encoding = new();
     private SiloAddress? _silo;
     private SiloAddress? _hint;
+    private Func<GrainId> _newName = static () => New("sys.client");
+    private int _keys;
 
     public Func<Task<Tally>>[] All =>
     [
         HoardedForTwin, HoardedForAbsent, HoardedAtReplicas, HoardedCancels, HoardedSteps, HoardedStreams,
-        HoardedElsewhere, HoardedValues, HoardedTexts, HoardedKeys, HoardedHugeKeys, HoardedCounts,
+        HoardedElsewhere, HoardedValues, HoardedTexts, HoardedKeys, HoardedHugeKeys, HoardedCounts, HoardedTypes,
+        HoardedNames, HoardedHashes, HoardedLists,
     ];
 
     /// <summary>A second connection with the same name gets the answers, and does not read them.</summary>
@@ -81,6 +85,49 @@ internal sealed class Hoarder(IServiceProvider services, TimeSpan time) : RawCli
         Call(nameof(IManagementGrain.GetTotalActivationCount)), client, GrainId.Create("management", "0"),
         contextBytes: 500_000)));
 
+    /// <summary>Each connection calls as a new type of client, with the hash of the real type.</summary>
+    public Task<Tally> HoardedTypes()
+    {
+        byte[] name = [.. "sys.client"u8, .. new byte[480]];
+        var type = new GrainType(IdSpan.UnsafeCreate(name, GrainType.Create("sys.client").GetHashCode()));
+        return FloodAsync(8, client =>
+        {
+            // Orleans' encoder would keep each type in this process too.
+            byte[] call = Exists(new GrainId(type, client.Key), IdSpan.Create("/"));
+            Random.Shared.NextBytes(call.AsSpan(call.AsSpan().IndexOf(name) + name.Length - 8, 8));
+            return [call];
+        });
+    }
+
+    /// <summary>Each connection has a new name. All names have the same hash.</summary>
+    public Task<Tally> HoardedNames()
+    {
+        _newName = () => new GrainId(GrainType.Create("sys.client"), EqualHashes.Key(Interlocked.Increment(ref _keys)));
+        return FloodAsync(8, client => [Exists(client, IdSpan.Create("/"))]);
+    }
+
+    /// <summary>Each call has a new key. All keys have the same hash.</summary>
+    public Task<Tally> HoardedHashes() => FloodAsync(16, client => Enumerable.Range(0, int.MaxValue).Select(
+        _ => Exists(client, EqualHashes.Key(Interlocked.Increment(ref _keys), bytes: 1008))));
+
+    /// <summary>Short names take much more memory as objects than in a reply. Streams fill the rest.</summary>
+    public async Task<Tally> HoardedLists()
+    {
+        const string Letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ012";
+        await Grains.GetGrain<IZnodeBatchGrain>(0).WriteAsync(
+        [
+            ZnodeWrite.Create("/l", []),
+            .. from first in Letters from second in Letters select ZnodeWrite.Create($"/l/{first}{second}", []),
+        ]);
+        ZnodeRead[] reads = [.. Enumerable.Repeat(ZnodeRead.Children("/l"), 400)];
+        IInvokable call = Call(nameof(IZnodeBatchGrain.ReadAsync), [reads]);
+        Task<Tally> lists = FloodAsync(32, client => Enumerable.Range(1, 100).Select(
+            _ => Bytes(call, client, GrainId.Create("znodebatch", $"{Interlocked.Increment(ref _keys) % 4096:X}"))),
+            hasTwin: true, stays: true);
+        await HoardedStreams();
+        return await lists;
+    }
+
     private static GrainId New(string type) => GrainId.Create(type, $"{Guid.NewGuid():N}");
 
     private static IEnumerable<byte[]> Endless(params byte[][] calls) =>
@@ -107,6 +154,9 @@ internal sealed class Hoarder(IServiceProvider services, TimeSpan time) : RawCli
             Call(nameof(IZnodeGrain.ExistsAsync)), client,
             GrainId.Create("znode", $"/{Guid.NewGuid()}".PadRight(keyBytes, 'k')), lifeMs: 1 + (i % 20)));
 
+    private byte[] Exists(GrainId client, IdSpan path) =>
+        Bytes(Call(nameof(IZnodeGrain.ExistsAsync)), client, new GrainId(GrainType.Create("znode"), path));
+
     // An answer repeats the key of its grain.
     private IEnumerable<byte[]> Echoes(GrainId client) =>
         Endless(Bytes(Call("MoveNext<T>"), client, GrainId.Create("znode", "/".PadRight(60_000, 'k'))));
@@ -127,7 +177,8 @@ internal sealed class Hoarder(IServiceProvider services, TimeSpan time) : RawCli
     }
 
     private async Task<Tally> FloodAsync(
-        int clients, Func<GrainId, IEnumerable<byte[]>> callsOf, bool hasTwin = false, bool reads = true)
+        int clients, Func<GrainId, IEnumerable<byte[]>> callsOf, bool hasTwin = false, bool reads = true,
+        bool stays = false)
     {
         var tally = new Tally();
         _silo = await FindSiloAsync();
@@ -136,16 +187,16 @@ internal sealed class Hoarder(IServiceProvider services, TimeSpan time) : RawCli
         {
             while (!end.IsCancellationRequested)
             {
-                await tally.CountAsync(() => SendAsync(callsOf, hasTwin, reads, end.Token));
+                await tally.CountAsync(() => SendAsync(callsOf, hasTwin, reads, stays, end.Token));
             }
         })));
         return tally;
     }
 
     private async Task SendAsync(
-        Func<GrainId, IEnumerable<byte[]>> callsOf, bool hasTwin, bool reads, CancellationToken end)
+        Func<GrainId, IEnumerable<byte[]>> callsOf, bool hasTwin, bool reads, bool stays, CancellationToken end)
     {
-        GrainId client = New("sys.client");
+        GrainId client = _newName();
         try
         {
             await using NetworkStream first = await GreetAsync(client, end);
@@ -155,6 +206,8 @@ internal sealed class Hoarder(IServiceProvider services, TimeSpan time) : RawCli
             {
                 await first.WriteAsync(call, end);
             }
+
+            await Task.Delay(stays ? Timeout.Infinite : 0, end);
         }
         catch (IOException)
         {

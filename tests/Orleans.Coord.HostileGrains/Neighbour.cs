@@ -1,9 +1,11 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Orleans.Coord.Grains;
 
 namespace Orleans.Coord.HostileGrains;
 
 /// <summary>An Orleans client that behaves: it writes and reads a little, one call after the other.</summary>
-internal sealed class Neighbour(IGrainFactory grains, TimeSpan time)
+internal sealed class Neighbour(IGrainFactory grains, TimeSpan time, Func<Task<IHost>> connect)
 {
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(20);
 
@@ -44,6 +46,30 @@ internal sealed class Neighbour(IGrainFactory grains, TimeSpan time)
             await tally.CountAsync(() => znode.GetAsync(0));
         }
 
+        return tally;
+    }
+
+    /// <summary>Ten clients each read 100,000 names, five times.</summary>
+    public async Task<Tally> SteadyLists()
+    {
+        await grains.GetGrain<IZnodeBatchGrain>(0).WriteAsync(
+        [
+            ZnodeWrite.Create("/names", []),
+            .. Enumerable.Range(0, 5_000).Select(static i => ZnodeWrite.Create($"/names/{i:D20}", [])),
+        ]);
+        ZnodeRead[] reads = [.. Enumerable.Repeat(ZnodeRead.Children("/names"), 20)];
+        var tally = new Tally();
+        IHost[] clients = await Task.WhenAll(Enumerable.Range(0, 10).Select(_ => connect()));
+        await Task.WhenAll(clients.Select(async client =>
+        {
+            IZnodeBatchGrain batch = client.Services.GetRequiredService<IGrainFactory>().GetGrain<IZnodeBatchGrain>(0);
+            for (int i = 0; i < 5; i++)
+            {
+                await tally.CountAsync(() => batch.ReadAsync(reads));
+            }
+
+            await client.StopAsync();
+        }));
         return tally;
     }
 }

@@ -4,7 +4,7 @@
 //
 // CLUSTER is where the silos find each other: a folder, or a connection string for PostgreSQL. Prints for each attack
 // how its calls ended. The exit code is the number of attacks that got an answer which does not tell what was wrong.
-// WellBehaved and SteadyReads are no attacks, but ordinary clients.
+// WellBehaved, SteadyReads and SteadyLists are not attacks, but ordinary clients.
 using System.Diagnostics;
 using System.Globalization;
 using Microsoft.Extensions.DependencyInjection;
@@ -42,10 +42,10 @@ Func<Task<Tally>>[] all =
     // This comes last, because the silo disconnects the client.
     attacks.Replicas,
 ];
-if (args.Contains(nameof(Neighbour.WellBehaved)) || args.Contains(nameof(Neighbour.SteadyReads)))
+if (args.Contains(nameof(Neighbour.WellBehaved)) || args[^1].StartsWith("Steady", StringComparison.Ordinal))
 {
-    var neighbour = new Neighbour(grains, time);
-    all = [neighbour.WellBehaved, neighbour.SteadyReads];
+    var neighbour = new Neighbour(grains, time, () => ConnectAsync());
+    all = [neighbour.WellBehaved, neighbour.SteadyReads, neighbour.SteadyLists];
 }
 else if (args.Contains(nameof(Forger.ExpiredCalls)))
 {

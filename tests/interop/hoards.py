@@ -1,12 +1,13 @@
 #!/usr/bin/env python3
 """Silos survive Orleans clients that make Orleans itself keep calls and answers.
 
-A ZooKeeper client works beside each attack. Afterwards, another Orleans client must be served.
+A ZooKeeper client and an Orleans client work beside each attack. Afterwards, a new Orleans client must be served.
 """
 
 import re
 import subprocess
 import sys
+from concurrent import futures
 
 import hostile
 import memory
@@ -27,7 +28,11 @@ HOARDS = {
     "Keys": "calls with long keys expire",
     "HugeKeys": "calls with huge keys expire",
     "Counts": "large calls count the grains of all silos",
+    "Types": "each connection calls as a new type of client",
+    "Names": "the names of clients have the same hash",
+    "Hashes": "the keys of grains have the same hash",
     # Streams stay for a minute, so they come last.
+    "Lists": "lists of short names become many objects",
     "Elsewhere": "large streams ask for a place on another silo",
     "Streams": "streams keep large request contexts",
 }
@@ -42,16 +47,24 @@ def run(cluster, seconds, name):
     return done.stdout
 
 
+def run_ordinary(cluster, seconds, name):
+    """Runs a client whose calls must all succeed."""
+    output = run(cluster, seconds, name)
+    assert re.match(rf"{name}: \d+ ok, the slowest", output), output[-2000:]
+    return output.strip()
+
+
 def attack_of(hoard, cluster):
     def attack(group):
         term = group.figure("coord_term")
-        run(cluster, SECONDS, "Hoarded" + hoard)
+        with futures.ThreadPoolExecutor() as pool:
+            beside = pool.submit(run_ordinary, cluster, SECONDS, "WellBehaved")
+            run(cluster, SECONDS, "Hoarded" + hoard)
         group.check_alive()
         memory.check_memory(group)
         assert group.figure("coord_term") == term, "there was an election"
-        output = run(cluster, 1, "WellBehaved")
-        assert re.match(r"WellBehaved: \d+ ok, the slowest", output), output[-2000:]
-        return output.strip()
+        run_ordinary(cluster, 1, "WellBehaved")
+        return beside.result()
 
     attack.__doc__ = HOARDS[hoard]
     return attack
@@ -60,12 +73,15 @@ def attack_of(hoard, cluster):
 def run_group(report, name, members, cluster, hoards):
     def steady_reads(_):
         """a client that takes each large answer before it asks again is never refused"""
-        output = run(cluster, 1, "SteadyReads")
-        assert re.match(r"SteadyReads: \d+ ok, the slowest", output), output
+        return run_ordinary(cluster, 1, "SteadyReads")
+
+    def steady_lists(_):
+        """ten clients that each read 100,000 names at a time are not refused"""
+        return run_ordinary(cluster, 1, "SteadyLists")
 
     attacks = [attack_of(hoard, cluster) for hoard in hoards]
     group = hostile.Group(name, members, long=True, most_mib=MIB + memory.CODE_MIB)
-    hostile.run_group(report, "", group, [memory.full_tree, steady_reads, *attacks])
+    hostile.run_group(report, "", group, [memory.full_tree, steady_reads, steady_lists, *attacks])
 
 
 def main():

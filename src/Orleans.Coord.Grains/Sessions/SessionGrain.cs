@@ -165,8 +165,8 @@ internal sealed class SessionGrain : IGrainBase, ISessionGrain, IStreamingGrain,
         {
             _replicas.Refusals.Add($"this silo has too many sessions ({nameof(CoordLimits.MaxGrains)})");
             throw new ReplicaRefusedException(
-                $"This client has its share of the silo's {CoordLimits.MaxGrains} sessions. Close the sessions that it "
-                + "no longer needs, or ask another silo.");
+                $"This client has its share of the silo's {_replicas.Sessions.Limit} sessions. Close the sessions "
+                + "that it no longer needs, or ask another silo.");
         }
     }
 

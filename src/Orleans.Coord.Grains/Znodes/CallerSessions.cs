@@ -203,8 +203,11 @@ internal sealed class CallerSession(LocalReplicas replicas, CallerCredential[] c
     /// <summary>For writes.</summary>
     public SiloSession Writes { get; } = new(replicas, credentials);
 
-    /// <summary>For lists and batches of reads.</summary>
+    /// <summary>For lists and small batches of reads.</summary>
     public SiloSession LongReads { get; } = new(replicas, credentials);
+
+    /// <summary>For large batches of reads. Each of them may repeat a long list many times.</summary>
+    public SiloSession BulkReads { get; } = new(replicas, credentials);
 
     /// <summary>For small batches of writes.</summary>
     public SiloSession Batches { get; } = new(replicas, credentials);
@@ -227,6 +230,7 @@ internal sealed class CallerSession(LocalReplicas replicas, CallerCredential[] c
         Watches.Dispose();
         Writes.Dispose();
         LongReads.Dispose();
+        BulkReads.Dispose();
         Batches.Dispose();
         LongWrites.Dispose();
     }
@@ -235,6 +239,8 @@ internal sealed class CallerSession(LocalReplicas replicas, CallerCredential[] c
 /// <summary>The right to use a caller's sessions. They are kept while somebody holds it.</summary>
 internal sealed class CallerLease(CallerSession caller, CallerSessions? pool = null) : IDisposable
 {
+    private const int FewParts = 8;
+
     private CallerSessions? _pool = pool;
 
     /// <summary>
@@ -243,9 +249,11 @@ internal sealed class CallerLease(CallerSession caller, CallerSessions? pool = n
     /// </summary>
     /// <param name="request">The read.</param>
     /// <param name="atLeast">The zxid that must have been applied; null for a linearizable read.</param>
-    public async Task<Answer> ReadAsync(ZnodeRequest request, long? atLeast)
+    /// <param name="parts">The number of reads, if it is a batch.</param>
+    public async Task<Answer> ReadAsync(ZnodeRequest request, long? atLeast, int parts = 1)
     {
-        SiloSession session = request.IsLong(request.Path.Length) ? caller.LongReads : caller.Reads;
+        SiloSession session = parts > FewParts ? caller.BulkReads
+            : request.IsLong(request.Path.Length) ? caller.LongReads : caller.Reads;
         if (atLeast is { } zxid)
         {
             Answer answer = await session.AskAsync(request);

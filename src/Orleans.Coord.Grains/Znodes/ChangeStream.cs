@@ -100,7 +100,7 @@ internal sealed class ChangeStream(SiloSession session, UnsentAnswers unsent, st
         switch (answer.Code)
         {
             case CoordErrorCode.Ok:
-                return answer.Counted(Read(answer.Body.Span));
+                return answer.Counted(Read(answer.Body.Span), growth: 3);
             case CoordErrorCode.ConnectionLoss:
                 return [];
             case CoordErrorCode.HistoryLost:

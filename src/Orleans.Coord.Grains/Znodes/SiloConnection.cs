@@ -241,7 +241,9 @@ internal sealed class SiloConnection : IOutputSink
         // A write has happened by now. If it were refused, its caller might repeat it.
         if (!question.IsWrite && _unsent.IsFull)
         {
-            return Refuse(answer.Zxid);
+            return question.IsList
+                ? answer with { Code = CoordErrorCode.ThrottledOp, HadNoRoom = true }
+                : Refuse(answer.Zxid);
         }
 
         if (body.Length > owned.Length / 2 && owned.Span.Overlaps(body, out int at)
@@ -301,6 +303,9 @@ internal sealed class SiloConnection : IOutputSink
     {
         public bool GetsData { get; } = request.GetsData;
 
+        // ListAnswers repeats these reads, so they are not refused yet.
+        public bool IsList { get; } = !request.GetsData && request.Op is not (OpCode.GetChanges or OpCode.WhoAmI);
+
         public bool IsWrite { get; } = Operation.Of(request.Op).Kind == OperationKind.Write;
     }
 }
@@ -319,11 +324,19 @@ internal readonly record struct Answer(
     /// <summary>Keeps a large answer counted while it waits for its grain.</summary>
     public object? Token { get; init; }
 
+    /// <summary>Whether the reply was dropped, because unsent answers take too much memory.</summary>
+    public bool HadNoRoom { get; init; }
+
+    /// <summary>The size of the buffer that holds the body.</summary>
+    public int HeldBytes => MemoryMarshal.TryGetArray(Body, out ArraySegment<byte> buffer) ? buffer.Array!.Length : 0;
+
     /// <summary>Counts what was read from the body, because Orleans will keep it until the client reads.</summary>
-    public T Counted<T>(T result)
+    /// <param name="result">What the caller gets.</param>
+    /// <param name="growth">How many times larger than the body it is.</param>
+    public T Counted<T>(T result, int growth = 1)
         where T : class
     {
-        Unsent?.Add(result, Body.Length + (Data?.Length ?? 0));
+        Unsent?.Add(result, ((long)growth * Body.Length) + (Data?.Length ?? 0));
         return result;
     }
 }

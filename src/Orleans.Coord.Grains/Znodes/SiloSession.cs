@@ -33,6 +33,8 @@ internal sealed class SiloSession : IDisposable
     {
         _replicas = replicas;
         _credentials = credentials;
+        // A timer would keep the request context of the present call.
+        using AsyncFlowControl alone = ExecutionContext.SuppressFlow();
         _heart = new Timer(_ => Beat(), null, Timeout.Infinite, Timeout.Infinite);
     }
 

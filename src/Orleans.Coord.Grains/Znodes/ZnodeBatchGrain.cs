@@ -12,6 +12,9 @@ internal sealed class ZnodeBatchGrain(IGrainContext context, CallerSessions call
 {
     private const string Batch = "a batch";
 
+    // A reading with its stat, and the headers of its path and its array.
+    private const int ReadingBytes = 192;
+
     private readonly GrainBacklog _backlog = new(replicas);
     private int _answerBytes;
 
@@ -54,17 +57,14 @@ internal sealed class ZnodeBatchGrain(IGrainContext context, CallerSessions call
     {
         CheckItems(reads);
         ZnodeArguments.CheckZxid(Batch, atLeast);
-        (ZnodeRequest[] parts, _) = PartsOf(reads, RequestOf, static read => ZnodeArguments.SizeOf(read.Path));
+        (ZnodeRequest[] parts, long bytes) = PartsOf(reads, RequestOf, static read => ZnodeArguments.SizeOf(read.Path));
         using CallerLease caller = callers.Lease();
-        Answer answer = Checked(await caller.ReadAsync(ZnodeRequest.Multi(OpCode.MultiRead, parts), atLeast));
-        var reader = new JuteReader(answer.Body.Span);
-        var found = new ZnodeReading[reads.Length];
-        for (int i = 0; i < found.Length; i++)
-        {
-            found[i] = ReadFound(reads[i].Path, ref reader);
-        }
-
-        return answer.Counted(new ZnodeReadings(found, answer.Zxid));
+        return await replicas.Batches.ReadAsync(
+            Batch,
+            () => caller.ReadAsync(ZnodeRequest.Multi(OpCode.MultiRead, parts), atLeast, parts.Length),
+            reply => SizeOfReadings(reads, reply),
+            reply => ReadingsOf(reads, reply),
+            callBytes: (sizeof(char) * bytes) + ((long)ReadingBytes * parts.Length));
     }
 
     public async Task<Acl[]> WhoAmIAsync()
@@ -184,6 +184,41 @@ internal sealed class ZnodeBatchGrain(IGrainContext context, CallerSessions call
         }
 
         return written;
+    }
+
+    private static long SizeOfReadings(ZnodeRead[] reads, Answer answer)
+    {
+        var reader = new JuteReader(answer.Body.Span);
+        long bytes = 0;
+        foreach (ZnodeRead read in reads)
+        {
+            bytes += ReadingBytes + (sizeof(char) * read.Path.Length);
+            OpCode op = MultiHeader.Read(ref reader);
+            if (op == OpCode.Error)
+            {
+                reader.ReadInt();
+                continue;
+            }
+
+            bytes += op == OpCode.GetData ? reader.ReadBuffer().Length
+                : op == OpCode.GetChildren2 ? ListAnswers.SkipTexts(ref reader)
+                : 0;
+            reader.ReadStat();
+        }
+
+        return bytes;
+    }
+
+    private static ZnodeReadings ReadingsOf(ZnodeRead[] reads, Answer answer)
+    {
+        var reader = new JuteReader(answer.Body.Span);
+        var found = new ZnodeReading[reads.Length];
+        for (int i = 0; i < found.Length; i++)
+        {
+            found[i] = ReadFound(reads[i].Path, ref reader);
+        }
+
+        return new ZnodeReadings(found, answer.Zxid);
     }
 
     private static ZnodeReading ReadFound(string path, ref JuteReader reader)

@@ -12,10 +12,14 @@ internal sealed class ZnodeGrain : IGrainBase, IZnodeGrain, IIncomingGrainCallFi
     // A grain keeps its path twice, and any client may choose megabytes.
     private const int MaxKeptPathChars = 1024;
 
+    // An entry of an access control list takes at most this many times its size in a reply.
+    private const int AclGrowth = 5;
+
     private readonly CallerSessions _callers;
     private readonly IGrainFactory _grains;
     private readonly int _maxFrameBytes;
     private readonly ClientShares _shares;
+    private readonly ListAnswers _lists;
     private readonly GrainBacklog _backlog;
     private readonly string _path;
     private int _dataBytes;
@@ -27,6 +31,7 @@ internal sealed class ZnodeGrain : IGrainBase, IZnodeGrain, IIncomingGrainCallFi
         _callers = callers;
         _grains = grains;
         _shares = replicas.Shares;
+        _lists = replicas.Lists;
         _backlog = new GrainBacklog(replicas);
         _maxFrameBytes = replicas.MaxFrameBytes;
         _path = this.GetPrimaryKeyString();
@@ -94,18 +99,23 @@ internal sealed class ZnodeGrain : IGrainBase, IZnodeGrain, IIncomingGrainCallFi
     public async Task<string[]> ListSubtreeAsync(int limit, long? atLeast)
     {
         ZnodeArguments.CheckLimit(_path, limit);
-        Answer answer = Checked(
-            await ReadAsync(ZnodeRequest.WithNumber(OpCode.ListRecursive, _path, limit), atLeast));
-        var reader = new JuteReader(answer.Body.Span);
-        return answer.Counted(reader.ReadTexts());
+        var request = ZnodeRequest.WithNumber(OpCode.ListRecursive, _path, limit);
+        return await _lists.ReadAsync(_path, () => ReadAsync(request, atLeast), ListAnswers.SizeOfTexts, static reply =>
+        {
+            var reader = new JuteReader(reply.Body.Span);
+            return reader.ReadTexts();
+        });
     }
 
-    public async Task<ZnodeAccess> GetAclAsync(long? atLeast)
-    {
-        Answer answer = Checked(await ReadAsync(ZnodeRequest.Of(OpCode.GetAcl, _path), atLeast));
-        var reader = new JuteReader(answer.Body.Span);
-        return answer.Counted(new ZnodeAccess(reader.ReadAcl(), reader.ReadStat(), answer.Zxid));
-    }
+    public Task<ZnodeAccess> GetAclAsync(long? atLeast) => _lists.ReadAsync(
+        _path,
+        () => ReadAsync(ZnodeRequest.Of(OpCode.GetAcl, _path), atLeast),
+        static reply => AclGrowth * reply.Body.Length,
+        static reply =>
+        {
+            var reader = new JuteReader(reply.Body.Span);
+            return new ZnodeAccess(reader.ReadAcl(), reader.ReadStat(), reply.Zxid);
+        });
 
     public async Task<long> SyncAsync() => Checked(await ReadAsync(ZnodeRequest.Sync(_path), atLeast: null)).Zxid;
 
@@ -162,12 +172,12 @@ internal sealed class ZnodeGrain : IGrainBase, IZnodeGrain, IIncomingGrainCallFi
         return Task.FromResult(_grains.GetGrain<IZnodeWatchGrain>(stream));
     }
 
-    private async Task<ZnodeNames> ReadNamesAsync(ZnodeRequest request, long? atLeast)
-    {
-        Answer answer = Checked(await ReadAsync(request, atLeast));
-        var reader = new JuteReader(answer.Body.Span);
-        return answer.Counted(new ZnodeNames(reader.ReadTexts(), reader.ReadStat(), answer.Zxid));
-    }
+    private Task<ZnodeNames> ReadNamesAsync(ZnodeRequest request, long? atLeast) =>
+        _lists.ReadAsync(_path, () => ReadAsync(request, atLeast), ListAnswers.SizeOfTexts, static reply =>
+        {
+            var reader = new JuteReader(reply.Body.Span);
+            return new ZnodeNames(reader.ReadTexts(), reader.ReadStat(), reply.Zxid);
+        });
 
     private async Task<Answer> ReadAsync(ZnodeRequest request, long? atLeast)
     {

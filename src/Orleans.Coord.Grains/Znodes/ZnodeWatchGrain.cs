@@ -28,14 +28,15 @@ internal sealed class ZnodeWatchGrain(IGrainContext context, CallerSessions call
     public IAsyncEnumerable<ZnodeChanges> ReadAsync(
         string path, ZnodeScope scope, long since, CancellationToken cancellationToken)
     {
-        if (Place.Client is null)
+        if (!_isUsed && !HasRoomFor(path))
         {
             replicas.Refusals.Add($"this silo has too many streams of changes ({nameof(CoordLimits.MaxGrains)})");
+            this.DeactivateOnIdle();
             throw new ZnodeException(
                 CoordErrorCode.ThrottledOp,
                 path,
-                $"this client has its share of the silo's {CoordLimits.MaxGrains} streams of changes. End the streams "
-                + "that it no longer needs");
+                $"this client has its share of the silo's {replicas.Streams.Limit} streams of changes. End the "
+                + "streams that it no longer needs");
         }
 
         ZnodeArguments.CheckPath(path);
@@ -56,6 +57,13 @@ internal sealed class ZnodeWatchGrain(IGrainContext context, CallerSessions call
         _isUsed = true;
         // Read here, because the request context belongs to the call. Code that runs later may have another one.
         return new LazyStream<ZnodeChanges>(ReadAsync(CallerSessions.Shown(), path, scope, since, cancellationToken));
+    }
+
+    // A path that is too long is refused, and not kept.
+    private bool HasRoomFor(string? path)
+    {
+        Extensions.ArgumentBytes = path?.Length <= CoordLimits.MaxPathBytes ? sizeof(char) * path.Length : 0;
+        return Place.Client is not null && Extensions.TryKeep(contextBytes: 0, Place);
     }
 
     private async IAsyncEnumerable<Func<ZnodeChanges>> ReadAsync(

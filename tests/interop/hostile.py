@@ -1159,7 +1159,7 @@ def test_unfinished_calls():
         begun = struct.pack("<ii", 100, 100 << 20) + bytes(20 << 20)
         with contextlib.ExitStack() as held:
             for number in range(40):
-                held.enter_context(orleanswire.sent(port, orleanswire.greeting(b"%d" % number) + begun))
+                held.enter_context(orleanswire.sent(port, orleanswire.greeting(b"%d" % number, number) + begun))
             zkwire.Client(server.port).must(zkwire.create("/large", bytes(900_000)))
         said = server.log.read_text()
         assert "unfinished calls" in said and "OutOfMemory" not in said, said[-2000:]

@@ -15,6 +15,9 @@ _SILO = bytes.fromhex(
     "312D313131313131313131313131E0E02140097F000001017CAF0261F54E6209E0410B636F6F7264E0")
 SILO_GREETING = struct.pack("<i", len(_SILO)) + _SILO
 
+# The hash of the type "sys.client". The silo refuses any other.
+_CLIENT_HASH = bytes.fromhex("6AFE65C7")
+
 # The first call of each client asks a silo for its kinds of grains. Each name comes after its hash.
 _MANIFEST = b"\x21\xaf\xd9\x18\xf7sys.svc.manifest"
 _GET_MANIFEST = (b'\x30\x01\xfd\x4d\x47\xa7\xb3("inv",[GrainRef],'
@@ -27,9 +30,9 @@ def _number(value):
     return ((value << size) | (1 << (size - 1))).to_bytes(size, "little")
 
 
-def _name(text):
+def _name(text, its_hash=bytes(4)):
     """Orleans believes the hash that comes with a client's name or a key."""
-    return _number(len(text)) + bytes(4) + text
+    return _number(len(text)) + its_hash + text
 
 
 def _address(port):
@@ -38,17 +41,18 @@ def _address(port):
     return _number(len(address)) + address
 
 
-def greeting(client=b"0"):
+def greeting(client=b"0", key_hash=0):
     """What a client of the cluster "coord" sends first."""
-    body = (bytes.fromhex("20081503212020600000000041157379732E636C69656E74E0E021600000000041") + _number(len(client))
-            + client + bytes.fromhex("E0E0C101410B636F6F7264E0"))
+    body = (bytes.fromhex("2008150321202060") + _CLIENT_HASH + bytes.fromhex("41157379732E636C69656E74E0E02160")
+            + struct.pack("<I", key_hash) + b"\x41" + _number(len(client)) + client
+            + bytes.fromhex("E0E0C101410B636F6F7264E0"))
     return struct.pack("<i", len(body)) + body
 
 
 def call_of_silo(port, context=b""):
     """A call that Orleans passes on to whoever listens at that port. With None, the call lacks the address."""
     header = (struct.pack("<Iq", _REQUEST | (_HAS_CONTEXT if context else 0), 1)
-              + _name(b"sys.client") + _name(b"0") + _MANIFEST + _name(b"0")
+              + _name(b"sys.client", _CLIENT_HASH) + _name(b"0") + _MANIFEST + _name(b"0")
               + _number(0) + (_address(port) if port else _number(0))
               + (_number(1) + _number(1) + context if context else b""))
     return struct.pack("<ii", len(header), len(_GET_MANIFEST)) + header + _GET_MANIFEST

@@ -25,7 +25,7 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
     // Sessions whose long lists wait for memory. A line exists while one of its lists runs.
     private readonly List<ListLine> _listers = [];
 
-    // The lists that their lines wait for. They get every second long turn, so that no flood can slow them down.
+    // The lists that their lines wait for. They get every second long turn, however many other sessions are ready.
     private readonly FairQueue<ClientSession> _awaited = new();
     private bool _awaitedGoes;
     private bool _servesOthers;

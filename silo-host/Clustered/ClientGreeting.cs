@@ -53,7 +53,7 @@ internal static class ClientGreeting
             : null;
     }
 
-    // Orleans keeps each new type for good, and to it a type with another hash is a new one. It cuts a key at a plus.
+    // Orleans keeps each new type for good, even if only its hash is new. It also cuts a key at the first '+'.
     // A client with a silo's key would get that silo's answers, and could speak for its member.
     private static bool IsOrdinary(GrainId name) =>
         name.Type == _client && name.Type.GetHashCode() == _client.GetHashCode()

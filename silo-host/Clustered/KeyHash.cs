@@ -5,8 +5,8 @@ namespace Orleans.Coord.SiloHost.Clustered;
 
 /// <summary>
 /// Gives the key in a client's call a hash that no client can predict. Orleans takes the hash from the message, and
-/// keys with equal hashes block its tables for minutes. A check would not help, because true collisions are easy to
-/// make. Silos need not agree on the hash, because no grain for clients must be the only one in its cluster.
+/// keys with equal hashes make its tables very slow. A check would not help, because true collisions are easy to
+/// make. Silos need not agree on the hash, because a client's grain may have a copy on each silo.
 /// </summary>
 internal static class KeyHash
 {

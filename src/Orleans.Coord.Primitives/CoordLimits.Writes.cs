@@ -103,7 +103,7 @@ public static partial class CoordLimits
     /// <summary>
     /// Znodes that concurrent large writes of one member's clients may change together. Every 512 bytes of such a write
     /// count as one znode. Other work counts too: watchers, deep paths, long lists, large answers, and large reads that
-    /// wait before the write. A removeRecursive counts for at least 64, or 1,300 in a multi, unless its own limit is
+    /// wait before the write. A removeRecursive counts for at least 200, or 1,300 in a multi, unless its own limit is
     /// lower. In a group of several members, each has half of the limit. A write that counts for more than the whole
     /// limit is heavy. A group runs one heavy write at a time, and rests after each for as long as it took.
     /// </summary>

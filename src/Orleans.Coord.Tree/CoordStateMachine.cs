@@ -135,7 +135,7 @@ public sealed partial class CoordStateMachine
     /// What single reads and watches have cost so far, beyond the bytes of requests and replies, in units of about a
     /// nanosecond.
     /// </summary>
-    public long ExtraWork => _core.ExtraWork + Watches.RemovalWork;
+    public long ExtraWork => _core.ExtraWork + Watches.RemovalWork + Tree.WalkWork;
 
     /// <summary>
     /// Whether parts of a snapshot are being collected, to replace this state. Snapshots of this state do not contain
@@ -221,6 +221,7 @@ public sealed partial class CoordStateMachine
 
         _core.Budget.Begin(_limits, FeatureLevel);
         Tree.BeginEntry();
+        long walked = Tree.WalkWork;
         _core.LastTime = TimeOf(command.Time);
 
         result.Zxid = index;
@@ -250,7 +251,7 @@ public sealed partial class CoordStateMachine
         Budget.Visits += Watches.Firing.EndEntry();
         result.Work = ReadWork.OfEntry(Budget, result.EventCost)
             + ReadWork.Bytes(command.Body.Length + Joined.Length + result.Body.Length) + Tree.CopiedBytes
-            + (Tree.Moved * ReadWork.Visit);
+            + (Tree.Moved * ReadWork.Visit) + Math.Max(0, Tree.WalkWork - walked);
         _core.Triggers.Clear();
         Tree.EndEntry();
         if (DigestLog.IsDue(index))
@@ -282,7 +283,7 @@ public sealed partial class CoordStateMachine
     public int WeightOf(OpCode op, ReadOnlySpan<byte> body, int identityBytes) =>
         WriteShape.Weigh(Tree, Watches, op, body, identityBytes);
 
-    /// <summary>Estimates the work of a read in the same unit. It is 0 unless the reply would be large now.</summary>
+    /// <summary>Estimates the work of a read in the same unit. It is 0 for a short path and a small reply.</summary>
     public int WeightOfRead(OpCode op, ReadOnlySpan<byte> body, int identityBytes) =>
         _reads.Weigh(op, body, identityBytes);
 

@@ -76,6 +76,45 @@ public sealed class ThrongTests
     }
 
     [Fact]
+    public void Reads_between_two_writes_that_have_each_grown_a_little_count_together()
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 250_000 });
+        TestClient[] clients = Join(silo, 100);
+        (TestClient grower, TestClient honest) = (silo.Join(), silo.Join());
+        grower.AddCreate("/grows");
+        grower.Send();
+
+        silo.AutoSync = false;
+        grower.AddSet("/grows", new string('x', 60_000));
+        grower.Send();
+        foreach (TestClient client in clients.Append(honest))
+        {
+            SendBetweenWrites(client, () => Repeat(client == honest ? 1 : 10, () => client.AddGet("/grows")));
+        }
+
+        silo.Sync();
+        Assert.InRange(clients.Sum(static client => client.Output.Length), 1_000_000, 20_000_000);
+        Assert.Null(honest.Closed);
+    }
+
+    [Fact]
+    public void A_write_waits_for_a_read_of_the_history_before_it()
+    {
+        var silo = new TestSilo();
+        TestClient client = silo.Join();
+        silo.AutoSync = false;
+        SendBetweenWrites(client, () => client.Add(OpCode.GetChanges, w =>
+        {
+            w.WriteString("/");
+            w.WriteInt(1);
+            w.WriteLong(silo.Replica.Machine.LastApplied);
+        }));
+        Assert.Equal(1, Unapplied(silo));
+        silo.Sync();
+        Repeat(3, () => Assert.Equal(CoordErrorCode.Ok, client.Next().Code));
+    }
+
+    [Fact]
     public void Small_reads_between_the_writes_of_many_sessions_take_several_turns_and_close_nobody()
     {
         var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 50_000 });
@@ -118,7 +157,7 @@ public sealed class ThrongTests
         }
 
         // No read waits before the first write of each client.
-        Assert.InRange((Unapplied(silo) - clients.Length) * Reads, Reads, 32_000);
+        Assert.InRange((Unapplied(silo) - clients.Length) * Reads, Reads, 8_192);
         silo.Sync();
         Assert.All(clients, static client => Assert.Equal((0, null), (client.Unreleased, client.Closed)));
     }

@@ -320,6 +320,47 @@ public sealed class ChildTableTests
     }
 
     [Fact]
+    public void A_row_of_entries_shrinks_only_so_many_tables_but_still_splits_ordinary_ones()
+    {
+        const int Places = 1024;
+        ChildTable[] tables = Tables(count: 600, children: Places, room: Places * 100);
+        ChildTable ordinary = Tables(count: 1, children: ChildBucket.MaxCount)[0];
+        foreach (ChildTable table in tables)
+        {
+            BeginEntry();
+            table.Remove(table.Find(Name(0)));
+        }
+
+        Assert.InRange(tables.Count(table => table.Places == Places), 100, 200);
+        Assert.False(_store.MayMoveMany);
+        ordinary.Add(NewChild(Name(ChildBucket.MaxCount)));
+        Assert.Equal(2, ordinary.Places);
+        ChildTable emptied = _store.Untidy.First();
+        Array.ForEach(Listed(emptied), name => emptied.Remove(emptied.Find(name)));
+        Assert.DoesNotContain(emptied, _store.Untidy);
+        for (int entry = 0; entry < 2_000; entry++)
+        {
+            BeginEntry();
+        }
+
+        Assert.DoesNotContain(tables, table => table.Places == Places);
+    }
+
+    [Theory]
+    [InlineData(0, true)]
+    [InlineData(ZnodeStore.MaxMovedInRow, false)]
+    public void A_bucket_with_a_large_overflow_is_not_split_after_many_others(int movedInRow, bool isSplit)
+    {
+        BeginEntry();
+        _store.Moved = ZnodeStore.MaxMoved;
+        ChildTable table = Tables(count: 1, children: 1000)[0];
+        BeginEntry();
+        _store.MovedInRow = movedInRow;
+        table.Add(NewChild(Name(1000)));
+        Assert.Equal((isSplit, isSplit), (table.Places > 1, _store.MovedInRow > movedInRow));
+    }
+
+    [Fact]
     public void A_huge_table_shrinks_only_once_few_children_have_to_move()
     {
         ChildTable table = Tables(count: 1, children: 25_002, room: 4_000_000)[0];
@@ -348,8 +389,9 @@ public sealed class ChildTableTests
     {
         var places = new PlacesByName(NewTable().Names);
         int[] slots = [.. Enumerable.Range(0, 3).Select(i => NewChild(Name(i)))];
-        Assert.Equal([0, 1, 2], slots.Select(slot => places.Add(slot, hash: 7)));
-        Assert.Equal(0, places.Remove(slots[0], hash: 7));
+        Array.ForEach(slots, slot => places.Add(slot, hash: 7));
+        Assert.Equal([0, 1, 2], Enumerable.Range(0, 3).Select(i => places.Find(Name(i), hash: 7)));
+        places.Remove(slots[0], hash: 7);
         Assert.Equal([-1, 1, 0, -1], Enumerable.Range(0, 4).Select(i => places.Find(Name(i), hash: 7)));
     }
 
@@ -403,7 +445,7 @@ public sealed class ChildTableTests
         }
 
         tree.EndEntry();
-        Assert.InRange(parent.ChildTable!.Filled.Length, 1, 8);
+        Assert.InRange(parent.ChildTable!.PlaceCount(), 1, 8);
         long before = tree.MemoryBytes;
         tree.Delete(parent.FindChild(Name(0))!.Value, new Change(3, 0));
         tree.EndEntry();

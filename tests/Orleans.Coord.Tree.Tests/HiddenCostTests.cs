@@ -79,7 +79,7 @@ public sealed class HiddenCostTests
     [Theory]
     [InlineData(1, 1, 2)]
     [InlineData(10, 10, 10)]
-    [InlineData(-1, 64, 1300)]
+    [InlineData(-1, 200, 1300)]
     public void A_removal_weighs_more_than_its_subtree_has_now(int limit, int alone, int inMulti)
     {
         byte[] removal = Body.PathInt("/not-yet", limit);
@@ -497,7 +497,7 @@ public sealed class HiddenCostTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_delete_copies_a_crowded_bucket_only_for_a_list_that_has_paused_and_pays_for_it(bool pauses)
+    public void A_delete_never_copies_a_whole_crowded_bucket_for_a_list(bool pauses)
     {
         const int Children = 10_000;
         _grid.Create("/p");
@@ -511,8 +511,8 @@ public sealed class HiddenCostTests
         Assert.Equal(!pauses, read.Run(_grid.Machine, pauses ? 1 : long.MaxValue));
         long before = GC.GetAllocatedBytesForCurrentThread();
         _grid.Delete("/p/" + names[0]);
-        Assert.Equal(pauses, GC.GetAllocatedBytesForCurrentThread() - before > Children * sizeof(int));
-        Assert.Equal(pauses, _grid.Result.Work > Children * sizeof(int));
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, Children);
+        Assert.InRange(_grid.Result.Work, 0, Children);
     }
 
     [Theory]

@@ -81,8 +81,8 @@ public sealed class PathCostTests
     }
 
     [Theory]
-    [InlineData(100, 64)]
-    [InlineData(250, 125)]
+    [InlineData(100, 200)]
+    [InlineData(480, 240)]
     [InlineData(3_000, 1_305)]
     public void A_removal_weighs_more_with_many_identities_even_if_its_subtree_is_yet_to_come(int bytes, int weight) =>
         Assert.Equal(weight, new Harness().Machine.WeightOf(OpCode.RemoveRecursive, Body.PathInt("/r", 20_000), bytes));

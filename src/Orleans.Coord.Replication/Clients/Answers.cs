@@ -24,7 +24,28 @@ internal sealed class Answers(
             body = reader.Rest;
         }
 
-        return LongRead.IsLong(op) || core.Machine.IsLongList(op, body);
+        long before = core.Machine.ExtraWork;
+        bool isLong = LongRead.IsLong(op) || core.Machine.IsLongList(op, body);
+        SpendSince(before);
+        return isLong;
+    }
+
+    /// <summary>What a read weighs now, in znodes.</summary>
+    public int Weigh(ClientSession session, OpCode op, ReadOnlySpan<byte> body)
+    {
+        long before = core.Machine.ExtraWork;
+        int weight = core.Machine.WeightOfRead(op, body, session.Identities.Encoded.Length);
+        SpendSince(before);
+        return weight;
+    }
+
+    /// <summary>Counts the look-ups since <see cref="CoordStateMachine.ExtraWork"/> had this value.</summary>
+    public void SpendSince(long extraWork)
+    {
+        if (core.Machine.ExtraWork - extraWork is > 0 and long work)
+        {
+            budget.Spend(work);
+        }
     }
 
     /// <summary>Answers a request at once.</summary>

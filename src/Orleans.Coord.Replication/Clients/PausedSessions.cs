@@ -8,7 +8,7 @@ namespace Orleans.Coord.Replication;
 /// Sessions that have used up their share of a turn. They go on as far as each turn allows, and cheap slices pass
 /// expensive ones. Sessions that ask for little have a line of their own.
 /// </summary>
-internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
+internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget, Answers answers)
 {
     // What one turn writes to one client before it looks at that client again.
     private const int TurnOutputBytes = 1 << 20;
@@ -80,7 +80,7 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget)
             return false;
         }
 
-        long weight = core.Machine.WeightOfRead(op, body, session.Identities.Encoded.Length);
+        long weight = answers.Weigh(session, op, body);
         op = Unwrapped(op, body);
         if (Operation.Of(op).Kind != OperationKind.Read
             || (body.Length <= LargeRequestBytes && weight < ReadBudget.LargeReadWeight && !LongRead.IsLong(op)))

@@ -58,6 +58,10 @@ internal struct PendingRequest
     /// <summary>What a read weighed when it came, in znodes; otherwise 0.</summary>
     public int ReadWeight;
 
+    /// <summary>Whether it is a getChanges.</summary>
+    public readonly bool ReadsHistory => OpCode.GetChanges
+        == (Op == OpCode.LinearizableRead ? (OpCode)new JuteReader(Body.Span).ReadInt() : Op);
+
     /// <summary>Its record, without the header.</summary>
     public readonly ReadOnlyMemory<byte> Body => Frames.Bytes.Slice(
         Offset + WireFrames.RequestHeaderBytes, Length - WireFrames.RequestHeaderBytes);
@@ -84,6 +88,9 @@ internal struct PendingQueue
 
     /// <summary>What the reads among them weighed when they came, in znodes.</summary>
     public long ReadWeight { get; private set; }
+
+    /// <summary>How many of them are a getChanges.</summary>
+    public int HistoryReads { get; private set; }
 
     /// <summary>How many requests fit into the ring.</summary>
     public readonly int Capacity => _ring?.Length ?? 0;
@@ -116,6 +123,7 @@ internal struct PendingQueue
         _ring[(_head + Count) & (_ring.Length - 1)] = request;
         Count++;
         ReadWeight += request.ReadWeight;
+        HistoryReads += request.ReadsHistory ? 1 : 0;
     }
 
     /// <summary>Takes the oldest request away.</summary>
@@ -126,6 +134,7 @@ internal struct PendingQueue
         _head = (_head + 1) & (_ring.Length - 1);
         _taken++;
         ReadWeight -= request.ReadWeight;
+        HistoryReads -= request.ReadsHistory ? 1 : 0;
         if (--Count == 0)
         {
             Rings.Return(_ring);

@@ -18,7 +18,7 @@ internal sealed class ReadBudget(long turnWork)
     /// <summary>What it costs to find out that a request still has to wait.</summary>
     public const long CostOfRetry = 200;
 
-    /// <summary>From this weight on, in znodes, a read is large. That is a reply of 64 KiB, or 128 children.</summary>
+    /// <summary>From this weight on, in znodes, a read is large. A reply of 64 KiB has it, or 128 children.</summary>
     public const int LargeReadWeight = 16;
 
     // What a session still gets in a turn that others have used up.
@@ -152,10 +152,12 @@ internal sealed class ReadBudget(long turnWork)
     /// </summary>
     /// <param name="weighed">Its weight when it came, in znodes.</param>
     /// <param name="weight">Its weight now.</param>
+    /// <param name="growth">How much the reads between these two writes have grown together, in znodes.</param>
     /// <returns>Whether too many have grown, so that this one must not be answered.</returns>
-    public bool HasGrownTooMuch(long weighed, long weight)
+    public bool HasGrownTooMuch(long weighed, long weight, ref long growth)
     {
-        if (weight < (2 * weighed) + LargeReadWeight)
+        // Weights are rounded, so a single byte can add one.
+        if (weight <= (2 * weighed) + 1 || (growth += weight - (2 * weighed)) < LargeReadWeight)
         {
             return false;
         }

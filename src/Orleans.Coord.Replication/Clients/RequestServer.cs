@@ -23,7 +23,7 @@ internal sealed class RequestServer(
     private const string TooManyReads = "it sent too many or too large reads between two writes";
 
     private readonly StalledSessions _stalled = new(budget, writes);
-    private readonly PausedSessions _paused = new(core, budget);
+    private readonly PausedSessions _paused = new(core, budget, answers);
     private readonly bool _refusesEphemerals =
         core.Options is { LocalSessions: true, LocalSessionsUpgrading: false };
 
@@ -247,7 +247,7 @@ internal sealed class RequestServer(
     // write cannot wait for another turn, because the write may be applied at any time.
     private void ServePending(ClientSession session)
     {
-        long start = budget.Spent;
+        (long start, long growth) = (budget.Spent, 0);
         while (session.Pending.Count > 0 && session.Pending.Head.Kind == PendingKind.Local)
         {
             bool must = session.PendingWrites > 0;
@@ -259,8 +259,9 @@ internal sealed class RequestServer(
                 return;
             }
 
-            if (must && budget.HasGrownTooMuch(
-                head.ReadWeight, core.Machine.WeightOfRead(head.Op, head.Body.Span, session.Identities.Encoded.Length)))
+            (long before, int written) = (budget.Spent, session.Connection.Output.Length);
+            if (must
+                && budget.HasGrownTooMuch(head.ReadWeight, answers.Weigh(session, head.Op, head.Body.Span), ref growth))
             {
                 table.Close(session, TooManyReads, ClosingKind.Limit);
                 return;
@@ -273,7 +274,6 @@ internal sealed class RequestServer(
                 session.LongReads++;
             }
 
-            (long before, int written) = (budget.Spent, session.Connection.Output.Length);
             if (session.Pending.Head.IsLong && !ContinueLong(session, session.Pending.Head, mustEnd: must))
             {
                 _paused.Pause(session);
@@ -447,7 +447,7 @@ internal sealed class RequestServer(
         else
         {
             budget.Spend(ReadBudget.CostOfWaiting);
-            request.ReadWeight = core.Machine.WeightOfRead(request.Op, reader.Rest, session.Identities.Encoded.Length);
+            request.ReadWeight = answers.Weigh(session, request.Op, reader.Rest);
             session.NextWrite.ReadsBefore.Count++;
             session.NextWrite.ReadsBefore.Weight += request.ReadWeight;
         }
@@ -523,8 +523,10 @@ internal sealed class RequestServer(
         return Step.Answer;
     }
 
+    // No weight shows what a read of the history costs. That depends on the lists of writes that are still under way.
     private bool HasLongReadsBefore(ClientSession session) =>
-        session.LongReads > 0 || session.Pending.Count - session.PendingWrites > MaxReadsBeforeWrite
+        session.LongReads > 0 || session.Pending.HistoryReads > 0
+        || session.Pending.Count - session.PendingWrites > MaxReadsBeforeWrite
         || (session.Pending.ReadWeight > 0
             && !budget.FitsBetweenWrites(session.Pending.ReadWeight, session.Connection.TurnBytes));
 
@@ -532,7 +534,9 @@ internal sealed class RequestServer(
     {
         // The first look at a large write takes time, even if the write has to wait.
         (int znodes, int events) = (session.NextWrite.Znodes, session.NextWrite.Events);
+        long before = core.Machine.ExtraWork;
         bool mustWait = writes.MustWaitItsTurn(session, op, body);
+        answers.SpendSince(before);
         bool hasLooked = (znodes == 0 && session.NextWrite.Znodes > 0) || session.NextWrite.Events > events;
         budget.Spend(hasLooked ? ReadBudget.CostOfWrite(body.Length, session.NextWrite.Znodes) : 0);
         return mustWait;

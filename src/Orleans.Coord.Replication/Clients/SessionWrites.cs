@@ -142,7 +142,9 @@ internal sealed class SessionWrites(
     private int Weigh(ClientSession session, OpCode op, ReadOnlySpan<byte> body)
     {
         const int AnswerBytesPerZnode = 1024;
-        const int BytesPerZnode = 512;
+
+        // So as many small reads fit before such writes as before small ones.
+        const int BytesPerZnode = 2 * BytesPerRead;
         long answers = session.NextWrite.ReadsBefore.Weight;
         if (op == OpCode.Numbered && core.Machine.HasRun(session.Id, body, out int bytes))
         {

@@ -90,7 +90,10 @@ public sealed partial class LongRead
     /// <summary>Whether the reply would be longer than allowed.</summary>
     public bool IsTooLong { get; private set; }
 
-    private bool IsSpent => Work + _machine.Watches.RemovalWork >= _allowed;
+    private bool IsSpent => Work + TreesWork >= _allowed;
+
+    // What the tree counts itself.
+    private long TreesWork => _machine.Watches.RemovalWork + _machine.Tree.WalkWork;
 
     /// <summary>Whether requests of this kind are always read in slices.</summary>
     public static bool IsLong(OpCode op) => Operation.Of(op).IsSliced;
@@ -102,10 +105,10 @@ public sealed partial class LongRead
     public bool Run(CoordStateMachine machine, long allowance)
     {
         _machine = machine ?? throw new ArgumentNullException(nameof(machine));
-        long removed = machine.Watches.RemovalWork;
-        _allowed = allowance > long.MaxValue - Work - removed ? long.MaxValue : Work + removed + allowance;
+        long before = TreesWork;
+        _allowed = allowance > long.MaxValue - Work - before ? long.MaxValue : Work + before + allowance;
         bool goesOn = _steps.MoveNext();
-        Spend(machine.Watches.RemovalWork - removed);
+        Spend(TreesWork - before);
         if (goesOn)
         {
             _children.Keep();

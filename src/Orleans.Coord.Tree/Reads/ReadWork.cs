@@ -13,6 +13,9 @@ internal static class ReadWork
     /// <summary>A look at a znode anywhere in memory.</summary>
     public const int Visit = 80;
 
+    /// <summary>Going from a folder to one below it. That reads several places in memory.</summary>
+    public const int Step = 4 * Visit;
+
     /// <summary>Writing a child's name, in addition to its bytes.</summary>
     public const int Name = 200;
 

@@ -98,11 +98,19 @@ internal sealed class TreeReads(TreeCore core, VirtualNodes virtualNodes)
     /// <summary>See <see cref="CoordStateMachine.WeightOfRead"/>.</summary>
     public int Weigh(OpCode op, ReadOnlySpan<byte> body, int identityBytes)
     {
+        const int RequestBytesPerZnode = 1024;
+        var reader = new JuteReader(body);
+        op = op == OpCode.LinearizableRead ? WrappedRequest.Read(op, ref reader).Op : op;
+        // A read in slices pays as it goes.
+        int request = LongRead.IsLong(op) ? 0 : WriteShape.WeighNames(reader) + (body.Length / RequestBytesPerZnode);
+        return request + WeighReply(op, reader, identityBytes);
+    }
+
+    private int WeighReply(OpCode op, JuteReader reader, int identityBytes)
+    {
         const int BytesPerZnode = 4096;
         const int NamesPerZnode = 8;
         const int OrdinaryIdentityBytes = 512;
-        var reader = new JuteReader(body);
-        op = op == OpCode.LinearizableRead ? WrappedRequest.Read(op, ref reader).Op : op;
         if (op == OpCode.GetChanges)
         {
             reader.ReadBuffer();

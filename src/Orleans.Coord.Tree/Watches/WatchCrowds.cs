@@ -128,6 +128,7 @@ public sealed class WatchCrowds
     public int EventsOfEnd(CoordStateMachine machine, long sessionId, int most)
     {
         const int SampleBytes = 1024;
+        const int BytesPerName = 8;
         ArgumentNullException.ThrowIfNull(machine);
         var sample = new EphemeralSample(machine, sessionId);
         if (Count == 0 || sample.Count == 0)
@@ -140,7 +141,7 @@ public sealed class WatchCrowds
         {
             byte[] path = sample[paths].FullPath();
             events += EventsAt(OpCode.Delete, path, path.Length, unnamed: 0);
-            bytes += path.Length;
+            bytes += Math.Max(path.Length, BytesPerName * sample[paths].Depth);
         }
 
         return (int)Math.Min(most, Math.Min(events, int.MaxValue) * sample.Total / paths);

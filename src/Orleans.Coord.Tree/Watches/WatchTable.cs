@@ -124,8 +124,9 @@ public sealed class WatchTable
     internal int WatchersOf(ReadOnlySpan<byte> path, bool withParent = true)
     {
         // Two look-ups for each write pay off only if many sessions watch, or if each of them costs much.
+        // Sessions that have left count too, because a write passes their watches until these are removed.
         const int Many = 16;
-        if (SessionCount < (CostOf(path) > 1 ? 1 : Many) || path.IsEmpty)
+        if (SessionCount + _leaving.Count < (CostOf(path) > 1 ? 1 : Many) || path.IsEmpty)
         {
             return 0;
         }

@@ -103,6 +103,7 @@ internal sealed class Quotas
             return new Folder(_quotas, null);
         }
 
+        _core.Budget.Visits += above.Quotas is null ? 0 : 1;
         Znode? quotas = above.Quotas?.EnterChild(folder[name..]);
         return new Folder(quotas, quotas?.FindChild("zookeeper_limits"u8) is null ? above.Quota : quotas);
     }

@@ -177,7 +177,7 @@ public static class WriteShape
 
         // A subtree may have grown when its removal runs, because other writes are under way. A removal that fails
         // leaves the subtree to the next one. That takes longest in a multi, which deletes it and puts it back.
-        const int LeastOfRemoval = 64;
+        const int LeastOfRemoval = 200;
         const int LeastOfUndoneRemoval = 1300;
         int bytes = body.Length + identityBytes;
         long weight = 0;
@@ -190,7 +190,7 @@ public static class WriteShape
 
         if (op != OpCode.Multi)
         {
-            weight += WeighPart(tree, watches, op, reader);
+            weight += WeighPart(tree, watches, op, reader) + WeighNames(reader);
             // It may also compare all identities with the list of each znode.
             int least = Math.Clamp(identityBytes / 2, LeastOfRemoval, LeastOfUndoneRemoval);
             mayRemove = Math.Min(LimitOf(op, reader), least);
@@ -325,11 +325,12 @@ public static class WriteShape
         return bytes > OrdinaryIdentityBytes ? bytes / ListBytesPerZnode : 0;
     }
 
-    // Each name of a path is looked up.
-    private static int WeighNames(JuteReader reader)
+    /// <summary>What the look-up of a request's path weighs, in znodes. The reader is a copy.</summary>
+    internal static int WeighNames(JuteReader reader)
     {
         const int NamesPerZnode = 16;
-        return reader.ReadString().Count((byte)'/') / NamesPerZnode;
+        ReadOnlySpan<byte> path = reader.ReadString();
+        return path.Length < 2 * NamesPerZnode ? 0 : path.Count((byte)'/') / NamesPerZnode;
     }
 
     private static bool ReadsEphemeral(OpCode op, ref JuteReader reader, bool inMulti)

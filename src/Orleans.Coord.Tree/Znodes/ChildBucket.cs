@@ -29,8 +29,7 @@ internal class ChildBucket
     private static readonly int[] _none = new int[1];
     private static readonly ushort[] _noMarks = new ushort[1];
 
-    // Each place contains a slot plus one, because 0 means empty. The hash table has one for each mark. The places of
-    // the overflow follow.
+    // Each place contains a slot plus one, because 0 means empty.
     private int[] _places = _none;
 
     // The last bits of the hash of the child at each place. They decide its preferred place.
@@ -45,8 +44,8 @@ internal class ChildBucket
     /// <summary>Number of children here.</summary>
     public int Held { get; private set; }
 
-    /// <summary>The places, for lists: a child's slot plus one, or 0.</summary>
-    public ReadOnlyMemory<int> Filled => _places.AsMemory(0, _marks.Length + Overflowed);
+    /// <summary>Into how many parts the places are divided: the hash table, and those of the overflow.</summary>
+    public int Parts => 1 + (_overflow?.Places.Parts ?? 0);
 
     /// <summary>Whether the next child should go to another bucket, if possible.</summary>
     public bool IsFull => Held is >= MaxCount and <= MaxSplitCount;
@@ -57,8 +56,15 @@ internal class ChildBucket
     /// <summary>The bytes that the next removal has to copy for a list.</summary>
     public int BytesToCopy => _isListed ? _places.Length * sizeof(int) : 0;
 
-    /// <summary>From now on, <see cref="Filled"/> as it is now never changes.</summary>
-    public void Hold() => _isListed = true;
+    /// <summary>Some of the places, for lists: a child's slot plus one, or 0.</summary>
+    public ReadOnlyMemory<int> Part(int number) => number == 0 ? _places : _overflow!.Places.Part(number - 1);
+
+    /// <summary>From now on, what <see cref="Part"/> has returned never changes.</summary>
+    public void Hold()
+    {
+        _isListed = true;
+        _overflow?.Places.Hold();
+    }
 
     /// <summary>Finds a child by name and path hash; −1 if there is none.</summary>
     public int Look(ReadOnlySpan<byte> name, ulong pathHash, ChildNames names)
@@ -77,7 +83,7 @@ internal class ChildBucket
             at = (at + 1) & mask;
         }
 
-        return _overflow?.Find(name, pathHash) is >= 0 and int place ? places[marks.Length + place] - 1 : -1;
+        return _overflow?.Find(name, pathHash) is >= 0 and int place ? _overflow.Places[place] - 1 : -1;
     }
 
     /// <summary>Whether a child may have this path hash. Reads no child's record.</summary>
@@ -126,7 +132,7 @@ internal class ChildBucket
         int hashed = Held - Overflowed;
         if (hashed == MaxCount || CountAlike((ushort)pathHash) == MaxAlike)
         {
-            Overflow(slot, pathHash, names);
+            (_overflow ??= new PlacesByName(names)).Add(slot, pathHash);
         }
         else
         {
@@ -146,7 +152,9 @@ internal class ChildBucket
         LeaveToList();
         if (!TryTakePlaced(slot + 1, pathHash))
         {
-            TakeOverflowed(slot, pathHash);
+            Invariant.Check(_overflow is not null);
+            _overflow.Remove(slot, pathHash);
+            _overflow = _overflow.Count == 0 ? null : _overflow;
         }
 
         Held--;
@@ -154,9 +162,8 @@ internal class ChildBucket
         {
             Clear();
         }
-        else if (Overflowed < MaxCount && IsSparse(Held - Overflowed, _marks.Length))
+        else if (IsSparse(Held - Overflowed, _marks.Length))
         {
-            // A resize copies the overflow too. So beside a large one, the hash table keeps its full size.
             Resize(_marks.Length / 4);
         }
     }
@@ -238,52 +245,13 @@ internal class ChildBucket
         return true;
     }
 
-    private void Overflow(int slot, ulong pathHash, ChildNames names)
-    {
-        int place = (_overflow ??= new PlacesByName(names)).Add(slot, pathHash);
-        if (_marks.Length + place == _places.Length)
-        {
-            ResizeOverflow(Math.Max(MinCapacity, 2 * place));
-        }
-
-        // A list does not look at the places after its last one.
-        _places[_marks.Length + place] = slot + 1;
-        if (Overflowed == MaxCount)
-        {
-            MakeRoom(MaxCount);
-        }
-    }
-
-    private void TakeOverflowed(int slot, ulong pathHash)
-    {
-        Invariant.Check(_overflow is not null);
-        Span<int> places = _places.AsSpan(_marks.Length);
-        int hole = _overflow.Remove(slot, pathHash);
-        int left = _overflow.Count;
-        Invariant.Check(places[hole] == slot + 1);
-        places[hole] = places[left];
-        places[left] = 0;
-        if (left == 0 || IsSparse(left, places.Length))
-        {
-            ResizeOverflow(2 * left);
-            _overflow = left == 0 ? null : _overflow;
-        }
-    }
-
-    private void ResizeOverflow(int capacity)
-    {
-        Array.Resize(ref _places, _marks.Length + capacity);
-        _isListed = false;
-    }
-
     private void Resize(int capacity)
     {
         int[] places = _places;
         ushort[] marks = _marks;
-        _places = new int[capacity + places.Length - marks.Length];
+        _places = new int[capacity];
         _marks = new ushort[capacity];
         _isListed = false;
-        places.AsSpan(marks.Length).CopyTo(_places.AsSpan(capacity));
         for (int i = 0; i < marks.Length; i++)
         {
             if (places[i] != 0)

@@ -8,8 +8,8 @@ namespace Orleans.Coord.Tree;
 /// and a full bucket is split. So no step ever moves many children, however large the table is (extendible hashing;
 /// Fagin, Nievergelt, Pippenger, Strong 1979). The hash is no secret, so a client can choose names that all belong into
 /// one bucket. If there are too many buckets for the number of children, a full bucket is not split, and overflows
-/// into a search tree. The same happens once an entry has moved many children, because a client can prepare thousands
-/// of full buckets. Lists are in the table's order, which depends on names and on the table's
+/// into a search tree. The same happens once the last entries have moved many children, because a client can prepare
+/// thousands of full buckets. Lists are in the table's order, which depends on names and on the table's
 /// history, never on the process: clients are promised no order (ZooKeeper promises none).
 /// </summary>
 /// <param name="store">Where the znodes are.</param>
@@ -24,6 +24,9 @@ internal sealed class ChildTable(ZnodeStore store, int owner, ChildTable? above,
     // Moving a child of an overflow may compare its name with a dozen others, if a client has chosen equal hashes.
     private const int MovesPerOverflowed = 8;
     private const int MovesPerLongName = 64;
+
+    // A step is small if it can put at most so many children into an overflow.
+    private const int FewMoved = 32;
 
     // A table shrinks in one step, and a client can make all its children overflow then.
     private const int MostRebuilt = 25_000;
@@ -146,7 +149,7 @@ internal sealed class ChildTable(ZnodeStore store, int owner, ChildTable? above,
 
         ChildNames names = Names;
         ChildBucket bucket = BucketOf(hash);
-        if (bucket.IsFull && store.MayMove && TrySplit(bucket, hash))
+        if (bucket.IsFull && MaySplit(bucket) && TrySplit(bucket, hash))
         {
             bucket = BucketOf(hash);
         }
@@ -185,22 +188,23 @@ internal sealed class ChildTable(ZnodeStore store, int owner, ChildTable? above,
         if (Count == 0)
         {
             _buckets = null;
+            LeaveUntidy();
         }
-        else if (HasTooManyBuckets && store.MayMove)
+        else if (HasTooManyBuckets && (Count <= FewMoved ? store.MayMove : store.MayMoveMany))
         {
             Rebuild(_buckets!);
         }
         else if (HasTooManyBuckets && !_isUntidy)
         {
             _isUntidy = true;
-            store.Untidy.Enqueue(this);
+            store.Untidy.Add(this);
         }
     }
 
     /// <summary>Shrinks a table that was in <see cref="ZnodeStore.Untidy"/>, if it still needs that.</summary>
     public void Tidy()
     {
-        _isUntidy = false;
+        LeaveUntidy();
         if (HasTooManyBuckets)
         {
             Rebuild(_buckets!);
@@ -216,6 +220,18 @@ internal sealed class ChildTable(ZnodeStore store, int owner, ChildTable? above,
     /// <summary>The bucket for a path hash.</summary>
     public ChildBucket BucketOf(ulong pathHash) =>
         _buckets is { } buckets ? buckets[PlaceOf(pathHash, buckets.Length)] : this;
+
+    private void LeaveUntidy()
+    {
+        if (_isUntidy)
+        {
+            _isUntidy = false;
+            store.Untidy.Remove(this);
+        }
+    }
+
+    // Earlier entries must not prevent an ordinary split. Otherwise one client could make others' buckets overflow.
+    private bool MaySplit(ChildBucket full) => full.Overflowed <= FewMoved ? store.MayMove : store.MayMoveMany;
 
     // Splits a full bucket into two. Returns false if there would be too many buckets.
     private bool TrySplit(ChildBucket full, ulong pathHash)
@@ -248,27 +264,28 @@ internal sealed class ChildTable(ZnodeStore store, int owner, ChildTable? above,
         var low = new ChildBucket();
         var high = new ChildBucket();
         ChildNames names = Names;
-        foreach (int child in full.Filled.Span)
+        foreach (Znode child in new ChildList(store, table: null, full))
         {
-            if (child != 0)
-            {
-                ulong hash = names.HashOf(child - 1);
-                (PlaceOf(hash, buckets.Length) < middle ? low : high).Put(child - 1, hash, names);
-            }
+            ulong hash = names.HashOf(child.Slot);
+            (PlaceOf(hash, buckets.Length) < middle ? low : high).Put(child.Slot, hash, names);
         }
 
         Invariant.Check(low.Held + high.Held == full.Held);
         buckets.AsSpan(first..middle).Fill(low);
         buckets.AsSpan(middle..end).Fill(high);
-        store.Moved += MovesOf(full);
+        CountMoves(full, isLargeStep: full.Overflowed > FewMoved);
         // The table's own bucket is not used any more.
         full.Clear();
         _buckets = buckets;
         return true;
     }
 
-    private long MovesOf(ChildBucket bucket) =>
-        bucket.Held + ((long)bucket.Overflowed * (HasLongNames ? MovesPerLongName : MovesPerOverflowed));
+    private void CountMoves(ChildBucket bucket, bool isLargeStep)
+    {
+        long moves = bucket.Held + ((long)bucket.Overflowed * (HasLongNames ? MovesPerLongName : MovesPerOverflowed));
+        store.Moved += moves;
+        store.MovedInRow += isLargeStep && store.IsInEntry ? moves : 0;
+    }
 
     private static ChildBucket[] Double(ChildBucket[] buckets)
     {
@@ -295,13 +312,10 @@ internal sealed class ChildTable(ZnodeStore store, int owner, ChildTable? above,
             if (!ReferenceEquals(bucket, last))
             {
                 last = bucket;
-                store.Moved += MovesOf(bucket);
-                foreach (int child in bucket.Filled.Span)
+                CountMoves(bucket, isLargeStep: count > FewMoved);
+                foreach (Znode child in new ChildList(store, table: null, bucket))
                 {
-                    if (child != 0)
-                    {
-                        Add(child - 1);
-                    }
+                    Add(child.Slot);
                 }
             }
         }

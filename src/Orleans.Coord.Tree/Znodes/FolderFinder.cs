@@ -6,12 +6,18 @@ internal sealed class FolderFinder(ZnodeStore store)
     // Fewer folders stay in the processor's cache, so a small tree saves the memory for recent ones.
     private const int ManyFolders = 64;
 
+    // A request's own cost covers a walk through so many folders.
+    private const int OrdinarySteps = 8;
+
     // The folder that was found last, and its path.
     private readonly byte[] _lastPath = new byte[CoordLimits.MaxPathBytes];
     private ChildTable? _last;
 
     /// <summary>Null until the tree has many folders.</summary>
     public RecentFolders? Recent { get; private set; }
+
+    /// <summary>What all long walks have cost so far, in the units of <see cref="ReadWork"/>.</summary>
+    public long Work { get; private set; }
 
     /// <summary>Returns null if there is none. The path begins with a slash, or is empty for the root.</summary>
     public ChildTable? Find(Znode root, ReadOnlySpan<byte> path)
@@ -51,12 +57,14 @@ internal sealed class FolderFinder(ZnodeStore store)
     private ChildTable? Walk(Znode root, ReadOnlySpan<byte> path)
     {
         ChildTable? table = _last is null ? root.ChildTable : Nearest(_last, path);
+        int steps = 0;
         for (ReadOnlySpan<byte> rest = path[(table?.PathLength ?? 0)..]; !rest.IsEmpty && table is not null;)
         {
             rest = rest[1..];
             int slash = rest.IndexOf((byte)'/');
             ReadOnlySpan<byte> name = slash < 0 ? rest : rest[..slash];
             rest = rest[name.Length..];
+            Work += ++steps > OrdinarySteps ? ReadWork.Step : 0;
             table = table.Enter(name) is >= 0 and int slot ? store.TableBelow(slot) : null;
         }
 

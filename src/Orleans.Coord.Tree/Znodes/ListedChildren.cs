@@ -48,17 +48,18 @@ internal sealed class ListedChildren
         for (int place = 0; place < (_table?.Places ?? 0); place++)
         {
             ChildBucket bucket = _table![place];
-            if (!ReferenceEquals(bucket, last))
+            for (int part = 0; part < bucket.Parts && !ReferenceEquals(bucket, last); part++)
             {
                 if (_count == _buckets.Length)
                 {
                     Array.Resize(ref _buckets, Math.Max(1, 2 * _count));
                 }
 
-                _buckets[_count] = bucket.Filled;
+                _buckets[_count] = bucket.Part(part);
                 _placesLeft += _buckets[_count++].Length;
-                last = bucket;
             }
+
+            last = bucket;
         }
 
         // Chosen names can give a table many places for few buckets.

@@ -17,30 +17,34 @@ internal sealed class PlacesByName(ChildNames names)
     /// <summary>Number of children.</summary>
     public int Count => _byPlace.Count;
 
+    /// <summary>The child at each place.</summary>
+    public OverflowPlaces Places { get; } = new();
+
     /// <summary>A child's place; −1 if there is none.</summary>
     public int Find(ReadOnlySpan<byte> name, ulong hash) =>
         _byName.GetValueOrDefault(new Key(hash, Slot: -1, name.ToArray()))?.Value ?? -1;
 
-    /// <summary>Gives a new child the next place, and returns it.</summary>
-    public int Add(int slot, ulong hash)
+    /// <summary>Gives a new child the next place.</summary>
+    public void Add(int slot, ulong hash)
     {
         var place = new StrongBox<int>(_byPlace.Count);
         _byName.Add(new Key(hash, slot), place);
         _byPlace.Add(place);
-        return place.Value;
+        Places.Add(slot + 1);
     }
 
-    /// <summary>Removes a child that is there. Returns its place, which now belongs to the last child.</summary>
-    public int Remove(int slot, ulong hash)
+    /// <summary>Removes a child that is there. Its place now belongs to the last child.</summary>
+    public void Remove(int slot, ulong hash)
     {
         var key = new Key(hash, slot);
         int hole = _byName[key].Value;
+        Invariant.Check(Places[hole] == slot + 1);
+        Places.RemoveAt(hole);
         _byName.Remove(key);
         _byPlace[hole] = _byPlace[^1];
         _byPlace[hole].Value = hole;
         _byPlace.RemoveLast();
         _byPlace.Trim();
-        return hole;
     }
 
     // A child, or the name that a search wants.

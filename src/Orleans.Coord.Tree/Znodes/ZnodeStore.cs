@@ -12,6 +12,12 @@ internal sealed class ZnodeStore(AclTable acls)
     /// <summary>An entry may move about this many children.</summary>
     public const int MaxMoved = 100_000;
 
+    /// <summary>The limit for <see cref="MovedInRow"/>.</summary>
+    public const int MaxMovedInRow = 4 * MaxMoved;
+
+    /// <summary>By how much each entry lowers <see cref="MovedInRow"/>. So many moves take about 10 µs.</summary>
+    public const int MovesPerEntry = 128;
+
     private const int OutsideBytes = sizeof(int);
 
     private readonly CellArena _cells = new();
@@ -45,22 +51,32 @@ internal sealed class ZnodeStore(AclTable acls)
     /// <summary>Children that this entry has moved to other buckets.</summary>
     public long Moved { get; set; }
 
+    /// <summary>Children that large steps have moved lately. Each entry lowers it.</summary>
+    public long MovedInRow { get; set; }
+
     /// <summary>Whether an entry is being applied, so that clients wait.</summary>
     public bool IsInEntry { get; set; }
 
-    /// <summary>Tables that an entry had no time to shrink. Each later entry shrinks one.</summary>
-    public Queue<ChildTable> Untidy { get; } = [];
+    /// <summary>Tables that an entry had no time to shrink. A later entry shrinks one, if it may.</summary>
+    public HashSet<ChildTable> Untidy { get; } = [];
 
     /// <summary>Whether tables may still be tidied. If not, a later entry does that.</summary>
     public bool MayMove => !IsInEntry || Moved < MaxMoved;
+
+    /// <summary>
+    /// The same for a step that moves many children. A client can prepare thousands of them, and start each with a
+    /// short write. So the earlier entries count too.
+    /// </summary>
+    public bool MayMoveMany => !IsInEntry || (MayMove && MovedInRow < MaxMovedInRow);
 
     /// <summary>An entry begins. It may move only so many children.</summary>
     public void BeginEntry()
     {
         (Moved, IsInEntry) = (0, true);
-        if (Untidy.TryDequeue(out ChildTable? table))
+        MovedInRow = Math.Max(0, MovedInRow - MovesPerEntry);
+        if (Untidy.Count > 0 && MayMoveMany)
         {
-            table.Tidy();
+            Untidy.First().Tidy();
         }
     }
 

@@ -75,6 +75,9 @@ internal sealed partial class ZnodeTree
     /// <inheritdoc cref="ZnodeStore.CopiedBytes"/>
     public long CopiedBytes => _store.CopiedBytes;
 
+    /// <inheritdoc cref="FolderFinder.Work"/>
+    public long WalkWork => _folders.Work;
+
     /// <inheritdoc cref="ZnodeStore.Moved"/>
     public long Moved => _store.Moved;
 

@@ -20,9 +20,6 @@ internal sealed class TlsRecords
     private const int AuthoritiesExtension = 47;
     private const int KeyShareExtension = 51;
 
-    // OpenSSL keeps up to 50 bytes for each byte of these names, as long as the connection lasts.
-    private const int MaxAuthoritiesBytes = 4 << 10;
-
     // A key of the largest of these groups takes half a second.
     private const int Ffdhe4096 = 0x102;
     private const int Ffdhe8192 = 0x104;
@@ -96,7 +93,7 @@ internal sealed class TlsRecords
             ReadOnlySpan<byte> content = TakeVector(ref extensions, 2);
             Require(
                 kind is not (AuthoritiesExtension or StatusExtension)
-                    || (nameBytes += content.Length) <= MaxAuthoritiesBytes,
+                    || (nameBytes += content.Length) <= CoordLimits.MaxTlsAuthoritiesBytes,
                 "its hello names too many authorities. Give it a smaller trust store");
             ReadOnlySpan<byte> shares = kind == KeyShareExtension ? TakeVector(ref content, 2) : [];
             while (!shares.IsEmpty)

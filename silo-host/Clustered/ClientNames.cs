@@ -7,8 +7,6 @@ namespace Orleans.Coord.SiloHost.Clustered;
 /// <param name="nowMs">Returns the time.</param>
 internal sealed class ClientNames(Func<long> nowMs)
 {
-    private const int MaxWithSameHash = 4;
-
     // Orleans forgets a client within ten seconds after its last connection.
     private const int KeptMs = 10_000;
 
@@ -30,7 +28,7 @@ internal sealed class ClientNames(Func<long> nowMs)
             if (!_connections.TryGetValue(name, out int count))
             {
                 int others = _hashes.GetValueOrDefault(name.GetHashCode());
-                if (others == MaxWithSameHash)
+                if (others == CoordLimits.MaxClientsWithSameHash)
                 {
                     return false;
                 }

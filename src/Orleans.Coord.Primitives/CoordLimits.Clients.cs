@@ -58,6 +58,22 @@ public static partial class CoordLimits
     [Limit(LimitTopic.Clients, "", "The address with most of them loses its oldest one")]
     public const int MaxAdminConnections = 100;
 
+    /// <summary>Size of a request's body at the admin port, unless it is a snapshot.</summary>
+    [Limit(LimitTopic.Requests, "bytes", "The request fails")]
+    public const int MaxAdminBodyBytes = 30_000_000;
+
+    /// <summary>Seconds in which a caller of the admin port must read a list.</summary>
+    [Limit(LimitTopic.Clients, "", "The connection is closed")]
+    public const int MaxAdminReadSeconds = 30;
+
+    /// <summary>Names of authorities in a TLS hello. OpenSSL keeps up to 50 times their size.</summary>
+    [Limit(LimitTopic.Clients, "bytes", "The connection is closed")]
+    public const int MaxTlsAuthoritiesBytes = 4 << 10;
+
+    /// <summary>TLS records without data that a client may send between two replies.</summary>
+    [Limit(LimitTopic.Clients, "", "The connection is closed")]
+    public const int MaxEmptyTlsRecords = 1024;
+
     /// <summary>Size of one write in the log: the request, the caller's identities and what the member adds.</summary>
     [Limit(LimitTopic.Requests, "bytes", "`BADARGUMENTS`")]
     public const int MaxCommandBytes = 48 << 20;
@@ -143,6 +159,14 @@ public static partial class CoordLimits
     /// </summary>
     [Limit(LimitTopic.Clients, "", "The silo refuses the call, or drops the cancellation")]
     public const int MaxStreamCalls = 2 * MaxSessionStreams;
+
+    /// <summary>Lists of Orleans clients that may wait for memory, and as many batches of reads.</summary>
+    [Limit(LimitTopic.Clients, "", "`THROTTLEDOP`. A list also gets it after it has waited for 20 s")]
+    public const int MaxWaitingLists = 64;
+
+    /// <summary>Orleans clients whose names have the same hash.</summary>
+    [Limit(LimitTopic.Clients, "", "The silo program closes the connection")]
+    public const int MaxClientsWithSameHash = 4;
 
     /// <summary>
     /// Callers of one silo's znode grains that have different credentials. The last eighth is for clients that have

@@ -79,4 +79,12 @@ public static partial class CoordLimits
     /// </summary>
     [Limit(LimitTopic.Members, "", "The link is closed; the message changes nothing")]
     public const long MaxTerm = 2_200_000_000;
+
+    /// <summary>How many entries a member may claim to have committed beyond the log of one that serves.</summary>
+    [Limit(LimitTopic.Members, "", "The link is closed; the message changes nothing")]
+    public const long MaxEntriesAhead = 1L << 32;
+
+    /// <summary>Intermediate certificates that a member shows. Each one takes time to check.</summary>
+    [Limit(LimitTopic.Members, "", "Further ones are ignored, so the handshake may fail")]
+    public const int MaxIntermediates = 4;
 }

@@ -92,6 +92,17 @@ public sealed class DivergenceGuardTests
         Assert.Equal(DigestVerdict.Diverged, Take(3, 128, 8));
     }
 
+    [Theory]
+    [InlineData(8)]
+    [InlineData(9)]
+    public void Later_reports_do_not_undo_an_agreement(ulong third)
+    {
+        Take(1, 128, 7);
+        Take(2, 128, 7);
+        Take(2, 128, 8);
+        Assert.Equal(DigestVerdict.None, Take(3, 128, third));
+    }
+
     private DigestVerdict Take(byte from, long index, ulong digest) =>
         _guard.Take(new ReplicaId(from), index, digest, _three);
 }

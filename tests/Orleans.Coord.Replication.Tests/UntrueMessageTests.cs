@@ -266,6 +266,63 @@ public sealed class UntrueMessageTests
     }
 
     [Fact]
+    public void A_body_that_is_cut_off_is_named_and_counted()
+    {
+        EnvelopeKind[] kinds =
+        [
+            EnvelopeKind.Touch, EnvelopeKind.TouchAck, EnvelopeKind.Ended, EnvelopeKind.Digest, EnvelopeKind.Disk,
+            EnvelopeKind.Credit, EnvelopeKind.CreditRequest, EnvelopeKind.Applied,
+        ];
+        foreach (EnvelopeKind kind in kinds)
+        {
+            Envelope(_follower, _leader.Id, kind, []);
+            Envelope(_follower, _leader.Id, kind, new byte[17]);
+            Assert.EndsWith($"of the kind {kind}", _follower.Blamed.LastOrDefault().Reason, StringComparison.Ordinal);
+        }
+
+        Assert.Equal(2 * kinds.Length, _follower.Replica.UntrueMessages);
+        AssertWrites();
+    }
+
+    [Theory]
+    [InlineData(1_000_000, 0)]
+    [InlineData(1L << 61, 1)]
+    public void A_member_cannot_have_committed_billions_of_entries_more_than_one_that_serves(long index, int untrue)
+    {
+        _follower.Crash();
+        _follower.Memory = new NoMemory();
+        _group.RunUntil(() => _follower.Replica.CanServe, "the member to be back");
+        var report = new ArrayBufferWriter<byte>();
+        CommitReports.Write(report, new LogIndex(index), wallMs: 0);
+        Envelope(_follower, _leader.Id, EnvelopeKind.Committed, report.WrittenSpan.ToArray());
+        Assert.Equal(untrue, _follower.Replica.UntrueMessages);
+    }
+
+    [Fact]
+    public void A_member_does_not_answer_each_repeat_of_another_digest()
+    {
+        TestClient client = _group.Join(_leader);
+        for (int i = 0; i < _group.Options.DigestEvery; i++)
+        {
+            client.AddCreate($"/{i}");
+        }
+
+        client.Send();
+        _group.Run(1000);
+        var report = new JuteWriter();
+        report.WriteLong(_group.Options.DigestEvery);
+        report.WriteLong(0);
+        int answers = 0;
+        _group.Loses = (_, _, bytes) => bytes[0] == (byte)EnvelopeKind.Digest && ++answers > 0;
+        for (int ms = 0; ms < 150; ms++, _group.Step())
+        {
+            Envelope(_leader, _follower.Id, EnvelopeKind.Digest, report.Written.ToArray());
+        }
+
+        Assert.Equal(2, answers);
+    }
+
+    [Fact]
     public void Random_envelopes_end_nobody()
     {
         var random = new SplitMix64(4);

@@ -11,8 +11,6 @@ namespace Orleans.Coord.Gateway;
 /// <param name="wire">Logs callers that are too slow.</param>
 internal sealed class AdminAnswers(AnswerLine lists, AdminWire wire)
 {
-    private const int MostReadSeconds = 30;
-
     // A caller is idle if it reads fewer than LeastBytes in IdleSeconds. Only Linux reports its progress.
     private const int LeastBytes = 64 << 10;
     private const int IdleSeconds = 2;
@@ -53,7 +51,7 @@ internal sealed class AdminAnswers(AnswerLine lists, AdminWire wire)
             long bytes = KernelQueue.Delivered(socket);
             progress = bytes - progress.Bytes >= LeastBytes ? (seconds, bytes) : progress;
             bool isIdle = OperatingSystem.IsLinux() && seconds - progress.Second >= IdleSeconds;
-            if (seconds >= MostReadSeconds || (isIdle && lists.IsWanted))
+            if (seconds >= CoordLimits.MaxAdminReadSeconds || (isIdle && lists.IsWanted))
             {
                 wire.NoteOverLimit(
                     new IPEndPoint(context.Connection.RemoteIpAddress!, context.Connection.RemotePort),

@@ -21,9 +21,6 @@ namespace Orleans.Coord.Gateway;
 /// </summary>
 internal sealed class AdminServer : IHttpApplication<HttpContext>, IAsyncDisposable
 {
-    /// <summary>The largest body other than a snapshot. This is Kestrel's default.</summary>
-    public const int MaxBodyBytes = 30_000_000;
-
     private const string CommandsPath = "/commands";
 
     // The longest headers fit. Kestrel's default would keep a megabyte of each caller's pipeline.
@@ -116,7 +113,7 @@ internal sealed class AdminServer : IHttpApplication<HttpContext>, IAsyncDisposa
         // A body of a known length is cheap to skip. Its sender can then read why it was refused.
         if (context.Request.ContentLength is not null)
         {
-            AllowBody(context, MaxBodyBytes);
+            AllowBody(context, CoordLimits.MaxAdminBodyBytes);
         }
 
         string path = context.Request.Path.Value?.TrimEnd('/') ?? "";

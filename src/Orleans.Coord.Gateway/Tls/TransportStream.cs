@@ -18,7 +18,7 @@ internal sealed class TransportStream(Stream input, Stream output, HandshakeTurn
 
     // OpenSSL keeps its answers to key updates until the next write. So records must carry data, on average.
     private const int LeastRecordBytes = 8;
-    private const int MaxOwedBytes = 1024 * LeastRecordBytes;
+    private const int MaxOwedBytes = CoordLimits.MaxEmptyTlsRecords * LeastRecordBytes;
 
     private readonly Lock _lock = new();
     private readonly TlsRecords _records = new();

@@ -12,7 +12,6 @@ internal sealed class ListAnswers(LocalReplicas replicas)
     // An empty string, and its place in an array.
     private const int TextBytes = 32;
     private const int PauseMs = 20;
-    private const int MostWaiting = 64;
 
     // Lists that found no room are read again, one at a time. If they kept their replies, they would block each other.
     // Each entry is the memory that one of them needs. This is the lock too.
@@ -106,7 +105,7 @@ internal sealed class ListAnswers(LocalReplicas replicas)
         long endMs = Environment.TickCount64;
         lock (_waiting)
         {
-            endMs += _waiting.Count < MostWaiting && !replicas.Calls.IsHigh ? PatienceMs : 0;
+            endMs += _waiting.Count < CoordLimits.MaxWaitingLists && !replicas.Calls.IsHigh ? PatienceMs : 0;
             _waiting.Add(needed);
         }
 

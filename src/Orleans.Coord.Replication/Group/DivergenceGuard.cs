@@ -51,7 +51,8 @@ internal sealed class DivergenceGuard(ReplicaId self)
         }
 
         votes[from] = digest;
-        return Judge(index, votes, config);
+        // What a majority has agreed on stays true, whatever a member says later.
+        return index > AgreedIndex ? Judge(index, votes, config) : DigestVerdict.None;
     }
 
     /// <summary>This member's own digest of an entry, if it is still remembered.</summary>

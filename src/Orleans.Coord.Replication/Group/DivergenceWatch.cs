@@ -14,6 +14,10 @@ internal sealed class DivergenceWatch(ReplicaCore core, PeerLinks links)
     // No turn applies so many entries that a member would send more reports at once.
     private const int MostReports = 4096;
 
+    // Two members that differ would otherwise answer each other's answers without a pause.
+    private const int AnswerPauseMs = 100;
+
+    private readonly Dictionary<ReplicaId, long> _nextAnswerMs = [];
     private readonly DivergenceGuard _guard = new(core.Options.Id);
     private readonly JuteWriter _digests = new();
 
@@ -61,6 +65,7 @@ internal sealed class DivergenceWatch(ReplicaCore core, PeerLinks links)
     public void Take(ReplicaId from, ReadOnlySpan<byte> body)
     {
         Span<byte> mine = stackalloc byte[DigestBytes];
+        bool mayAnswer = core.Now.MonotonicMs >= _nextAnswerMs.GetValueOrDefault(from, long.MinValue);
         body = body[..Math.Min(body.Length, MostReports * DigestBytes)];
         for (; body.Length >= DigestBytes; body = body[DigestBytes..])
         {
@@ -72,12 +77,13 @@ internal sealed class DivergenceWatch(ReplicaCore core, PeerLinks links)
                 continue;
             }
 
-            if (_guard.Own(index) is { } own && own != digest)
+            if (mayAnswer && _guard.Own(index) is { } own && own != digest)
             {
                 // It may have missed this member's report, so it must learn that its digest differs.
                 BinaryPrimitives.WriteInt64BigEndian(mine, index);
                 BinaryPrimitives.WriteUInt64BigEndian(mine[sizeof(long)..], own);
                 Send(from, mine);
+                _nextAnswerMs[from] = core.Now.MonotonicMs + AnswerPauseMs;
             }
 
             Judge(from, index, digest);

@@ -112,6 +112,17 @@ internal sealed class Envelope(byte level)
         return isWhole;
     }
 
+    /// <summary>Checks the shape of a body. The other kinds are checked while they are read.</summary>
+    public static bool IsWellFormed(EnvelopeKind kind, ReadOnlySpan<byte> body) => kind switch
+    {
+        EnvelopeKind.Touch or EnvelopeKind.Ended => !body.IsEmpty && body.Length % sizeof(long) == 0,
+        EnvelopeKind.TouchAck or EnvelopeKind.Applied or EnvelopeKind.CreditRequest => body.Length == sizeof(long),
+        EnvelopeKind.Digest => !body.IsEmpty && body.Length % (2 * sizeof(long)) == 0,
+        EnvelopeKind.Credit => body.Length % (sizeof(long) + sizeof(int)) == sizeof(long),
+        EnvelopeKind.Disk => body is [<= (byte)DiskState.Spent, ..] && body.Length is 1 or 1 + sizeof(long),
+        _ => true,
+    };
+
     /// <summary>Starts the next envelope. This drops the one before.</summary>
     public Envelope Begin(EnvelopeKind kind)
     {

@@ -66,6 +66,9 @@ internal sealed class PeerInbox(
         bool isMember = core.Raft.Configuration.Contains(from);
         switch (kind)
         {
+            case var _ when !Envelope.IsWellFormed(kind, body.Span):
+                links.Blame(from, $"it sent a malformed message of the kind {kind}");
+                break;
             case EnvelopeKind.Raft:
                 StepRaft(from, body);
                 break;
@@ -264,7 +267,10 @@ internal sealed class PeerInbox(
 
     private void TakeReport(ReplicaId from, ReadOnlySpan<byte> body)
     {
-        if (reports!.Take(from, body) is { } wallMs)
+        // A false report would mark its sender as an old copy for good. Only a member that serves can judge it.
+        bool isTooHigh = core.CanServe
+            && new JuteReader(body).ReadLong() > core.Raft.Log.LastIndex.Value + CoordLimits.MaxEntriesAhead;
+        if (!isTooHigh && reports!.Take(from, body) is { } wallMs)
         {
             core.HeardClock(from, wallMs);
             if (from == core.Leader)

@@ -12,9 +12,6 @@ public sealed class PeerTrust
     private const string ServerAuthentication = "1.3.6.1.5.5.7.3.1";
     private const string AnyUsage = "2.5.29.37.0";
 
-    // A stranger chooses its chain, and each link takes time to check.
-    private const int MostIntermediates = 4;
-
     private readonly X509Certificate2Collection _authorities;
     private readonly X509Certificate2Collection _intermediates;
     private readonly HashSet<string> _thumbprints;
@@ -86,7 +83,7 @@ public sealed class PeerTrust
         using var chain = new X509Chain { ChainPolicy = NewOfflinePolicy() };
         chain.ChainPolicy.CustomTrustStore.AddRange(_authorities);
         chain.ChainPolicy.ExtraStore.AddRange(_intermediates);
-        foreach (X509ChainElement link in sent?.ChainElements.Skip(1).Take(MostIntermediates) ?? [])
+        foreach (X509ChainElement link in sent?.ChainElements.Skip(1).Take(CoordLimits.MaxIntermediates) ?? [])
         {
             chain.ChainPolicy.ExtraStore.Add(link.Certificate);
         }

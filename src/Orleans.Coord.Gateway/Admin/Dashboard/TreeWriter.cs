@@ -19,7 +19,8 @@ internal sealed class TreeWriter(ICoordFrontend frontend, int maxFrameBytes)
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(10);
 
     /// <summary>The most JSON that a change within the limit on frames needs.</summary>
-    public long MaxJsonBytes => Math.Min(AdminServer.MaxBodyBytes, (2L * maxFrameBytes) + CoordLimits.MaxAclBytes);
+    public long MaxJsonBytes =>
+        Math.Min(CoordLimits.MaxAdminBodyBytes, (2L * maxFrameBytes) + CoordLimits.MaxAclBytes);
 
     /// <summary>Makes the change.</summary>
     /// <returns>

@@ -48,6 +48,33 @@ public sealed class WatchRoomTests
     }
 
     [Fact]
+    public void Hopeless_requests_remove_only_few_watches_of_sessions_that_have_left()
+    {
+        _table.Limits = new WatchLimits { MaxOfSession = 10_000 };
+        int all = Fill(1) + Fill(2);
+        _table.Forget(1);
+        Assert.All(Enumerable.Range(0, 100), _ => Assert.False(_table.HasRoom(2, "/more"u8)));
+        Assert.InRange(all - _table.Count, 0, 1_500);
+    }
+
+    [Fact]
+    public void The_removal_of_a_session_goes_on_after_its_other_watches_have_moved()
+    {
+        byte[][] paths = [.. Enumerable.Range(0, 200).Select(i => Harness.Bytes($"/{i}"))];
+        foreach (long session in (long[])[1, 2])
+        {
+            Array.ForEach(paths, path => _table.Add(session, new CallerIdentities(""), path, WatchKinds.Data));
+        }
+
+        _table.Forget(2);
+        _table.RemoveSome(50);
+        Assert.All(paths, path => Assert.True(_table.Remove(1, path, WatchKinds.Data)));
+        Assert.Equal(150, _table.Count);
+        _table.RemoveSome(150);
+        Assert.Equal((0, false), (_table.Count, _table.IsRemoving));
+    }
+
+    [Fact]
     public void Watches_that_come_and_go_in_any_order_match_a_plain_set()
     {
         var random = new Random(1);

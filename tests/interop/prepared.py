@@ -172,18 +172,32 @@ def judged_reads(group):
     floods.send_for_a_while({client: client.encode(*requests) for client in clients})
 
 
+def watcher(group, paths):
+    client = group.client()
+    for first in range(0, len(paths), 2000):
+        assert pipeline(client, [watch(path) for path in paths[first:first + 2000]]) == {zkwire.OK}
+    return client
+
+
+def large_watchers(group):
+    return [watcher(group, [f"/{number}-{more}" + "/x" * 29 for more in range(120_000)]) for number in range(5)]
+
+
+def refused_watches(group):
+    """a session at its limit asks for watches between two writes, while 600,000 others are removed"""
+    full, large = watcher(group, [f"/full-{number}" for number in range(200_000)]), large_watchers(group)
+    begin(group)
+    for client in large:
+        client.abort()
+    assert hostile.THROTTLED in pipeline(full, [zkwire.delete("/none"), *[zkwire.exists("/new", True)] * 24] * 560)
+
+
 def departed_watchers(group):
     """writes pass a crowd of watchers that has left, while 600,000 other watches are removed first"""
-    def watcher(paths):
-        client = group.client()
-        for first in range(0, len(paths), 2000):
-            assert pipeline(client, [watch(path) for path in paths[first:first + 2000]]) == {zkwire.OK}
-        return client
-
     folders = ["/d" * depth for depth in range(1, 16)]
     build(group, folders)
-    crowd = [watcher([*folders, *(f"/other-{more}" for more in range(60))]) for _ in range(1000)]
-    large = [watcher([f"/{number}-{more}" + "/x" * 29 for more in range(120_000)]) for number in range(5)]
+    crowd = [watcher(group, [*folders, *(f"/other-{more}" for more in range(60))]) for _ in range(1000)]
+    large = large_watchers(group)
     writer = begin(group)
     for client in (*large, *crowd):
         client.abort()
@@ -192,7 +206,7 @@ def departed_watchers(group):
 
 
 TREES = [[listed_crowd], [splits], [deep_writes, deep_reads, deep_multis, deep_ephemerals],
-         [judged_history, judged_reads, long_watches, grown_subtrees], [departed_watchers]]
+         [judged_history, judged_reads, long_watches, grown_subtrees], [departed_watchers], [refused_watches]]
 
 
 def main():

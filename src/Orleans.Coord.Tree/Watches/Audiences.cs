@@ -15,7 +15,10 @@ internal sealed class Audiences(WatchIndex paths)
     /// <summary>How often this entry has looked at a session that no longer waits for the event.</summary>
     public long Passed { get; private set; }
 
-    /// <summary>Forgets everything, because watches may have been added.</summary>
+    /// <summary>Some paths at which entries have passed sessions that have left. The reader clears it.</summary>
+    public HashSet<WatchedPath> PassedPaths { get; } = [];
+
+    /// <summary>Forgets the entry, because watches may have been added.</summary>
     public void Clear() => (_known, Passed) = (null, 0);
 
     /// <summary>The sessions that have one of these kinds of watch. The list is valid until the next call.</summary>
@@ -26,6 +29,11 @@ internal sealed class Audiences(WatchIndex paths)
         {
             int passed = paths.List(path, kinds, _found);
             Passed += passed;
+            if (passed > 0 && PassedPaths.Count < CoordLimits.MaxPathNames)
+            {
+                PassedPaths.Add(path);
+            }
+
             return passed <= Few ? _found : (_known ??= [])[(path, kinds)] = [.. _found];
         }
 

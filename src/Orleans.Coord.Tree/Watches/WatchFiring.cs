@@ -55,6 +55,9 @@ internal sealed class WatchFiring
     // How many more events the entry may have. It is negative beyond the limit.
     private int Room => _table.MaxEvents - _events - _run.Cost;
 
+    /// <inheritdoc cref="Audiences.PassedPaths"/>
+    public HashSet<WatchedPath> PassedPaths => _audiences.PassedPaths;
+
     /// <summary>Returns the work spent on departed watchers since the last call, in visits.</summary>
     public long TakePassed()
     {

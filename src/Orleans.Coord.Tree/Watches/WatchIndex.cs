@@ -57,9 +57,9 @@ internal sealed class WatchIndex
         ? words.Length - CountUpTo(words, (int)WatchKinds.PersistentRecursive - 1)
         : 0;
 
-    /// <summary>Fills a list with the connected watchers that have one of the kinds at a path.</summary>
-    /// <returns>How many such watchers it has passed because they have left.</returns>
-    public int List(WatchedPath path, WatchKinds kinds, List<Watcher> found)
+    /// <summary>Lists the watchers that have one of the kinds at a path: the connected ones, or the others.</summary>
+    /// <returns>How many such watchers it has left out.</returns>
+    public int List(WatchedPath path, WatchKinds kinds, List<Watcher> found, bool haveLeft = false)
     {
         found.Clear();
         int seen = 0;
@@ -69,7 +69,7 @@ internal sealed class WatchIndex
             foreach (int word in (rest[0] & (int)kinds) != 0 ? rest[..alike] : [])
             {
                 seen++;
-                if (_watchers[word >> KindBits] is { HasLeft: false } watcher)
+                if (_watchers[word >> KindBits] is { } watcher && watcher.HasLeft == haveLeft)
                 {
                     found.Add(watcher);
                 }

@@ -19,6 +19,9 @@ public sealed class WatchTable
     // Thousands of connections may end in one turn. The watches beyond these wait for later turns.
     private const int MostRemovedAtOnce = 10_000;
 
+    // Other clients' writes may wait behind thousands of hopeless requests. Beyond this, each removes its own size.
+    private const int MostRemovedInVain = 1024;
+
     private readonly WatchIndex _paths = new();
     private readonly Dictionary<long, Watcher> _bySession = new(IdComparer.Instance);
     private readonly Queue<Watcher> _leaving = [];
@@ -28,6 +31,9 @@ public sealed class WatchTable
     private readonly SplitDictionary<(int Paths, WatchedPath? Guess)> _recursive = new();
     private readonly WatchRoom _room = new();
     private int _removedAtOnce;
+
+    // What this turn has removed for watches that still had no room afterwards.
+    private int _removedInVain;
 
     // The paths whose spent watches are not removed yet, and what removing all of them costs, in watches.
     private readonly Queue<(WatchedPath Path, int Cost)> _spent = [];
@@ -167,7 +173,7 @@ public sealed class WatchTable
             return false;
         }
 
-        bool mayHaveLeft = _leaving.Count > 0;
+        (bool mayHaveLeft, int removed) = (_leaving.Count > 0, 0);
         while (!_room.Allows(Limits, sessionId, _bySession.GetValueOrDefault(sessionId), path)
             && !HasPlace(sessionId, path))
         {
@@ -180,10 +186,12 @@ public sealed class WatchTable
             {
                 // The same after a reconnect. One step is enough, and a hopeless request must not take long.
                 mayHaveLeft = false;
-                RemovalWork += (long)ReadWork.Watch * RemoveLeaving(Few * (3 + CostOf(path)));
+                removed = RemoveLeaving(_removedInVain < MostRemovedInVain ? Few * (3 + CostOf(path)) : CostOf(path));
+                RemovalWork += (long)ReadWork.Watch * removed;
             }
             else
             {
+                _removedInVain += removed;
                 return false;
             }
         }
@@ -257,8 +265,28 @@ public sealed class WatchTable
         RemoveSpent(most);
         // Writes must pass these watches until they are gone. If they do, it pays to remove them faster.
         most = Math.Max(most, (int)Math.Min(Firing.TakePassed(), MostRemovedAtOnce));
-        _removedAtOnce = 0;
-        RemoveLeaving(most);
+        (_removedAtOnce, _removedInVain) = (0, 0);
+        RemoveLeaving(most - RemovePassed(most));
+    }
+
+    // The watches that writes have passed go first. Otherwise each write would pass them until all others are gone.
+    // A path's number may belong to another path by now, which does no harm.
+    private int RemovePassed(int most)
+    {
+        int removed = 0;
+        foreach (WatchedPath watched in Firing.PassedPaths)
+        {
+            _paths.List(watched, removed < most ? DataKinds | ChildKinds : WatchKinds.None, _found, haveLeft: true);
+            for (int i = _found.Count - 1; i >= 0 && removed < most; i--)
+            {
+                removed += CostOfChange(_paths[watched]);
+                Spend(_found[i], watched, DataKinds | ChildKinds);
+            }
+        }
+
+        _found.Clear();
+        Firing.PassedPaths.Clear();
+        return removed;
     }
 
     private int RemoveLeaving(int most)
@@ -279,15 +307,9 @@ public sealed class WatchTable
     private int RemoveOf(Watcher watcher, int most)
     {
         int removed = 0;
-        // A dictionary may lose entries while it is enumerated. Each call starts from the beginning: skipping the
-        // removed entries costs next to nothing beside the removals.
-        foreach ((WatchedPath watched, _) in watcher.Paths)
+        while (removed < most && watcher.Remaining.MoveNext())
         {
-            if (removed >= most)
-            {
-                break;
-            }
-
+            WatchedPath watched = watcher.Remaining.Current;
             removed += CostOfChange(_paths[watched]);
             Update(watcher, watched, _paths.KindsOf(watcher, watched), WatchKinds.None);
         }

@@ -19,6 +19,12 @@ internal sealed class Watcher(long sessionId, object origin)
     /// <summary>Its position among the watchers of each path. Only <see cref="WatchIndex"/> changes it.</summary>
     public Dictionary<WatchedPath, int> Paths { get; } = [];
 
+    /// <summary>
+    /// Goes once through its paths, after it has left. A new pass would have to skip all removed ones. A dictionary
+    /// may lose entries and change values while it is enumerated.
+    /// </summary>
+    public IEnumerator<WatchedPath> Remaining => field ??= Paths.Keys.GetEnumerator();
+
     /// <summary>Bytes that its watches take, estimated.</summary>
     public long Bytes { get; set; }
 

@@ -367,19 +367,26 @@ public sealed partial class CoordStateMachine
     /// <summary>Number of a session's ephemeral znodes.</summary>
     public int EphemeralCountOf(long sessionId) => Tree.EphemeralsOf(sessionId)?.Count ?? 0;
 
+    /// <summary>The work of building a znode's path, in bytes. Each of its names may be anywhere in memory.</summary>
+    public static int CostOfPath(ReadOnlySpan<byte> path)
+    {
+        const int LeastBytes = 128;
+        const int BytesPerName = 16;
+        return Math.Max(Math.Max(LeastBytes, path.Length), BytesPerName * path.Count((byte)'/'));
+    }
+
     /// <summary>The paths of a session's ephemeral znodes, or of some of them, sorted.</summary>
     /// <param name="sessionId">The session.</param>
     /// <param name="skip">How many to leave out. Their order changes only when one is deleted.</param>
-    /// <param name="bytes">The list ends once its paths take this much. Each counts for 128 bytes or more.</param>
+    /// <param name="bytes">The list ends once its paths count for this much, see <see cref="CostOfPath"/>.</param>
     public List<byte[]> EphemeralPaths(long sessionId, int skip = 0, long bytes = long.MaxValue)
     {
-        const int LeastBytes = 128;
         var paths = new List<byte[]>();
         IndexedSet? slots = Tree.EphemeralsOf(sessionId);
         for (int i = skip; i < slots?.Count && bytes > 0; i++)
         {
             paths.Add(Tree[slots[i]]!.Value.FullPath());
-            bytes -= Math.Max(LeastBytes, paths[^1].Length);
+            bytes -= CostOfPath(paths[^1]);
         }
 
         paths.Sort((a, b) => a.AsSpan().SequenceCompareTo(b));

@@ -53,7 +53,7 @@ public sealed class DeepPathTests
     }
 
     [Fact]
-    public void A_write_weighs_watchers_that_have_left_until_their_watches_are_removed()
+    public void A_write_weighs_watchers_that_have_left_and_their_watches_are_removed_first()
     {
         const int Recursive = 1;
         byte[] write = Body.SetData("/a/d", [], -1);
@@ -68,7 +68,9 @@ public sealed class DeepPathTests
         }
 
         Assert.Equal(21, _grid.Machine.WeightOf(OpCode.SetData, write, identityBytes: 0));
-        _grid.Machine.Watches.RemoveSome(int.MaxValue);
+        _grid.Write(OpCode.SetData, write);
+        _grid.Machine.Watches.RemoveSome(1000);
+        Assert.InRange(_grid.Machine.Watches.Count, 38_000, 40_000);
         Assert.Equal(1, _grid.Machine.WeightOf(OpCode.SetData, write, identityBytes: 0));
     }
 
@@ -85,6 +87,24 @@ public sealed class DeepPathTests
         List<byte[]> paths = [];
         Assert.True(_grid.Machine.CollectReapable(0, max: 1024, paths));
         Assert.InRange(paths.Count, 100, 150);
+    }
+
+    [Fact]
+    public void A_restored_tree_has_the_same_sums_even_if_children_come_before_their_parents()
+    {
+        // New znodes get these slots in the opposite order.
+        string[] fillers = [.. Enumerable.Range(0, 100).Select(i => $"/{i}")];
+        Array.ForEach(fillers, path => _grid.Create(path));
+        Array.ForEach(fillers, path => _grid.Delete(path));
+        _grid.SetData(Chain("/a/c"), "data");
+        CoordStateMachine restored = CoordStateMachine.Restore(Harness.Finish(_grid.Machine.BeginSnapshot()));
+        Assert.All(["/", "/a", "/a/c", "/b/d"], path => Assert.Equal(Sums(_grid.Machine, path), Sums(restored, path)));
+
+        static (int, long, uint, uint) Sums(CoordStateMachine machine, string path)
+        {
+            ChildTable table = machine.Tree.Find(Harness.Bytes(path))!.Value.ChildTable!;
+            return (table.Below, table.BytesBelow, table.PathBytesBelow, table.NamesBelow);
+        }
     }
 
     private string Chain(string path)

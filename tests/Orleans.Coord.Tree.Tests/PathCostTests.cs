@@ -76,8 +76,8 @@ public sealed class PathCostTests
     public void A_list_of_ephemerals_for_operators_comes_in_pieces_of_bytes()
     {
         CoordStateMachine machine = DeepFolder(ephemerals: 100).Grid.Machine;
-        Assert.Equal(10, machine.EphemeralPaths(1, skip: 0, 5_000).Count);
-        Assert.Equal(3, machine.EphemeralPaths(1, skip: 97, 5_000).Count);
+        Assert.Equal(10, machine.EphemeralPaths(1, skip: 0, 40_000).Count);
+        Assert.Equal(3, machine.EphemeralPaths(1, skip: 97, 40_000).Count);
     }
 
     [Theory]

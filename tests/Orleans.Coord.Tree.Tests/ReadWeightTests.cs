@@ -55,6 +55,7 @@ public sealed class ReadWeightTests
 
         Assert.Equal((10, 0), (Weigh(start), Weigh(_grid.Machine.LastApplied - 1)));
         Assert.InRange(Weigh(start, identityBytes: 3_200), 70, 72);
+        Assert.Equal(7, _grid.Machine.WeightOfRead(OpCode.GetAcl, Body.Path("/p"), 16_000));
         Assert.Equal(3, _grid.Machine.WeightOfRead(OpCode.WhoAmI, default, 16_000));
     }
 

@@ -5,6 +5,9 @@ namespace Orleans.Coord.Tree;
 /// <summary>Answers short reads from this replica's tree, with ZooKeeper's order of checks.</summary>
 internal sealed class TreeReads(TreeCore core, VirtualNodes virtualNodes)
 {
+    // So many bytes of a reply weigh as much as one znode.
+    private const int BytesPerZnode = 4096;
+
     private readonly LockTurns _turns = new(core);
 
     /// <summary>See <see cref="CoordStateMachine.Read"/>. Not for operations that are read in slices.</summary>
@@ -108,8 +111,6 @@ internal sealed class TreeReads(TreeCore core, VirtualNodes virtualNodes)
 
     private int WeighReply(OpCode op, JuteReader reader, int identityBytes)
     {
-        const int BytesPerZnode = 4096;
-        const int NamesPerZnode = 8;
         const int OrdinaryIdentityBytes = 512;
         if (op == OpCode.GetChanges)
         {
@@ -125,6 +126,13 @@ internal sealed class TreeReads(TreeCore core, VirtualNodes virtualNodes)
             return identityBytes / BytesPerZnode;
         }
 
+        // Each look at an access control list may hash all identities, and a request may need several.
+        return (2 * identityBytes / BytesPerZnode) + WeighZnode(op, reader);
+    }
+
+    private int WeighZnode(OpCode op, JuteReader reader)
+    {
+        const int NamesPerZnode = 8;
         bool mayBeLarge = op is OpCode.GetChildren or OpCode.GetChildren2 or OpCode.GetAcl or OpCode.GetTurn
             or OpCode.FilteredList or OpCode.FilteredListWithStatsAndData or OpCode.ListRecursive
             || (op == OpCode.GetData && core.Tree.Root.Store.HasLargeBodies);

@@ -20,9 +20,6 @@ internal sealed class ReapableZnodes(TreeCore core, ZnodeWrites writes)
 
         // Other clients' writes wait behind these paths in the log.
         const int MostBytes = 512 << 10;
-
-        // Each name of a path may be anywhere in memory.
-        const int BytesPerName = 16;
         long looks = Math.Min(core.Tree.Reapable.Count, (long)max * LooksPerPath);
         _left = _left > 0 ? _left : core.Tree.Reapable.Count;
         int bytes = 0;
@@ -37,7 +34,7 @@ internal sealed class ReapableZnodes(TreeCore core, ZnodeWrites writes)
             if (IsReapable(node, nowMs))
             {
                 paths.Add(node.FullPath());
-                bytes += Math.Max(paths[^1].Length, BytesPerName * node.Depth);
+                bytes += CoordStateMachine.CostOfPath(paths[^1]);
                 found++;
             }
         }

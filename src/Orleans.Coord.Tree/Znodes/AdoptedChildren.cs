@@ -58,7 +58,24 @@ internal sealed class AdoptedChildren
             }
         }
 
+        SumUp(tables);
         return true;
+    }
+
+    // So far each table counts only its own children, because a walk to the root for each znode can take seconds.
+    // A new tree makes a parent's table first, so that one has the lower number.
+    private void SumUp(Numbered<ChildTable> tables)
+    {
+        for (int number = _lastTable; number > 0; number--)
+        {
+            if (tables[number] is { Above: { } above } table)
+            {
+                above.PathBytesBelow += table.PathBytesBelow;
+                above.NamesBelow += table.NamesBelow;
+                above.Below += table.Below;
+                above.BytesBelow += table.BytesBelow;
+            }
+        }
     }
 
     // A counting sort. Children of one table stay in their order.

@@ -162,6 +162,10 @@ internal class ChildBucket
         {
             Clear();
         }
+        else if (Held <= MaxAlike && _overflow is not null)
+        {
+            EmptyOverflow(_overflow);
+        }
         else if (IsSparse(Held - Overflowed, _marks.Length))
         {
             Resize(_marks.Length / 4);
@@ -243,6 +247,18 @@ internal class ChildBucket
 
         _places[hole] = 0;
         return true;
+    }
+
+    // A search tree takes more memory than so few children count for.
+    private void EmptyOverflow(PlacesByName overflow)
+    {
+        MakeRoom(Held);
+        foreach ((int slot, ulong pathHash) in overflow.All)
+        {
+            Place(slot + 1, (ushort)pathHash);
+        }
+
+        _overflow = null;
     }
 
     private void Resize(int capacity)

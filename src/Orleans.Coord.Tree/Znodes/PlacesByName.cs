@@ -20,6 +20,9 @@ internal sealed class PlacesByName(ChildNames names)
     /// <summary>The child at each place.</summary>
     public OverflowPlaces Places { get; } = new();
 
+    /// <summary>The children, with the hashes of their paths.</summary>
+    public IEnumerable<(int Slot, ulong Hash)> All => _byName.Keys.Select(static key => (key.Slot, key.Hash));
+
     /// <summary>A child's place; −1 if there is none.</summary>
     public int Find(ReadOnlySpan<byte> name, ulong hash) =>
         _byName.GetValueOrDefault(new Key(hash, Slot: -1, name.ToArray()))?.Value ?? -1;

@@ -304,7 +304,7 @@ internal sealed partial class ZnodeTree
     public void Adopt(ReadOnlySpan<byte> name, ZnodeData data, in ZnodeFields fields, AdoptedChildren adopted)
     {
         int slot = _store.Add(fields, name, data);
-        adopted.Add(fields.Table, slot, Enlist(slot, fields, name, data));
+        adopted.Add(fields.Table, slot, Enlist(slot, fields, name, data, isAdopted: true));
     }
 
     /// <summary>At restore: does the same with a znode that was received before its parent.</summary>
@@ -312,7 +312,7 @@ internal sealed partial class ZnodeTree
     {
         _store.Place(node.Slot, table);
         _store.Read(node.Slot, out ZnodeFields fields, out ReadOnlySpan<byte> name, out ZnodeData data);
-        adopted.Add(table, node.Slot, Enlist(node.Slot, fields, name, data));
+        adopted.Add(table, node.Slot, Enlist(node.Slot, fields, name, data, isAdopted: true));
     }
 
     /// <summary>
@@ -440,13 +440,13 @@ internal sealed partial class ZnodeTree
         return node.ToStat(fields, data);
     }
 
-    /// <summary>Updates the sums of all znodes above.</summary>
+    /// <summary>Updates the sums of all znodes above, or only those of the parent.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private void CountAbove(in ZnodeFields fields, int znodes, long bytes, int nameBytes)
+    private void CountAbove(in ZnodeFields fields, int znodes, long bytes, int nameBytes, bool onlyParent = false)
     {
         ChildTable? table = _store.Tables[fields.Table];
         (int pathBytes, int names) = table is null ? default : (table.PathLength + 1 + nameBytes, table.Depth + 1);
-        for (; table is not null; table = table.Above)
+        for (; table is not null; table = onlyParent ? null : table.Above)
         {
             table.PathBytesBelow += (uint)(znodes * pathBytes);
             table.NamesBelow += (uint)(znodes * names);
@@ -459,17 +459,17 @@ internal sealed partial class ZnodeTree
     private void Link(Znode node)
     {
         _store.Read(node.Slot, out ZnodeFields fields, out ReadOnlySpan<byte> name, out ZnodeData data);
-        ulong path = Enlist(node.Slot, fields, name, data);
+        ulong path = Enlist(node.Slot, fields, name, data, isAdopted: false);
         node.TableAround?.Add(node.Slot, path);
     }
 
     /// <summary>Adds a znode to everything but its parent's table. Returns the hash of its path.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private ulong Enlist(int slot, in ZnodeFields fields, ReadOnlySpan<byte> name, ZnodeData data)
+    private ulong Enlist(int slot, in ZnodeFields fields, ReadOnlySpan<byte> name, ZnodeData data, bool isAdopted)
     {
         ulong path = PathHashOf(fields, name);
         AclTable.Acquire(Acls[fields.Acl]);
-        CountAbove(fields, 1, data.Length, name.Length);
+        CountAbove(fields, 1, data.Length, name.Length, onlyParent: isAdopted);
         ChildTable? table = _store.Tables[fields.Table];
         table?.HasLongNames |= name.Length > byte.MaxValue;
         DataSize += (table?.PathLength ?? 0) + 1 + name.Length + data.Length;

@@ -65,11 +65,16 @@ internal sealed partial class SimHostile
         }
     }
 
-    // Many reads would take several turns, and a fast disk finishes the first write meanwhile.
+    // Many reads would take several turns, and a fast disk finishes the first write meanwhile. Longer paths
+    // would weigh so much that the second write waits for them.
     private void ReadLongPathBetweenWrites()
     {
         Send(OpCode.SetData, RequestBody.Set(Calm, "", -1));
-        Send(OpCode.Exists, RequestBody.Read(Long(20_000), watch: false));
+        for (int i = 0; i < 8; i++)
+        {
+            Send(OpCode.Exists, RequestBody.Read(Long((i == 0 ? 8_180 : 1_015) - Limits.PathBytes), watch: false));
+        }
+
         Send(OpCode.SetData, RequestBody.Set(Calm, "", -1));
     }
 

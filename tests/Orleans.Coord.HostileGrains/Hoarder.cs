@@ -119,10 +119,12 @@ internal sealed class Hoarder(IServiceProvider services, TimeSpan time) : RawCli
             ZnodeWrite.Create("/l", []),
             .. from first in Letters from second in Letters select ZnodeWrite.Create($"/l/{first}{second}", []),
         ]);
-        ZnodeRead[] reads = [.. Enumerable.Repeat(ZnodeRead.Children("/l"), 400)];
-        IInvokable call = Call(nameof(IZnodeBatchGrain.ReadAsync), [reads]);
-        Task<Tally> lists = FloodAsync(32, client => Enumerable.Range(1, 100).Select(
-            _ => Bytes(call, client, GrainId.Create("znodebatch", $"{Interlocked.Increment(ref _keys) % 4096:X}"))),
+
+        // A silo with 512 MiB refuses the first one. The second one is just below its limit.
+        IInvokable[] calls = [.. ((int[])[400, 200]).Select(count => Call(
+            nameof(IZnodeBatchGrain.ReadAsync), [Enumerable.Repeat(ZnodeRead.Children("/l"), count).ToArray()]))];
+        Task<Tally> lists = FloodAsync(32, client => Enumerable.Range(1, 100).Select(i => Bytes(
+            calls[i % 2], client, GrainId.Create("znodebatch", $"{Interlocked.Increment(ref _keys) % 4096:X}"))),
             hasTwin: true, stays: true);
         await HoardedStreams();
         return await lists;

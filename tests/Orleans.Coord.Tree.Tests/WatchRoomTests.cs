@@ -54,7 +54,10 @@ public sealed class WatchRoomTests
         int all = Fill(1) + Fill(2);
         _table.Forget(1);
         Assert.All(Enumerable.Range(0, 100), _ => Assert.False(_table.HasRoom(2, "/more"u8)));
-        Assert.InRange(all - _table.Count, 0, 1_500);
+        Assert.Equal(512, all - _table.Count);
+        _table.RemoveSome(0);
+        Assert.False(_table.HasRoom(2, "/more"u8));
+        Assert.Equal(768, all - _table.Count);
     }
 
     [Fact]

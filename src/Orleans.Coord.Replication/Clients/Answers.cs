@@ -24,8 +24,13 @@ internal sealed class Answers(
             body = reader.Rest;
         }
 
+        if (op is not (OpCode.GetChildren or OpCode.GetChildren2))
+        {
+            return LongRead.IsLong(op);
+        }
+
         long before = core.Machine.ExtraWork;
-        bool isLong = LongRead.IsLong(op) || core.Machine.IsLongList(op, body);
+        bool isLong = core.Machine.IsLongList(op, body);
         SpendSince(before);
         return isLong;
     }

@@ -49,7 +49,8 @@ public sealed partial class LongRead
             return true;
         }
 
-        if (!_machine.Watches.HasRoom(_sessionId, path))
+        // A refusal ends the connection here, so a client cannot repeat it cheaply.
+        if (!_machine.Watches.HasRoom(_sessionId, path, mayRemove: true))
         {
             return false;
         }

@@ -19,8 +19,9 @@ public sealed class WatchTable
     // Thousands of connections may end in one turn. The watches beyond these wait for later turns.
     private const int MostRemovedAtOnce = 10_000;
 
-    // Other clients' writes may wait behind thousands of hopeless requests. Beyond this, each removes its own size.
-    private const int MostRemovedInVain = 1024;
+    // Other clients' writes may wait behind thousands of hopeless requests. So these remove at most about this
+    // many watches in each turn.
+    private const int MostRemovedInVain = 512;
 
     private readonly WatchIndex _paths = new();
     private readonly Dictionary<long, Watcher> _bySession = new(IdComparer.Instance);
@@ -32,7 +33,7 @@ public sealed class WatchTable
     private readonly WatchRoom _room = new();
     private int _removedAtOnce;
 
-    // What this turn has removed for watches that still had no room afterwards.
+    // What was removed lately for watches that still had no room afterwards.
     private int _removedInVain;
 
     // The paths whose spent watches are not removed yet, and what removing all of them costs, in watches.
@@ -166,14 +167,18 @@ public sealed class WatchTable
     private int CountAt(WatchedPath? path) => path is { } watched ? _paths.CountAt(watched) : 0;
 
     /// <summary>Whether a session may watch a path, which it may already do.</summary>
-    public bool HasRoom(long sessionId, ReadOnlySpan<byte> path)
+    public bool HasRoom(long sessionId, ReadOnlySpan<byte> path) =>
+        HasRoom(sessionId, path, mayRemove: _removedInVain < MostRemovedInVain);
+
+    /// <summary>The same, but the caller decides whether watches of departed sessions may be removed for it.</summary>
+    internal bool HasRoom(long sessionId, ReadOnlySpan<byte> path, bool mayRemove)
     {
         if (path.Length > CoordLimits.MaxWatchedPathBytes)
         {
             return false;
         }
 
-        (bool mayHaveLeft, int removed) = (_leaving.Count > 0, 0);
+        (bool mayHaveLeft, int removed) = (mayRemove && _leaving.Count > 0, 0);
         while (!_room.Allows(Limits, sessionId, _bySession.GetValueOrDefault(sessionId), path)
             && !HasPlace(sessionId, path))
         {
@@ -186,7 +191,7 @@ public sealed class WatchTable
             {
                 // The same after a reconnect. One step is enough, and a hopeless request must not take long.
                 mayHaveLeft = false;
-                removed = RemoveLeaving(_removedInVain < MostRemovedInVain ? Few * (3 + CostOf(path)) : CostOf(path));
+                removed = RemoveLeaving(Few * (3 + CostOf(path)));
                 RemovalWork += (long)ReadWork.Watch * removed;
             }
             else
@@ -265,7 +270,7 @@ public sealed class WatchTable
         RemoveSpent(most);
         // Writes must pass these watches until they are gone. If they do, it pays to remove them faster.
         most = Math.Max(most, (int)Math.Min(Firing.TakePassed(), MostRemovedAtOnce));
-        (_removedAtOnce, _removedInVain) = (0, 0);
+        (_removedAtOnce, _removedInVain) = (0, Math.Max(0, _removedInVain - MostRemovedInVain));
         RemoveLeaving(most - RemovePassed(most));
     }
 

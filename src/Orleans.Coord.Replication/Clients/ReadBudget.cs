@@ -18,7 +18,7 @@ internal sealed class ReadBudget(long turnWork)
     /// <summary>What it costs to find out that a request still has to wait.</summary>
     public const long CostOfRetry = 200;
 
-    /// <summary>From this weight on, in znodes, a read is large. A reply of 64 KiB has it, or 128 children.</summary>
+    /// <summary>From this weight on, in znodes, a read is large. Examples: a reply of 64 KiB, 128 children.</summary>
     public const int LargeReadWeight = 16;
 
     // What a session still gets in a turn that others have used up.

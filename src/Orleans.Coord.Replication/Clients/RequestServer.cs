@@ -523,7 +523,7 @@ internal sealed class RequestServer(
         return Step.Answer;
     }
 
-    // No weight shows what a read of the history costs. That depends on the lists of writes that are still under way.
+    // A read of the history cannot be weighed in advance, because writes under way may add long access control lists.
     private bool HasLongReadsBefore(ClientSession session) =>
         session.LongReads > 0 || session.Pending.HistoryReads > 0
         || session.Pending.Count - session.PendingWrites > MaxReadsBeforeWrite

@@ -143,7 +143,7 @@ internal sealed class SessionWrites(
     {
         const int AnswerBytesPerZnode = 1024;
 
-        // So as many small reads fit before such writes as before small ones.
+        // Two small reads count as one znode. So about 8,000 can wait, as they can before small writes.
         const int BytesPerZnode = 2 * BytesPerRead;
         long answers = session.NextWrite.ReadsBefore.Weight;
         if (op == OpCode.Numbered && core.Machine.HasRun(session.Id, body, out int bytes))

@@ -112,7 +112,7 @@ internal sealed class Envelope(byte level)
         return isWhole;
     }
 
-    /// <summary>Checks the shape of a body. The other kinds are checked while they are read.</summary>
+    /// <summary>Checks the shape of a body. Kinds that are not listed here are checked as they are read.</summary>
     public static bool IsWellFormed(EnvelopeKind kind, ReadOnlySpan<byte> body) => kind switch
     {
         EnvelopeKind.Touch or EnvelopeKind.Ended => !body.IsEmpty && body.Length % sizeof(long) == 0,

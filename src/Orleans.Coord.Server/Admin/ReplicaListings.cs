@@ -14,7 +14,7 @@ internal sealed class ReplicaListings(ReplicaPump pump, MemoryScale memory)
 {
     private const int MostBytesInTurn = 256 << 10;
 
-    // Listing a session takes as long as copying this much.
+    // Listing a session or an ephemeral takes as long as copying this much.
     private const int ItemBytes = 128;
 
     // What a report has for each watch besides its path.
@@ -133,7 +133,8 @@ internal sealed class ReplicaListings(ReplicaPump pump, MemoryScale memory)
                 id, session?.TimeoutMs ?? 0,
                 replica.Leases.Remaining(id, replica.Now.MonotonicMs) is { } ms ? now.AddMilliseconds(ms) : null,
                 paths, IsWhole: listed + paths.Count >= replica.Machine.EphemeralCountOf(id)));
-            left -= ItemBytes + paths.Sum(static path => CoordStateMachine.CostOfPath(path));
+            left -= ItemBytes
+                + paths.Sum(static path => Math.Max(ItemBytes + path.Length, CoordStateMachine.CostOfPath(path)));
             listed = 0;
         }
 

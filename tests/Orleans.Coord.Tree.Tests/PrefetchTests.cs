@@ -67,7 +67,7 @@ public sealed class PrefetchTests
         var grid = new Harness();
         Assert.False(grid.Machine.Prefetch.IsWorthwhile);
         string data = new('x', 1_800);
-        for (int i = 0; i < 5_000; i++)
+        for (int i = 0; i < 500; i++)
         {
             grid.Create($"/{i}", data: data);
         }

@@ -35,8 +35,8 @@ public sealed class Prefetch
     /// <summary>Whether the tree is so large that this makes requests faster.</summary>
     public bool IsWorthwhile => _store.Bytes >= FromBytes;
 
-    /// <summary>The size of all records from which on this is worthwhile. Smaller trees stay in the cache.</summary>
-    public long FromBytes { get; set; } = 8 << 20;
+    /// <summary>The size of all records from which on this is worthwhile. Smaller trees fit an L2 cache.</summary>
+    public long FromBytes { get; set; } = 512 << 10;
 
     /// <summary>The sum of some bytes that were read. Without it, the compiler would leave the reading out.</summary>
     internal int Sum { get; private set; }

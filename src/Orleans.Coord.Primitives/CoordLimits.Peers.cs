@@ -73,6 +73,10 @@ public static partial class CoordLimits
     [Limit(LimitTopic.Members, "", "Further ones must wait")]
     public const int MaxGuests = 16;
 
+    /// <summary>Election time-outs that a member without a leader waits for somebody to vouch for a guest.</summary>
+    [Limit(LimitTopic.Members, "", "The key or a certificate is then enough. Without them, the guest stays ignored")]
+    public const int GuestElectionTimeouts = 10;
+
     /// <summary>
     /// A message's term may be at most this number plus the seconds since 1970. The limit is the same for all
     /// members, and it grows. So even a group that was driven up to it can link and elect again.

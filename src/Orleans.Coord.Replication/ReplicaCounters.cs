@@ -51,6 +51,9 @@ public sealed class ReplicaCounters
     /// <summary>How often a session's requests had to continue in a later turn.</summary>
     public long Pauses { get; internal set; }
 
+    /// <summary>How many consensus messages came from senders that no known member has vouched for.</summary>
+    public long IgnoredGuestMessages { get; internal set; }
+
     /// <summary>How often writes were slowed down because a member could not follow.</summary>
     public long Slowdowns { get; internal set; }
 

@@ -11,6 +11,12 @@ public sealed partial class TcpPeerTransport
     private IReadOnlyDictionary<ReplicaId, DnsEndPoint> _wanted;
 
     /// <inheritdoc/>
+    public bool IsAuthenticated => _context.Options.Tls is not null || _context.Options.Key is not null;
+
+    /// <inheritdoc/>
+    public bool IsGuest(ReplicaId sender) => AdmissionOf(sender) != Admission.Peer;
+
+    /// <inheritdoc/>
     public void SetPeers(IReadOnlyDictionary<ReplicaId, DnsEndPoint> peers, IReadOnlySet<ReplicaId> refused)
     {
         ArgumentNullException.ThrowIfNull(peers);

@@ -67,6 +67,7 @@ public sealed class EnvelopeFuzzTests
         sent.AddRange([Made(EnvelopeKind.Ended, 0, 1000, 1 << 24, 1), [.. Made(EnvelopeKind.Disk), 1]]);
         sent.AddRange([Made(EnvelopeKind.Crowds, 7, 7, 16), Made(EnvelopeKind.CreditRequest, 0, 5)]);
         sent.AddRange([Made(EnvelopeKind.Needed), Made(EnvelopeKind.Applied, 0, 5)]);
+        sent.AddRange([[.. Made(EnvelopeKind.VouchRequest), 2], [.. Made(EnvelopeKind.Vouch), 4]]);
         sent.Add(Made(EnvelopeKind.Credit, 0, 5, 1 << 24, 1, 100));
         Corpus.Update(sent.DistinctBy(static bytes => (bytes[0], bytes.Length))
             .Select(static bytes => (((EnvelopeKind)bytes[0]).ToString(), bytes)));

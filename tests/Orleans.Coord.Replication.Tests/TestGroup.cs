@@ -369,6 +369,14 @@ internal sealed class TestMember(TestGroup group, ReplicaId id, ulong seed, bool
 
     public bool Knows(ReplicaId other) => _peers?.ContainsKey(other) ?? true;
 
+    /// <summary>The highest id in its settings. By default: the first members, and all before itself.</summary>
+    public int ListedUpTo { get; set; } = Math.Max(id.Value, group.Options.Voters.Count);
+
+    public bool IsAuthenticated { get; set; } = true;
+
+    public bool IsGuest(ReplicaId sender) =>
+        Refuses(sender) || (sender.Value > ListedUpTo && AddressOf(sender) is null);
+
     public bool Refuses(ReplicaId other) => _refused.Contains(other);
 
     public override string ToString() => _replica is null ? $"{id} down" :

@@ -3,6 +3,7 @@
 
 import base64
 import contextlib
+import functools
 import inspect
 import itertools
 import os
@@ -330,6 +331,35 @@ def _forge(members):
         for silo in group.silos.values():
             assert read(silo, "/after") == b"x"
             # Heartbeats of the next few terms can be true, and so can elections.
+            assert _term(silo) < 1000, _term(silo)
+
+
+@suite.long_only
+def test_persistent_guest(members=Keyed):
+    """a guest that keeps claiming to lead gains nothing during an election, without a quorum, or at a restart"""
+    def claim(silo):
+        with contextlib.suppress(OSError), _knock(silo) as link:
+            link.sendall(greeting(9, silo.number, 77, port=1))
+            link.recv(4096)
+            for _ in range(20):
+                link.sendall(frame(heartbeat(9, silo.number, 1_000_000)))
+                time.sleep(0.005)
+        time.sleep(0.005)
+
+    with members(key=False).begin() as group, contextlib.ExitStack() as claims:
+        write(group.leader(), "/kept")
+        for silo in group.silos.values():
+            claims.enter_context(suite.Background(functools.partial(claim, silo)))
+        group.wait(lambda: all(silo.says("Member 9 at") for silo in group.silos.values()), "the guest's links")
+        for _ in range(2):
+            group.leader().kill()
+        last, = (silo for silo in group.silos.values() if silo.process.poll() is None)
+        group.wait(lambda: last.says("has had no leader for"), "a long time without a quorum")
+        for silo in set(group.silos.values()) - {last}:
+            silo.start()
+        group.serve()
+        for silo in group.silos.values():
+            assert read(silo, "/kept") == b"x"
             assert _term(silo) < 1000, _term(silo)
 
 
@@ -667,6 +697,12 @@ def test_silo_with_a_taken_id():
 def test_forged_messages_to_silos():
     """without a key, a client with the protocol cannot stop an Orleans silo, make the term leap or write"""
     _forge(Silos())
+
+
+@suite.long_only
+def test_persistent_guest_of_silos():
+    """a guest that keeps claiming to lead gains nothing from silos of an Orleans cluster"""
+    test_persistent_guest(Silos)
 
 
 @suite.long_only

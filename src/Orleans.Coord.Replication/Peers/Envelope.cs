@@ -63,6 +63,12 @@ internal enum EnvelopeKind : byte
     /// The sender's last applied index, or the largest number if nobody need wait. See <see cref="GroupPace"/>.
     /// </summary>
     Applied = 18,
+
+    /// <summary>The id of a guest. The sender asks whether that is a member. See <see cref="Guests"/>.</summary>
+    VouchRequest = 19,
+
+    /// <summary>The id that was asked about. It is in the sender's configuration.</summary>
+    Vouch = 20,
 }
 
 /// <summary>
@@ -120,6 +126,7 @@ internal sealed class Envelope(byte level)
         EnvelopeKind.Digest => !body.IsEmpty && body.Length % (2 * sizeof(long)) == 0,
         EnvelopeKind.Credit => body.Length % (sizeof(long) + sizeof(int)) == sizeof(long),
         EnvelopeKind.Disk => body is [<= (byte)DiskState.Spent, ..] && body.Length is 1 or 1 + sizeof(long),
+        EnvelopeKind.VouchRequest or EnvelopeKind.Vouch => body is [> 0],
         _ => true,
     };
 

@@ -10,6 +10,8 @@ internal sealed class PeerInbox(
     ReplicaCore core, PeerLinks links, Proposals proposals, MembershipSteering membership, SessionLeases leases,
     Heartbeats heartbeats, DivergenceWatch divergence, CommitReports? reports, WriteCredits credits)
 {
+    private readonly Guests _guests = new(core, links);
+
     /// <summary>An envelope came from another member.</summary>
     /// <exception cref="DivergenceException">It shows that one of the members has lost writes.</exception>
     /// <exception cref="FeatureLevelException">It shows that this member is too old for the group.</exception>
@@ -59,8 +61,8 @@ internal sealed class PeerInbox(
         return true;
     }
 
-    // A member that is not known here yet may have been added by now, and may even lead. So its part in the consensus
-    // counts. Everything else is for known members only.
+    // A sender outside the configuration may have been added by now, and may even lead. So its part in the consensus
+    // can count. Everything else is for members only.
     private void TakeWhole(ReplicaId from, EnvelopeKind kind, ReadOnlyMemory<byte> body)
     {
         bool isMember = core.Raft.Configuration.Contains(from);
@@ -115,6 +117,12 @@ internal sealed class PeerInbox(
             case EnvelopeKind.CreditRequest when isMember:
                 credits.Reports.TakeRequest(body.Span);
                 break;
+            case EnvelopeKind.VouchRequest when links.IsKnown(from):
+                _guests.TakeQuestion(from, new ReplicaId(body.Span[0]));
+                break;
+            case EnvelopeKind.Vouch when links.IsKnown(from):
+                _guests.TakeVouch(new ReplicaId(body.Span[0]));
+                break;
             case EnvelopeKind.PieceAck when !links.Lanes!.TakeAck(from, body.Span, core.Now.MonotonicMs):
                 links.Blame(from, "it sent a malformed acknowledgement");
                 break;
@@ -135,9 +143,10 @@ internal sealed class PeerInbox(
             return;
         }
 
+        bool isAdmitted = _guests.TryAdmit(from);
         if (WhyToStop(message) is { } stop)
         {
-            if (links.MayStopThisMember(from))
+            if (isAdmitted && links.MayStopThisMember(from))
             {
                 throw stop;
             }
@@ -152,7 +161,7 @@ internal sealed class PeerInbox(
             return;
         }
 
-        if (core.Disks.HasRoomFor(message))
+        if (isAdmitted && core.Disks.HasRoomFor(message))
         {
             core.Raft.Step(message);
             core.RaftHasWork = true;

@@ -105,9 +105,19 @@ internal sealed class PeerLinks
     {
         foreach (ReplicaId member in _levels.Keys)
         {
-            Send(member);
+            if (IsKnown(member))
+            {
+                Send(member);
+            }
         }
     }
+
+    /// <summary>Sends the envelope that was begun last to all known members, even to silent ones.</summary>
+    public void SendToKnown() =>
+        SendToOthers([.. Enumerable.Range(1, byte.MaxValue).Select(id => new ReplicaId((byte)id)).Where(IsKnown)]);
+
+    /// <summary>Whether the log or the host knows a sender. If not, it is a guest.</summary>
+    public bool IsKnown(ReplicaId sender) => _core.Raft.Configuration.Contains(sender) || !_core.Peers!.IsGuest(sender);
 
     /// <summary>Sends the envelope that was begun last to these members, except this one.</summary>
     public void SendToOthers(ReadOnlySpan<ReplicaId> members)

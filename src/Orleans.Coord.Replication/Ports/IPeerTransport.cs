@@ -8,6 +8,15 @@ namespace Orleans.Coord.Replication;
 /// </summary>
 public interface IPeerTransport
 {
+    /// <summary>Whether each sender has proved that it has the ensemble's key, or a member's certificate.</summary>
+    bool IsAuthenticated => false;
+
+    /// <summary>
+    /// Whether only a sender's own word says that it belongs here: neither <see cref="SetPeers"/>, nor the settings,
+    /// nor the host's cluster names it. A transport that links only such named senders has no guests.
+    /// </summary>
+    bool IsGuest(ReplicaId sender) => false;
+
     /// <summary>Queues an envelope for a member. Copies the bytes. Drops it if the queue is full.</summary>
     void Send(ReplicaId to, ReadOnlySpan<byte> envelope);
 

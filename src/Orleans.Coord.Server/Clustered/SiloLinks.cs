@@ -81,6 +81,10 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
     /// <summary>What the links have counted.</summary>
     public PeerCounters Counters => _sockets.Counters;
 
+    public bool IsAuthenticated => _sockets.IsAuthenticated;
+
+    public bool IsGuest(ReplicaId sender) => _sockets.IsGuest(sender);
+
     /// <summary>Whether an envelope for a member could be sent right now.</summary>
     public bool IsLinkedTo(ReplicaId member) => _sockets.IsLinkedTo(member);
 

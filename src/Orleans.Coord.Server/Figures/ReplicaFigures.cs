@@ -98,6 +98,9 @@ internal static class ReplicaFigures
                 "coord_untrue_peer_messages", Counter, "Impossible messages from other members.",
                 replica.UntrueMessages),
             new(
+                "coord_ignored_guest_messages", Counter, "Messages from senders that no known member has vouched for.",
+                replica.Counters.IgnoredGuestMessages),
+            new(
                 "coord_dropped_peer_messages", Counter, "Messages from other members dropped because too many waited.",
                 pump.PeerEnvelopesDropped),
             new("coord_slow_requests", Counter, "Requests slower than `Coord:SlowRequestMs`.", pump.SlowRequests),

@@ -15,6 +15,10 @@ internal sealed class RepliesFirst(IPeerTransport links, TurnOutputs outputs) : 
     // With many clients, the others would wait too long for the next entries.
     private const int Few = 2;
 
+    public bool IsAuthenticated => links.IsAuthenticated;
+
+    public bool IsGuest(ReplicaId sender) => links.IsGuest(sender);
+
     public void Send(ReplicaId to, ReadOnlySpan<byte> envelope) => links.Send(to, envelope);
 
     public void SetPeers(IReadOnlyDictionary<ReplicaId, DnsEndPoint> peers, IReadOnlySet<ReplicaId> refused) =>

@@ -231,7 +231,9 @@ internal sealed class Handshake(
         bool hasLost = answer.Verdict == Verdict.LostEntries
             || (answer.Verdict is Verdict.OtherIncarnation or Verdict.OtherFirstTree && options.IsFirstRun
                 && (MayCallEmpty(expected) || options.IsOnlyVoter()));
-        if ((hasLost || answer.Verdict == Verdict.Welcome) && !_hasWelcomed[expected.Value])
+        // A stranger's answer must not count later, when a real member gets its id.
+        bool counts = MayAccuse(expected) || registry.Knows(expected);
+        if (counts && (hasLost || answer.Verdict == Verdict.Welcome) && !_hasWelcomed[expected.Value])
         {
             WithRegistry(() => registry.NoteAnswer(expected, isRefused: hasLost));
             _hasWelcomed[expected.Value] = answer.Verdict == Verdict.Welcome;

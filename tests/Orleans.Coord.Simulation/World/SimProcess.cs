@@ -155,6 +155,11 @@ internal sealed class SimProcess : ILogStoreObserver, IPeerTransport, IPeerMemor
     void IPeerTransport.Send(ReplicaId to, ReadOnlySpan<byte> envelope) =>
         _world.Network.Send(this, to.Value, envelope.ToArray());
 
+    bool IPeerTransport.IsAuthenticated => true;
+
+    // Its settings list the members that came before it. It knows later ones only from its configuration.
+    bool IPeerTransport.IsGuest(ReplicaId sender) => sender.Value > Id;
+
     void IPeerTransport.SetPeers(
         IReadOnlyDictionary<ReplicaId, DnsEndPoint> peers, IReadOnlySet<ReplicaId> refused) => _refused = refused;
 

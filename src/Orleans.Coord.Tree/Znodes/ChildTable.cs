@@ -37,6 +37,9 @@ internal sealed class ChildTable(ZnodeStore store, int owner, ChildTable? above,
 
     // The child that a path has led through last; −1 for none.
     private int _entered = -1;
+
+    // The table that a walk has reached from here last. It is still in the tree as long as it has children.
+    private ChildTable? _next;
     private bool _isUntidy;
 
     /// <summary>The table that the owner is in; null for the root.</summary>
@@ -115,6 +118,15 @@ internal sealed class ChildTable(ZnodeStore store, int owner, ChildTable? above,
         return slot;
     }
 
+    /// <summary>
+    /// Finds the table of a child's children; null if there is none. With the remembered table, the processor can go on
+    /// to the next folder while it still waits for this child's record.
+    /// </summary>
+    public ChildTable? Descend(ReadOnlySpan<byte> name) =>
+        _next is { Count: > 0 } next && store.IsNamed(next.Owner, name) ? next
+        : Enter(name) is >= 0 and int slot ? _next = store.TableBelow(slot)
+        : null;
+
     /// <summary>Makes space for a number of children at once.</summary>
     public void Reserve(int count)
     {
@@ -184,6 +196,7 @@ internal sealed class ChildTable(ZnodeStore store, int owner, ChildTable? above,
         store.CopiedBytes += bucket.BytesToCopy;
         bucket.Take(slot, hash);
         _entered = _entered == slot ? -1 : _entered;
+        _next = _next?.Owner == slot ? null : _next;
         Count--;
         if (Count == 0)
         {

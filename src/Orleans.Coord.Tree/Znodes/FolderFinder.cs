@@ -65,7 +65,7 @@ internal sealed class FolderFinder(ZnodeStore store)
             ReadOnlySpan<byte> name = slash < 0 ? rest : rest[..slash];
             rest = rest[name.Length..];
             Work += ++steps > OrdinarySteps ? ReadWork.Step : 0;
-            table = table.Enter(name) is >= 0 and int slot ? store.TableBelow(slot) : null;
+            table = table.Descend(name);
         }
 
         return table;

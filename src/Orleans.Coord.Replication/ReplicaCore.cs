@@ -180,9 +180,9 @@ internal sealed class ReplicaCore
     public ulong NextTicket() => ++_lastTicket;
 
     /// <summary>See <see cref="CoordStateMachine.IsAdministrator"/>.</summary>
-    /// <remarks>While the log is replayed, the root's list may name former administrators.</remarks>
+    /// <remarks>A member that does not serve may be behind, so its root may name former administrators.</remarks>
     public bool IsAdministrator(CallerIdentities who) =>
-        Machine.IsAdministrator(who, Options.Authentication.RootAdmins && (CanServe || !IsStateBehind));
+        Machine.IsAdministrator(who, Options.Authentication.RootAdmins && CanServe);
 
     /// <summary>Whether a test has planted this bug.</summary>
     public bool Has(ReplicaFaults fault) => (Options.Faults & fault) != 0;

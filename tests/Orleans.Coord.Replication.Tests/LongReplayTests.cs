@@ -143,6 +143,20 @@ public sealed class LongReplayTests
         Assert.Equal(Ok, _group.Leader!.Replica.RightToRestore("::1", "digest", "next:secret"));
     }
 
+    [Fact]
+    public void A_member_that_is_cut_off_does_not_trust_its_old_administrators()
+    {
+        _group = new TestGroup(3, 1, _slow with { Authentication = new() { RootAdmins = true } });
+        TestClient former = Join(_group.StartAll(), "former:secret");
+        GiveRoot(former, "former:secret");
+        _group.Run(1_000);
+        TestMember away = _group.Follower(_group.Leader!);
+        _group.Isolate(away);
+        GiveRoot(former, "next:secret");
+        _group.RunUntil(() => !away.Replica.CanServe, "the member to notice");
+        Assert.Equal(NoAuth, away.Replica.RightToRestore("::1", "digest", "former:secret"));
+    }
+
     private TestMember ElectDuringReplay(TestMember leader)
     {
         TestMember slow = _group.Follower(leader);

@@ -69,7 +69,7 @@ internal sealed class AdminAccess(IAdminAuthority? authority, IReadOnlyList<stri
             AdminRight.NotAuthorized or AdminRight.ReadOnly => (
                 StatusCodes.Status403Forbidden,
                 "Not authorized. Use the token of Coord:AdminTokenFile, or log in as the super user. Users with all "
-                + "permissions on the root count only with Coord:RootAdmins"),
+                + "permissions on the root count only with Coord:RootAdmins, and only while this silo serves"),
             _ => (0, ""),
         };
         if (!Dashboard.Has(context.Request.Path.Value ?? ""))

@@ -21,16 +21,23 @@ def describe(directory):
 
 def watch_stolen():
     """Returns a function for the share of all processor time since now that a virtual machine's host has taken away."""
-    def ticks():
-        # user, nice, system, idle, iowait, irq, softirq, steal
-        return [int(word) for word in Path("/proc/stat").read_text().split()[1:9]]
-
     def stolen():
-        after = ticks()
+        after = _ticks()
         return (after[-1] - before[-1]) / max(1, sum(after) - sum(before))
 
-    before = ticks()
+    before = _ticks()
     return stolen
+
+
+def wait_until_quiet(seconds=90):
+    """Returns False if the machine stays busy. After a build, the compiler's server can use a core for a minute."""
+    for _ in range(seconds):
+        before = _ticks()
+        time.sleep(1)
+        user, nice, system, *_ = (now - then for now, then in zip(_ticks(), before))
+        if user + nice + system < os.sysconf("SC_CLK_TCK") / 2:
+            return True
+    return False
 
 
 def sync_us(directory):
@@ -77,6 +84,11 @@ def round_trip_us():
         threading.Thread(target=_echo, args=(far,), daemon=True).start()
         near.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         return statistics.median(_times_us(TIMES, lambda _: (near.send(b"."), near.recv(1))))
+
+
+def _ticks():
+    # user, nice, system, idle, iowait, irq, softirq, steal
+    return [int(word) for word in Path("/proc/stat").read_text().split()[1:9]]
 
 
 def _times_us(count, act):

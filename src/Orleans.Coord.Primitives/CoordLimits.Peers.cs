@@ -74,7 +74,7 @@ public static partial class CoordLimits
     public const int MaxGuests = 16;
 
     /// <summary>Election time-outs that a member without a leader waits for somebody to vouch for a guest.</summary>
-    [Limit(LimitTopic.Members, "", "The key or a certificate is then enough. Without them, the guest stays ignored")]
+    [Limit(LimitTopic.Members, "", "The member then obeys the guest, but only with the key, TLS or `TrustNetwork`")]
     public const int GuestElectionTimeouts = 10;
 
     /// <summary>

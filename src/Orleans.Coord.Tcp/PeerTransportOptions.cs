@@ -75,6 +75,9 @@ public sealed record PeerTransportOptions
     /// </summary>
     public bool AdmitGuests { get; init; }
 
+    /// <summary>Whether the operator has declared that only members can reach the port.</summary>
+    public bool TrustNetwork { get; init; }
+
     /// <summary>
     /// For a host whose cluster runtime knows the members; null if only the configuration does. Called with the id and
     /// address of a member that has connected, before this member connects to it. If the host knows that member, it

@@ -11,7 +11,7 @@ public sealed partial class TcpPeerTransport
     private IReadOnlyDictionary<ReplicaId, DnsEndPoint> _wanted;
 
     /// <inheritdoc/>
-    public bool IsAuthenticated => _context.Options.Tls is not null || _context.Options.Key is not null;
+    public bool IsTrusted => _context.Options is { Tls: not null } or { Key: not null } or { TrustNetwork: true };
 
     /// <inheritdoc/>
     public bool IsGuest(ReplicaId sender) => AdmissionOf(sender) != Admission.Peer;
@@ -128,7 +128,6 @@ public sealed partial class TcpPeerTransport
     // peer.
     private void Link(IReadOnlyDictionary<ReplicaId, DnsEndPoint> peers)
     {
-        _running.RemoveAll(task => task.IsCompleted);
         for (int value = 1; value <= byte.MaxValue; value++)
         {
             var peer = new ReplicaId((byte)value);
@@ -156,6 +155,7 @@ public sealed partial class TcpPeerTransport
     private void Add(OutgoingLink link, ReplicaId peer)
     {
         Volatile.Write(ref _linkOf[peer.Value], link);
+        _running.RemoveAll(static task => task.IsCompleted);
         _running.Add(link.Start(_stopping.Token));
     }
 

@@ -16,7 +16,7 @@ public sealed class GuestTests
     {
         _leader = _group.StartAll();
         _group.Run(500);
-        Array.ForEach(_group.Members, member => member.IsAuthenticated = false);
+        Array.ForEach(_group.Members, member => member.IsTrusted = false);
     }
 
     [Theory]
@@ -24,7 +24,7 @@ public sealed class GuestTests
     [InlineData(true)]
     public void A_guest_gains_nothing_from_an_election_or_a_restart(bool hasKey)
     {
-        Array.ForEach(_group.Members, member => member.IsAuthenticated = hasKey);
+        Array.ForEach(_group.Members, member => member.IsTrusted = hasKey);
         _group.Run(30_000);
         _leader.Crash();
         PesterUntil(() => _group.Leader is not null);
@@ -39,7 +39,7 @@ public sealed class GuestTests
         _leader.Crash();
         _group.Follower(_leader).Crash();
         TestMember joiner = _group.AddWaiting();
-        joiner.IsAuthenticated = false;
+        joiner.IsTrusted = false;
         _group.Run(60_000);
         Pester();
 
@@ -88,7 +88,7 @@ public sealed class GuestTests
     {
         Lead(_group.Members[2]);
         TestMember joiner = _group.AddWaiting();
-        (joiner.ListedUpTo, joiner.IsAuthenticated) = (1, false);
+        (joiner.ListedUpTo, joiner.IsTrusted) = (1, false);
         Add(joiner);
         Assert.NotEqual(0, joiner.Replica.Counters.IgnoredGuestMessages);
     }
@@ -115,7 +115,7 @@ public sealed class GuestTests
         Assert.Null(_group.Leader);
 
         away.Crash();
-        (away.IsAuthenticated, away.ListedUpTo) = (hasKey, listedUpTo);
+        (away.IsTrusted, away.ListedUpTo) = (hasKey, listedUpTo);
         away.Start();
         _group.RunUntil(() => away.Replica.CanServe, "the member to serve");
     }

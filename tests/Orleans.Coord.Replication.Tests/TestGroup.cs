@@ -372,7 +372,7 @@ internal sealed class TestMember(TestGroup group, ReplicaId id, ulong seed, bool
     /// <summary>The highest id in its settings. By default: the first members, and all before itself.</summary>
     public int ListedUpTo { get; set; } = Math.Max(id.Value, group.Options.Voters.Count);
 
-    public bool IsAuthenticated { get; set; } = true;
+    public bool IsTrusted { get; set; } = true;
 
     public bool IsGuest(ReplicaId sender) =>
         Refuses(sender) || (sender.Value > ListedUpTo && AddressOf(sender) is null);

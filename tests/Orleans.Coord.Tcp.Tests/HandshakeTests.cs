@@ -79,6 +79,17 @@ public sealed class HandshakeTests
     }
 
     [Fact]
+    public async Task The_refusal_of_a_guest_without_the_key_is_not_recorded()
+    {
+        PeerTransportOptions[] options = Member.Configure(2);
+        var registry = new MemoryRegistry();
+        var member = new Handshake(options[0], registry, static _ => Admission.Guest);
+        var guest = new Handshake(options[1], new MemoryRegistry { Needed = 100 }, static _ => Admission.Peer);
+        await Assert.ThrowsAsync<PeerRefusedException>(() => ShakeAsync(member, guest, to: 2));
+        Assert.Empty(registry.RefusedBy);
+    }
+
+    [Fact]
     public async Task A_refusal_counts_neither_after_a_welcome_nor_from_a_former_member()
     {
         PeerTransportOptions[] options = Member.Configure(3);
@@ -108,16 +119,6 @@ public sealed class HandshakeTests
         await Assert.ThrowsAsync<PeerRefusedException>(() => ShakeAsync(member, judge, to: 1));
         await Assert.ThrowsAsync<PeerRefusedException>(() => ShakeAsync(judge, member, to: 2));
         await Assert.ThrowsAsync<PeerRefusedException>(() => ShakeAsync(judge, StartMember(), to: 2));
-
-        static async Task ShakeAsync(Handshake dialling, Handshake accepting, byte to)
-        {
-            using Socket listener = RawPeer.Listen(new IPEndPoint(IPAddress.Loopback, 0));
-            using var near = new TcpClient();
-            await near.ConnectAsync((IPEndPoint)listener.LocalEndPoint!);
-            await using var far = new NetworkStream(await listener.AcceptAsync(), ownsSocket: true);
-            await Task.WhenAll(
-                dialling.DialAsync(near.GetStream(), new ReplicaId(to), default), accepting.AcceptAsync(far, default));
-        }
     }
 
     [Fact]
@@ -524,4 +525,14 @@ public sealed class HandshakeTests
 
     private static ReplicaId[] Ids(string ids) =>
         ids.Length == 0 ? [] : Ids([.. ids.Split(',').Select(byte.Parse)]);
+
+    private static async Task ShakeAsync(Handshake dialling, Handshake accepting, byte to)
+    {
+        using Socket listener = RawPeer.Listen(new IPEndPoint(IPAddress.Loopback, 0));
+        using var near = new TcpClient();
+        await near.ConnectAsync((IPEndPoint)listener.LocalEndPoint!);
+        await using var far = new NetworkStream(await listener.AcceptAsync(), ownsSocket: true);
+        await Task.WhenAll(
+            dialling.DialAsync(near.GetStream(), new ReplicaId(to), default), accepting.AcceptAsync(far, default));
+    }
 }

@@ -112,6 +112,18 @@ public sealed class MembershipTests
         Assert.Equal(0, members[0].Log.Count(222));
     }
 
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    public async Task Links_are_trusted_with_the_key_or_on_a_trusted_network(bool hasKey, bool trustsNetwork)
+    {
+        EnsembleKey? key = hasKey ? EnsembleKey.Parse(Convert.ToBase64String(new byte[32])) : null;
+        await using Member member =
+            new Member(Member.Configure(1)[0] with { Key = key, TrustNetwork = trustsNetwork }).Start();
+        Assert.Equal(hasKey || trustsNetwork, member.Transport.IsTrusted);
+    }
+
     [Fact]
     public async Task A_member_that_is_new_here_is_linked_for_the_time_being_and_not_remembered()
     {
@@ -121,6 +133,7 @@ public sealed class MembershipTests
         await newcomer.TalkToAsync(behind);
         await behind.TalkToAsync(newcomer);
         Assert.Null(behind.Registry.Find(3));
+        Assert.Equal((false, true), (behind.Transport.IsGuest(new(2)), behind.Transport.IsGuest(new(3))));
 
         behind.Transport.SetPeers(options[0].Peers, Nobody);
         await behind.TalkToAsync(newcomer);

@@ -15,8 +15,8 @@ internal sealed class Guests(ReplicaCore core, PeerLinks links)
     // When this member last had a leader, in ReplicaCore.RanMs.
     private long _ledMs;
 
-    // All who could vouch may be gone for good, or run an older version. The key or a certificate must do then.
-    private bool TrustsAuthentication => core.Peers!.IsAuthenticated && core.RanMs - _ledMs
+    // All who could vouch may be gone for good, or run an older version. Then a trusted link is enough.
+    private bool HasWaitedEnough => core.RanMs - _ledMs
         >= (long)CoordLimits.GuestElectionTimeouts * core.Options.Raft.ElectionTicks * core.Options.TickMs;
 
     /// <summary>
@@ -32,7 +32,7 @@ internal sealed class Guests(ReplicaCore core, PeerLinks links)
             return true;
         }
 
-        if (TrustsAuthentication)
+        if (HasWaitedEnough && core.Peers!.IsTrusted)
         {
             _admitted.Add(sender);
             return true;

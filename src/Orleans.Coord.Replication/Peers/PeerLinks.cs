@@ -76,8 +76,8 @@ internal sealed class PeerLinks
     }
 
     /// <summary>
-    /// Whether this member stops if the sender shows that it is too old, or that writes are lost. A guest cannot make
-    /// it stop, unless this member is new itself and knows nobody yet.
+    /// Whether this member stops if the sender shows that it is too old, or that writes are lost. An admitted guest
+    /// cannot make it stop, unless this member is not in its own configuration yet.
     /// </summary>
     public bool MayStopThisMember(ReplicaId sender) =>
         _core.Raft.Configuration.Contains(sender) || !_core.Raft.Configuration.Contains(_core.Options.Id);

@@ -8,8 +8,8 @@ namespace Orleans.Coord.Replication;
 /// </summary>
 public interface IPeerTransport
 {
-    /// <summary>Whether each sender has proved that it has the ensemble's key, or a member's certificate.</summary>
-    bool IsAuthenticated => false;
+    /// <summary>Whether each sender has the key or a certificate, or the operator trusts the whole network.</summary>
+    bool IsTrusted => false;
 
     /// <summary>
     /// Whether only a sender's own word says that it belongs here: neither <see cref="SetPeers"/>, nor the settings,

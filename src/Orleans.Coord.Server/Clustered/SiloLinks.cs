@@ -70,6 +70,7 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
                 Introduced = Introduced,
                 IsKnown = id => _known.Contains(id),
                 AdmitGuests = true,
+                TrustNetwork = settings.TrustNetwork,
             },
             memory,
             loggers);
@@ -81,7 +82,7 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
     /// <summary>What the links have counted.</summary>
     public PeerCounters Counters => _sockets.Counters;
 
-    public bool IsAuthenticated => _sockets.IsAuthenticated;
+    public bool IsTrusted => _sockets.IsTrusted;
 
     public bool IsGuest(ReplicaId sender) => _sockets.IsGuest(sender);
 
@@ -184,7 +185,8 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
             {
                 var address = new DnsEndPoint(link.Address.ToString(), link.Port);
                 _addresses.TryAdd(id, new LinkAddress(address));
-                _addresses[id].Announce(address, IsLinkedTo(id));
+                // A guest with this id may be somebody else, so its link must not keep its address in use.
+                _addresses[id].Announce(address, IsLinkedTo(id) && !IsGuest(id));
             }
 
             Link();

@@ -15,7 +15,7 @@ internal sealed class RepliesFirst(IPeerTransport links, TurnOutputs outputs) : 
     // With many clients, the others would wait too long for the next entries.
     private const int Few = 2;
 
-    public bool IsAuthenticated => links.IsAuthenticated;
+    public bool IsTrusted => links.IsTrusted;
 
     public bool IsGuest(ReplicaId sender) => links.IsGuest(sender);
 

@@ -79,6 +79,7 @@ internal sealed class StandaloneHost : ISiloHost
                 OpenStream = replica.Sockets.Open,
                 Peers = _members.Others(_settings.Replica),
                 AdmitGuests = true,
+                TrustNetwork = _settings.TrustNetwork,
                 Tls = _security.Tls,
                 Key = _security.Key,
             },

@@ -155,7 +155,7 @@ internal sealed class SimProcess : ILogStoreObserver, IPeerTransport, IPeerMemor
     void IPeerTransport.Send(ReplicaId to, ReadOnlySpan<byte> envelope) =>
         _world.Network.Send(this, to.Value, envelope.ToArray());
 
-    bool IPeerTransport.IsAuthenticated => true;
+    bool IPeerTransport.IsTrusted => true;
 
     // Its settings list the members that came before it. It knows later ones only from its configuration.
     bool IPeerTransport.IsGuest(ReplicaId sender) => sender.Value > Id;

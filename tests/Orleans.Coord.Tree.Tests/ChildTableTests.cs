@@ -514,19 +514,6 @@ public sealed class ChildTableTests
     }
 
     [Fact]
-    public void A_walk_finds_the_new_table_of_a_folder_that_was_empty()
-    {
-        var grid = new Harness();
-        grid.Create("/a");
-        for (int round = 0; round < 2; round++)
-        {
-            Assert.Equal(CoordErrorCode.Ok, grid.Create("/a/b"));
-            Assert.Equal(CoordErrorCode.Ok, grid.GetData("/a/b"));
-            Assert.Equal(CoordErrorCode.Ok, grid.Delete("/a/b"));
-        }
-    }
-
-    [Fact]
     public void A_path_does_not_lead_through_a_child_that_has_left()
     {
         ChildTable table = NewTable();

@@ -8,6 +8,19 @@ public sealed class RecentFoldersTests
 {
     private readonly ZnodeTree _tree = new();
 
+    [Fact]
+    public void A_walk_finds_the_new_table_of_a_folder_that_was_empty()
+    {
+        var grid = new Harness();
+        grid.Create("/a");
+        for (int round = 0; round < 2; round++)
+        {
+            Assert.Equal(CoordErrorCode.Ok, grid.Create("/a/b"));
+            Assert.Equal(CoordErrorCode.Ok, grid.GetData("/a/b"));
+            Assert.Equal(CoordErrorCode.Ok, grid.Delete("/a/b"));
+        }
+    }
+
     [Theory]
     [InlineData(300)]
     [InlineData(10_000)]

@@ -77,7 +77,7 @@ internal sealed class PeerLinks
 
     /// <summary>
     /// Whether this member stops if the sender shows that it is too old, or that writes are lost. An admitted guest
-    /// cannot make it stop, unless this member is not in its own configuration yet.
+    /// can stop only a member that is still joining.
     /// </summary>
     public bool MayStopThisMember(ReplicaId sender) =>
         _core.Raft.Configuration.Contains(sender) || !_core.Raft.Configuration.Contains(_core.Options.Id);

@@ -12,8 +12,7 @@ public interface IPeerTransport
     bool IsTrusted => false;
 
     /// <summary>
-    /// Whether only a sender's own word says that it belongs here: neither <see cref="SetPeers"/>, nor the settings,
-    /// nor the host's cluster names it. A transport that links only such named senders has no guests.
+    /// Whether a sender is unknown: neither <see cref="SetPeers"/>, nor the settings, nor the host's cluster names it.
     /// </summary>
     bool IsGuest(ReplicaId sender) => false;
 

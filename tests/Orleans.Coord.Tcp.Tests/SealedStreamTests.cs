@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Security.Cryptography;
 
 namespace Orleans.Coord.Tcp.Tests;
 
@@ -24,6 +25,29 @@ public sealed class SealedStreamTests
         Assert.Equal([.. text, text[0]], read);
         Assert.Equal(0, await reader.ReadAsync(new byte[1]));
     }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(RecordCipher.SmallBytes)]
+    [InlineData(RecordCipher.SmallBytes + 1)]
+    public async Task Both_libraries_write_the_records_of_older_members_and_notice_a_wrong_tag(int bytes)
+    {
+        byte[] text = Random(bytes);
+        byte[] second = new byte[bytes + SealedStream.OverheadBytes];
+        BinaryPrimitives.WriteInt32BigEndian(second, bytes);
+        using var cipher = new AesGcm(_one, 16);
+        cipher.Encrypt([.. new byte[11], 1], text, second.AsSpan(4..^16), second.AsSpan(^16), second.AsSpan(..4));
+        byte[] wire = await SealAsync([0], text);
+        Assert.Equal(second, wire[^second.Length..]);
+
+        wire[^1] ^= 1;
+        var reader = new SealedStream(new MemoryStream(wire), _one, _two);
+        await Assert.ThrowsAsync<InvalidDataException>(async () => await reader.ReadExactlyAsync(new byte[2]));
+    }
+
+    [Fact]
+    public void The_faster_library_is_found() =>
+        Assert.True(RecordCipher.HasSodium || !System.Runtime.Intrinsics.X86.Avx2.IsSupported);
 
     [Fact]
     public async Task Every_changed_bit_is_noticed()

@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
-using System.Security.Cryptography;
 
 namespace Orleans.Coord.Tcp;
 
@@ -16,20 +15,16 @@ internal sealed class SealedStream(Stream inner, byte[] readKey, byte[] writeKey
     public const int MaxTextBytes = 64 * 1024;
 
     /// <summary>Bytes of a record besides its text.</summary>
-    public const int OverheadBytes = HeaderBytes + TagBytes;
+    public const int OverheadBytes = HeaderBytes + RecordCipher.TagBytes;
 
     private const int HeaderBytes = sizeof(int);
-    private const int TagBytes = 16;
-    private const int NonceBytes = 12;
     private const int FirstBufferBytes = 2 * 1024;
     private const int RecordsPerWrite = 4;
 
-    private readonly AesGcm _reading = new(readKey, TagBytes);
-    private readonly AesGcm _writing = new(writeKey, TagBytes);
+    private readonly RecordCipher _reading = new(readKey);
+    private readonly RecordCipher _writing = new(writeKey);
     private byte[] _in = new byte[FirstBufferBytes];
     private byte[] _out = new byte[FirstBufferBytes];
-    private ulong _readCount;
-    private ulong _writeCount;
 
     // Bytes that were read but not opened yet: from _start to _end. Text that was opened but not taken yet: _text.
     private int _start;
@@ -79,7 +74,6 @@ internal sealed class SealedStream(Stream inner, byte[] readKey, byte[] writeKey
     /// <inheritdoc/>
     public override Task FlushAsync(CancellationToken cancellationToken) => inner.FlushAsync(cancellationToken);
 
-    // The ciphers stay, because another thread may still use them. Their finalizers free them.
     /// <inheritdoc/>
     protected override void Dispose(bool disposing)
     {
@@ -111,16 +105,12 @@ internal sealed class SealedStream(Stream inner, byte[] readKey, byte[] writeKey
             _out = new byte[Math.Max(size, Math.Min(_out.Length * 2, most))];
         }
 
-        Span<byte> nonce = stackalloc byte[NonceBytes];
         for (int at = 0; !text.IsEmpty;)
         {
             int length = Math.Min(text.Length, MaxTextBytes);
             Span<byte> record = _out.AsSpan(at, length + OverheadBytes);
             BinaryPrimitives.WriteInt32BigEndian(record, length);
-            SetNonce(nonce, _writeCount++);
-            _writing.Encrypt(
-                nonce, text[..length], record.Slice(HeaderBytes, length), record[(HeaderBytes + length)..],
-                record[..HeaderBytes]);
+            _writing.Seal(record[..HeaderBytes], text[..length], record[HeaderBytes..]);
             text = text[length..];
             at += record.Length;
         }
@@ -145,15 +135,8 @@ internal sealed class SealedStream(Stream inner, byte[] readKey, byte[] writeKey
             return false;
         }
 
-        Span<byte> nonce = stackalloc byte[NonceBytes];
-        SetNonce(nonce, _readCount++);
         Span<byte> record = _in.AsSpan(_start, size);
-        Span<byte> text = record.Slice(HeaderBytes, length);
-        try
-        {
-            _reading.Decrypt(nonce, text, record[(HeaderBytes + length)..], text, record[..HeaderBytes]);
-        }
-        catch (AuthenticationTagMismatchException)
+        if (!_reading.TryOpen(record[..HeaderBytes], record[HeaderBytes..]))
         {
             throw NotSealed();
         }
@@ -185,12 +168,6 @@ internal sealed class SealedStream(Stream inner, byte[] readKey, byte[] writeKey
         _start = 0;
         _end = there;
         Invariant.Check(size <= MaxTextBytes + OverheadBytes);
-    }
-
-    private static void SetNonce(Span<byte> nonce, ulong count)
-    {
-        nonce[..sizeof(int)].Clear();
-        BinaryPrimitives.WriteUInt64BigEndian(nonce[sizeof(int)..], count);
     }
 
     private static InvalidDataException NotSealed() =>

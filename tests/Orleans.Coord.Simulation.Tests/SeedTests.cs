@@ -89,6 +89,10 @@ public sealed class SeedTests(ITestOutputHelper output)
     public void Members_under_strain_catch_up_with_a_busy_leader() => Assert.Null(SimRun.Twice(1_003_416).Failure);
 
     [Fact]
+    public void Learners_become_voters_although_their_links_reorder_entries() =>
+        Assert.Null(SimRun.Once(770_098).Failure);
+
+    [Fact]
     public void Different_seeds_run_differently() =>
         Assert.NotEqual(Hash(1), Hash(2));
 

@@ -26,6 +26,12 @@ internal sealed class Progress(ReplicaId id, LogIndex next)
 
     public LogIndex Next { get; private set; } = next;
 
+    /// <summary>
+    /// Whether it has acknowledged entries since its link last broke, and needs no snapshot. A lost or late Append does
+    /// not change this.
+    /// </summary>
+    public bool FollowsLog { get; set; }
+
     /// <summary>Whether it answered since the leader last counted (check-quorum).</summary>
     public bool RecentActive { get; set; }
 
@@ -77,6 +83,7 @@ internal sealed class Progress(ReplicaId id, LogIndex next)
     {
         Invariant.Check(Next > Match);
         State = ProgressState.Replicate;
+        FollowsLog = true;
         Next = Match.Next;
         IsProbeOut = false;
         ClearInflight();
@@ -88,6 +95,7 @@ internal sealed class Progress(ReplicaId id, LogIndex next)
     {
         Invariant.Check(snapshot.Index > Match);
         State = ProgressState.Snapshot;
+        FollowsLog = false;
         ClearInflight();
         Snapshot = snapshot;
         SnapshotOffset = 0;

@@ -8,8 +8,11 @@ internal sealed class Leadership(
     RaftCore core, Outbox outbox, LeaderLog leaderLog, LeaderTransfer transfer, Replicator replicator,
     LinearizableReads reads, SnapshotSender snapshots)
 {
+    // The commit index at each tick of the last election timeout.
+    private readonly Queue<(long Tick, LogIndex Commit)> _commits = new();
     private LogIndex _termStart;
     private LogIndex _caughtUpFrom;
+    private long _ticks;
     private int _sinceHeartbeat;
     private int _sinceCount;
 
@@ -25,6 +28,7 @@ internal sealed class Leadership(
         transfer.Cancel();
         _termStart = core.Log.LastIndex.Next;
         _caughtUpFrom = _termStart;
+        _commits.Clear();
         core.Tracker.Restart(core.Configuration, _termStart);
         core.Tracker.SetMatch(core.Id, core.Log.Stable);
         leaderLog.BeginTerm();
@@ -49,11 +53,11 @@ internal sealed class Leadership(
         _sinceCount += ticks;
         _sinceHeartbeat += ticks;
         snapshots.Tick(ticks);
+        AgeCommits(ticks);
         if (_sinceCount >= core.Options.ElectionTicks)
         {
             _sinceCount = 0;
             transfer.Cancel();
-            _caughtUpFrom = core.Log.Commit;
             if (!core.Tracker.TakeQuorumActive())
             {
                 return false;
@@ -99,7 +103,7 @@ internal sealed class Leadership(
     /// <summary>See <see cref="RaftNode.IsCaughtUp"/>.</summary>
     public bool IsCaughtUp(ReplicaId id) => id == core.Id
         ? core.Leads
-        : core.PeerOf(id) is { IsActive: true, State: ProgressState.Replicate } peer && peer.Match >= _caughtUpFrom;
+        : core.PeerOf(id) is { IsActive: true, FollowsLog: true } peer && peer.Match >= _caughtUpFrom;
 
     /// <summary>A follower has stored entries, or refused them. Returns whether this member may continue.</summary>
     public bool Handle(AppendResponse response)
@@ -214,5 +218,15 @@ internal sealed class Leadership(
         }
 
         return core.Tracker.AgreedMatch(core.DecidingConfig);
+    }
+
+    private void AgeCommits(int ticks)
+    {
+        _ticks += ticks;
+        _commits.Enqueue((_ticks, core.Log.Commit));
+        while (_ticks - _commits.Peek().Tick >= core.Options.ElectionTicks)
+        {
+            _caughtUpFrom = LogIndex.Max(_caughtUpFrom, _commits.Dequeue().Commit);
+        }
     }
 }

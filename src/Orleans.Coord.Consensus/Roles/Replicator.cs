@@ -83,7 +83,9 @@ internal sealed class Replicator(RaftCore core, Outbox outbox, SnapshotSender sn
     /// <summary>The connection to a member broke: what was under way may be lost.</summary>
     public void Unreachable(ReplicaId id)
     {
-        if (core.PeerOf(id) is { State: ProgressState.Replicate } peer)
+        Progress? peer = core.PeerOf(id);
+        peer?.FollowsLog = false;
+        if (peer is { State: ProgressState.Replicate })
         {
             peer.BecomeProbe(peer.Match.Next);
         }

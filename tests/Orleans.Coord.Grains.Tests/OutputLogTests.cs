@@ -84,6 +84,17 @@ public sealed class OutputLogTests
     }
 
     [Fact]
+    public void Tiny_outputs_count_with_the_objects_that_keep_them()
+    {
+        Add(1_000);
+        Assert.InRange(_all.Bytes, 100_000, 200_000);
+        _log.Forget(999);
+        Assert.Equal([1_000L], Numbers(999));
+        _log.Forget(1_000);
+        Assert.Equal(0, _all.Bytes);
+    }
+
+    [Fact]
     public void All_clients_share_a_limit()
     {
         var greedy = new OutputLog(_all, Evicted);
@@ -98,13 +109,13 @@ public sealed class OutputLogTests
         greedy.TryAdd(new byte[8 * OutputLog.PauseBytes]);
         Assert.False(greedy.TryAdd([1]));
         Assert.True(_log.TryAdd([1]));
-        Assert.Equal((1, SessionOutput.ConfirmBytes + 1L), (_evicted, _all.Bytes));
+        Assert.Equal((1, SessionOutput.ConfirmBytes + 1L + (3 * OutputLog.OutputBytes)), (_evicted, _all.Bytes));
     }
 
     [Fact]
     public void Many_sessions_with_one_unread_reply_each_stay_within_the_limit_and_keep_nobody_out()
     {
-        byte[] reply = new byte[1 << 20];
+        byte[] reply = new byte[(1 << 20) - OutputLog.OutputBytes];
         for (int i = 0; i < 1000; i++)
         {
             new OutputLog(_all, Evicted).TryAdd(reply);

@@ -13,12 +13,18 @@ internal sealed class OutputLog(SharedMemory<OutputLog> all, Action evicted) : I
     /// <summary>Above this, nothing more is produced until the client has confirmed half of it.</summary>
     public const long PauseBytes = 4L << 20;
 
+    /// <summary>What each output takes besides its frames. It is six times the size of a ping's answer.</summary>
+    public const int OutputBytes = 128;
+
+    private const int KeptPlaces = 128;
+
     private readonly Lock _lock = new();
     private readonly Action _evicted = evicted;
     private readonly Dictionary<long, (int Length, Lazy<byte[]> Bytes)> _kept = [];
     private TaskCompletionSource _changed = NewSource();
     private long _last;
     private long _bytes;
+    private long _counted;
     private bool _ended;
 
     // The replica was told that it is full, and wants to know when it no longer is.
@@ -119,6 +125,12 @@ internal sealed class OutputLog(SharedMemory<OutputLog> all, Action evicted) : I
                 Hold(_bytes - frames.Length);
             }
 
+            // No limit counts empty places.
+            if (_kept.EnsureCapacity(0) > 4 * Math.Max(KeptPlaces, _kept.Count))
+            {
+                _kept.TrimExcess();
+            }
+
             bool isDrained = _toldFull && !MustWait(PauseBytes / 2);
             _toldFull &= !isDrained;
             return isDrained;
@@ -153,8 +165,9 @@ internal sealed class OutputLog(SharedMemory<OutputLog> all, Action evicted) : I
 
     private void Hold(long bytes)
     {
-        all.Change(this, _bytes, bytes);
-        _bytes = bytes;
+        long counted = bytes + ((long)_kept.Count * OutputBytes);
+        all.Change(this, _counted, counted);
+        (_bytes, _counted) = (bytes, counted);
     }
 
     private void Signal()

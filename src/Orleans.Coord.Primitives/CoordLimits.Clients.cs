@@ -44,14 +44,14 @@ public static partial class CoordLimits
     /// Memory for all replies that take several turns, as a multiple of <c>MaxReplyBytes</c>. Above a quarter of it,
     /// long lists of a similar length are made one after the other. A multiRead does not wait.
     /// </summary>
-    [Limit(LimitTopic.Clients, "", "The connection with the largest one is closed")]
+    [Limit(LimitTopic.Clients, "", "The connection with the largest product of bytes and time is closed")]
     public const int MaxUnfinishedReplies = 8;
 
     /// <summary>
     /// An unfinished list keeps the children that are deleted meanwhile. All of them may take <c>MaxTreeBytes</c>,
     /// divided by this number.
     /// </summary>
-    [Limit(LimitTopic.Clients, "", "The connection whose list keeps the most is closed")]
+    [Limit(LimitTopic.Clients, "", "The connection whose list has kept the most for the longest is closed")]
     public const int DepartedPart = 8;
 
     /// <summary>Connections to the admin port.</summary>

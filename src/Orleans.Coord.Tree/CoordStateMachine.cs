@@ -112,9 +112,9 @@ public sealed partial class CoordStateMachine
 
     /// <summary>
     /// Unfinished lists keep the children that are deleted meanwhile. If those take more than so many bytes, this frees
-    /// some, or returns the session whose list keeps the most. The caller must then abandon that list.
+    /// some, or returns the session whose list has kept the most for the longest. The caller must abandon that list.
     /// </summary>
-    public long? ShedDeparted(long mostBytes) => Tree.Departures.Shed(mostBytes);
+    public long? ShedDeparted(long mostBytes) => Tree.Departures.Shed(mostBytes, LastTime);
 
     /// <summary>Number of different access control lists.</summary>
     public int AclCount => Tree.Acls.Count;

@@ -37,4 +37,72 @@ public sealed class UnreadListTests
         Assert.Contains("did not finish reading a list", slow.Closed, StringComparison.Ordinal);
         Assert.Null(silo.Replica.Machine.ShedDeparted(0));
     }
+
+    [Fact]
+    public void Many_small_replies_that_nobody_reads_do_not_cost_a_long_list_its_connection()
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 10_000, MaxReplyBytes = 200_000 });
+        TestClient reader = JoinAndFill(silo);
+        TestClient[] deaf = [.. Enumerable.Range(0, 100).Select(_ => silo.Join())];
+        foreach (TestClient client in deaf)
+        {
+            client.IsOutputFull = true;
+            client.Add(OpCode.MultiRead, static w =>
+            {
+                for (int i = 0; i < 1_000; i++)
+                {
+                    MultiHeader.Write(w, OpCode.GetData, done: false);
+                    w.WriteString(i == 0 ? "/a" : "/none");
+                    w.WriteBool(false);
+                }
+
+                MultiHeader.Write(w, OpCode.Error, done: true);
+            });
+            client.Send();
+        }
+
+        Assert.Contains(deaf, static client => client.Closed is not null);
+        silo.Pass(3_000);
+        List(reader);
+        Assert.Null(reader.Closed);
+        Assert.Equal(3_000, new JuteReader(reader.Next().Body).ReadInt());
+    }
+
+    [Fact]
+    public void A_list_gets_no_watch_if_others_have_taken_the_room_meanwhile()
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 10_000 });
+        TestClient slow = JoinAndFill(silo);
+        silo.Replica.Machine.Watches.Limits = silo.Replica.Machine.Watches.Limits with { Max = 1 };
+        slow.IsOutputFull = true;
+        List(slow);
+        List(silo.Join());
+        slow.IsOutputFull = false;
+        silo.Turn(replica => replica.Drained(slow));
+        Assert.Equal((CoordErrorCode.ThrottledOp, 1), (slow.Next().Code, silo.Replica.Machine.Watches.Count));
+    }
+
+    private static TestClient JoinAndFill(TestSilo silo)
+    {
+        TestClient client = silo.Join();
+        client.AddCreate("/a", new string('x', 20_000));
+        for (int i = 0; i < 3_000; i++)
+        {
+            client.AddCreate($"/a/{i:D45}");
+        }
+
+        client.Send();
+        client.ForgetOutput();
+        return client;
+    }
+
+    private static void List(TestClient client)
+    {
+        client.Add(OpCode.GetChildren, static w =>
+        {
+            w.WriteString("/a");
+            w.WriteBool(true);
+        });
+        client.Send();
+    }
 }

@@ -426,7 +426,7 @@ public sealed class ChildTableTests
         tree.EndEntry();
         Assert.InRange(departed.Capacity, 2 * Children, int.MaxValue);
         list.End();
-        Assert.InRange(departed.Capacity, 0, 10);
+        Assert.Null(parent.ChildTable!.Departed);
     }
 
     [Fact]
@@ -474,7 +474,7 @@ public sealed class ChildTableTests
         Assert.InRange(parent.Store.Departures.Bytes, kept / 2, kept * 2 / 3);
 
         // The newer list is not to blame for the rest.
-        Assert.Null(parent.Store.Departures.Shed(mostBytes: 0));
+        Assert.Null(parent.Store.Departures.Shed(mostBytes: 0, nowMs: 0));
         Assert.InRange(parent.Store.Departures.Bytes, 1, kept / 3);
         second.End();
         Assert.Equal(0, parent.Store.Departures.Bytes);

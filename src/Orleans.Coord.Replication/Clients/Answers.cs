@@ -335,7 +335,9 @@ internal sealed class Answers(
 
         if (read.Missed.Count > 0)
         {
+            // The read may pause for long, and no limit counts this room.
             read.Missed.Clear();
+            read.Missed.TrimExcess();
             session.Connection.FlushAfterTurn();
         }
     }

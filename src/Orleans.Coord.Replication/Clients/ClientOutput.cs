@@ -202,7 +202,7 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
 
     /// <summary>
     /// A read that takes several turns goes on later, or is done. If all unfinished replies take too much memory, the
-    /// connection with the largest one ends.
+    /// connections with the largest product of bytes and time end.
     /// </summary>
     /// <param name="session">The session that reads.</param>
     /// <param name="bytes">What the read holds; 0 once it is done.</param>
@@ -211,18 +211,33 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
     {
         table.UnfinishedBytes += bytes - session.Unfinished.Bytes;
         session.Unfinished.Bytes = bytes;
+        session.Unfinished.SinceMs = bytes == 0 ? null : session.Unfinished.SinceMs ?? core.Now.MonotonicMs;
         if (table.UnfinishedBytes <= _maxUnfinishedBytes)
         {
             return true;
         }
 
-        ClientSession largest = table.Live.MaxBy(static other => other.Unfinished.Bytes)!;
-        table.Close(
-            largest,
-            $"the unfinished replies of all clients take {table.UnfinishedBytes} bytes, and its own takes "
-            + $"{largest.Unfinished.Bytes}",
-            ClosingKind.Limit);
+        ShedUnfinished();
         return session.State != SessionState.Dead;
+    }
+
+    // Size alone is not enough: hundreds of small replies that never end would push out every larger one.
+    private void ShedUnfinished()
+    {
+        const int LeastMs = 100;
+        var worst = new PriorityQueue<ClientSession, Int128>(table.Live
+            .Where(static session => session.Unfinished.Bytes > 0)
+            .Select(session => (session, -(Int128)session.Unfinished.Bytes * (LeastMs + HeldMs(session)))));
+        while (table.UnfinishedBytes > _maxUnfinishedBytes && worst.TryDequeue(out ClientSession? session, out _))
+        {
+            table.Close(
+                session,
+                $"the unfinished replies of all clients take {table.UnfinishedBytes} bytes, and its own takes "
+                + $"{session.Unfinished.Bytes} after {HeldMs(session)} ms",
+                ClosingKind.Limit);
+        }
+
+        long HeldMs(ClientSession session) => (core.Now.MonotonicMs - session.Unfinished.SinceMs) ?? 0;
     }
 
     // A list whose client does not read gets no further slice, so this cannot wait for one.

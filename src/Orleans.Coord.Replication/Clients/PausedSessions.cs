@@ -113,7 +113,7 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget, Answer
             return false;
         }
 
-        session.Pause = SessionPause.Turn;
+        (session.Pause, session.Unfinished.SinceMs) = (SessionPause.Turn, null);
         // Data and subtrees can take much longer than the number of children suggests.
         bool isPlain = Unwrapped(read.Op, read.Body.Span) is not (OpCode.FilteredListWithStatsAndData
             or OpCode.ListRecursive);

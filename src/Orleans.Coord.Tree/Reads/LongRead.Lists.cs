@@ -160,6 +160,7 @@ public sealed partial class LongRead
                     if (child.HasChildren)
                     {
                         parents.Add((slot, child.Fields.Czxid));
+                        _slotBytes = 2L * sizeof(long) * parents.Count;
                     }
                 }
 
@@ -192,7 +193,7 @@ public sealed partial class LongRead
             yield break;
         }
 
-        bool all = IsBlankOrSlash(_body.Bytes.Slice(where.Start, where.Length));
+        bool all = _body.IsBlankOrSlash(where);
         ZnodeTree tree = _machine.Tree;
         int[] slots = tree.EphemeralsOf(_sessionId)?.ToArray() ?? [];
         _slotBytes = slots.Length * sizeof(int);
@@ -233,13 +234,5 @@ public sealed partial class LongRead
             PathOrder.Sort(Reply, countAt);
             Spend((ReadWork.Path * count) + ReadWork.Bytes(Reply.Length - countAt));
         }
-    }
-
-    // Java's trim removes everything up to the space character.
-    private static bool IsBlankOrSlash(ReadOnlySpan<byte> prefix)
-    {
-        int first = prefix.IndexOfAnyExceptInRange((byte)0, (byte)' ');
-        int last = prefix.LastIndexOfAnyExceptInRange((byte)0, (byte)' ');
-        return first < 0 || (first == last && prefix[first] == '/');
     }
 }

@@ -26,8 +26,8 @@ public sealed partial class LongRead
     private long _allowed;
     private long _spent;
 
-    // Bytes of the slots that a list of ephemerals goes through.
-    private int _slotBytes;
+    // Bytes of the slots that a list of ephemerals or a recursive list goes through.
+    private long _slotBytes;
 
     /// <summary>Prepares a read. The first <see cref="Run"/> starts it.</summary>
     /// <param name="op">The operation; see <see cref="IsLong"/>.</param>
@@ -58,10 +58,11 @@ public sealed partial class LongRead
 
     /// <summary>
     /// Bytes that the read keeps between two slices: its reply, and the znodes that it has not looked at yet.
-    /// Children count as one reply at most, so that a single list never reaches a limit.
+    /// These count as one reply at most, so that a single list never reaches a limit.
     /// </summary>
     public int HeldBytes => (int)Math.Min(
-        Math.Min(_children.HeldBytes, _maxReplyBytes) + Math.Max(Reply.Length, Reply.Capacity / 2) + _slotBytes,
+        Math.Min(_children.HeldBytes + _slotBytes + ((long)_listed.Count * sizeof(int)), _maxReplyBytes)
+            + Math.Max(Reply.Length, Reply.Capacity / 2),
         int.MaxValue);
 
     /// <summary>The reply's code, once the read is done.</summary>
@@ -305,9 +306,14 @@ public sealed partial class LongRead
                 _sessionId, node is null ? WatchEventType.NodeDeleted : WatchEventType.NodeChildrenChanged,
                 path.ToArray());
         }
-        else
+        else if (_machine.Watches.HasRoom(_sessionId, path))
         {
             _machine.Watches.Add(_sessionId, _who, path, WatchKinds.Child);
+        }
+        else
+        {
+            // Others have taken the room since the list began.
+            Code = CoordErrorCode.ThrottledOp;
         }
     }
 }

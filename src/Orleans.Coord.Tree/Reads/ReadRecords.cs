@@ -80,4 +80,13 @@ internal readonly struct ReadRecords(ReadOnlyMemory<byte> bytes)
         at += reader.Position;
         return read && !isNull && !reader.Failed && part.Which <= 2;
     }
+
+    /// <summary>Whether a text is empty or a slash after Java's trim, which removes bytes up to the space.</summary>
+    public bool IsBlankOrSlash((int Start, int Length) where)
+    {
+        ReadOnlySpan<byte> text = Bytes.Slice(where.Start, where.Length);
+        int first = text.IndexOfAnyExceptInRange((byte)0, (byte)' ');
+        int last = text.LastIndexOfAnyExceptInRange((byte)0, (byte)' ');
+        return first < 0 || (first == last && text[first] == '/');
+    }
 }

@@ -13,10 +13,10 @@ internal sealed class DepartedChildren(Departures all)
 
     // In the order in which they began.
     private readonly LinkedList<ListedChildren> _lists = [];
-    private Queue<DepartedZnode> _departed = [];
+    private readonly Queue<DepartedZnode> _departed = [];
 
     // The newest one for each slot. It knows the one before it.
-    private Dictionary<int, DepartedZnode> _newest = new(BytesComparer.Instance);
+    private readonly Dictionary<int, DepartedZnode> _newest = new(BytesComparer.Instance);
     private long _count;
 
     /// <summary>The memory that it keeps, roughly.</summary>
@@ -25,42 +25,36 @@ internal sealed class DepartedChildren(Departures all)
     /// <summary>The total capacity of its two collections.</summary>
     public int Capacity => _departed.EnsureCapacity(0) + _newest.EnsureCapacity(0);
 
+    /// <summary>How long its oldest list has been running.</summary>
+    public long AgeMs => Math.Max(0, all.NowMs - Oldest.BegunMs);
+
     private ListedChildren Oldest => _lists.First!.Value;
 
     /// <summary>A list will be read while entries are applied.</summary>
     public void Begin(ListedChildren list)
     {
-        list.Since = _count;
+        (list.Since, list.BegunMs) = (_count, all.NowMs);
         _lists.AddLast(list.Place);
     }
 
-    /// <summary>A list is not needed any more.</summary>
-    public void End(ListedChildren list)
+    /// <summary>A list is not needed any more. Returns true after the last one, which ends this object's use.</summary>
+    public bool End(ListedChildren list)
     {
         _lists.Remove(list.Place);
         if (_lists.Count == 0)
         {
             Count(-Bytes);
-            (_departed, _newest) = ([], new(BytesComparer.Instance));
+            return true;
         }
 
         // Thousands of lists may end in one turn.
-        Release(MostReleased / Math.Max(1, _lists.Count));
-        if (Sparse.Is(_departed.Count, _departed.EnsureCapacity(0)))
-        {
-            _departed.TrimExcess();
-            _newest.TrimExcess();
-        }
+        Release(MostReleased / _lists.Count);
+        return false;
     }
 
     /// <summary>A child is deleted, and its slot will be free.</summary>
     public void Depart(Znode child)
     {
-        if (_lists.Count == 0)
-        {
-            return;
-        }
-
         Release(most: 2);
         ref DepartedZnode? newest = ref CollectionsMarshal.GetValueRefOrAddDefault(_newest, child.Slot, out _);
         if (newest?.Number >= _lists.Last!.Value.Since)
@@ -125,6 +119,12 @@ internal sealed class DepartedChildren(Departures all)
             {
                 _newest.Remove(oldest.Slot);
             }
+        }
+
+        if (Sparse.Is(_departed.Count, _departed.EnsureCapacity(0)))
+        {
+            _departed.TrimExcess();
+            _newest.TrimExcess();
         }
     }
 }

@@ -8,6 +8,9 @@ internal sealed class Departures
     /// <summary>The memory that they keep, roughly.</summary>
     public long Bytes { get; private set; }
 
+    /// <summary>The time of the last <see cref="Shed"/>.</summary>
+    public long NowMs { get; private set; }
+
     /// <summary>A folder's bytes have changed by this much.</summary>
     public void Note(DepartedChildren folder, long more)
     {
@@ -23,6 +26,12 @@ internal sealed class Departures
     }
 
     /// <summary>See <see cref="CoordStateMachine.ShedDeparted"/>.</summary>
-    public long? Shed(long mostBytes) =>
-        Bytes > mostBytes ? _folders.MaxBy(static folder => folder.Bytes)?.Shed()?.SessionId : null;
+    public long? Shed(long mostBytes, long nowMs)
+    {
+        // Size alone is not enough: hundreds of small lists that never end would push out every larger one.
+        const int LeastMs = 100;
+        NowMs = nowMs;
+        return Bytes <= mostBytes ? null
+            : _folders.MaxBy(static folder => folder.Bytes * ((Int128)LeastMs + folder.AgeMs))?.Shed()?.SessionId;
+    }
 }

@@ -7,6 +7,7 @@ namespace Orleans.Coord.Tree;
 internal sealed class ListedChildren
 {
     private const int BytesPerBucket = 16;
+    private const int BytesPerTable = 200;
     private const int PlacesPerLook = 32;
 
     private ReadOnlyMemory<int>[] _buckets = [];
@@ -25,11 +26,15 @@ internal sealed class ListedChildren
     /// <summary>How many children had departed when the list began.</summary>
     public long Since { get; set; }
 
+    /// <summary>When the list began, in the time of the entries.</summary>
+    public long BegunMs { get; set; }
+
     /// <summary>Its place among the unfinished lists of its folder.</summary>
     public LinkedListNode<ListedChildren> Place => field ??= new(this);
 
-    /// <summary>The most memory that this list can keep alive.</summary>
-    public long HeldBytes => (_placesLeft * sizeof(int)) + ((long)_buckets.Length * BytesPerBucket);
+    /// <summary>The most memory that this list can keep alive, with the tables of the folders above it.</summary>
+    public long HeldBytes =>
+        (_placesLeft * sizeof(int)) + ((long)_buckets.Length * BytesPerBucket) + ((_table?.Depth ?? 0) * BytesPerTable);
 
     /// <summary>What all searches for deleted children have cost, in the units of <see cref="ReadWork"/>.</summary>
     public long Work => 2 * ReadWork.Visit * _steps;
@@ -106,7 +111,11 @@ internal sealed class ListedChildren
     /// <summary>The list is not needed any more.</summary>
     public void End()
     {
-        _departed?.End(this);
+        if (_departed?.End(this) == true)
+        {
+            _table!.Departed = null;
+        }
+
         _departed = null;
         _table = null;
         Array.Clear(_buckets, _bucket, _count - _bucket);

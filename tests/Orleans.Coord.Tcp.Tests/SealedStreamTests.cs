@@ -32,17 +32,43 @@ public sealed class SealedStreamTests
     [InlineData(RecordCipher.SmallBytes + 1)]
     public async Task Both_libraries_write_the_records_of_older_members_and_notice_a_wrong_tag(int bytes)
     {
+        const int Before = RecordCipher.FirstRecords;
         byte[] text = Random(bytes);
-        byte[] second = new byte[bytes + SealedStream.OverheadBytes];
-        BinaryPrimitives.WriteInt32BigEndian(second, bytes);
+        byte[] last = new byte[bytes + SealedStream.OverheadBytes];
+        BinaryPrimitives.WriteInt32BigEndian(last, bytes);
         using var cipher = new AesGcm(_one, 16);
-        cipher.Encrypt([.. new byte[11], 1], text, second.AsSpan(4..^16), second.AsSpan(^16), second.AsSpan(..4));
-        byte[] wire = await SealAsync([0], text);
-        Assert.Equal(second, wire[^second.Length..]);
+        cipher.Encrypt([.. new byte[11], Before], text, last.AsSpan(4..^16), last.AsSpan(^16), last.AsSpan(..4));
+        byte[] wire = await SealAsync([.. Enumerable.Repeat(new byte[1], Before), text]);
+        Assert.Equal(last, wire[^last.Length..]);
 
+        byte[] read = new byte[Before + bytes];
+        await ReadAsync();
+        Assert.Equal(text, read[Before..]);
         wire[^1] ^= 1;
-        var reader = new SealedStream(new MemoryStream(wire), _one, _two);
-        await Assert.ThrowsAsync<InvalidDataException>(async () => await reader.ReadExactlyAsync(new byte[2]));
+        await Assert.ThrowsAsync<InvalidDataException>(ReadAsync);
+
+        Task ReadAsync() => new SealedStream(new MemoryStream(wire), _one, _two).ReadExactlyAsync(read).AsTask();
+    }
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(RecordCipher.FirstRecords + 1, true)]
+    public void Neither_handshakes_nor_closed_links_use_up_the_memory_mappings(int records, bool isClosed)
+    {
+        int before = File.ReadLines("/proc/self/maps").Count();
+        RecordCipher[] ciphers = [.. Enumerable.Range(0, 5_000).Select(_ => new RecordCipher(_one))];
+        foreach (RecordCipher cipher in ciphers)
+        {
+            for (int i = 0; i < records; i++)
+            {
+                cipher.Seal([], [], new byte[RecordCipher.TagBytes]);
+            }
+
+            (isClosed ? cipher : null)?.Dispose();
+        }
+
+        Assert.InRange(File.ReadLines("/proc/self/maps").Count(), 0, before + ciphers.Length);
+        GC.KeepAlive(ciphers);
     }
 
     [Fact]

@@ -93,7 +93,9 @@ def test_without_libsodium(folder):
     (program.parent / "libsodium.so").unlink()
     port = servers.free_port(3)
     with serving([program, "up", "--nodes", 3, "--port", port, "--data", folder / "data"], folder / "log"):
-        run("./coord", "create", "/hello", "world", "--servers", f"{servers.HOST}:{port}")
+        # A link's first records never use libsodium.
+        for number in range(10):
+            run("./coord", "create", f"/{number}", "--servers", f"{servers.HOST}:{port}")
 
 
 def test_one_file_for_arm(folder):

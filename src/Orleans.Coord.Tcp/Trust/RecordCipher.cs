@@ -6,26 +6,29 @@ namespace Orleans.Coord.Tcp;
 
 /// <summary>
 /// AES-256-GCM for one direction of a connection. A record's number is its nonce. Small records go through libsodium,
-/// because each call of OpenSSL 3 costs several microseconds, and one write of three members needs twelve. Both
+/// because each call of OpenSSL 3 costs several microseconds. A write in a group of three needs twelve calls. Both
 /// libraries give the same bytes.
 /// </summary>
-/// <remarks>Nobody disposes the keys, because another thread may still use them. Their finalizers free them.</remarks>
-#pragma warning disable CA1001
-internal sealed class RecordCipher(byte[] key)
-#pragma warning restore CA1001
+internal sealed class RecordCipher(byte[] key) : IDisposable
 {
     public const int TagBytes = 16;
 
     /// <summary>Larger records stay with OpenSSL. The cost of the call hardly matters for them.</summary>
     public const int SmallBytes = 8 << 10;
 
+    /// <summary>
+    /// The first records stay with OpenSSL too. Each key of libsodium takes several of the process's limited memory
+    /// mappings, so strangers' handshakes must not make any.
+    /// </summary>
+    public const int FirstRecords = 16;
+
     private const int NonceBytes = 12;
 
+#pragma warning disable CA2213 // Another thread may still use it, so its finalizer frees it.
     private readonly AesGcm _system = new(key, TagBytes);
-    private readonly Key? _sodium =
-        HasSodium ? Key.Import(AeadAlgorithm.Aes256Gcm, key, KeyBlobFormat.RawSymmetricKey) : null;
-
+#pragma warning restore CA2213
     private readonly byte[] _nonce = new byte[NonceBytes];
+    private Key? _sodium;
     private ulong _count;
 
     /// <summary>False if libsodium is missing, or the processor has no instructions for AES.</summary>
@@ -34,9 +37,9 @@ internal sealed class RecordCipher(byte[] key)
     /// <summary>Writes the next record's body: the encrypted text, and then the tag.</summary>
     public void Seal(ReadOnlySpan<byte> header, ReadOnlySpan<byte> text, Span<byte> body)
     {
-        if (_sodium is not null && text.Length <= SmallBytes)
+        if (SodiumFor(text.Length) is { } sodium)
         {
-            AeadAlgorithm.Aes256Gcm.Encrypt(_sodium, NextNonce(), header, text, body);
+            AeadAlgorithm.Aes256Gcm.Encrypt(sodium, NextNonce(), header, text, body);
         }
         else
         {
@@ -48,9 +51,9 @@ internal sealed class RecordCipher(byte[] key)
     public bool TryOpen(ReadOnlySpan<byte> header, Span<byte> body)
     {
         Span<byte> text = body[..^TagBytes];
-        if (_sodium is not null && text.Length <= SmallBytes)
+        if (SodiumFor(text.Length) is { } sodium)
         {
-            return AeadAlgorithm.Aes256Gcm.Decrypt(_sodium, NextNonce(), header, body, text);
+            return AeadAlgorithm.Aes256Gcm.Decrypt(sodium, NextNonce(), header, body, text);
         }
 
         try
@@ -64,6 +67,9 @@ internal sealed class RecordCipher(byte[] key)
         }
     }
 
+    /// <summary>Frees libsodium's key. Its handle lets a running call finish first.</summary>
+    public void Dispose() => _sodium?.Dispose();
+
     private static bool TryLoadSodium()
     {
         try
@@ -75,6 +81,10 @@ internal sealed class RecordCipher(byte[] key)
             return false;
         }
     }
+
+    private Key? SodiumFor(int bytes) => _count >= FirstRecords && bytes <= SmallBytes && HasSodium
+        ? _sodium ??= Key.Import(AeadAlgorithm.Aes256Gcm, key, KeyBlobFormat.RawSymmetricKey)
+        : null;
 
     private byte[] NextNonce()
     {

@@ -80,6 +80,8 @@ internal sealed class SealedStream(Stream inner, byte[] readKey, byte[] writeKey
         if (disposing)
         {
             inner.Dispose();
+            _reading.Dispose();
+            _writing.Dispose();
         }
 
         base.Dispose(disposing);

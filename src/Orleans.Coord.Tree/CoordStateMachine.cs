@@ -113,8 +113,9 @@ public sealed partial class CoordStateMachine
     /// <summary>
     /// Unfinished lists keep the children that are deleted meanwhile. If those take more than so many bytes, this frees
     /// some, or returns the session whose list has kept the most for the longest. The caller must abandon that list.
+    /// Call it in each turn, with a monotonic clock.
     /// </summary>
-    public long? ShedDeparted(long mostBytes) => Tree.Departures.Shed(mostBytes, LastTime);
+    public long? ShedDeparted(long mostBytes, long nowMs) => Tree.Departures.Shed(mostBytes, nowMs);
 
     /// <summary>Number of different access control lists.</summary>
     public int AclCount => Tree.Acls.Count;

@@ -16,6 +16,20 @@ internal sealed class TestClient(ITurns silo) : IClientConnection
 
     public JuteWriter Output { get; } = new();
 
+    public int OutputLength => Output.Length;
+
+    /// <summary>Whether the replica has asked for the writer. A real connection then rents a buffer.</summary>
+    public bool HasRented { get; set; }
+
+    JuteWriter IClientConnection.Output
+    {
+        get
+        {
+            HasRented = true;
+            return Output;
+        }
+    }
+
     public object? Attachment { get; set; }
 
     public bool IsOutputFull { get; set; }

@@ -35,7 +35,7 @@ public sealed class UnreadListTests
         }
 
         Assert.Contains("did not finish reading a list", slow.Closed, StringComparison.Ordinal);
-        Assert.Null(silo.Replica.Machine.ShedDeparted(0));
+        Assert.Null(silo.Replica.Machine.ShedDeparted(0, nowMs: 0));
     }
 
     [Fact]
@@ -80,6 +80,16 @@ public sealed class UnreadListTests
         slow.IsOutputFull = false;
         silo.Turn(replica => replica.Drained(slow));
         Assert.Equal((CoordErrorCode.ThrottledOp, 1), (slow.Next().Code, silo.Replica.Machine.Watches.Count));
+    }
+
+    [Fact]
+    public void A_paused_list_rents_no_buffer_for_output()
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 10_000 });
+        TestClient slow = JoinAndFill(silo);
+        (slow.IsOutputFull, slow.HasRented) = (true, false);
+        List(slow);
+        Assert.False(slow.HasRented);
     }
 
     private static TestClient JoinAndFill(TestSilo silo)

@@ -285,9 +285,10 @@ public sealed class AmplifierTests
         Assert.InRange(AllocatedBy(() => grid.Delete("/p/a")), 0, LongName / 2);
         grid.Delete("/p/b");
         Assert.Equal(empty, grid.Machine.MemoryBytes);
-        Assert.Equal((0, null), (grid.Machine.ShedDeparted(2 * LongName), grid.Machine.ShedDeparted(3 * LongName)));
+        Assert.Equal(0, grid.Machine.ShedDeparted(2 * LongName, nowMs: 0));
+        Assert.Null(grid.Machine.ShedDeparted(3 * LongName, nowMs: 0));
         read.Abandon();
-        Assert.Null(grid.Machine.ShedDeparted(0));
+        Assert.Null(grid.Machine.ShedDeparted(0, nowMs: 0));
     }
 
     [Fact]
@@ -309,7 +310,7 @@ public sealed class AmplifierTests
             grid.Delete($"/p/{i}");
         }
 
-        Assert.Equal(0, grid.Machine.ShedDeparted(Children * 2 * IdBytes));
+        Assert.Equal(0, grid.Machine.ShedDeparted(Children * 2 * IdBytes, nowMs: 0));
     }
 
     [Fact]

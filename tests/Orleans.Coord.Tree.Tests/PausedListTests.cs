@@ -50,12 +50,12 @@ public sealed class PausedListTests
             _grid.Time += laterMs;
             Fill($"/{session}", 2);
             _grid.SetData($"/{session}/0", new string('x', session * 10_000));
-            Assert.Null(_grid.Machine.ShedDeparted(25_000));
+            Assert.Null(_grid.Machine.ShedDeparted(25_000, nowMs: _grid.Time));
             Pause($"/{session}", session);
             _grid.Delete($"/{session}/0");
         }
 
-        Assert.Equal(loser, _grid.Machine.ShedDeparted(25_000));
+        Assert.Equal(loser, _grid.Machine.ShedDeparted(25_000, nowMs: _grid.Time));
     }
 
     [Fact]

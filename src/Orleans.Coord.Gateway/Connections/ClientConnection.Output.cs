@@ -27,6 +27,9 @@ internal sealed partial class ClientConnection
     public JuteWriter Output => _output.Turn;
 
     /// <inheritdoc/>
+    public int OutputLength => _output.TurnBytes.Length;
+
+    /// <inheritdoc/>
     public object? Attachment { get; set; }
 
     /// <inheritdoc/>

@@ -13,7 +13,7 @@ internal sealed class OutputLog(SharedMemory<OutputLog> all, Action evicted) : I
     /// <summary>Above this, nothing more is produced until the client has confirmed half of it.</summary>
     public const long PauseBytes = 4L << 20;
 
-    /// <summary>What each output takes besides its frames. It is six times the size of a ping's answer.</summary>
+    /// <summary>What each output takes besides its frames.</summary>
     public const int OutputBytes = 128;
 
     private const int KeptPlaces = 128;
@@ -125,7 +125,7 @@ internal sealed class OutputLog(SharedMemory<OutputLog> all, Action evicted) : I
                 Hold(_bytes - frames.Length);
             }
 
-            // No limit counts empty places.
+            // No limit counts unused capacity.
             if (_kept.EnsureCapacity(0) > 4 * Math.Max(KeptPlaces, _kept.Count))
             {
                 _kept.TrimExcess();

@@ -335,7 +335,7 @@ internal sealed class Answers(
 
         if (read.Missed.Count > 0)
         {
-            // The read may pause for long, and no limit counts this room.
+            // The read may pause for long, and no limit counts unused capacity.
             read.Missed.Clear();
             read.Missed.TrimExcess();
             session.Connection.FlushAfterTurn();

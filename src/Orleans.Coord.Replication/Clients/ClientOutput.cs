@@ -211,7 +211,7 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
     {
         table.UnfinishedBytes += bytes - session.Unfinished.Bytes;
         session.Unfinished.Bytes = bytes;
-        session.Unfinished.SinceMs = bytes == 0 ? null : session.Unfinished.SinceMs ?? core.Now.MonotonicMs;
+        session.Unfinished.Age = bytes == 0 ? default : session.Unfinished.Age.Start(core.Now.MonotonicMs);
         if (table.UnfinishedBytes <= _maxUnfinishedBytes)
         {
             return true;
@@ -237,7 +237,7 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
                 ClosingKind.Limit);
         }
 
-        long HeldMs(ClientSession session) => (core.Now.MonotonicMs - session.Unfinished.SinceMs) ?? 0;
+        long HeldMs(ClientSession session) => session.Unfinished.Age.At(core.Now.MonotonicMs);
     }
 
     // A list whose client does not read gets no further slice, so this cannot wait for one.
@@ -245,7 +245,8 @@ internal sealed class ClientOutput(ReplicaCore core, ClientTable table, PeerLink
     {
         long most = core.Options.MaxTreeBytes / CoordLimits.DepartedPart;
         for (int left = MostListsEnded;
-            left > 0 && core.Machine.ShedDeparted(most) is { } id && table.TryGet(id, out ClientSession? session);
+            left > 0 && core.Machine.ShedDeparted(most, core.Now.MonotonicMs) is { } id
+                && table.TryGet(id, out ClientSession? session);
             left--)
         {
             table.Close(session, DepartedReason, ClosingKind.Limit);

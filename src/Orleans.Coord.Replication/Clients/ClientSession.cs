@@ -108,11 +108,8 @@ internal sealed class ClientSession(IClientConnection connection, ConnectRequest
     /// <summary>The oldest of them, once it has begun.</summary>
     public LongRead? LongRead { get; set; }
 
-    /// <summary>
-    /// Bytes that its unfinished reply takes, as last counted, and its move to a larger buffer. The time is when the
-    /// read began, or last left the line for memory. It is null while the read waits there.
-    /// </summary>
-    public (int Bytes, ReplyGrowth? Growth, long? SinceMs) Unfinished;
+    /// <summary>Its unfinished reply: the bytes as last counted, its move to a larger buffer, and its age.</summary>
+    public (int Bytes, ReplyGrowth? Growth, ReplyAge Age) Unfinished;
 
     /// <summary>The newest row of events that <see cref="LateEvents"/> has counted, and how many it had.</summary>
     public (long Row, int Count) LateEvents { get; set; }

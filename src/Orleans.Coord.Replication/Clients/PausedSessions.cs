@@ -65,7 +65,7 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget, Answer
     /// <summary>Whether the session being served has had its share.</summary>
     public bool MustPause(ClientSession session) =>
         (budget.IsSliceSpent && !(Plants.Built && core.Has(ReplicaFaults.ReadAll)))
-        || (session.Connection.Output.Length is >= LeastTurnOutputBytes and int written
+        || (session.Connection.OutputLength is >= LeastTurnOutputBytes and int written
             && written >= Math.Min(TurnOutputBytes, session.Connection.TurnBytes));
 
     /// <summary>
@@ -113,7 +113,8 @@ internal sealed class PausedSessions(ReplicaCore core, ReadBudget budget, Answer
             return false;
         }
 
-        (session.Pause, session.Unfinished.SinceMs) = (SessionPause.Turn, null);
+        session.Pause = SessionPause.Turn;
+        session.Unfinished.Age = session.Unfinished.Age.Stop(core.Now.MonotonicMs);
         // Data and subtrees can take much longer than the number of children suggests.
         bool isPlain = Unwrapped(read.Op, read.Body.Span) is not (OpCode.FilteredListWithStatsAndData
             or OpCode.ListRecursive);

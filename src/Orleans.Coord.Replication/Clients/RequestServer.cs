@@ -259,7 +259,7 @@ internal sealed class RequestServer(
                 return;
             }
 
-            (long before, int written) = (budget.Spent, session.Connection.Output.Length);
+            (long before, int written) = (budget.Spent, session.Connection.OutputLength);
             if (must
                 && budget.HasGrownTooMuch(head.ReadWeight, answers.Weigh(session, head.Op, head.Body.Span), ref growth))
             {
@@ -300,7 +300,7 @@ internal sealed class RequestServer(
             if (must && session.State == SessionState.Live)
             {
                 JudgeMust(
-                    session, budget.Spent - before, budget.Spent - start, session.Connection.Output.Length - written);
+                    session, budget.Spent - before, budget.Spent - start, session.Connection.OutputLength - written);
             }
         }
     }
@@ -555,7 +555,7 @@ internal sealed class RequestServer(
 
     private void JudgeMust(ClientSession session, long work, long ofSession, int bytes)
     {
-        if (budget.IsTooMuch(work, ofSession) || session.Connection.Output.Length > output.MaxOutputBytes)
+        if (budget.IsTooMuch(work, ofSession) || session.Connection.OutputLength > output.MaxOutputBytes)
         {
             table.Close(session, TooManyReads, ClosingKind.Limit);
         }

@@ -60,6 +60,11 @@ public interface IClientConnection
     JuteWriter Output { get; }
 
     /// <summary>
+    /// The bytes in <see cref="Output"/>. Asking for that writer may rent a buffer, which a waiting session would keep.
+    /// </summary>
+    int OutputLength => Output.Length;
+
+    /// <summary>
     /// Whether so much output is unsent that no more requests may be served now. When it becomes false again, the host
     /// calls <see cref="ICoordFrontend.Drained"/>.
     /// </summary>

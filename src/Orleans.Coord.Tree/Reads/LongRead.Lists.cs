@@ -224,6 +224,8 @@ public sealed partial class LongRead
 
             if (IsSpent)
             {
+                // The old one would keep folders alive that may be deleted meanwhile.
+                paths = new PathBuilder();
                 yield return 0;
             }
         }

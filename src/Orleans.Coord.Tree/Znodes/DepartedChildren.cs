@@ -26,7 +26,7 @@ internal sealed class DepartedChildren(Departures all)
     public int Capacity => _departed.EnsureCapacity(0) + _newest.EnsureCapacity(0);
 
     /// <summary>How long its oldest list has been running.</summary>
-    public long AgeMs => Math.Max(0, all.NowMs - Oldest.BegunMs);
+    public long AgeMs => all.NowMs - Oldest.BegunMs;
 
     private ListedChildren Oldest => _lists.First!.Value;
 
@@ -37,7 +37,7 @@ internal sealed class DepartedChildren(Departures all)
         _lists.AddLast(list.Place);
     }
 
-    /// <summary>A list is not needed any more. Returns true after the last one, which ends this object's use.</summary>
+    /// <summary>A list is not needed any more. Returns true after the last one. Discard this object then.</summary>
     public bool End(ListedChildren list)
     {
         _lists.Remove(list.Place);

@@ -26,7 +26,7 @@ internal sealed class ListedChildren
     /// <summary>How many children had departed when the list began.</summary>
     public long Since { get; set; }
 
-    /// <summary>When the list began, in the time of the entries.</summary>
+    /// <summary>When the list began; see <see cref="Departures.NowMs"/>.</summary>
     public long BegunMs { get; set; }
 
     /// <summary>Its place among the unfinished lists of its folder.</summary>

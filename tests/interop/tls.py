@@ -260,6 +260,8 @@ def main():
                   f"Coord:PeerTls:CertificateFile={folder.file('server.pem')}",
                   f"Coord:PeerTls:KeyFile={folder.file('server.key')}",
                   f"Coord:PeerTls:CaFile={folder.file('ours.pem')}"]
+        # Each of malloc's arenas keeps its own peak of about 5 MiB. Many of them would look like a leak.
+        os.environ["MALLOC_ARENA_MAX"] = "2"
         with servers.Server("coord", extra) as server:
             suite.run_tests(report, options.match, tests, Tls(server, port, orleans_ports, folder))
     finally:

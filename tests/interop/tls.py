@@ -188,7 +188,7 @@ def test_half_handshakes(tls):
     hang_up(1000)
     grown = tls.server.resident_mib("VmHWM") - before
     # Without a release, each would keep 200 KiB until the garbage collector finds it.
-    assert grown < 40, f"{grown} MiB"
+    assert grown < 25, f"{grown} MiB"
     return f"{grown} MiB more"
 
 

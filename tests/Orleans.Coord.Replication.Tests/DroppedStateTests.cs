@@ -167,6 +167,18 @@ public sealed class DroppedStateTests
         AssertCatchesUp();
     }
 
+    [Fact]
+    public void A_snapshot_that_becomes_durable_while_it_arrives_again_is_not_read_from_the_disk()
+    {
+        SnapshotMetadata stored = StoreWithoutInstalling();
+        _follower.Store.LacksDescriptors = true;
+        Send(stored, Chunks()[..2], isWhole: false);
+        _group.Run(100);
+        Assert.Equal(stored, _follower.Store.Latest);
+        Send(stored, Chunks(), isWhole: true);
+        AssertCatchesUp();
+    }
+
     // The store may have deleted the older ones.
     [Fact]
     public void A_leader_sends_its_newest_snapshot_even_if_it_never_installed_that_one()

@@ -164,10 +164,9 @@ internal sealed class SnapshotDuty(
     public void Persisted(SnapshotMetadata metadata)
     {
         _stored = IsSame(_own, metadata) ? _stored : metadata;
-        if (IsSame(Inbound.Metadata, metadata))
+        if (IsSame(Inbound.Metadata, metadata) && Inbound.Received is { } received)
         {
             // It may have arrived twice, from two leaders. One is enough.
-            CoordStateMachine? received = Inbound.Received;
             Inbound.Drop();
             Install(metadata, received);
             return;
@@ -175,7 +174,7 @@ internal sealed class SnapshotDuty(
 
         if (!IsSame(_own, metadata))
         {
-            // It came from another leader, and a newer one is being received in its place.
+            // It came from another leader, and its state has made room for the snapshot that is arriving now.
             return;
         }
 
@@ -391,13 +390,14 @@ internal sealed class SnapshotDuty(
         return core.CanServe && _bytesSinceSnapshot >= usual / share && !core.Raft.IsAnyBeforeSnapshot;
     }
 
-    private void Install(SnapshotMetadata metadata, CoordStateMachine? received)
+    private void Install(SnapshotMetadata metadata, CoordStateMachine received)
     {
+        Invariant.Check(received.LastApplied == metadata.Index.Value);
         core.RaftHasWork = true;
         if (!core.Raft.SnapshotInstalled(metadata))
         {
             // The log has caught up. Without a state to apply it to, the snapshot is still the quickest way.
-            if (core.IsHollow && received?.LastApplied >= core.Machine.LastApplied)
+            if (core.IsHollow && received.LastApplied >= core.Machine.LastApplied)
             {
                 _swap.Adopt(received);
             }
@@ -411,8 +411,7 @@ internal sealed class SnapshotDuty(
             gate.Close("this member was far behind and has caught up from a snapshot");
         }
 
-        // If the same snapshot has begun to arrive again, its state was dropped and must be read from the disk.
-        _swap.Adopt(received?.LastApplied == metadata.Index.Value ? received : _swap.LoadInstead(metadata));
+        _swap.Adopt(received);
         _bytesSinceSnapshot = 0;
         core.Disks.SnapshotDone();
         _previousSnapshot = _lastUnreadable = metadata.Index;

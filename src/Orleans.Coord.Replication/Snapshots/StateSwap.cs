@@ -59,14 +59,6 @@ internal sealed class StateSwap(
         }
     }
 
-    /// <summary>Drops the old state, and reads a snapshot at once. The snapshot was checked when it arrived.</summary>
-    /// <exception cref="StorageException">It is damaged on disk.</exception>
-    public CoordStateMachine LoadInstead(SnapshotMetadata snapshot)
-    {
-        core.Machine = HollowState.Of(core.Machine);
-        return TreeLoader.Load(core.Options, snapshots, snapshot);
-    }
-
     /// <summary>Does one step of rebuilding. Returns the state after the last one, and null before.</summary>
     /// <exception cref="StorageException">The snapshot or the log is damaged.</exception>
     public CoordStateMachine? Rebuild()

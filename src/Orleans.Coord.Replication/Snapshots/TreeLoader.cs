@@ -29,13 +29,6 @@ internal static class TreeLoader
             : throw FeatureLevelException.Above(
                 $"The snapshot at index {metadata.Index}", machine.FeatureLevel, options.FeatureLevel);
 
-    /// <summary>Reads a snapshot, and applies this member's own settings.</summary>
-    /// <exception cref="StorageException">It contains no valid tree.</exception>
-    /// <exception cref="FeatureLevelException">Its level is one that this member does not know.</exception>
-    public static CoordStateMachine Load(
-        ReplicaOptions options, ISnapshotStore snapshots, SnapshotMetadata metadata) =>
-        Known(Read(snapshots, metadata), metadata, options);
-
     /// <summary>Reads a snapshot.</summary>
     /// <exception cref="StorageException">It contains no valid tree.</exception>
     public static CoordStateMachine Read(ISnapshotStore snapshots, SnapshotMetadata metadata)

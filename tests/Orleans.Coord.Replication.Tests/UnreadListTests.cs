@@ -92,6 +92,25 @@ public sealed class UnreadListTests
         Assert.False(slow.HasRented);
     }
 
+    // An Orleans client's requests keep coming while its output is full.
+    [Fact]
+    public void Reads_that_arrive_one_by_one_wait_for_their_client_too()
+    {
+        var silo = new TestSilo();
+        TestClient slow = JoinAndFill(silo);
+        slow.IsOutputFull = true;
+        for (int i = 0; i < 10; i++)
+        {
+            slow.AddGet("/a");
+            slow.Send();
+        }
+
+        Assert.Equal(9, slow.Unreleased);
+        slow.IsOutputFull = false;
+        silo.Turn(replica => replica.Drained(slow));
+        Assert.Equal((0, null, 10), (slow.Unreleased, slow.Closed, slow.Output.Length / 20_000));
+    }
+
     private static TestClient JoinAndFill(TestSilo silo)
     {
         TestClient client = silo.Join();

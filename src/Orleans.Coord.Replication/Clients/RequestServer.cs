@@ -90,6 +90,8 @@ internal sealed class RequestServer(
 
         budget.BeginSlice(session);
         ServeFrames(session, frames, 0);
+        // Requests that come one by one never use up a slice, and not every host holds them back.
+        _paused.WaitsForClient(session);
     }
 
     /// <summary>A connection's client has read some or all of the output that had filled up.</summary>

@@ -125,7 +125,6 @@ internal sealed class Archiver : IAsyncDisposable
         try
         {
             await LookAsync();
-            _isLogLetGo = false;
             if (_isFailing)
             {
                 _isFailing = false;
@@ -176,18 +175,23 @@ internal sealed class Archiver : IAsyncDisposable
             (own, archived) = await BeginAsync();
         }
 
-        // Until the leader has begun a line, this member has nothing to continue.
-        // A store that can be listed may still refuse uploads. So a log that was let go is kept again only after one.
-        await KeepLogFromAsync(own is null || (_isLogLetGo && duty == Duty.Continue) ? null : archived - Kept);
-        if (own is not null)
+        if (own is null)
         {
-            _ownLine = own.Name;
-            _progress.Reached(archived);
-            if (duty != Duty.None)
-            {
-                await GoOnAsync(own, archived, applied);
-            }
+            // The line is ahead of this member, or not begun yet. This member may have to take it over later.
+            await TryReleaseLogAsync(_progress.Zxid);
+            return;
         }
+
+        // A store that can be listed may still refuse uploads. So a log that was let go is kept again only after one.
+        await KeepLogFromAsync(_isLogLetGo && duty == Duty.Continue ? null : archived - Kept);
+        _ownLine = own.Name;
+        _progress.Reached(archived);
+        if (duty != Duty.None)
+        {
+            await GoOnAsync(own, archived, applied);
+        }
+
+        _isLogLetGo = false;
     }
 
     // Runs in the replica's turn.

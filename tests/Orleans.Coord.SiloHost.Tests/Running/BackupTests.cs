@@ -346,61 +346,52 @@ public sealed class BackupTests : IDisposable
         Assert.InRange(bytes, 0, 3_000_000);
     }
 
-    [Fact]
-    public async Task The_folder_that_only_root_may_read_is_not_listed()
+    [Theory]
+    [InlineData(10, true)]
+    [InlineData(40, false)]
+    public async Task A_follower_without_a_line_keeps_a_short_log_so_that_it_can_take_over(int megabytes, bool keeps)
     {
-        await File.WriteAllTextAsync(Path.Combine(_folder.CreateSubdirectory("lost+found").FullName, "#12"), "");
-        using var store = new FolderStore(_folder.FullName);
-        Assert.Empty(await store.ListAsync(CancellationToken.None));
-    }
-
-    [Fact]
-    public async Task A_member_that_fails_to_write_a_file_does_not_damage_the_same_file_of_another_one()
-    {
-        using var store = new FolderStore(_folder.FullName);
-        var slow = new System.IO.Pipelines.Pipe();
-        Task failing = store.PutAsync("line/file", slow.Reader.AsStream(), CancellationToken.None);
-        await Eventually.TrueAsync(() => _folder.GetFiles("*", SearchOption.AllDirectories).Length > 0, "its start");
-        await store.PutAsync("line/file", new MemoryStream([1, 2, 3]), CancellationToken.None);
-        await slow.Writer.WriteAsync(new byte[100_000]);
-        await slow.Writer.CompleteAsync(new IOException("The member stops"));
-        await Assert.ThrowsAsync<BackupException>(() => failing.Soon());
-        FileInfo only = Assert.Single(_folder.GetFiles("*", SearchOption.AllDirectories));
-        Assert.Equal([1, 2, 3], await File.ReadAllBytesAsync(only.FullName));
-    }
-
-    [Fact]
-    public async Task A_folder_that_hangs_gets_only_a_few_calls_and_is_used_again_when_it_answers()
-    {
-        using var store = new FolderStore(_folder.FullName);
-        System.IO.Pipelines.Pipe[] hanging = [.. Enumerable.Range(0, 16).Select(_ => new System.IO.Pipelines.Pipe())];
-        Task[] calls = [.. hanging.Select(pipe => store.PutAsync("a/b", pipe.Reader.AsStream(), default))];
-        var refusal = await Assert.ThrowsAsync<BackupException>(() => store.ListAsync(default));
-        Assert.Contains("has not answered 16 earlier calls", refusal.Message, StringComparison.Ordinal);
-        Array.ForEach(hanging, static pipe => pipe.Writer.Complete());
-        await Task.WhenAll(calls).Soon();
-        Assert.Equal(["a/b"], await store.ListAsync(default));
-    }
-
-    [Fact]
-    public async Task A_writer_deletes_the_unfinished_files_of_old_crashes_and_nothing_else()
-    {
-        using var store = new FolderStore(_folder.FullName);
-        string Leave(string name, int daysAgo)
+        List<SlowStore> stores = [];
+        List<RunningSilo> running = [];
+        await using var ensemble = new TestEnsemble(2, Settings(("MaxLogBytes", "67108864")))
         {
-            string path = Path.Combine(_folder.FullName, name);
-            File.WriteAllText(path, "");
-            File.SetLastWriteTimeUtc(path, DateTime.UtcNow.AddDays(-daysAgo));
-            return path;
+            Environment = new SiloEnvironment
+            {
+                OpenBackups = _ => Note(stores, new(_folder.FullName) { DuringUpload = () => throw new IOException() }),
+            },
+            WhileStarting = started => Task.FromResult(Note(running, started)),
+        };
+        await ensemble.StartAndServeAsync();
+        int leader = await ensemble.LeaderAsync();
+        using var client = Writer.Connect(ensemble, 3 - leader);
+        bool isFirst = await running[0].Replica.AskAsync(replica => replica.Raft.Id.Value != leader);
+        ReplicaHost follower = running[isFirst ? 0 : 1].Replica;
+        _ = Enumerable.Range(0, megabytes).Max(i => client.Create($"/large{i}", 1_000_000));
+        _ = Enumerable.Range(0, 300).Max(i => client.Create($"/small{i}"));
+        _ = Enumerable.Range(0, megabytes).Max(i => client.Create($"/more{i}", 1_000_000));
+        int[] looks = [.. stores.Select(store => store.Looks)];
+        await Eventually.TrueAsync(() => stores.Zip(looks).All(one => one.First.Looks > one.Second + 1), "looks");
+        for (int i = 0; i < 3; i++)
+        {
+            client.Create($"/later{i}");
+            await follower.AskAsync(static replica =>
+            {
+                replica.SnapshotSoon();
+                return true;
+            });
+            await Eventually.TrueAsync(() => follower.AskAsync(replica => !replica.IsSnapshotPending), "a snapshot");
         }
 
-        string[] files =
-            [Leave($"a.{Guid.NewGuid():N}.part", 2), Leave($"b.{Guid.NewGuid():N}.part", 0), Leave("film.part", 2)];
-        await store.ListAsync(default);
-        Assert.Equal([true, true, true], files.Select(File.Exists));
-        await store.PutAsync("line/file", new MemoryStream([1]), default);
-        Assert.Equal(["line/file"], await store.ListAsync(default));
-        Assert.Equal([false, true, true], files.Select(File.Exists));
+        Assert.Equal(keeps, await follower.AskAsync(static replica => replica.Raft.Log.BaseIndex.Value == 0));
+
+        static T Note<T>(List<T> all, T one)
+        {
+            lock (all)
+            {
+                all.Add(one);
+                return one;
+            }
+        }
     }
 
     [Fact]

@@ -51,6 +51,29 @@ public sealed class OutputChannelTests : IDisposable
     }
 
     [Fact]
+    public async Task A_socket_does_not_keep_the_last_reply_that_it_had_to_wait_for()
+    {
+        const int Bytes = 1 << 20;
+        _near.Blocking = true;
+        (Task sending, WeakReference reply) = Send(new SocketWire(new(_near)));
+        await ReceiveAsync(Bytes);
+        await sending.Soon();
+        await Eventually.TrueAsync(
+            () =>
+            {
+                GC.Collect();
+                return !reply.IsAlive;
+            },
+            "the reply to be collected");
+
+        static (Task, WeakReference) Send(SocketWire wire)
+        {
+            byte[] bytes = new byte[Bytes];
+            return (wire.SendAsync(bytes).AsTask(), new WeakReference(bytes));
+        }
+    }
+
+    [Fact]
     public void Nothing_is_sent_before_the_flush()
     {
         Write(100, 1);

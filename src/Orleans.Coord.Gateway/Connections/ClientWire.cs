@@ -65,7 +65,7 @@ internal sealed class SocketWire : ClientWire
     public override ValueTask SendAsync(ReadOnlyMemory<byte> bytes)
     {
         int sent = Checked(Socket.Send(bytes.Span, SocketFlags.None, out SocketError error), error);
-        return sent == bytes.Length ? ValueTask.CompletedTask : Connection.WriteAsync(bytes[sent..]);
+        return sent == bytes.Length ? ValueTask.CompletedTask : SendRestAsync(bytes[sent..]);
     }
 
     /// <inheritdoc/>
@@ -75,6 +75,13 @@ internal sealed class SocketWire : ClientWire
     public override void Dispose()
     {
         // The handler closes the socket.
+    }
+
+    private async ValueTask SendRestAsync(ReadOnlyMemory<byte> rest)
+    {
+        await Connection.WriteAsync(rest);
+        // .NET's socket keeps the buffer of its last asynchronous send, and no limit counts that.
+        await Connection.WriteAsync(ReadOnlyMemory<byte>.Empty);
     }
 
     private static int Checked(int count, SocketError error) =>

@@ -35,6 +35,12 @@ public sealed class StatusTests
         Assert.Empty(StatusChecks.Find([status]));
     }
 
+    [Theory]
+    [InlineData(MemberState.CatchingUp, "Coord:ElectionTimeoutMs")]
+    [InlineData("unreachable", "Coord:Join=true")]
+    public void A_new_member_gets_advice_that_fits_its_state(string state, string setting) =>
+        Assert.Contains(setting, new MemberState(null!, state, null).Advice, StringComparison.Ordinal);
+
     [Fact]
     public void ZooKeepers_version_is_short() =>
         Assert.Equal("3.8.0", ServerStatus.Parse(

@@ -37,8 +37,7 @@ internal sealed class MemberCommand : CliCommand
             context, member, GlobalOptions.ParseTime(wait ?? "60s", "--wait"), static state => state.Serves);
         Tell(context, state, $"member {member.Id} serves as {state.State}");
         return state.Serves ? ExitCode.Ok : throw new CliException(
-            $"Member {member.Id} is still {state.State}. It joins by itself once its silo runs with Coord:Join=true, "
-            + "Coord:ReplicaId and Coord:Members, and can reach the others. Until then, the old voters decide.");
+            $"Member {member.Id} is still {state.State}. {state.Advice} Until then, the old voters decide.");
     }
 
     /// <summary>Prints a member's state.</summary>

@@ -8,11 +8,21 @@ namespace Orleans.Coord.Cli;
 /// <param name="Zxid">Its newest zxid; null if it does not report one.</param>
 internal sealed record MemberState(EnsembleMember Member, string State, long? Zxid)
 {
+    /// <summary>The state of a participant that follows the log, but does not vote yet.</summary>
+    public const string CatchingUp = "catching up";
+
     /// <summary>participant or observer.</summary>
     public string Kind => Member.IsObserver ? "observer" : "participant";
 
     /// <summary>Whether it serves clients in its configured role.</summary>
     public bool Serves => State is "leader" or "follower" or "observer";
+
+    /// <summary>What a new member needs before it serves in its configured role.</summary>
+    public string Advice => State == CatchingUp
+        ? "Check the disks and links of all new voters, or write less for a moment. They vote once each of them is "
+            + "less than Coord:ElectionTimeoutMs behind the leader."
+        : "It joins by itself once its silo runs with Coord:Join=true, Coord:ReplicaId and Coord:Members, and can "
+            + "reach the others.";
 }
 
 /// <summary>Reads an ensemble's members and their states.</summary>
@@ -60,7 +70,7 @@ internal static class Ensemble
             : status.Role switch
             {
                 null => "not serving",
-                "observer" when !member.IsObserver => "catching up",
+                "observer" when !member.IsObserver => MemberState.CatchingUp,
                 { } role => role,
             };
         return new(member, state, status.Zxid);

@@ -18,7 +18,7 @@ internal static class SettingsPage
 
         Some defaults are lower in a [silo with little memory](LIMITS.md#silos-with-little-memory).
 
-        `./coord settings` generates this page from `src/Orleans.Coord.Server/Settings/CoordSettings.cs`.
+        `./coord settings` generates this page from the declarations in `src/Orleans.Coord.Server/Settings`.
 
         | Setting | Default | Takes | Meaning |
         |---|---|---|---|
@@ -70,6 +70,11 @@ internal static class SettingsPage
     private static string Meaning(SettingAttribute declared)
     {
         string meaning = declared.Meaning.Replace("|", "\\|", StringComparison.Ordinal) + ".";
+        if (declared.Retired)
+        {
+            return "Has no effect. " + meaning;
+        }
+
         if (declared.ZooKeeper is { } name)
         {
             meaning += $" ZooKeeper: `{name}`.";

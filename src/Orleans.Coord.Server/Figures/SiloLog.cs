@@ -172,6 +172,9 @@ internal static partial class SiloLog
         + "raise the limit (ulimit -n)")]
     public static partial void FewFiles(ILogger logger, int usable, int wanted);
 
+    [LoggerMessage(425, LogLevel.Warning, "Setting Coord:{Name} has no effect, and you can remove it. {Reason}")]
+    public static partial void RetiredSetting(ILogger logger, string name, string reason);
+
     [LoggerMessage(
         424, LogLevel.Information,
         "This silo has {Mebibytes} MiB of memory (Coord:MemoryBytes), so some limits have lower defaults. It uses "

@@ -6,7 +6,7 @@ namespace Orleans.Coord.Server.Silo;
 /// <summary>What every kind of host tells its operator at the start.</summary>
 internal static class StartWarnings
 {
-    /// <summary>Names the ports that keep nobody out, or accept fewer connections than the settings say.</summary>
+    /// <summary>Names the ports that keep nobody out, and the settings that have less effect than they say.</summary>
     public static void OfPorts(ILogger log, CoordSettings settings, ISiloHost host)
     {
         if (host.Warning is { } warning)
@@ -20,6 +20,11 @@ internal static class StartWarnings
                 log,
                 "Coord:RequireAuth keeps nobody out, because any client passes digest and ip. Require SASL or "
                 + "certificates instead.");
+        }
+
+        foreach (Setting setting in Setting.All.Where(one => one.Declared.Retired && one.IsChanged(settings)))
+        {
+            SiloLog.RetiredSetting(log, setting.Path, setting.Declared.Meaning);
         }
 
         if (settings.UsableConnections < settings.MaxConnections)

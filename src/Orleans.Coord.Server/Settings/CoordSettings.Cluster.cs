@@ -1,0 +1,150 @@
+namespace Orleans.Coord.Server;
+
+// How silos find and trust each other.
+internal sealed partial class CoordSettings
+{
+    [Setting(
+        "What connects the silos. By default `standalone` if `Members` is set, else `orleans`",
+        OneOf = ["", Hosts.Orleans, Hosts.Standalone])]
+    public string Host { get; set; } = "";
+
+    [Setting("The id of this silo in its ensemble", Min = 1, Max = 255, ZooKeeper = "myid")]
+    public int ReplicaId { get; set; } = 1;
+
+    [Setting(
+        "The ids of the group's first voters, `1,2,3`. A silo with another id joins as an observer. By default this "
+        + "silo is alone",
+        Host = Hosts.Orleans)]
+    public string Voters { get; set; } = "";
+
+    [Setting(
+        "The name of the Orleans cluster. Silos and clients with another name cannot connect",
+        Host = Hosts.Orleans)]
+    public string ClusterId { get; set; } = "coord";
+
+    [Setting(
+        "The folder through which the silos of one machine find each other. By default `cluster` in the data folder",
+        Host = Hosts.Orleans)]
+    public string ClusterDirectory { get; set; } = "";
+
+    [Setting(
+        "The connection string of the PostgreSQL database through which silos on several machines find each other. "
+        + "Prepare it with `./coord init-db`",
+        Host = Hosts.Orleans)]
+    public string Database { get; set; } = "";
+
+    [Setting(
+        "Where replicas are stored: `Disk` for the data directories, `GrainStorage` for the database in `Database`",
+        OneOf = ["Disk", "GrainStorage"], Host = Hosts.Orleans)]
+    public string Storage { get; set; } = "Disk";
+
+    [Setting("The IP address at which other silos and Orleans clients reach this silo", Host = Hosts.Orleans)]
+    public string SiloAddress { get; set; } = "127.0.0.1";
+
+    [Setting("The port for other silos. 0 means any free port", Min = 0, Max = 65535, Host = Hosts.Orleans)]
+    public int SiloPort { get; set; }
+
+    [Setting(
+        "The port on which this silo's replica listens for other replicas. 0 means any free port",
+        Min = 0, Max = 65535, Host = Hosts.Orleans)]
+    public int LinkPort { get; set; }
+
+    [Setting("The port for Orleans clients. 0 means any free port", Min = 0, Max = 65535, Host = Hosts.Orleans)]
+    public int GrainClientPort { get; set; }
+
+    [Setting(
+        "The group removes an observer when its silo has been absent for this long. The observer's id cannot be used "
+        + "again. 0 means never; any other value must be at least 60000",
+        Min = 0, Max = int.MaxValue, Unit = "ms", Host = Hosts.Orleans)]
+    public int RemoveObserversAfterMs { get; set; }
+
+    [Setting(
+        "The first voters of an ensemble, with their addresses for each other: `1=host:2888,2=host:2888,3=host:2888`. "
+        + "You can add an address for clients to each: `1=host:2888;host:2181`",
+        ZooKeeper = "server.N", Host = Hosts.Standalone)]
+    public string Members { get; set; } = "";
+
+    [Setting(
+        "A silo with an empty data directory waits until it is added to a running ensemble",
+        Host = Hosts.Standalone)]
+    public bool Join { get; set; }
+
+    [Setting("The name of the ensemble. Members of other ensembles are refused", Host = Hosts.Standalone)]
+    public string EnsembleName { get; set; } = "coord";
+
+    [Setting(
+        "The file with the key that members use to authenticate each other. It must be the same on all members. "
+        + "`./coord key new FILE` creates one. Not needed with `PeerTls`")]
+    public string EnsembleKeyFile { get; set; } = "";
+
+    [Setting(
+        "The key itself, instead of a file. Set it in the environment (`Coord__EnsembleKey`), never on a command line")]
+    public string EnsembleKey { get; set; } = "";
+
+    [Setting(
+        "Trusts everybody who can reach the ports for members. Without this setting, a silo that has neither a key "
+        + "nor TLS listens for members only on the loopback")]
+    public bool TrustNetwork { get; set; }
+
+    [Setting("After its start, the silo program prepares its code for elections and large writes")]
+    public bool WarmUp { get; set; } = true;
+
+    [Setting("Allows changes of the members while the ensemble runs", ZooKeeper = "reconfigEnabled")]
+    public bool ReconfigEnabled { get; set; }
+
+    /// <summary>TLS between members.</summary>
+    public PeerTlsSettings PeerTls { get; set; } = new();
+
+    // Text that is not a number reads as 0, which is not an id.
+    internal IReadOnlyList<ReplicaId> VoterIds => string.IsNullOrWhiteSpace(Voters)
+        ? [Replica]
+        : [.. Voters.Split(',').Select(id => new ReplicaId(byte.TryParse(id, out byte value) ? value : (byte)0))];
+
+    // Whether the Orleans host links this silo's replica to others.
+    internal bool IsGrouped => !string.IsNullOrWhiteSpace(Voters);
+
+    internal bool IsInGrainStorage => Storage.Equals("GrainStorage", StringComparison.OrdinalIgnoreCase);
+
+    internal TimeSpan? LongestAbsence =>
+        RemoveObserversAfterMs == 0 ? null : TimeSpan.FromMilliseconds(RemoveObserversAfterMs);
+
+    internal string ClusterFolder => Path.GetFullPath(
+        string.IsNullOrWhiteSpace(ClusterDirectory) ? Path.Combine(DataDirectory, "cluster") : ClusterDirectory);
+
+    private void ValidateCluster()
+    {
+        Require(
+            System.Net.IPAddress.TryParse(SiloAddress, out _), nameof(SiloAddress), SiloAddress,
+            "an IP address of this machine");
+        Require(
+            !IsInGrainStorage || Database.Length > 0, nameof(Storage), Storage,
+            "Disk unless Coord:Database names the PostgreSQL database that keeps the replicas");
+        Require(!string.IsNullOrWhiteSpace(ClusterId), nameof(ClusterId), ClusterId, "a name");
+        Require(
+            VoterIds.Distinct().Count() == VoterIds.Count && VoterIds.All(id => id.Value > 0), nameof(Voters), Voters,
+            "different ids from 1 to 255, separated by commas");
+        Require(
+            RemoveObserversAfterMs is 0 or >= 60_000, nameof(RemoveObserversAfterMs),
+            RemoveObserversAfterMs.ToString(), "0, or at least 60000: a silo that is only restarted comes back");
+        Require(
+            !Join || !string.IsNullOrWhiteSpace(Members), nameof(Join), "true",
+            "false unless Members names this silo and the members of the ensemble that it is to join");
+        Require(
+            EnsembleName.Length is > 0 and <= 64
+            && EnsembleName.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-'),
+            nameof(EnsembleName), EnsembleName, "1 to 64 of the characters A-Za-z0-9._-");
+    }
+}
+
+/// <summary>The settings of section <c>Coord:PeerTls</c>: PEM files for TLS between members; empty for none.</summary>
+internal sealed class PeerTlsSettings
+{
+    [Setting("This silo's certificate for other members, a PEM file")]
+    public string CertificateFile { get; set; } = "";
+
+    [Setting("The private key of the certificate, a PEM file. By default it is in the certificate's file")]
+    public string KeyFile { get; set; } = "";
+
+    [Setting("The PEM file with the authorities that issue the members' certificates")]
+    public string CaFile { get; set; } = "";
+}

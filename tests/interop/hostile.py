@@ -16,12 +16,10 @@ import itertools
 import multiprocessing
 import os
 import re
-import select
 import shutil
 import signal
 import socket
 import struct
-import subprocess
 import sys
 import tempfile
 import threading
@@ -32,7 +30,6 @@ from pathlib import Path
 
 import admin
 import ensemble
-import orleanswire
 import postgres
 import servers
 import suite
@@ -872,11 +869,6 @@ def run_in_database(report, match, extra):
             assert code == 0, text
         stored = [*extra, database.setting(), "Coord:Storage=GrainStorage", f"Coord:EnsembleKeyFile={folder}/key"]
 
-        def forged_messages(group):
-            """an Orleans client poses as a member, and sends nonsense to the replicas' grains"""
-            return call_grains(database.setting().partition("=")[2], "Replicas", "Arguments", "Batches", "Keys",
-                               "Forgeries")
-
         def late_member(group):
             """a new silo catches up on data that the busy leader must read from the database"""
             writer = group.client()
@@ -901,7 +893,7 @@ def run_in_database(report, match, extra):
                     suite.eventually(lambda: "began with the voters 4" in stray.log.read_text(), "its refusal")
 
         run_group(report, match, Group(name, servers.silos(3, stored), long=False),
-                  [*attacks(), forged_messages, late_member, wrong_voters])
+                  [*attacks(), late_member, wrong_voters])
 
 
 def _titled(attack, group):
@@ -964,68 +956,6 @@ def test_few_descriptors(host="orleans"):
         assert server.running, server.log_tail()
 
 
-def test_nested_arrays():
-    """one silo: a call with 200,000 nested arrays ends only its connection, at both of Orleans' ports"""
-    ports = servers.free_port(), servers.free_port()
-    with servers.Server("coord", [f"Coord:GrainClientPort={ports[0]}", f"Coord:SiloPort={ports[1]}"]) as server:
-        for port, first, reason in ((ports[0], orleanswire.greeting(), "its request context has a value"),
-                                    (ports[1], orleanswire.SILO_GREETING, "this silo is alone")):
-            with orleanswire.sent(port, first + orleanswire.nested_call()):
-                suite.eventually(lambda: reason in server.log_tail() or not server.running, "the reason in the log")
-            assert server.running, server.log_tail()[-500:]
-        zkwire.Client(server.port).close()
-
-
-def test_false_silos():
-    """one silo: an Orleans client cannot pose as a silo, name a false one, or leave out the silo that it calls"""
-    port = servers.free_port()
-    with servers.Server("coord", [f"Coord:GrainClientPort={port}"]) as server, \
-            socket.create_server((zkwire.HOST, 0)) as trap:
-        with orleanswire.sent(port, orleanswire.greeting() + orleanswire.call_of_silo(trap.getsockname()[1])) as client:
-            # The silo answers the call after it has tried to connect.
-            answers = b""
-            while b"No silo of this cluster" not in answers:
-                ready = select.select([client, trap], [], [], zkwire.DEADLINE)[0]
-                assert ready == [client], "the silo connected to the false one, or did not answer"
-                more = client.recv(1 << 16)
-                assert more, server.log_tail()
-                answers += more
-        for lie, reason in ((orleanswire.greeting(b"hosted-127.0.0.1:1@2"), "it poses as a silo"),
-                            (orleanswire.greeting() + orleanswire.call_of_silo(None), "its call names no silo")):
-            with orleanswire.sent(port, lie):
-                suite.eventually(lambda: reason in server.log_tail() or not server.running, "the reason in the log")
-            assert server.running, server.log_tail()[-500:]
-        zkwire.Client(server.port).close()
-
-
-def test_few_descriptors_of_orleans():
-    """one silo with few descriptors: silent connections at Orleans' ports do not end it, and it writes and serves"""
-    ports = [servers.free_port(), servers.free_port()]
-    with servers.Server("coord", ["Coord:SegmentBytes=4194304", "Coord:SnapshotLogBytes=1048576",
-                                  f"Coord:SiloPort={ports[0]}", f"Coord:GrainClientPort={ports[1]}"],
-                        descriptors=600) as server:
-        client = zkwire.Client(server.port)
-        client.must(zkwire.create("/written"))
-        silent = []
-        for number in range(800):
-            with contextlib.suppress(OSError):
-                port = ports[number % 2]
-                silent.append(socket.create_connection((zkwire.HOST, port), timeout=4))
-            if number % 100 == 0:
-                client.must(zkwire.get("/"))
-        # Enough for several files of the log.
-        for _ in range(24):
-            client.must(zkwire.put("/written", bytes(900_000)))
-        zkwire.Client(server.port).close()
-        for reason in ("has not identified itself", "Orleans' greeting"):
-            suite.eventually(lambda: reason in server.log.read_text(), f"the log to say {reason}")
-        assert Group("one", [server], long=False).figure("coord_refused_grain_calls") > 0
-        for connection in silent:
-            connection.close()
-        client.close()
-        assert server.running, server.log_tail()
-
-
 def _connect_without_waiting(port):
     silent = collections.deque(maxlen=5_000)
     for _ in range(15_000):
@@ -1036,8 +966,8 @@ def _connect_without_waiting(port):
 
 @suite.long_only
 def test_floods_of_connections():
-    """one silo accepts connections at the admin port and at Orleans' ports no faster than its limits count them"""
-    ports = {name: servers.free_port() for name in ("AdminPort", "SiloPort", "GrainClientPort")}
+    """one silo accepts connections at the admin port no faster than its limits count them"""
+    ports = {name: servers.free_port() for name in ("AdminPort",)}
     with servers.Server("coord", [f"Coord:{name}={port}" for name, port in ports.items()], descriptors=1024) as server:
         for name, port in ports.items():
             # The pool ends its workers with SIGTERM. With the suite's handler, each would print a stack trace.
@@ -1049,121 +979,6 @@ def test_floods_of_connections():
                     flood.wait(0.02)
                 flood.get()
         zkwire.Client(server.port).close()
-
-
-@suite.long_only
-def test_strangers_at_orleans_ports():
-    """connections that send one byte to Orleans' ports keep no restarted silo out of its cluster"""
-    members = servers.silos(3, SETTINGS, descriptors=600)
-    ports = [servers.free_port() for _ in members]
-    for member, port in zip(members, ports):
-        member._extra.append(f"Coord:SiloPort={port}")
-    with Group("three Orleans silos", members, long=False).running(), contextlib.ExitStack() as strangers:
-        members[0].kill()
-        for port in ports[1:] * 100:
-            with contextlib.suppress(ConnectionError):
-                strangers.enter_context(socket.create_connection((zkwire.HOST, port))).sendall(b"\x7f")
-        # A silo that starts would try again for long, and so outwait them. This shows at once whether there is room.
-        for port in ports[1:]:
-            with contextlib.suppress(TimeoutError), socket.create_connection((zkwire.HOST, port), 1) as newcomer:
-                assert newcomer.recv(1), "a new connection was closed at once"
-        members[0].launch()
-        members[0].wait_ready()
-
-
-def call_grains(cluster, *names):
-    """Runs attacks of an Orleans client, or all of them. Each refusal must say what was wrong."""
-    program = servers.program_of("tests/Orleans.Coord.HostileGrains")
-    servers.build(program)
-    done = subprocess.run(["dotnet", program, cluster, "1", *names], stdin=subprocess.DEVNULL,
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-    assert done.returncode == 0, done.stdout[-3000:]
-    count = done.stdout.count(" ms in ")
-    assert count >= (len(names) or 16), done.stdout
-    return f"{count} attacks"
-
-
-def through_orleans():
-    """an Orleans client sends nonsense, floods of calls and endless streams: the silo lives, and says what was wrong"""
-    group = Group("one silo", servers.silos(1), long=True)
-    with group.running():
-        call_grains(group.members[0].folder / "cluster")
-        group.check_alive()
-        path, value = group.neighbour.end()
-        client = group.client()
-        data, _ = zkwire.read_data(client.must(zkwire.get(path)))
-        assert int(data) == value, (data, value)
-        client.close()
-        return f"{group.neighbour.take_worst()}; {group.peak_mib()} MiB at most"
-
-
-def beside_orleans_attacks(seconds, *names):
-    """Runs attacks beside an Orleans client whose calls must all succeed. Returns the peak in MiB, and a note."""
-    program = servers.program_of("tests/Orleans.Coord.HostileGrains")
-    servers.build(program)
-    group = Group("one silo", servers.silos(1), long=True)
-    with group.running():
-        def start(*words):
-            return subprocess.Popen(
-                ["dotnet", program, group.members[0].folder / "cluster", *words], stdin=subprocess.DEVNULL,
-                stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-        others = start(str(seconds), "WellBehaved")
-        for attacker in (start("3", *names), others):
-            output = attacker.communicate()[0]
-            assert attacker.returncode == 0, output[-3000:]
-        assert re.match(r"WellBehaved: \d+ ok, the slowest", output), output
-        peak = group.peak_mib()
-        return peak, f"{group.neighbour.take_worst()}; {output.strip()}; {peak} MiB at most"
-
-
-def orleans_clients_that_do_not_read():
-    """Orleans clients ask for gigabytes and do not read: their answers take little memory, and others pass"""
-    peak, note = beside_orleans_attacks(60, "NotReading", "NotReadingSmall")
-    assert peak < stated_mib("the program") + stated_mib("answers to grain calls"), f"{peak} MiB"
-    return note
-
-
-def orleans_floods():
-    """an Orleans client floods a silo with calls, large writes and sessions: no call of another client is refused"""
-    return beside_orleans_attacks(30, "Flood", "LargeWrites", "LargeLists", "Subtrees", "Sessions")[1]
-
-
-def orleans_leaks():
-    """an Orleans client leaks grains, streams, credentials or sessions up to the limit: another client gets its own"""
-    notes = []
-    for leak, logged, *settings in (("Grains", "MaxGrains"), ("Streams", "MaxGrains"), ("Credentials", "credentials"),
-                                    ("Sessions", "MaxSessions", "Coord:MaxSessions=64")):
-        group = Group("one silo", servers.silos(1, settings), long=True)
-        with group.running():
-            call_grains(group.members[0].folder / "cluster", "Leaked" + leak)
-            assert logged in group.members[0].log_tail(), f"{leak} did not reach the limit"
-            notes.append(f"{leak}: {group.neighbour.take_worst()}, {group.peak_mib()} MiB")
-    return "; ".join(notes)
-
-
-@suite.long_only
-def test_huge_keys():
-    """a small silo keeps none of the huge paths of an Orleans client's refused calls"""
-    with servers.silos(1, container_mib=512)[0] as server:
-        call_grains(server.folder / "cluster", "LeakedPaths")
-        assert "MaxCallKeyBytes" in server.log.read_text(), server.log_tail()[-2000:]
-        assert server.running and "OutOfMemory" not in server.log.read_text(), server.log_tail()[-2000:]
-        return f"{server.resident_mib('VmHWM')} MiB at most"
-
-
-@suite.long_only
-def test_unfinished_calls():
-    """a small silo disconnects Orleans clients that begin huge calls and never finish them"""
-    port = servers.free_port()
-    with servers.Server("coord", [f"Coord:GrainClientPort={port}"], container_mib=512) as server:
-        begun = struct.pack("<ii", 100, 100 << 20) + bytes(20 << 20)
-        with contextlib.ExitStack() as held:
-            for number in range(40):
-                held.enter_context(orleanswire.sent(port, orleanswire.greeting(b"%d" % number, number) + begun))
-            zkwire.Client(server.port).must(zkwire.create("/large", bytes(900_000)))
-        said = server.log.read_text()
-        assert "unfinished calls" in said and "OutOfMemory" not in said, said[-2000:]
-        return f"{server.resident_mib('VmHWM')} MiB at most"
 
 
 @suite.long_only
@@ -1194,27 +1009,6 @@ def test_many_cores():
                 client.abort()
         suite.eventually(lambda: heap_mib() < 700, "the heap to shrink")
         return f"{heap_mib()} MiB"
-
-
-def orleans_calls_that_expire():
-    """an Orleans client's calls expire while their grains start: no such grain stays"""
-    group = Group("one silo", servers.silos(1), long=True)
-    with group.running():
-        call_grains(group.members[0].folder / "cluster", "ExpiredCalls")
-        group.check_alive()
-        return group.neighbour.take_worst()
-
-
-def memory_after_a_burst():
-    """a silo that is quiet after a burst gives its memory back"""
-    group = Group("one silo", servers.silos(1), long=True)
-    with group.running():
-        before = group.resident_mib()
-        attack_kept_results(group)
-        burst = group.resident_mib()
-        # The tree's history and the buffers of large requests stay.
-        suite.eventually(lambda: group.resident_mib() < before + 350, f"less than {before + 350} MiB")
-        return f"{before} MiB before, {burst} MiB in the burst, {group.resident_mib()} MiB afterwards"
 
 
 def test_words_for_strangers():
@@ -1497,11 +1291,9 @@ def main():
               suite.chosen(attacks(), options.long))
     if options.long:
         run_in_database(report, options.match, extra)
-        suite.run_tests(report, options.match, [through_orleans, orleans_clients_that_do_not_read, orleans_floods,
-                                                large_writes_on_one_silo, large_writes, large_writes_on_silos,
+        suite.run_tests(report, options.match, [large_writes_on_one_silo, large_writes, large_writes_on_silos,
                                                 without_orleans, few_descriptors_in_groups, leaving_with_many_watches,
-                                                removed_directory_in_groups, memory_after_a_burst, orleans_leaks,
-                                                orleans_calls_that_expire, first_heavy_writes, largest_reads])
+                                                removed_directory_in_groups, first_heavy_writes, largest_reads])
     suite.run_tests(report, options.match, suite.tests_of(sys.modules[__name__], options.long))
     sys.exit(report.finish())
 

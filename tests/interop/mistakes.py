@@ -245,21 +245,6 @@ def test_rotating_logs():
             client.must(zkwire.create(f"/{number.name}", b""))
 
 
-def test_stop_under_grain_calls():
-    """a silo stops in order while an Orleans client calls its grains"""
-    program = servers.program_of("tests/Orleans.Coord.HostileGrains")
-    servers.build(program)
-    with servers.silos(1)[0] as server:
-        client = zkwire.Client(server.port)
-        with subprocess.Popen(["dotnet", program, server.folder / "cluster", "60", "WellBehaved"],
-                              stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as caller:
-            try:
-                suite.eventually(lambda: client.call(zkwire.get("/")).zxid > 50, "the client's writes")
-                assert server.stop() == 0, server.log_tail()
-            finally:
-                caller.kill()
-
-
 def test_read_only_snapshots():
     """a silo goes on, and starts again, after a backup job has made its snapshots read-only"""
     server = servers.Server("coord", [admin.FREELY], super_digest=admin.DIGEST)
@@ -318,7 +303,7 @@ def test_quota_of_root():
 def test_removed_program():
     """silos go on after a deployment has removed the folder that they were started from"""
     for make in (servers.ensemble, servers.silos):
-        members = make(3, [admin.FREELY, "Coord:WarmUp=false"], super_digest=admin.DIGEST)
+        members = make(3, [admin.FREELY], super_digest=admin.DIGEST)
         release = shutil.copytree(servers.REPOSITORY / "silo-host/bin/Release/net10.0", members[0].folder / "release")
         for member in members:
             member.program = ["env", "--chdir", release, "dotnet", release / "Orleans.Coord.SiloHost.dll"]

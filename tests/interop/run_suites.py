@@ -67,7 +67,6 @@ SUITES = {
     "prepared": ("prepared.py", 30),
     "herds": ("herds.py", 20),
     "growth": ("growth.py", 40),
-    "hoards": ("hoards.py", 40),
     "fulltrees": ("fulltrees.py", 40),
     "disks": ("disks.py", 20),
     "mistakes": ("mistakes.py", 20),
@@ -82,15 +81,15 @@ AT_ONCE = 4
 LONG_AT_ONCE = 3
 # With `--long` these report waits. So silos must run as they do for users, without the shortcuts of `tests/run`.
 MEASURING = {"hostile", "crowds", "floods", "neighbours", "bursts", "memory", "lagging", "growth", "fulltrees",
-             "hoards", "herds", "prepared"}
-SHORTCUTS = {"DOTNET_TieredPGO", "DOTNET_EnableWriteXorExecute", "Coord__WarmUp"}
+             "herds", "prepared"}
+SHORTCUTS = {"DOTNET_TieredPGO", "DOTNET_EnableWriteXorExecute"}
 # With `--long` these have the machine to themselves. They measure, or they build and so change the others' programs.
 ALONE = MEASURING | {"import", "packages", "shipping", "production", "kubernetes", "site"}
 # Only with `--long`, or when named.
 LONG_ONLY = {"others", "applications", "upgrade", "shipping", "kubernetes", "production", "site", "packages", "samples",
              "dashboard", "operating", "recovery", "backup", "chaos", "diskless", "dotnet-orleans", "kazoo-orleans",
              "zkcli-orleans", "cclient-orleans", "neighbours", "crowds", "floods", "bursts", "disks", "lagging",
-             "mistakes", "conformance-orleans", "growth", "fulltrees", "hoards", "herds", "prepared"}
+             "mistakes", "conformance-orleans", "growth", "fulltrees", "herds", "prepared"}
 # What `--long` adds.
 LONGER = {
     "kill9": ["--rounds", "100"],

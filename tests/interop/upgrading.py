@@ -179,8 +179,6 @@ def names(group):
 
 
 if __name__ == "__main__":
-    # Older versions do not know this setting of `tests/run`.
-    os.environ.pop("Coord__WarmUp", None)
     options = suite.arguments(__doc__.splitlines()[0]).parse_args()
     report = suite.Report("upgrade")
     suite.run_tests(report, options.match, suite.tests_of(sys.modules[__name__]))

@@ -1,5 +1,9 @@
 using System.CommandLine;
 using System.CommandLine.Help;
+using Orleans.Coord.Migration.Backup;
+using Orleans.Coord.Migration.Export;
+using Orleans.Coord.Migration.Import;
+using Orleans.Coord.Migration.Recovery;
 
 namespace Orleans.Coord.SiloHost;
 
@@ -22,8 +26,7 @@ internal static class Program
         var root = new RootCommand("Orleans.Coord: a coordination service that speaks ZooKeeper's protocol")
         {
             UpCommand.Create(), Clustered.InitDbCommand.Create(), showSettings, KeyCommand.Create(),
-            Import.ImportCommand.Create(), Export.ExportCommand.Create(), Recovery.RecoverCommand.Create(),
-            Backup.BackupCommand.Create(),
+            ImportCommand.Create(), ExportCommand.Create(), RecoverCommand.Create(), BackupCommand.Create(),
         };
         foreach (HelpOption help in root.Options.OfType<HelpOption>())
         {

@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Console;
 using OpenTelemetry.Logs;
+using Orleans.Coord.Migration.Backup;
 using Orleans.Coord.Replication;
 using Orleans.Coord.SiloHost.Telemetry;
 using Orleans.Coord.Tree;
@@ -156,7 +157,7 @@ internal static class SiloRunner
         try
         {
             return RunningSilo.Open(
-                settings, host, loggers, storage, new SiloEnvironment { OpenBackups = Backup.S3Store.Open });
+                settings, host, loggers, storage, new SiloEnvironment { OpenBackups = S3Store.Open });
         }
         catch (Exception e) when (e is StorageException or FeatureLevelException)
         {

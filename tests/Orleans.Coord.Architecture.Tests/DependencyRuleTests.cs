@@ -25,10 +25,11 @@ public sealed class DependencyRuleTests
             "Primitives", "Jute", "Consensus", "Tree", "Replication", "Wal", "Gateway", "Tcp", "Grains",
             "Grains.Abstractions",
         ],
+        ["Migration"] = ["Primitives", "Jute", "Consensus", "Tree", "Replication", "Wal", "Server", "Client"],
         ["SiloHost"] =
         [
             "Primitives", "Jute", "Consensus", "Tree", "Replication", "Wal", "Gateway", "Tcp", "Grains",
-            "Grains.Abstractions", "Server",
+            "Grains.Abstractions", "Server", "Migration",
         ],
         ["Testing"] = ["Primitives", "Consensus", "Tree", "Replication", "Gateway", "Server", "Client", "Recipes"],
         ["Aspire.Hosting"] = ["Server", "Client", "Client.Hosting"],

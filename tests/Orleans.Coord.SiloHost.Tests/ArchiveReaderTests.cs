@@ -3,9 +3,9 @@ using System.IO.Compression;
 using System.Text;
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Jute;
+using Orleans.Coord.Migration.Backup;
+using Orleans.Coord.Migration.Import;
 using Orleans.Coord.Server.Backup;
-using Orleans.Coord.SiloHost.Backup;
-using Orleans.Coord.SiloHost.Import;
 using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.SiloHost.Tests;

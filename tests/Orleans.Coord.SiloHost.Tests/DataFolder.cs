@@ -1,6 +1,6 @@
 using System.IO.Compression;
 using Orleans.Coord.Jute;
-using Orleans.Coord.SiloHost.Import;
+using Orleans.Coord.Migration.Import;
 
 namespace Orleans.Coord.SiloHost.Tests;
 

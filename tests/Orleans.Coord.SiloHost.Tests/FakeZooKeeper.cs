@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
 using Orleans.Coord.Jute;
-using Orleans.Coord.SiloHost.Import;
+using Orleans.Coord.Migration.Import;
 
 namespace Orleans.Coord.SiloHost.Tests;
 

@@ -1,5 +1,5 @@
 using System.Security.Cryptography;
-using Orleans.Coord.SiloHost.Export;
+using Orleans.Coord.Migration.Export;
 using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.SiloHost.Tests;
@@ -56,7 +56,7 @@ public sealed class SavedStateTests : IDisposable
     }
 
     private void ImportEmptyTree() =>
-        Import.ImportTarget.Write(_folder.FullName, [new ReplicaId(1)], new Tree.TreeImport().Finish(5));
+        Migration.Import.ImportTarget.Write(_folder.FullName, [new ReplicaId(1)], new Tree.TreeImport().Finish(5));
 
     private string[] Contents() =>
     [

@@ -1,5 +1,5 @@
 using System.Text;
-using Orleans.Coord.SiloHost.Import;
+using Orleans.Coord.Migration.Import;
 using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.SiloHost.Tests;

@@ -1,4 +1,4 @@
-using Orleans.Coord.SiloHost.Import;
+using Orleans.Coord.Migration.Import;
 
 namespace Orleans.Coord.SiloHost.Tests;
 

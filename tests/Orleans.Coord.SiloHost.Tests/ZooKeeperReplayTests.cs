@@ -140,7 +140,7 @@ public sealed class ZooKeeperReplayTests : IDisposable
                 .Delete(0x104, "/d")
                 .Create(0x105, "/d", "second life")
                 .SetData(0x106, "/b", "newest", 2));
-        Import.ImportedTree tree = _folder.Read();
+        Migration.Import.ImportedTree tree = _folder.Read();
         Assert.Equal(["/a 1 new", "/b 2 newest", "/d 0 second life"], tree.Lines());
         Assert.Equal(Lists.Digest("bob:hash"), tree.AclOf("/b"));
     }
@@ -157,7 +157,7 @@ public sealed class ZooKeeperReplayTests : IDisposable
     {
         _folder.With("snapshot.100", new SnapshotBuilder().Acl(1, "bob:hash").Znode("/a", 0x50, "12345", acl: 1)
             .Znode("/a/mine", 0x51, owner: 7));
-        Import.ImportedTree tree = _folder.Read();
+        Migration.Import.ImportedTree tree = _folder.Read();
         Assert.Equal(
             "checked 5 znodes at zxid 0x100: 51 bytes of paths and data, 3 access control lists; 1 MiB towards "
             + "Coord:MaxTreeBytes; left behind 1 ephemeral znodes of 1 sessions; no digest of ZooKeeper's to compare; "

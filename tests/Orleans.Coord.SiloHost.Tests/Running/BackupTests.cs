@@ -1,8 +1,9 @@
 using System.Text;
 using Orleans.Coord.Jute;
+using Orleans.Coord.Migration.Backup;
+using Orleans.Coord.Migration.Import;
 using Orleans.Coord.Server.Admin;
 using Orleans.Coord.Server.Backup;
-using Orleans.Coord.SiloHost.Backup;
 using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.SiloHost.Tests.Running;

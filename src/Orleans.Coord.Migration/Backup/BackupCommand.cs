@@ -1,0 +1,194 @@
+using System.CommandLine;
+using System.Globalization;
+using Orleans.Coord.Migration.Import;
+using Orleans.Coord.Server.Backup;
+using Orleans.Coord.Tree;
+using Command = System.CommandLine.Command;
+
+namespace Orleans.Coord.Migration.Backup;
+
+/// <summary><c>coord backup</c>: shows scheduled backups, and restores a new ensemble from them.</summary>
+internal static class BackupCommand
+{
+    private static readonly Option<string> From = new("--from")
+    {
+        HelpName = "FOLDER|s3://BUCKET/PREFIX",
+        Description = "Where the backups are, as in Coord:Backup:To: a folder, or s3://BUCKET/PREFIX",
+        Required = true,
+        Recursive = true,
+    };
+
+    private static readonly Option<string> Endpoint = new("--s3-endpoint")
+    {
+        HelpName = "URL",
+        Description = "The address of an S3-compatible store (default Amazon's)",
+        DefaultValueFactory = _ => "",
+        Recursive = true,
+    };
+
+    private static readonly Option<string?> Line = new("--line")
+    {
+        HelpName = "NAME",
+        Description = "Which history to use, if the backup has several; `backup list` shows them",
+    };
+
+    private static readonly Option<string?> ToTime = new("--to-time")
+    {
+        HelpName = "TIME",
+        Description = "Restore the state at this time, with its time zone: 2026-12-18T14:05:00Z",
+    };
+
+    private static readonly Option<string?> ToZxid = new("--to-zxid")
+    {
+        HelpName = "ZXID",
+        Description = "The last write to restore, 0x...",
+    };
+
+    private static readonly Option<string?> BeforeZxid = new("--before-zxid")
+    {
+        HelpName = "ZXID",
+        Description = "The first write to leave out, 0x...",
+    };
+
+    private static readonly Option<bool> Check = new("--check")
+    {
+        Description = "Only read everything that a restore needs, and compare the digests",
+    };
+
+    /// <summary>The command with its subcommands.</summary>
+    public static Command Create()
+    {
+        var list = new Command("list", "Show what can be restored");
+        list.SetAction((parsed, cancelled) => GuardAsync(parsed, ListAsync, cancelled));
+        var restore = new Command("restore", "Create the data of a new ensemble, as it was at any point in time")
+        {
+            Line, ToTime, ToZxid, BeforeZxid, NewData.Data, NewData.Voters, Check,
+        };
+        restore.SetAction((parsed, cancelled) => GuardAsync(parsed, RestoreAsync, cancelled));
+        return new Command("backup", "Show and restore the scheduled backups of Coord:Backup:To")
+        {
+            From, Endpoint, list, restore,
+        };
+    }
+
+    private static async Task<int> GuardAsync(
+        ParseResult parsed, Func<ParseResult, IBackupStore, CancellationToken, Task> action,
+        CancellationToken cancelled)
+    {
+        try
+        {
+            using IBackupStore store = S3Store.Open(new BackupSettings
+            {
+                To = parsed.GetValue(From)!, S3Endpoint = parsed.GetValue(Endpoint)!,
+            });
+            await action(parsed, store, cancelled);
+            return 0;
+        }
+        catch (Exception e) when (e is StartupException or BackupException or Replication.StorageException
+            or IOException or UnauthorizedAccessException)
+        {
+            await Console.Error.WriteLineAsync("coord: " + e.Message);
+            return 1;
+        }
+    }
+
+    private static async Task ListAsync(ParseResult parsed, IBackupStore store, CancellationToken cancelled)
+    {
+        foreach (ArchiveLine line in await LinesAsync(store, cancelled))
+        {
+            Console.WriteLine(Describe(line));
+        }
+    }
+
+    private static async Task<IReadOnlyList<ArchiveLine>> LinesAsync(IBackupStore store, CancellationToken cancelled)
+    {
+        IReadOnlyList<ArchiveLine> lines = ArchiveLine.Of(await store.ListAsync(cancelled));
+        return lines.Count > 0 ? lines : throw new StartupException("There are no backups there.");
+    }
+
+    private static string Describe(ArchiveLine line)
+    {
+        if (line.Snapshots.Count == 0)
+        {
+            return $"{line.Name}  nothing yet: its first snapshot is missing";
+        }
+
+        ArchiveFile first = line.Snapshots[0];
+        string gaps = string.Concat(line.Gaps().Select(
+            static gap => $"\n  zxids 0x{gap.First:x} to 0x{gap.Last:x} are missing"));
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $"{line.Name}  from {RestorePoint.Text(first.Time)}, zxid 0x{first.Last:x}, to "
+            + $"{RestorePoint.Text(line.Tip.Time)}, zxid 0x{line.Tip.Last:x}; {line.Snapshots.Count} snapshots, "
+            + $"{line.Pieces.Count} pieces of the log{gaps}");
+    }
+
+    private static async Task RestoreAsync(ParseResult parsed, IBackupStore store, CancellationToken cancelled)
+    {
+        bool isCheck = parsed.GetValue(Check);
+        var data = NewData.Of(parsed, isCheck);
+        var point = RestorePoint.Parse(
+            parsed.GetValue(ToZxid), parsed.GetValue(BeforeZxid), parsed.GetValue(ToTime));
+        IReadOnlyList<ArchiveLine> lines = await LinesAsync(store, cancelled);
+        ArchiveLine line = Choose(lines, parsed.GetValue(Line), point);
+        string scratch = isCheck ? Path.GetTempFileName() : data.Beside(".restore");
+        Directory.CreateDirectory(Path.GetDirectoryName(scratch)!);
+        if (lines.Count > 1)
+        {
+            await Console.Error.WriteLineAsync($"coord: the backup has {lines.Count} lines; reading {line.Name}");
+        }
+
+        var reader = new ArchiveReader(store, line, scratch, static text => Console.Error.WriteLine("coord: " + text));
+        CoordStateMachine old = await reader.ReadAsync(point, cancelled);
+        string report = Report(reader, line, old);
+        if (!isCheck)
+        {
+            long zxid = Math.Max(old.LastApplied, lines.Max(static one => one.Tip.Last)) + NewData.ZxidLeap;
+            CoordStateMachine machine = old.At(zxid, old.LastTime, EnsembleConfig.None, old.FeatureLevel);
+            data.Write(machine, static text => Console.Error.WriteLine("coord: " + text));
+            report += $"; the new ensemble begins at zxid 0x{zxid:x}, above all that clients have seen";
+        }
+
+        Console.WriteLine((isCheck ? "checked " : "restored ") + report);
+    }
+
+    private static string Report(ArchiveReader reader, ArchiveLine line, CoordStateMachine state)
+    {
+        string next = reader.LeftOut is { } write
+            ? $"the next write, 0x{write.Zxid:x} of {RestorePoint.Text(write.Time)}, is not in it"
+            : state.LastApplied < line.Tip.Last ? $"later writes, up to 0x{line.Tip.Last:x}, are not in it"
+            : "the backup ends there";
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $"{state.ZnodeCount} znodes as of zxid 0x{state.LastApplied:x}, {RestorePoint.Text(reader.LastTime)}; "
+            + $"{next}; digest {state.Digest:x16}, {reader.Compared} compared with the ensemble's; left behind "
+            + $"{state.EphemeralCount} ephemeral znodes of {state.Sessions.Count} sessions");
+    }
+
+    // Two histories may contain the same moment: an ensemble's own, and that of a restored copy.
+    internal static ArchiveLine Choose(IReadOnlyList<ArchiveLine> lines, string? name, RestorePoint point)
+    {
+        if (name is not null)
+        {
+            return lines.FirstOrDefault(line => line.Name == name) ?? throw new StartupException(
+                $"There is no line {name}; there are {string.Join(", ", lines.Select(static line => line.Name))}.");
+        }
+
+        ArchiveLine[] having =
+        [
+            .. lines.Where(line => line.Snapshots.Count > 0 && Has(line, point)),
+        ];
+        return lines.Count == 1 ? lines[0]
+            : having.Length == 1 ? having[0]
+            : throw new StartupException(
+                (having.Length == 0
+                    ? "The backup does not contain this state. It has these histories:\n"
+                    : "The backup has several histories that contain this state. Choose one with --line:\n")
+                + string.Join('\n', lines.Select(Describe)));
+    }
+
+    private static bool Has(ArchiveLine line, RestorePoint point) =>
+        line.Snapshots[0].Last <= point.Zxid && line.Snapshots[0].Time <= point.Time
+        && (point.Zxid == long.MaxValue || point.Zxid <= line.Tip.Last)
+        && (point.Time == DateTimeOffset.MaxValue || point.Time <= line.Tip.Time);
+}

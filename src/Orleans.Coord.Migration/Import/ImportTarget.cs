@@ -1,0 +1,134 @@
+using Orleans.Coord.Consensus;
+using Orleans.Coord.Jute;
+using Orleans.Coord.Replication;
+using Orleans.Coord.Tree;
+using Orleans.Coord.Wal;
+
+namespace Orleans.Coord.Migration.Import;
+
+/// <summary>
+/// Writes a tree as the first snapshot of a new data directory. Its index is above every imported zxid, so it can serve
+/// clients that have seen those.
+/// </summary>
+internal sealed class ImportTarget : ILogStoreObserver
+{
+    private const int SliceZnodes = 1000;
+
+    private bool _persisted;
+    private StorageException? _failure;
+
+    /// <summary>Refuses a folder that holds a silo's data already.</summary>
+    /// <exception cref="StartupException">The folder holds a silo's data.</exception>
+    public static void CheckFree(string path)
+    {
+        // Does not open it. That would replace files, and their owner might no longer be the silo's user.
+        if (DataDirectory.Exists(path)
+            || (Directory.Exists(path) && Directory.EnumerateFiles(path, "snapshot-*").Any()))
+        {
+            throw new StartupException(
+                $"{path} holds a silo's data already, or those of an earlier attempt. Use an empty folder.");
+        }
+    }
+
+    /// <summary>Writes the tree, then reads it back and compares digests.</summary>
+    /// <param name="path">The data directory.</param>
+    /// <param name="voters">The members of the group that starts from it.</param>
+    /// <param name="machine">The tree.</param>
+    /// <exception cref="StorageException">It cannot be written, or does not read back.</exception>
+    public static void Write(string path, IEnumerable<ReplicaId> voters, CoordStateMachine machine)
+    {
+        CheckFree(path);
+        var target = new ImportTarget();
+        var metadata = new SnapshotMetadata(
+            new LogIndex(machine.LastApplied), TermOf(machine.LastApplied), QuorumConfig.Create([.. voters]).Encode());
+        var disk = new NativeDisk();
+        using DataDirectory directory = DataDirectory.Open(path, new WalOptions { OwnThreads = false }, disk);
+        directory.Start(target);
+        if (directory.Log.LastIndex.Value > 0)
+        {
+            throw new StartupException($"{path} holds a silo's log already; import into an empty folder.");
+        }
+
+        FirstTree.Begin(path, disk);
+        directory.Log.Append([], new HardState(metadata.Term, ReplicaId.None, metadata.Index), 1);
+        target.Fill(directory, machine, metadata);
+        ulong digest = CoordStateMachine.Restore(directory.Snapshots.ReadChunks(metadata)).Digest;
+        if (digest != machine.Digest)
+        {
+            throw new StorageException($"Reading {path} back gave different data than what was written.");
+        }
+
+        // Otherwise a first start with wrong settings would decide this, and the others would refuse the member.
+        FirstVoters.Settle(path, disk, [.. voters]);
+        FirstTree.Write(path, disk, machine.LastApplied, digest);
+    }
+
+    // A new group has zxids of a later epoch, and with them terms above those of the old group: an old member that is
+    // started beside it by mistake never leads it. They stay far below the terms that members refuse as impossible.
+    private static Term TermOf(long zxid)
+    {
+        const int ZxidBits = 32;
+        const int TermBits = 20;
+        return new Term(Math.Clamp(zxid >> ZxidBits << TermBits, 1, 1L << 31));
+    }
+
+    private void Fill(DataDirectory directory, CoordStateMachine machine, SnapshotMetadata metadata)
+    {
+        ISnapshotWriter writer = directory.Snapshots.Create(metadata);
+        TreeSnapshot snapshot = machine.BeginSnapshot();
+        var chunk = new JuteWriter();
+        bool more;
+        do
+        {
+            chunk.Clear();
+            more = snapshot.NextSlice(chunk, SliceZnodes, out ReadOnlyMemory<byte> rest);
+            writer.Write(chunk.Written, rest);
+            Run(directory);
+        }
+        while (more);
+
+        writer.Commit();
+        Run(directory);
+        if (!_persisted)
+        {
+            throw _failure ?? new StorageException($"The snapshot in {directory.Path} was not finished.");
+        }
+
+        // The log begins after the snapshot.
+        directory.Log.Reset(metadata.Index, metadata.Term, 2);
+        Run(directory);
+    }
+
+    private void Run(DataDirectory directory)
+    {
+        while (_failure is null && directory.RunOnce())
+        {
+        }
+
+        if (_failure is not null)
+        {
+            throw _failure;
+        }
+    }
+
+    void ILogStoreObserver.Persisted(long token)
+    {
+        // The last step commits the snapshot, and this waits for it.
+    }
+
+    void ILogStoreObserver.SnapshotPersisted(SnapshotMetadata metadata) => _persisted = true;
+
+    void ILogStoreObserver.SnapshotAborted(SnapshotMetadata metadata) => _failure = NoSpace();
+
+    void ILogStoreObserver.Failed(StorageException error) => _failure = error;
+
+    void ILogStoreObserver.DiskLow(bool low)
+    {
+        if (low)
+        {
+            _failure = NoSpace();
+        }
+    }
+
+    private static StorageException NoSpace() => new("There is not enough free space on the disk for the import.");
+}

@@ -1,0 +1,84 @@
+using System.CommandLine;
+using Orleans.Coord.Tree;
+
+namespace Orleans.Coord.Migration.Import;
+
+/// <summary>The data of a new group, and the options that say where a command writes it.</summary>
+/// <param name="Folders">One full path for each member; empty if the command only reads.</param>
+/// <param name="Members">The voters of the new group.</param>
+internal sealed record NewData(string[] Folders, ReplicaId[] Members)
+{
+    /// <summary>
+    /// How far above the old data a new group's zxids begin: one epoch of ZooKeeper. Clients may have seen zxids that
+    /// these data lack. They would refuse a server that is behind them, and fencing tokens would repeat.
+    /// </summary>
+    public const long ZxidLeap = 1L << 32;
+
+    /// <summary>Where to write.</summary>
+    public static readonly Option<string[]> Data = new("--data")
+    {
+        HelpName = "FOLDER",
+        Description = "The new data directory; for an ensemble, one for each member",
+        AllowMultipleArgumentsPerToken = false,
+    };
+
+    /// <summary>The members that start from it.</summary>
+    public static readonly Option<string> Voters = new("--voters")
+    {
+        HelpName = "ID,ID,...",
+        Description = "The ids of the members that will start with this data, 1,2,3 (default 1)",
+        DefaultValueFactory = _ => "1",
+    };
+
+    /// <summary>Reads the options, and checks that the folders are free.</summary>
+    /// <param name="parsed">The command line.</param>
+    /// <param name="isCheck">Whether the command only reads.</param>
+    /// <exception cref="StartupException">An option is missing or not valid, or a folder is in use.</exception>
+    public static NewData Of(ParseResult parsed, bool isCheck)
+    {
+        string[] folders = isCheck ? [] : [.. (parsed.GetValue(Data) ?? []).Select(Path.GetFullPath)];
+        if (folders.Length == 0 && !isCheck)
+        {
+            throw new StartupException("Pass the new data directory with --data FOLDER, or --check to only read.");
+        }
+
+        ReplicaId[] voters = Parse(parsed.GetValue(Voters)!);
+        if (folders.Length > voters.Length)
+        {
+            throw new StartupException(
+                $"There are {folders.Length} folders, but the only voters are {string.Join(',', voters)}. Name all "
+                + "members with --voters, for instance --voters 1,2,3.");
+        }
+
+        Array.ForEach(folders, ImportTarget.CheckFree);
+        return new NewData(folders, voters);
+    }
+
+    /// <summary>A path next to the first folder, for work in progress.</summary>
+    public string Beside(string suffix) => Folders[0].TrimEnd('/') + suffix;
+
+    /// <summary>Writes a tree into each folder, and reads it back.</summary>
+    /// <param name="machine">The tree.</param>
+    /// <param name="written">Receives a line for each folder.</param>
+    public void Write(CoordStateMachine machine, Action<string> written)
+    {
+        foreach (string folder in Folders)
+        {
+            ImportTarget.Write(folder, Members, machine);
+            written($"wrote {folder}, verified");
+        }
+    }
+
+    private static ReplicaId[] Parse(string list)
+    {
+        var voters = new List<ReplicaId>();
+        foreach (string part in list.Split(',', StringSplitOptions.TrimEntries))
+        {
+            voters.Add(byte.TryParse(part, out byte id) && id > 0
+                ? new ReplicaId(id)
+                : throw new StartupException($"--voters {list} must be ids from 1 to 255, separated by commas."));
+        }
+
+        return [.. voters.Distinct()];
+    }
+}

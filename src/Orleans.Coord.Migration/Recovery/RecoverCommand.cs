@@ -1,0 +1,120 @@
+using System.CommandLine;
+using System.Globalization;
+
+namespace Orleans.Coord.Migration.Recovery;
+
+/// <summary><c>coord recover --force-new-group</c>: a new group from one survivor, once a majority is lost.</summary>
+internal static class RecoverCommand
+{
+    // Nothing was done, because the operator has not confirmed it.
+    private const int NotConfirmed = 2;
+
+    private static readonly Option<bool> ForceNewGroup = new("--force-new-group")
+    {
+        Description = "Start a new group that consists only of this member and its data. Writes that only the others "
+            + "had are lost",
+    };
+
+    private static readonly Option<string> Data = new("--data")
+    {
+        HelpName = "FOLDER",
+        Description = "The data directory of the survivor, whose silo must be stopped. It does not change",
+        Required = true,
+    };
+
+    private static readonly Option<string> To = new("--to")
+    {
+        HelpName = "FOLDER",
+        Description = "A new directory for the new group's first member",
+        Required = true,
+    };
+
+    private static readonly Option<bool> AcceptTailLoss = new("--accept-tail-loss")
+    {
+        Description = "Continue even if the last batch of the log is damaged; this batch may have been acknowledged",
+    };
+
+    private static readonly Option<bool> Yes = new("--yes")
+    {
+        Description = "Make the changes; without this option the command only shows what it would do",
+    };
+
+    /// <summary>The command.</summary>
+    public static Command Create()
+    {
+        var command = new Command("recover", "Start a new group from one survivor, after a majority is lost for good")
+        {
+            ForceNewGroup, Data, To, AcceptTailLoss, Yes,
+        };
+        command.SetAction(parsed => Run(parsed));
+        return command;
+    }
+
+    private static int Run(ParseResult parsed)
+    {
+        try
+        {
+            return Recover(parsed);
+        }
+        catch (Exception e) when (e is StartupException or Replication.StorageException or IOException
+            or UnauthorizedAccessException)
+        {
+            Console.Error.WriteLine("coord: " + e.Message);
+            return 1;
+        }
+    }
+
+    private static int Recover(ParseResult parsed)
+    {
+        if (!parsed.GetValue(ForceNewGroup))
+        {
+            throw new StartupException(
+                "Add --force-new-group to confirm: the new group has only the data of this survivor. If you can bring "
+                + "back a majority of the voters with their data, start those instead, and nothing is lost.");
+        }
+
+        string target = Path.GetFullPath(parsed.GetValue(To)!);
+        Survivor survivor = Survivor.Read(parsed.GetValue(Data)!, target, parsed.GetValue(AcceptTailLoss));
+        Console.WriteLine(Describe(survivor, target));
+        foreach (string note in survivor.Notes)
+        {
+            Console.WriteLine($"For the new group only: {note}");
+        }
+
+        if (survivor.RefusedBy is [ReplicaId newer, ..])
+        {
+            Console.WriteLine($"This directory is an old copy. Member {newer} has newer data: use those if you can.");
+        }
+
+        if (!parsed.GetValue(Yes))
+        {
+            Console.Error.WriteLine("coord: nothing was written. Add --yes to do it.");
+            return NotConfirmed;
+        }
+
+        survivor.Write(target);
+        Console.WriteLine(string.Create(
+            CultureInfo.InvariantCulture,
+            $"recovered: member {survivor.Id} of a new group at zxid 0x{survivor.Zxid:x} in {target}, verified. Start "
+            + $"it with --data {target}, then add members under new ids."));
+        return 0;
+    }
+
+    private static string Describe(Survivor survivor, string target)
+    {
+        string others = string.Join(", ", survivor.Others);
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $"""
+            This starts a new group of member {survivor.Id} alone, in {target}, with the data in {survivor.Path}.
+              It has {survivor.ZnodeCount} znodes, up to zxid 0x{survivor.LastZxid:x}. Later writes are lost.
+              Its last entry has term {survivor.LastTerm.Value}. Use the survivor with the highest term, then zxid.
+              Its last {survivor.Undecided} entries may or may not have been acknowledged. They are kept.
+              The new group continues at zxid 0x{survivor.Zxid:x}, above all that clients have seen.
+              All sessions expire, and their {survivor.EphemeralCount} ephemeral znodes are deleted.
+              The members {others} are removed, and their ids can never be used again.
+            Never start the old members again with their old data, nor this one with {survivor.Path}. A majority of them
+            would continue as the old group, beside the new one.
+            """);
+    }
+}

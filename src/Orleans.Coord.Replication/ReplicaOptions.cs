@@ -99,7 +99,7 @@ public sealed record ReplicaOptions
     /// The highest feature level (<see cref="Tree.FeatureLevels"/>) that this member applies. The group does not go
     /// beyond it. If the group is already beyond it, this member stops.
     /// </summary>
-    public byte FeatureLevel { get; init; } = Tree.FeatureLevels.Newest;
+    public byte FeatureLevel { get; init; } = Tree.FeatureLevels.Latest;
 
     /// <summary>How often to look for containers and TTL znodes to delete, in milliseconds.</summary>
     public int ContainerCheckMs { get; init; } = 60_000;

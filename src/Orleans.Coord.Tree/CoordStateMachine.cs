@@ -509,7 +509,7 @@ public sealed partial class CoordStateMachine
 
     private void RaiseLevel(byte level)
     {
-        Invariant.Check(level > FeatureLevel && level <= FeatureLevels.Newest);
+        Invariant.Check(level > FeatureLevel && level <= FeatureLevels.Latest);
         _core.FeatureLevel = level;
         _virtualNodes.LevelChanged();
     }

@@ -104,7 +104,7 @@ public sealed class DroppedStateTests
             return false;
         };
         var touches = new JuteWriter();
-        touches.WriteRaw([(byte)EnvelopeKind.Touch, FeatureLevels.Newest]);
+        touches.WriteRaw([(byte)EnvelopeKind.Touch, FeatureLevels.Latest]);
         touches.WriteLong(1);
         touches.WriteLong(_leader.Replica.Machine.Sessions.All.Single().Id);
         _follower.Turn(replica => replica.PeerMessage(_leader.Id, touches.Written.ToArray()));
@@ -270,7 +270,7 @@ public sealed class DroppedStateTests
         foreach (byte[] chunk in chunks)
         {
             var bytes = new ArrayBufferWriter<byte>();
-            bytes.Write([(byte)EnvelopeKind.Raft, FeatureLevels.Newest]);
+            bytes.Write([(byte)EnvelopeKind.Raft, FeatureLevels.Latest]);
             bool isLast = isWhole && chunk == chunks[^1];
             MessageCodec.Write(
                 new InstallSnapshot(_leader.Id, _follower.Id, snapshot.Term, snapshot, offset, chunk, isLast), bytes);

@@ -99,7 +99,7 @@ public sealed class EnvelopeFuzzTests
     private static byte[] Made(EnvelopeKind kind, params int[] numbers)
     {
         var envelope = new JuteWriter();
-        envelope.WriteRaw([(byte)kind, FeatureLevels.Newest]);
+        envelope.WriteRaw([(byte)kind, FeatureLevels.Latest]);
         Array.ForEach(numbers, envelope.WriteInt);
         return envelope.Written.ToArray();
     }

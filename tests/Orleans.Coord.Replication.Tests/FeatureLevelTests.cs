@@ -7,12 +7,13 @@ namespace Orleans.Coord.Replication.Tests;
 public sealed class FeatureLevelTests
 {
     private const byte Old = FeatureLevels.First;
-    private const byte New = FeatureLevels.Newest;
+    private const byte New = FeatureLevels.MultiStat;
     private readonly TestGroup _group = new(3);
 
     [Fact]
     public void A_new_group_has_all_features_from_its_first_session_on()
     {
+        Assert.Equal(New, FeatureLevels.Latest);
         Start(New, New);
         TestClient client = _group.Join(_group.WaitForLeader());
         Assert.Equal(CoordErrorCode.Ok, WriteNumbered(client, 1));

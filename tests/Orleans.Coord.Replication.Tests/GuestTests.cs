@@ -43,9 +43,10 @@ public sealed class GuestTests
         _group.Run(60_000);
         Pester();
 
-        const byte Level = FeatureLevels.Newest + 1;
-        Entry[] future = [new(new LogIndex(1), new Term(1), EntryKind.Command, new byte[] { (Level << 4) | 1, 1, 2 })];
-        Say(joiner, new Append(_guest, joiner.Id, new Term(1), default, default, default, future), Level);
+        byte level = (byte)(FeatureLevels.Latest + 1);
+        byte[] command = [(byte)((level << 4) | 1), 1, 2];
+        Entry[] future = [new(new LogIndex(1), new Term(1), EntryKind.Command, command)];
+        Say(joiner, new Append(_guest, joiner.Id, new Term(1), default, default, default, future), level);
         Assert.Contains("would stop this one", joiner.Blamed[^1].Reason);
     }
 
@@ -71,7 +72,7 @@ public sealed class GuestTests
         };
         foreach (TestMember member in _group.Members[..3])
         {
-            member.Receive(guest.Id, [(byte)EnvelopeKind.VouchRequest, FeatureLevels.Newest, 1]);
+            member.Receive(guest.Id, [(byte)EnvelopeKind.VouchRequest, FeatureLevels.Latest, 1]);
             Say(member, new PreVote(guest.Id, member.Id, new Term(1), default, default));
             TestClient client = _group.Join(member);
             client.AddCreate($"/{member.Id}", new string('x', 900_000));
@@ -162,7 +163,7 @@ public sealed class GuestTests
             (Term term, ReplicaId leader, LogIndex last) = (raft.Term, raft.Leader, raft.Log.LastIndex);
             Entry[] entries = [new(last.Next, term.Next, EntryKind.NoOp, default)];
             var snapshot = new SnapshotMetadata(last + 9, term.Next, QuorumConfig.Create([_guest]).Encode());
-            member.Receive(_guest, [(byte)EnvelopeKind.Vouch, FeatureLevels.Newest, _guest.Value]);
+            member.Receive(_guest, [(byte)EnvelopeKind.Vouch, FeatureLevels.Latest, _guest.Value]);
             Say(member, new Heartbeat(_guest, member.Id, term, default, 0));
             Say(member, new TimeoutNow(_guest, member.Id, term));
             Say(member, new HeartbeatResponse(_guest, member.Id, term.Next, 0));
@@ -173,7 +174,7 @@ public sealed class GuestTests
         }
     }
 
-    private static void Say(TestMember to, Message message, byte level = FeatureLevels.Newest)
+    private static void Say(TestMember to, Message message, byte level = FeatureLevels.MultiStat)
     {
         var bytes = new ArrayBufferWriter<byte>();
         MessageCodec.Write(message, bytes);

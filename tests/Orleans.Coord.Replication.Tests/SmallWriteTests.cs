@@ -118,7 +118,7 @@ public sealed class SmallWriteTests
         TestClient client = new TestClient(leader).Hello();
         group.RunUntil(() => client.HasFrame, "the welcome");
         Assert.True(client.Welcomed());
-        byte[] pause = [(byte)EnvelopeKind.Pause, FeatureLevels.Newest];
+        byte[] pause = [(byte)EnvelopeKind.Pause, FeatureLevels.Latest];
         leader.Turn(replica => replica.PeerMessage(group.Follower(leader).Id, pause));
         LogIndex before = leader.Replica.Raft.Log.LastIndex;
         client.AddSet("/", new string('x', 2_000));

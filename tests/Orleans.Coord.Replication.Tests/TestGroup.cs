@@ -233,7 +233,7 @@ internal sealed class TestMember(TestGroup group, ReplicaId id, ulong seed, bool
     public MemoryStore Store { get; private set; } = new();
 
     /// <summary>The highest feature level that it knows when it starts.</summary>
-    public byte Level { get; set; } = Tree.FeatureLevels.Newest;
+    public byte Level { get; set; } = Tree.FeatureLevels.Latest;
 
     /// <summary>What its wall clock shows; null while it goes as the group's time does.</summary>
     public long? WallMs { get; set; }

@@ -134,8 +134,8 @@ public sealed class UntrueMessageTests
         InstallSnapshot second = first with { Term = first.Term.Next, Data = new byte[1] };
         _follower.Turn(replica =>
         {
-            replica.PeerMessage(_leader.Id, (byte[])[(byte)EnvelopeKind.Raft, FeatureLevels.Newest, .. Bytes(first)]);
-            replica.PeerMessage(_leader.Id, (byte[])[(byte)EnvelopeKind.Raft, FeatureLevels.Newest, .. Bytes(second)]);
+            replica.PeerMessage(_leader.Id, (byte[])[(byte)EnvelopeKind.Raft, FeatureLevels.Latest, .. Bytes(first)]);
+            replica.PeerMessage(_leader.Id, (byte[])[(byte)EnvelopeKind.Raft, FeatureLevels.Latest, .. Bytes(second)]);
         });
         Assert.Contains("not a valid snapshot", Assert.Single(_follower.Blamed).Reason);
     }
@@ -145,7 +145,7 @@ public sealed class UntrueMessageTests
     {
         var acknowledged = new Dictionary<ReplicaId, int>();
         var links = new Acknowledgements(acknowledged);
-        var lanes = new PeerLanes(links, FeatureLevels.Newest, static () => 1);
+        var lanes = new PeerLanes(links, FeatureLevels.Latest, static () => 1);
         var piece = new JuteWriter();
         piece.WriteInt(1);
         piece.WriteInt(0);
@@ -166,7 +166,7 @@ public sealed class UntrueMessageTests
     public void A_lane_without_room_names_its_limit(int mebibytes, int envelopes, string limit)
     {
         var links = new Acknowledgements([]);
-        var lanes = new PeerLanes(links, FeatureLevels.Newest, static () => 1);
+        var lanes = new PeerLanes(links, FeatureLevels.Latest, static () => 1);
         ReadOnlyMemory<byte> part = new byte[1 << 20];
         for (int i = 0; i < envelopes; i++)
         {
@@ -388,15 +388,16 @@ public sealed class UntrueMessageTests
     // The sender says that it knows the entry's level.
     private void SendEntryOfTheFuture(ReplicaId from, Term term)
     {
-        const byte Level = FeatureLevels.Newest + 1;
+        byte level = (byte)(FeatureLevels.Latest + 1);
+        byte[] command = [(byte)((level << 4) | 1), 1, 2];
         LogIndex last = _follower.Replica.Raft.Log.LastIndex;
-        Entry[] entries = [new Entry(last.Next, term, EntryKind.Command, new byte[] { (Level << 4) | 1, 1, 2 })];
+        Entry[] entries = [new Entry(last.Next, term, EntryKind.Command, command)];
         byte[] append = Bytes(new Append(from, _follower.Id, term, last, Term, last.Next, entries));
-        _follower.Turn(replica => replica.PeerMessage(from, (byte[])[(byte)EnvelopeKind.Raft, Level, .. append]));
+        _follower.Turn(replica => replica.PeerMessage(from, (byte[])[(byte)EnvelopeKind.Raft, level, .. append]));
     }
 
     private static void Envelope(TestMember to, ReplicaId from, EnvelopeKind kind, byte[] body) =>
-        to.Turn(replica => replica.PeerMessage(from, (byte[])[(byte)kind, FeatureLevels.Newest, .. body]));
+        to.Turn(replica => replica.PeerMessage(from, (byte[])[(byte)kind, FeatureLevels.Latest, .. body]));
 
     private void AssertWrites()
     {

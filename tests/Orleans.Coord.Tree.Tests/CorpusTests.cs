@@ -126,7 +126,7 @@ public sealed class CorpusTests
         long index = Math.Clamp(machine.LastApplied, 1, long.MaxValue / 2);
         if (machine.LastApplied <= index)
         {
-            machine = machine.At(index, 1_000, EnsembleConfig.None, FeatureLevels.Newest);
+            machine = machine.At(index, 1_000, EnsembleConfig.None, FeatureLevels.Latest);
             var grid = new Harness(machine);
             var script = new Script(seed, withQuotas: true);
             for (int i = 0; i < 20; i++)

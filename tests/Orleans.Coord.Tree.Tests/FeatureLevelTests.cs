@@ -70,17 +70,17 @@ public sealed class FeatureLevelTests
     [Fact]
     public void A_level_that_is_not_known_is_refused_and_named()
     {
-        const byte Unknown = FeatureLevels.Newest + 1;
+        byte unknown = (byte)(FeatureLevels.Latest + 1);
         byte[] payload = Body.Of(w => CommandCodec.WriteExpireSession(w, 0, 99, 1));
-        CommandCodec.SetLevel(payload, Unknown);
-        Assert.Equal(Unknown, Command.LevelOf(payload));
+        CommandCodec.SetLevel(payload, unknown);
+        Assert.Equal(unknown, Command.LevelOf(payload));
         Assert.False(Command.TryRead(payload, out _));
         byte[] chunk = Chunks(_grid.Machine)[0].ToArray();
-        chunk[LevelAt] = Unknown;
+        chunk[LevelAt] = unknown;
         FeatureLevelException e = Assert.Throws<FeatureLevelException>(
             () => CoordStateMachine.Restore([chunk]));
         Assert.StartsWith(
-            $"The snapshot has feature level {Unknown}, but this member", e.Message, StringComparison.Ordinal);
+            $"The snapshot has feature level {unknown}, but this member", e.Message, StringComparison.Ordinal);
         chunk[LevelAt] = 0;
         Assert.Throws<SnapshotFormatException>(() => CoordStateMachine.Restore([chunk]));
     }

@@ -22,7 +22,7 @@ internal sealed class Harness(CoordStateMachine? machine = null)
 
     public long Time { get; set; } = 1_000;
 
-    public byte Level { get; init; } = FeatureLevels.Newest;
+    public byte Level { get; init; } = FeatureLevels.Latest;
 
     /// <summary>The payloads applied so far, to apply them elsewhere.</summary>
     public List<byte[]> Log { get; } = [];
@@ -37,7 +37,7 @@ internal sealed class Harness(CoordStateMachine? machine = null)
 
     public CoordErrorCode Apply(byte[] payload)
     {
-        if (Level < FeatureLevels.Newest)
+        if (Level < FeatureLevels.Latest)
         {
             CommandCodec.SetLevel(payload, Level);
         }

@@ -9,7 +9,7 @@ public sealed class ListCostTests
     [Fact]
     public void A_multi_whose_lists_would_take_a_gigabyte_is_refused()
     {
-        Harness grid = WithLongName(FeatureLevels.Newest);
+        Harness grid = WithLongName(FeatureLevels.Latest);
         Assert.Equal(Ok, grid.Multi(Creates(9_000, i => Auth(4 * i, count: 4))));
         Assert.Equal(4, grid.Machine.ZnodeCount);
         Assert.InRange(grid.Machine.Budget.AclBytes, CoordLimits.MaxWriteAclBytes / 2, CoordLimits.MaxWriteAclBytes);
@@ -28,7 +28,7 @@ public sealed class ListCostTests
     [Fact]
     public void Ten_thousand_znodes_with_one_long_list_are_one_write()
     {
-        Harness grid = WithLongName(FeatureLevels.Newest);
+        Harness grid = WithLongName(FeatureLevels.Latest);
         grid.Multi(Creates(10_000, _ => Auth(0, count: 4)));
         Assert.Equal(10_004, grid.Machine.ZnodeCount);
     }
@@ -61,7 +61,7 @@ public sealed class ListCostTests
     [Fact]
     public void Lists_count_towards_the_memory_of_the_tree_while_they_are_in_use()
     {
-        Harness grid = WithLongName(FeatureLevels.Newest);
+        Harness grid = WithLongName(FeatureLevels.Latest);
         long empty = grid.Machine.MemoryBytes;
         grid.Multi(Creates(10, i => Auth(4 * i, count: 4)));
         Assert.InRange(grid.Machine.MemoryBytes - empty, 1_280_000, 1_300_000);

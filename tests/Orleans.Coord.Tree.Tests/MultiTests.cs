@@ -27,7 +27,8 @@ public sealed class MultiTests
             (OpCode.Delete, Body.PathInt("/full", -1))));
         var reader = new JuteReader(_grid.Result.Body.Written);
         Assert.Equal("/m", ReadCreate(ref reader, OpCode.Create));
-        Assert.Equal("/m/x0000000000", ReadCreate(ref reader, OpCode.Create));
+        Assert.Equal("/m/x0000000000", ReadCreate(ref reader, OpCode.Create2));
+        Assert.Equal(_grid.Stat("/m/x0000000000"), reader.ReadStat());
         Assert.Equal("/m/c", ReadCreate(ref reader, OpCode.Create2));
         Assert.Equal(_grid.Stat("/m/c"), reader.ReadStat());
         ReadHeader(ref reader, OpCode.SetData, 0);
@@ -39,6 +40,16 @@ public sealed class MultiTests
         Assert.Equal(4, _grid.Stat("/m").Czxid);
         Assert.Equal(4, _grid.Stat("/m").Pzxid);
         Assert.Equal(NoNode, _grid.Exists("/full"));
+    }
+
+    [Fact]
+    public void Create2_is_answered_without_a_stat_until_all_members_know_the_level()
+    {
+        var grid = new Harness { Level = FeatureLevels.MultiStat - 1 };
+        Assert.Equal(Ok, grid.Multi((OpCode.Create2, Body.Create("/m", null, 0))));
+        var reader = new JuteReader(grid.Result.Body.Written);
+        Assert.Equal("/m", ReadCreate(ref reader, OpCode.Create));
+        ReadEnd(ref reader);
     }
 
     [Fact]

@@ -71,7 +71,7 @@ public sealed class RecordingTests
             }
 
             CommandCodec.WriteCreateSession(_payload, 1, session, 0, SessionTable.HashPassword([1]), 30_000);
-            _machine.Apply(1, _payload.Written, _result);
+            Apply(1);
             Assert.Equal(CoordErrorCode.Ok, _result.Code);
         }
 
@@ -112,9 +112,17 @@ public sealed class RecordingTests
             _payload.Clear();
             CommandCodec.WriteRequest(
                 _payload, CommandOptions.None, 5, _session, 1, ++_position, step.Op, _who.Encoded, step.Body);
-            _machine.Apply(Math.Max(_machine.LastApplied + 1, step.Zxid * Spread), _payload.Written, _result);
+            Apply(Math.Max(_machine.LastApplied + 1, step.Zxid * Spread));
             _reply.WriteRaw(_result.Body.Written);
             return _result.Code;
+        }
+
+        // The recordings are of ZooKeeper 3.8.0, which answers create2 in a multi without the stat.
+        private void Apply(long index)
+        {
+            byte[] payload = _payload.Written.ToArray();
+            CommandCodec.SetLevel(payload, FeatureLevels.MultiStat - 1);
+            _machine.Apply(index, payload, _result);
         }
     }
 

@@ -16,7 +16,7 @@ public sealed class SnapshotTests
     [InlineData(9, FeatureLevels.Packed - 1)]
     [InlineData(10, FeatureLevels.Packed - 1)]
     public void A_snapshot_is_exact_at_its_beginning_whatever_happens_meanwhile(
-        ulong seed, byte level = FeatureLevels.Newest)
+        ulong seed, byte level = FeatureLevels.MultiStat)
     {
         var script = new Script(seed, withQuotas: true) { WithNumbers = true };
         var grid = new Harness { Level = level };
@@ -192,7 +192,7 @@ public sealed class SnapshotTests
 
     [Theory]
     [InlineData(FeatureLevels.Packed - 1)]
-    [InlineData(FeatureLevels.Newest)]
+    [InlineData(FeatureLevels.MultiStat)]
     public void Bytes_that_are_cut_or_changed_anywhere_are_refused_and_never_crash(byte level)
     {
         var grid = new Harness { Level = level };

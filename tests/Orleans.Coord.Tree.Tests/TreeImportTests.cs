@@ -34,7 +34,7 @@ public sealed class TreeImportTests
 
     [Fact]
     public void An_imported_tree_has_the_limits_of_the_newest_level_before_any_member_has_agreed() =>
-        Assert.Equal(FeatureLevels.Newest, _import.Finish(0).FeatureLevel);
+        Assert.Equal(FeatureLevels.Latest, _import.Finish(0).FeatureLevel);
 
     [Theory]
     [InlineData(CoordLimits.MaxImportedZnodeBytes - 1, 1L << 61, null)]

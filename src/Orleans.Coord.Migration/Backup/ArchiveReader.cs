@@ -145,7 +145,7 @@ internal sealed class ArchiveReader(IBackupStore store, ArchiveLine line, string
 
     private void Apply(in Entry entry)
     {
-        if (entry.Kind == EntryKind.Command && Command.LevelOf(entry.Payload.Span) > FeatureLevels.Newest)
+        if (entry.Kind == EntryKind.Command && Command.LevelOf(entry.Payload.Span) > FeatureLevels.Latest)
         {
             throw new StartupException(
                 $"The entry with zxid 0x{entry.Index.Value:x} is from a newer version: restore with that one.");

@@ -122,6 +122,6 @@ public readonly ref struct Command
             },
             _ => default,
         };
-        return command.Kind != 0 && level <= FeatureLevels.Newest && !reader.Failed;
+        return command.Kind != 0 && level <= FeatureLevels.Latest && !reader.Failed;
     }
 }

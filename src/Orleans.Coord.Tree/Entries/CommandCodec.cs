@@ -122,7 +122,7 @@ public static class CommandCodec
     private static void WriteHeader(
         JuteWriter output, CommandKind kind, CommandOptions options, long time, long sessionId)
     {
-        output.WriteByte(First(kind, FeatureLevels.Newest));
+        output.WriteByte(First(kind, FeatureLevels.Latest));
         output.WriteByte((byte)options);
         output.WriteLong(time);
         output.WriteLong(sessionId);

@@ -9,7 +9,7 @@ namespace Orleans.Coord.Tree;
 /// <see cref="CoordStateMachine.FeatureLevel"/> before it does the new thing.
 /// </para>
 /// </summary>
-public static class FeatureLevels
+public static partial class FeatureLevels
 {
     /// <summary>ZooKeeper's operations. A group begins here until an entry has a higher level.</summary>
     public const byte First = 1;
@@ -64,6 +64,12 @@ public static class FeatureLevels
     /// <summary>The text of a quota must be short, because each operation of a multi reads it.</summary>
     public const byte ShortQuotas = 12;
 
-    /// <summary>The newest level that this version knows.</summary>
-    public const byte Newest = ShortQuotas;
+    /// <summary>A <c>create2</c> in a multi is answered with the new znode's stat, as in ZooKeeper 3.9.</summary>
+    public const byte MultiStat = 13;
+
+    /// <summary>
+    /// The newest level that this version knows. It is no constant, because a constant's value is compiled into its
+    /// users and belongs to the released API.
+    /// </summary>
+    public static byte Latest => MultiStat;
 }

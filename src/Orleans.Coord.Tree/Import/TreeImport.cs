@@ -158,7 +158,7 @@ public sealed class TreeImport
         Tree.EndEntry();
         // A lower level has fewer limits, and it would rise only once all voters have started.
         return CoordStateMachine.FromImport(
-            Tree, Math.Max(1, Math.Max(leastZxid, LastZxid)), _lastTime, FeatureLevels.Newest);
+            Tree, Math.Max(1, Math.Max(leastZxid, LastZxid)), _lastTime, FeatureLevels.Latest);
     }
 
     internal Znode[] OwnedBy(long session) => Tree.EphemeralsOf(session) is { } slots

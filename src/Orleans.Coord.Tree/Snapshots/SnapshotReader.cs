@@ -156,9 +156,9 @@ internal sealed class SnapshotReader
     private void SetLevel(byte level)
     {
         Require(level >= FeatureLevels.First, "its feature level is 0");
-        FeatureLevel = level <= FeatureLevels.Newest
+        FeatureLevel = level <= FeatureLevels.Latest
             ? level
-            : throw FeatureLevelException.Above("The snapshot", level, FeatureLevels.Newest);
+            : throw FeatureLevelException.Above("The snapshot", level, FeatureLevels.Latest);
     }
 
     private void AddHeader(ref JuteReader reader)

@@ -15,7 +15,7 @@ internal readonly record struct CreateMode(ZnodeKind Kind, bool Sequential)
     private const int PersistentWithTtl = 5;
     private const int SequentialWithTtl = 6;
 
-    /// <summary>Whether the answer also has the stat when the request is in a multi.</summary>
+    /// <summary>Whether the answer in a multi has the stat, whichever operation the request names.</summary>
     public bool AnswersWithStatInMulti => Kind is ZnodeKind.Container or ZnodeKind.Ttl;
 
     /// <summary>

@@ -128,9 +128,12 @@ internal sealed class MultiWrites(TreeCore core, ZnodeCreation creation, ZnodeWr
         code = creation.CreateZnode(command, request, mode, out Znode? node);
         if (code == CoordErrorCode.Ok)
         {
-            MultiFormat.WriteHeader(body, mode.AnswersWithStatInMulti ? OpCode.Create2 : OpCode.Create);
+            // The results of numbered writes are replicated state, so the form of an answer depends on the level.
+            bool withStat = mode.AnswersWithStatInMulti
+                || (request.Op == OpCode.Create2 && core.FeatureLevel >= FeatureLevels.MultiStat);
+            MultiFormat.WriteHeader(body, withStat ? OpCode.Create2 : OpCode.Create);
             body.WriteBuffer(creation.Path);
-            if (mode.AnswersWithStatInMulti)
+            if (withStat)
             {
                 body.WriteStat(node!.Value.ToStat());
             }

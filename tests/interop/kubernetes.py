@@ -62,6 +62,46 @@ def test_rendered():
         server.helm(*upgrade, "replicas=2,updateStrategy=OnDelete")
 
 
+def render(values, template):
+    """One file of the chart, with values as a file has them."""
+    done = subprocess.run(
+        [tools.find("helm", "kubernetes-helm"), "template", "coord", CHART, "--namespace=ns", "--kube-version=1.31.0",
+         "--values=-", f"--show-only=templates/{template}.yaml"],
+        input=values, capture_output=True, text=True, cwd=servers.REPOSITORY)
+    assert done.returncode == 0, done.stderr
+    return " ".join(done.stdout.split())
+
+
+def test_backup_values():
+    """chart values: backups get credentials, a service account or a volume"""
+    assert "envFrom: - secretRef: {name: keys}" in render("backup: {credentialsSecret: keys}", "statefulset")
+    role = "serviceAccount: {create: true, annotations: {eks.amazonaws.com/role-arn: arn}}"
+    assert "eks.amazonaws.com/role-arn: arn" in render(role, "account")
+    assert "serviceAccountName: coord " in render(role, "statefulset")
+    assert "serviceAccountName: mine " in render("serviceAccount: {name: mine}", "statefulset")
+    volume = "backup: {volume: {persistentVolumeClaim: {claimName: shared}}}"
+    pods = render(volume, "statefulset")
+    assert "- name: backup persistentVolumeClaim: claimName: shared" in pods, pods
+    assert "{name: backup, mountPath: /backup}" in pods and "{name: Coord__Backup__To, value: /backup}" in pods, pods
+    assert render(volume + "\nsettings: {'Backup:To': /backup/a}", "statefulset").count("Coord__Backup__To") == 1
+    # `helm upgrade --reuse-values` has no values for sections that the installed chart lacked.
+    pods = render("{backup: null, serviceAccount: null}", "statefulset")
+    assert "backup" not in pods and "serviceAccountName" not in pods, pods
+
+
+def test_admin_tls_values():
+    """chart values: the monitor and the probes use HTTPS whenever the admin port does"""
+    monitor = "serviceMonitor: {enabled: true}\n"
+    assert "https" not in render(monitor, "monitor")
+    for setting in ("AdminTls: true", "admintls: 'True'", "ClientTls__Only: true"):
+        values = monitor + f"settings: {{{setting}}}"
+        said = render(values, "monitor")
+        assert "scheme: https" in said and "name: coord-certificates" in said and "serverName: coord.ns" in said, said
+        pods = render(values, "statefulset")
+        assert pods.count("scheme: HTTPS") == 3 and "Coord__ClientTls__Certificate" in pods, pods
+    assert "name: theirs" in render(monitor + "clientCertificates: {secret: theirs}", "monitor")
+
+
 @contextlib.contextmanager
 def site():
     """A cluster of three nodes with the image and certificates of docs/DEPLOYMENT.md, and a machine beside it."""
@@ -151,6 +191,6 @@ if __name__ == "__main__":
     machines.contain()
     options = suite.arguments(__doc__).parse_args()
     report = suite.Report("kubernetes")
-    suite.run_tests(report, options.match, [test_rendered])
+    suite.run_tests(report, options.match, [test_backup_values, test_admin_tls_values, test_rendered])
     suite.run_with(site(), report, options.match, [test_standalone, test_orleans, test_kustomize])
     sys.exit(report.finish())

@@ -33,7 +33,24 @@ clientCertificates:
   secret: ""
 
 # Other settings, with the names from docs/SETTINGS.md: `TickTimeMs: 1000`, `ClientTls:Port: 2281`.
+# With `AdminTls: true` alone, the admin port shows the certificate of `certificates`.
 settings: {}
+
+# Backups (docs/BACKUP.md). For a bucket, put `Backup:To: s3://BUCKET/PREFIX` into `settings`, and give the silos either
+# keys or a role (`serviceAccount`). For a folder, name a volume.
+backup:
+  # A secret whose keys become variables: AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION.
+  credentialsSecret: ""
+  # One volume that all silos share (ReadWriteMany): `persistentVolumeClaim: {claimName: coord-backup}`, or `nfs: …`.
+  # It is mounted at /backup, which becomes the default of `Backup:To`.
+  volume: {}
+
+serviceAccount:
+  create: false
+  # By default the release's name if `create` is set, and else the namespace's default account.
+  name: ""
+  # For a role on EKS: `eks.amazonaws.com/role-arn: arn:aws:iam::ACCOUNT:role/NAME`.
+  annotations: {}
 
 storage:
   size: 10Gi
@@ -61,3 +78,6 @@ networkPolicy:
 serviceMonitor:
   enabled: false
   interval: 15s
+  # If the admin port uses HTTPS, Prometheus trusts ca.crt of `clientCertificates`, or else of `certificates`, and expects
+  # the name SERVICE.NAMESPACE. Any other `tlsConfig` of the operator goes here.
+  tlsConfig: {}

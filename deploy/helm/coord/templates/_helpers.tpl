@@ -34,10 +34,19 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- end -}}
 {{- end }}
 
+{{- /* A value of `settings`, found as the silo finds it: in any letter case, with `:` or `__`. Takes the values and a name. */}}
+{{- define "coord.setting" -}}
+{{- $wanted := lower (index . 1) -}}
+{{- range $name, $value := (index . 0).settings }}
+{{- if eq (lower (replace "__" ":" $name)) $wanted }}{{ $value }}{{ end }}
+{{- end -}}
+{{- end }}
+
 {{- /* What the admin port speaks: with clients by TLS only, it has TLS too. */}}
 {{- define "coord.adminScheme" -}}
-{{- $tls := eq (get .Values.settings "AdminTls" | toString) "true" -}}
-{{- or $tls (ne .Values.clientCertificates.secret "") | ternary "HTTPS" "HTTP" -}}
+{{- $tls := eq (include "coord.setting" (list .Values "AdminTls") | lower) "true" -}}
+{{- $only := eq (include "coord.setting" (list .Values "ClientTls:Only") | lower) "true" -}}
+{{- or $tls $only (ne .Values.clientCertificates.secret "") | ternary "HTTPS" "HTTP" -}}
 {{- end }}
 
 {{- define "coord.databaseVariable" -}}

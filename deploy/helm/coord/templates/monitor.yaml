@@ -5,7 +5,7 @@ metadata:
   name: {{ include "coord.name" . }}
   labels: {{- include "coord.labels" . | nindent 4 }}
 spec:
-  # The alert rules of deploy/grafana name the job.
+  # The alert rules of deploy/grafana name the job. They tell releases apart by the labels namespace and service.
   jobLabel: app.kubernetes.io/name
   selector:
     matchLabels:
@@ -15,10 +15,14 @@ spec:
     - port: admin
       path: /metrics
       interval: {{ .Values.serviceMonitor.interval }}
-      {{- with .Values.clientCertificates.secret }}
+      {{- if eq (include "coord.adminScheme" .) "HTTPS" }}
       scheme: https
       tlsConfig:
-        ca: {secret: {name: {{ . }}, key: ca.crt}}
-        serverName: {{ include "coord.name" $ }}.{{ $.Release.Namespace }}
+        {{- with .Values.serviceMonitor.tlsConfig }}
+        {{- toYaml . | nindent 8 }}
+        {{- else }}
+        ca: {secret: {name: {{ .Values.clientCertificates.secret | default .Values.certificates.secret }}, key: ca.crt}}
+        serverName: {{ include "coord.name" . }}.{{ .Release.Namespace }}
+        {{- end }}
       {{- end }}
 {{- end }}

@@ -48,6 +48,9 @@ spec:
       {{- end }}
     spec:
       terminationGracePeriodSeconds: 60
+      {{- if or (.Values.serviceAccount).create (.Values.serviceAccount).name }}
+      serviceAccountName: {{ (.Values.serviceAccount).name | default (include "coord.name" .) }}
+      {{- end }}
       automountServiceAccountToken: false
       securityContext:
         runAsNonRoot: true
@@ -124,12 +127,22 @@ spec:
             - {name: Coord__ClientTls__Certificate, value: /client-certificates/tls.crt}
             - {name: Coord__ClientTls__Key, value: /client-certificates/tls.key}
             - {name: Coord__ClientTls__Authorities, value: /client-certificates/ca.crt}
+            {{- else if and (eq (include "coord.adminScheme" .) "HTTPS") (not (include "coord.setting" (list .Values "ClientTls:Certificate"))) }}
+            - {name: Coord__ClientTls__Certificate, value: /certificates/tls.crt}
+            - {name: Coord__ClientTls__Key, value: /certificates/tls.key}
+            {{- end }}
+            {{- if and (.Values.backup).volume (not (include "coord.setting" (list .Values "Backup:To"))) }}
+            - {name: Coord__Backup__To, value: /backup}
             {{- end }}
             {{- range $name, $value := .Values.settings }}
             {{- /* Helm reads the numbers of a file as floats, and would print large ones with an exponent. */}}
             {{- $isWhole := and (kindIs "float64" $value) (eq (floor $value) $value) }}
             - {name: {{ printf "Coord__%s" (replace ":" "__" $name) | quote }}, value: {{ ternary (int64 $value) $value $isWhole | toString | quote }}}
             {{- end }}
+          {{- with (.Values.backup).credentialsSecret }}
+          envFrom:
+            - secretRef: {name: {{ . }}}
+          {{- end }}
           ports:
             - {name: client, containerPort: 2181}
             - {name: admin, containerPort: 8080}
@@ -163,7 +176,14 @@ spec:
             {{- if .Values.clientCertificates.secret }}
             - {name: client-certificates, mountPath: /client-certificates, readOnly: true}
             {{- end }}
+            {{- if (.Values.backup).volume }}
+            - {name: backup, mountPath: /backup}
+            {{- end }}
       volumes:
+        {{- with (.Values.backup).volume }}
+        - name: backup
+          {{- toYaml . | nindent 10 }}
+        {{- end }}
         - name: tmp
           emptyDir: {medium: Memory, sizeLimit: 64Mi}
         - name: certificates

@@ -2,7 +2,6 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
-using Orleans.Coord.Gateway;
 
 namespace Orleans.Coord.Cli;
 

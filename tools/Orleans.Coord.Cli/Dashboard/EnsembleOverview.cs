@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using Orleans.Coord.Gateway;
 
 namespace Orleans.Coord.Cli;
 

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Text.Json.Nodes;
-using Orleans.Coord.Gateway;
 
 namespace Orleans.Coord.Cli;
 

@@ -1,6 +1,5 @@
 using System.Text;
 using System.Text.Json.Nodes;
-using Orleans.Coord.Cli;
 using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Gateway;

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 
-namespace Orleans.Coord.Gateway;
+namespace Orleans.Coord.Diagnostics;
 
 /// <summary>What the dashboard's page can do to a znode.</summary>
 internal enum ZnodeAction

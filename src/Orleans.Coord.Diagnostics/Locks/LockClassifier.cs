@@ -1,6 +1,7 @@
-using Orleans.Coord.Recipes;
+using System.Text;
+using Orleans.Coord.Jute;
 
-namespace Orleans.Coord.Cli;
+namespace Orleans.Coord.Diagnostics;
 
 /// <summary>
 /// Finds the recipes of this SDK, kazoo and Curator among a tree's ephemeral znodes, by the znodes' names.
@@ -111,31 +112,28 @@ internal sealed class LockClassifier(
     /// <summary>Locks, read-write locks and elections: a line of sequential znodes.</summary>
     private LockReport? Line(string parent)
     {
-        var people = Of(parent).Where(static person => Contender.TryParse(Znodes.Name(person.Path), out _))
-            .ToDictionary(static person => Znodes.Name(person.Path), StringComparer.Ordinal);
-        if (people.Count == 0)
+        List<(LockPerson Person, ContenderName Name)> line =
+        [
+            .. from person in Of(parent) let name = ContenderOf(person) where name is not null
+               select (person, name.Value),
+        ];
+        if (line.Count == 0)
         {
             return null;
         }
 
-        List<string> names = Contender.Order([.. people.Keys]);
-        bool isShared = names.Exists(static name => Contender.Parse(name).IsShared
-            || name.Contains("__WRIT__", StringComparison.Ordinal));
+        line.Sort(static (a, b) => a.Name.IsBefore(b.Name) ? -1 : b.Name.IsBefore(a.Name) ? 1 : 0);
+        bool isShared = line.Exists(static one => one.Name.IsShared
+            || Znodes.Name(one.Person.Path).Contains("__WRIT__", StringComparison.Ordinal));
         var holders = new List<LockPerson>();
         var waiters = new List<LockPerson>();
-        // Only these two can be the next one's blocker. A line may have thousands of contenders.
-        (string previous, string lastWriter) = ("", "");
-        foreach (string name in names)
+        (string? previous, string? lastWriter) = (null, null);
+        foreach ((LockPerson person, ContenderName name) in line)
         {
-            var contender = Contender.Parse(name);
-            contender.TryFindBlockers([previous, lastWriter], out string? blocker, out _);
-            (previous, lastWriter) = (name, contender.IsShared ? lastWriter : name);
-            LockPerson person = people[name] with
-            {
-                IsReader = contender.IsShared,
-                Behind = blocker is null ? null : people[blocker].Path,
-            };
-            (blocker is null ? holders : waiters).Add(person);
+            // A writer waits for whoever is before it, a reader only for writers.
+            string? blocker = name.IsShared ? lastWriter : previous;
+            (blocker is null ? holders : waiters).Add(person with { IsReader = name.IsShared, Behind = blocker });
+            (previous, lastWriter) = (person.Path, name.IsShared ? lastWriter : person.Path);
         }
 
         return new(parent, isShared ? "read-write lock" : "lock or election", holders, waiters);
@@ -157,7 +155,7 @@ internal sealed class LockClassifier(
     private LockReport? Group(string parent)
     {
         List<LockPerson> members = InOrder(Of(parent).Where(static p =>
-            !Contender.TryParse(Znodes.Name(p.Path), out _) && SequenceOf(p.Path, LatchMarker) is null));
+            ContenderOf(p) is null && SequenceOf(p.Path, LatchMarker) is null));
         bool isBarrier = members.Count > 0 && members.TrueForAll(static p => IsUnique(Znodes.Name(p.Path)));
         return new(
             parent,
@@ -172,6 +170,9 @@ internal sealed class LockClassifier(
         [.. people.OrderBy(static person => person.FencingToken)];
 
     private void Use(params string[] paths) => _used.UnionWith(paths);
+
+    private static ContenderName? ContenderOf(LockPerson person) =>
+        ContenderName.TryParse(Encoding.UTF8.GetBytes(Znodes.Name(person.Path)), out ContenderName name) ? name : null;
 
     private static bool IsUnique(string name) => name.Length == UniqueLength && name.All(char.IsAsciiHexDigitLower);
 

@@ -1,4 +1,4 @@
-namespace Orleans.Coord.Cli;
+namespace Orleans.Coord.Diagnostics;
 
 /// <summary>A holder of a lock, or a waiter.</summary>
 /// <param name="Path">Its znode.</param>

@@ -1,4 +1,4 @@
-namespace Orleans.Coord.Gateway;
+namespace Orleans.Coord.Diagnostics;
 
 /// <summary>
 /// The dashboard's page, and the headers that keep everything else out of it. The silo and the command

@@ -1,7 +1,7 @@
-namespace Orleans.Coord.Cli;
+namespace Orleans.Coord.Diagnostics;
 
 /// <summary>Paths and kinds of znodes, as text.</summary>
-internal static partial class Znodes
+internal static class Znodes
 {
     // ZooKeeper also uses the owner field to mark containers and znodes with a time to live.
     private const long ContainerOwner = long.MinValue;

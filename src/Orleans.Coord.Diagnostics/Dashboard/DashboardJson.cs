@@ -1,8 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
-using Orleans.Coord.Cli;
 
-namespace Orleans.Coord.Gateway;
+namespace Orleans.Coord.Diagnostics;
 
 /// <summary>
 /// The form in which the dashboard's page gets znodes, sessions and locks. The silo and the command <c>coord

@@ -15,7 +15,8 @@ public sealed class DependencyRuleTests
         ["Tree"] = ["Primitives", "Jute"],
         ["Replication"] = ["Primitives", "Jute", "Consensus", "Tree"],
         ["Wal"] = ["Primitives", "Consensus", "Replication"],
-        ["Gateway"] = ["Primitives", "Jute", "Replication"],
+        ["Diagnostics"] = ["Primitives", "Jute"],
+        ["Gateway"] = ["Primitives", "Jute", "Replication", "Diagnostics"],
         ["Tcp"] = ["Primitives", "Jute", "Replication"],
         ["Grains.Abstractions"] = ["Primitives"],
         ["Grains"] = ["Primitives", "Jute", "Replication", "Grains.Abstractions"],
@@ -42,7 +43,7 @@ public sealed class DependencyRuleTests
         ["Recipes"] = ["Primitives", "Jute", "Client"],
         ["Client.Hosting"] = ["Primitives", "Client", "Recipes"],
         ["OpenTelemetry"] = ["Client"],
-        ["Cli"] = ["Primitives", "Jute", "Tree", "Replication", "Wal", "Client", "Recipes"],
+        ["Cli"] = ["Primitives", "Jute", "Tree", "Replication", "Wal", "Diagnostics", "Client", "Recipes"],
     };
 
     private static readonly string[] Core = ["Primitives", "Jute", "Consensus", "Tree", "Replication"];

@@ -32,14 +32,15 @@ internal static class SettingOptions
                 throw new StartupException($"--set {pair} has no value; write --set Section:Key=Value.");
             }
 
-            if (pair[..equals].Equals(PeerSecurity.KeySetting, StringComparison.OrdinalIgnoreCase))
+            string name = SettingNames.Normalize(pair[..equals]);
+            if (name.Equals(PeerSecurity.KeySetting, StringComparison.OrdinalIgnoreCase))
             {
                 throw new StartupException(
                     "Every user of this machine can read a key on the command line. Pass the name of its file, --set "
                     + "Coord:EnsembleKeyFile=FILE, or set the variable Coord__EnsembleKey.");
             }
 
-            yield return new(pair[..equals], pair[(equals + 1)..]);
+            yield return new(name, pair[(equals + 1)..]);
         }
     }
 }

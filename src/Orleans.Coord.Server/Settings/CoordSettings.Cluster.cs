@@ -98,7 +98,8 @@ internal sealed partial class CoordSettings
     // Text that is not a number reads as 0, which is not an id.
     internal IReadOnlyList<ReplicaId> VoterIds => string.IsNullOrWhiteSpace(Voters)
         ? [Replica]
-        : [.. Voters.Split(',').Select(id => new ReplicaId(byte.TryParse(id, out byte value) ? value : (byte)0))];
+        : [.. Wal.InputList.Split(Voters).DefaultIfEmpty()
+            .Select(id => new ReplicaId(byte.TryParse(id, out byte value) ? value : (byte)0))];
 
     // Whether the Orleans host links this silo's replica to others.
     internal bool IsGrouped => !string.IsNullOrWhiteSpace(Voters);

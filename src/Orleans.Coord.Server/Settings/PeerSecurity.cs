@@ -95,13 +95,13 @@ internal sealed record PeerSecurity(PeerCertificates? Tls, EnsembleKey? Key, str
 
         try
         {
-            return Parse(File.ReadAllText(file), $"Setting Coord:EnsembleKeyFile is '{file}', whose text");
+            return Parse(Wal.InputText.ReadAll(file), $"Setting Coord:EnsembleKeyFile is '{file}', whose text");
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (IOException e)
         {
             throw new StartupException(
-                $"Setting Coord:EnsembleKeyFile is '{file}', which cannot be read: {e.Message}. ./coord key new {file} "
-                + "creates one; all members need the same.", e);
+                $"Setting Coord:EnsembleKeyFile cannot be read: {e.Message} ./coord key new {file} creates one; all "
+                + "members need the same.", e);
         }
     }
 

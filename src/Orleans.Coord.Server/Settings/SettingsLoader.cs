@@ -1,5 +1,6 @@
 using System.Reflection;
 using Microsoft.Extensions.Configuration;
+using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Server;
 
@@ -10,53 +11,66 @@ internal static class SettingsLoader
     /// <param name="configFile">The file given by --config, or null for appsettings.json here or by the
     /// program.</param>
     /// <param name="overrides">Pairs <c>Section:Key</c> and value from the command line.</param>
+    /// <param name="warn">Receives a sentence for each setting that is ignored; by default standard error does.</param>
     /// <exception cref="StartupException">The file is missing or not JSON, or a setting lacks its section.</exception>
-    public static IConfigurationRoot Load(string? configFile, IEnumerable<KeyValuePair<string, string?>> overrides)
+    public static IConfigurationRoot Load(
+        string? configFile, IEnumerable<KeyValuePair<string, string?>> overrides, Action<string>? warn = null)
     {
-        string? file = configFile is null ? DefaultFile() : Path.GetFullPath(configFile);
+        warn ??= static sentence => Console.Error.WriteLine("coord: warning: " + sentence);
+        // If a setting is given twice, the last one counts.
+        var options = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
+        foreach ((string name, string? value) in overrides)
+        {
+            options[SettingNames.Normalize(name)] = value;
+        }
+
+        SettingNames.CheckOptions(options.Keys);
+        SettingNames.CheckEnvironment(Environment.GetEnvironmentVariables().Keys.Cast<string>(), warn);
         var builder = new ConfigurationBuilder();
+        SettingsFile? file = (configFile ?? DefaultFile()) is { } path ? new SettingsFile(path) : null;
+        if (file is not null)
+        {
+            builder.Add(file);
+        }
+
         try
         {
+            IConfigurationRoot all = builder.AddEnvironmentVariables().AddInMemoryCollection(options).Build();
             if (file is not null)
             {
-                builder.AddJsonFile(file, optional: false, reloadOnChange: false);
+                SettingNames.CheckFile(file, isNamed: configFile is not null, warn);
             }
 
-            // If a setting is given twice, the last one counts.
-            IConfigurationRoot all = builder.AddEnvironmentVariables().AddInMemoryCollection(
-                overrides.Reverse().DistinctBy(pair => pair.Key, StringComparer.OrdinalIgnoreCase)).Build();
-
-            // The environment, and a file that was only found, may have other programs' settings with the same names.
-            RefuseOutsideSection(all.Providers.Last());
-            if (configFile is not null)
+            return WithPlace(all, () =>
             {
-                RefuseOutsideSection(all.Providers.First());
-            }
-
-            return all;
+                SettingNames.CheckLogging(all, warn);
+                return all;
+            });
         }
-        catch (FileNotFoundException)
+        catch (InputException e)
         {
-            throw new StartupException($"The settings file {file} does not exist; give its path after --config.");
-        }
-        catch (InvalidDataException e)
-        {
-            string why = e.InnerException?.Message ?? e.Message;
-            throw new StartupException($"The settings file {file} is not valid JSON: {why}", e);
+            throw new StartupException($"The settings cannot be read from {e.Message}", e);
         }
     }
 
     /// <summary>Binds section <c>Coord</c>.</summary>
     /// <exception cref="StartupException">A setting is unknown, has the wrong type, or is out of range.</exception>
-    public static CoordSettings Bind(IConfiguration configuration)
+    public static CoordSettings Bind(IConfiguration configuration) => WithPlace(configuration, () =>
     {
         var settings = new CoordSettings();
         IConfigurationSection section = configuration.GetSection("Coord");
+        if (configuration is IConfigurationRoot root && root.Providers.OfType<SettingsFile>().Any(
+            static file => file.TryGet("Coord", out string? value) && !string.IsNullOrEmpty(value)))
+        {
+            // Only in a file: a variable named COORD is another program's.
+            RequireShape(section, hasParts: true);
+        }
+
         Bind(section, settings);
         settings.Validate();
         MemoryDefaults.Apply(settings, name => section[name] is not null);
         return settings;
-    }
+    });
 
     /// <summary>Binds settings that a program gives by name. If one is given twice, the last one counts.</summary>
     /// <exception cref="StartupException">A setting is unknown, has the wrong type, or is out of range.</exception>
@@ -105,17 +119,18 @@ internal static class SettingsLoader
         }
     }
 
-    private static void RefuseOutsideSection(IConfigurationProvider source)
+    // Each refusal begins with "Setting NAME". If that setting comes from the file, this adds its line.
+    private static T WithPlace<T>(IConfiguration configuration, Func<T> check)
     {
-        const BindingFlags AnyCase = BindingFlags.Public | BindingFlags.Instance | BindingFlags.IgnoreCase;
-        foreach (string name in source.GetChildKeys([], parentPath: null))
+        try
         {
-            if (typeof(CoordSettings).GetProperty(name, AnyCase) is not null)
-            {
-                throw new StartupException(
-                    $"Setting {name} is outside the section Coord, so it would be ignored. Write Coord:{name}, or in a "
-                    + "file, move it into \"Coord\": { … }.");
-            }
+            return check();
+        }
+        catch (StartupException e) when (e.Message.Split(' ', 3) is ["Setting", var name, _]
+            && (configuration as IConfigurationRoot)?.Providers.LastOrDefault(
+                source => source.TryGet(name, out _) || source.GetChildKeys([], name).Any()) is SettingsFile file)
+        {
+            throw new StartupException($"{file.PlaceOf(name)}: {e.Message}", e);
         }
     }
 
@@ -124,7 +139,9 @@ internal static class SettingsLoader
         Type type = property.PropertyType;
         if (type == typeof(string))
         {
-            return text;
+            // One spelling for each word, so that no code has to remember that "Need" means "need".
+            return property.GetCustomAttribute<SettingAttribute>()?.OneOf?.FirstOrDefault(
+                word => word.Equals(text.Trim(), StringComparison.OrdinalIgnoreCase)) ?? text;
         }
 
         if (type == typeof(bool) && bool.TryParse(text, out bool flag))
@@ -146,15 +163,6 @@ internal static class SettingsLoader
         throw new StartupException($"Setting {path} is '{text}'; it must be {wanted}.");
     }
 
-    // The names that share the most pairs of letters.
-    private static IEnumerable<string> Nearest(string name, IEnumerable<string> known)
-    {
-        static IEnumerable<(char, char)> Pairs(string text) => text.Zip(text[1..]);
-
-        return known.OrderByDescending(
-            one => Pairs(one.ToUpperInvariant()).Intersect(Pairs(name.ToUpperInvariant())).Count()).Take(3);
-    }
-
     // A misspelt setting that is silently ignored costs its operator a night.
     private static void RefuseUnknown(IConfigurationSection section, string[] known)
     {
@@ -164,7 +172,7 @@ internal static class SettingsLoader
             {
                 throw new StartupException(
                     $"Setting {child.Path} is unknown. `coord settings` lists all settings. The most similar are "
-                    + $"{string.Join(", ", Nearest(child.Key, known))}.");
+                    + $"{string.Join(", ", SettingNames.Nearest(child.Key, known))}.");
             }
         }
     }

@@ -18,7 +18,6 @@ namespace Orleans.Coord.SiloHost.Clustered;
 /// <summary>One silo of an Orleans cluster: its replica, its sessions and its znodes are grains.</summary>
 internal sealed partial class OrleansHost : ISiloHost
 {
-    private static readonly TimeSpan _clientAbsence = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(5);
 
     private readonly CoordSettings _settings;
@@ -421,10 +420,6 @@ internal sealed partial class OrleansHost : ISiloHost
         builder.Services.AddSingleton(end).AddSingleton<IFatalErrorHandler>(end);
         ReplicaHomes homes = _settings.IsInGrainStorage ? ReplicaHomes.AnySilo : ReplicaHomes.OwnSilo;
         ILogger logger = _loggers.CreateLogger("Orleans.Coord.Silo");
-        int most = DescriptorLimits.MaxOthers(_settings.UsableConnections);
-        var room = HeapRoom.OfProcess(TreeMemory.HeapFor(_settings.UsableTreeBytes, _settings.Memory));
-        var ports = new OrleansPorts(most, _replicas, room, logger) { IsAlone = IsAlone };
-        var management = new ManagementGuard(_replicas.Refusals);
         builder.UseOrleans(silo => silo
             .Configure<ClusterOptions>(options =>
             {
@@ -432,32 +427,16 @@ internal sealed partial class OrleansHost : ISiloHost
                 options.ServiceId = _settings.ClusterId;
             })
             .Configure<EndpointOptions>(ConfigureEndpoints)
-            .Configure<SiloConnectionOptions>(ports.Limit)
-            .Configure<SiloMessagingOptions>(options =>
-            {
-                // Orleans keeps the answers to a disconnected client for this long.
-                options.ClientDropTimeout = _clientAbsence;
-                // Otherwise Orleans reports to each caller that has waited for 20 s. For thousands, that takes seconds.
-                options.GrainWorkloadAnalysisPeriod = TimeSpan.Zero;
-            })
-            .ConfigureServices(OrleansSockets.Use)
-            .ConfigureServices(SiloDialer.Use)
-            .ConfigureServices(UnhintedPlacement.Use)
             // A dead client's connection ends after two minutes.
             .Configure<SocketConnectionOptions>(options =>
                 (options.KeepAliveIntervalSeconds, options.KeepAliveRetryCount) = (10, 3))
             // Each znode's grain has one worker, so there are no idle ones to look for twice a second.
             .Configure<StatelessWorkerOptions>(options => options.RemoveIdleWorkers = false)
-            .ConfigureServices(ShortKeyCache.Use)
             .UseCoordMembershipTimings(homes)
-            .AddCoordGrains(_replicas, homes)
-            // This filter comes after CallGuard, because CallGuard must see refused calls too.
-            .AddIncomingGrainCallFilter(management)
-            .Services.AddSingleton<IActivationWorkingSetObserver>(management));
+            .AddCoordGrains(_replicas, homes));
         builder.UseOrleans(UseClustering);
         PatientMembership.Use(builder.Services, _settings.Replica, member => IsLinkedTo(member) == true, logger);
         ProtectPorts(builder.Services, logger);
-        builder.Services.Configure<SiloConnectionOptions>(ports.Recognise);
         if (_settings.IsInGrainStorage)
         {
             builder.UseOrleans(silo => ReplicaStore.Configure(silo, _settings));

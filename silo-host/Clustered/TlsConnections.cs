@@ -17,7 +17,6 @@ internal sealed class TlsConnections(PeerCertificates certificates, string clust
     {
         TlsOptions silos = Options((shown, chain) => certificates.Current.Trust.Refuse(shown, chain));
         TlsOptions clients = Options((shown, chain) => certificates.Current.Trust.RefuseClient(shown, chain));
-        OrleansPorts.PaceHandshakes(connections);
         connections.ConfigureSiloInboundConnection(port => port.UseServerTls(silos));
         connections.ConfigureSiloOutboundConnection(port => port.UseClientTls(silos));
         connections.ConfigureGatewayInboundConnection(port => port.UseServerTls(clients));

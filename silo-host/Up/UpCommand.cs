@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Runtime;
 using System.Runtime.InteropServices;
 using Microsoft.Extensions.Configuration;
 using static Orleans.Coord.SiloHost.SettingOptions;
@@ -70,6 +71,8 @@ internal static class UpCommand
         }
 
         HeapPages.Enlarge();
+        // Compacting a large tree would stop the process for longer than an election time-out.
+        GCSettings.LatencyMode = GCLatencyMode.SustainedLowLatency;
         // Not disposed, because a late signal may still use it.
         var stop = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
         // A write beyond `ulimit -f` then fails with a reason. The signal would end the process without one.

@@ -41,7 +41,6 @@ public static class CoordSiloHostingExtensions
             LinkPort = settings.IsGrouped ? settings.LinkPort : 0,
         };
         builder.AddCoordGrains(replicas);
-        builder.ConfigureServices(OrleansSockets.Use);
         if (options.UseMembershipTimings)
         {
             builder.UseCoordMembershipTimings();

@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using System.Security.Cryptography;
-using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -276,17 +275,8 @@ public sealed class OwnSiloTests : IDisposable
             coord.DataDirectory = "data";
             coord.ClientPort = 2181;
         }));
-        object?[] listeners =
-        [
-            .. builder.Services.Where(static service => service.ServiceType == typeof(IConnectionListenerFactory))
-                .Select(static service => service.ServiceKey),
-        ];
         using IHost host = builder.Build();
         Assert.False(host.Services.GetRequiredService<CoordSilo>().Serving.IsCompleted);
-        // Orleans' own sockets would keep all answers to a client that does not read.
-        Assert.Equal(2, listeners.Length);
-        Assert.All(listeners, key => Assert.IsType<PacedListeners>(
-            host.Services.GetRequiredKeyedService<IConnectionListenerFactory>(key)));
     }
 
     private static async Task<InProcessTestCluster> StartAsync(

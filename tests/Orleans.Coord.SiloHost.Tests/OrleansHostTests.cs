@@ -1,4 +1,3 @@
-using System.IO.Pipelines;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Coord.SiloHost.Clustered;
 using Orleans.Coord.Tcp;
@@ -59,33 +58,6 @@ public sealed class OrleansHostTests
 
         Assert.Null(alone.Warning);
         Assert.Contains("./coord key new", grouped.Warning, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public async Task A_second_handshake_at_a_port_of_Orleans_never_reaches_TLS()
-    {
-        byte[] data = [23, 3, 3, 0, 1, 22];
-        var input = PipeReader.Create(new MemoryStream([.. data, 22, 3, 3, 0, 0]));
-        var reader = new HandshakeReader(input, new(new(), remote: null), default);
-        reader.EndHandshake();
-        await using Stream stream = reader.AsStream();
-        await stream.ReadExactlyAsync(data);
-        await Assert.ThrowsAsync<IOException>(() => stream.ReadAsync(data).AsTask());
-    }
-
-    [Fact]
-    public async Task An_Orleans_client_cannot_send_endless_TLS_records_between_two_answers()
-    {
-        byte[] records = [.. Enumerable.Repeat<byte[]>([23, 3, 3, 0, 1, 0], 20_000).SelectMany(static one => one)];
-        var input = PipeReader.Create(new MemoryStream([.. records, .. records, .. records]));
-        var answers = new PacedWriter(PipeWriter.Create(Stream.Null), static written => written);
-        var reader = new HandshakeReader(input, new(new(), remote: null), default) { Answers = answers };
-        reader.EndHandshake();
-        await using Stream stream = reader.AsStream();
-        await stream.ReadExactlyAsync(records);
-        await answers.FlushAsync();
-        await stream.ReadExactlyAsync(records);
-        await Assert.ThrowsAsync<IOException>(() => stream.ReadExactlyAsync(records).AsTask());
     }
 
     private static OrleansHost Create(CoordSettings settings) =>

@@ -81,7 +81,8 @@ internal sealed class SnapshotAdmin(
         }
         finally
         {
-            await DeletedFile.DeleteAsync(copy).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Run(() => File.Delete(copy), CancellationToken.None)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             Volatile.Write(ref _restoring, 0);
         }
     }

@@ -1,4 +1,3 @@
-using Orleans.Coord.Server.Silo;
 using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Server.Backup;
@@ -30,7 +29,8 @@ internal sealed class FolderStore(string folder) : IBackupStore
             else if (_isWriter && IsAbandoned(file))
             {
                 // It may belong to another user. That must not stop the backups.
-                await DeletedFile.DeleteAsync(file).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Run(() => File.Delete(file), CancellationToken.None)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
 
@@ -93,10 +93,10 @@ internal sealed class FolderStore(string folder) : IBackupStore
         Doing(() => Task.FromResult<Stream>(File.OpenRead(Path.Combine(folder, name))));
 
     /// <inheritdoc/>
-    public Task DeleteAsync(string name, CancellationToken cancellationToken) => Doing(async () =>
+    public Task DeleteAsync(string name, CancellationToken cancellationToken) => Doing(() =>
     {
-        await DeletedFile.DeleteAsync(Path.Combine(folder, name));
-        return true;
+        File.Delete(Path.Combine(folder, name));
+        return Task.FromResult(true);
     });
 
     /// <inheritdoc/>

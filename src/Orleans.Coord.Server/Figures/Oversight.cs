@@ -47,9 +47,6 @@ internal sealed class Oversight : IAsyncDisposable
     /// <summary>Asks the replica whose clocks are far off, and by how many milliseconds.</summary>
     public Func<Task<IReadOnlyList<(ReplicaId Member, long OffsetMs)>>>? ClocksFarOff { get; init; }
 
-    /// <summary>Other work that is due once a second.</summary>
-    public Action? EachSecond { get; init; }
-
     /// <summary>Work that is due at the start and once an hour. It may wait for the disk.</summary>
     public Action? EachHour { get; init; }
 
@@ -127,7 +124,6 @@ internal sealed class Oversight : IAsyncDisposable
                 long begun = _time.GetTimestamp();
                 await timer.WaitForNextTickAsync(_stop.Token);
                 HasWaited(_time.GetElapsedTime(begun));
-                EachSecond?.Invoke();
             }
         }
         catch (Exception e) when (e is OperationCanceledException or Replication.StorageException)

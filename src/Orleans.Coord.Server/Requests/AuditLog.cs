@@ -4,7 +4,6 @@ using System.Net;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Replication;
-using Orleans.Coord.Server.Silo;
 
 namespace Orleans.Coord.Server.Requests;
 
@@ -46,8 +45,6 @@ internal sealed partial class AuditLog : IAsyncDisposable
     private readonly JuteWriter _waiting = new();
     private readonly JuteWriter _taken = new();
 
-    // The file that was one too many. It gives up as many bytes as the newest takes.
-    private DeletedFile? _oldest;
     private long _lost;
     private long _toldLost;
     private bool _ends;
@@ -220,7 +217,6 @@ internal sealed partial class AuditLog : IAsyncDisposable
         }
 
         Close(output);
-        _oldest?.Dispose();
     }
 
     /// <summary>Takes the waiting lines. The ones taken before are written, or lost.</summary>
@@ -252,15 +248,13 @@ internal sealed partial class AuditLog : IAsyncDisposable
         bool isFull = output.Length > 0 && output.Length + _taken.Length > _maxFileBytes;
         output = isFull ? Turn(output) : output;
         output.Append(_taken.Written);
-        _oldest?.Free(_taken.Length);
     }
 
     // The newest of the older files is .1.
     private AuditFile Turn(AuditFile output)
     {
         output.Dispose();
-        _oldest?.Dispose();
-        _oldest = new DeletedFile($"{_file}.{OlderFiles}");
+        File.Delete($"{_file}.{OlderFiles}");
         for (int i = OlderFiles; i > 0; i--)
         {
             string newer = i == 1 ? _file : $"{_file}.{i - 1}";

@@ -22,7 +22,6 @@ internal sealed class RunningSilo : IAsyncDisposable
     private readonly GatewayServer? _gateway;
     private readonly PeerMemory _memory;
     private readonly Oversight _oversight;
-    private readonly SiloEnvironment _environment;
     private readonly string? _pidFile;
 
     private RunningSilo(
@@ -34,7 +33,6 @@ internal sealed class RunningSilo : IAsyncDisposable
         _gateway = gateway;
         _memory = memory;
         _oversight = oversight;
-        _environment = environment;
         _pidFile = folder is null || environment.IsEmbedded ? null : Path.Combine(folder, "silo.pid");
     }
 
@@ -55,8 +53,6 @@ internal sealed class RunningSilo : IAsyncDisposable
 
     /// <summary>Completes when this member was removed from its ensemble and therefore serves nobody.</summary>
     public Task Removed => _replica.Pump.Removed;
-
-    private bool WarmsUp { get; init; }
 
     /// <summary>Takes ownership of the replica's data and recovers it from them.</summary>
     /// <param name="settings">Checked settings.</param>
@@ -115,11 +111,7 @@ internal sealed class RunningSilo : IAsyncDisposable
             replica.Archiver = backups is null ? null : Archiver.Start(
                 replica, snapshots!, backups, settings.Backup, loggers.CreateLogger("Orleans.Coord.Backup"));
             return new RunningSilo(
-                host, replica, gateway, memory, Watch(settings, replica, storage, loggers, environment.IsEmbedded),
-                environment, folder)
-            {
-                WarmsUp = settings.WarmUp && !environment.IsEmbedded,
-            };
+                host, replica, gateway, memory, Watch(settings, replica, storage, loggers), environment, folder);
         }
         catch
         {
@@ -180,11 +172,6 @@ internal sealed class RunningSilo : IAsyncDisposable
             _replica.Pump.Inspect(static replica => replica.Reachable(true));
         }
 
-        if (WarmsUp)
-        {
-            WarmUp.Start(_replica.IsLinked);
-        }
-
         await UnlessFailedAsync(_replica.Pump.Serving, cancelled);
         return await _replica.Pump.Serving;
     }
@@ -219,12 +206,6 @@ internal sealed class RunningSilo : IAsyncDisposable
         // Without a leader, the replica would serve old data. The host may be about to find the other members.
         Task hostStart = Task.WhenAny(_host.Started, Task.Delay(_hostStart, cancelled));
         await UnlessFailedAsync(Task.WhenAny(_replica.Pump.Serving, hostStart), cancelled);
-        if (!_environment.IsEmbedded && HeapTrimmer.OfProcess().MayCompactAtStart(_replica.Pump.IsOnlyVoter()))
-        {
-            // Recovery leaves as much garbage as data. Collect it before this silo's clients wait for answers.
-            GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
-        }
-
         await BindAsync(_gateway?.StartAsync(cancelled) ?? Task.CompletedTask);
 
         // No session ages while Orleans clients cannot connect. The wait is limited, so dead clients lose their locks.
@@ -280,15 +261,13 @@ internal sealed class RunningSilo : IAsyncDisposable
     }
 
     private static Oversight Watch(
-        CoordSettings settings, ReplicaHost replica, ReplicaStorage storage, ILoggerFactory loggers, bool isEmbedded)
+        CoordSettings settings, ReplicaHost replica, ReplicaStorage storage, ILoggerFactory loggers)
     {
         var oversight = new Oversight(
             loggers.CreateLogger("Orleans.Coord.Replica"), replica.Meters, storage.Path,
             () => StorageFigures.Certificates(settings), TimeProvider.System)
         {
             ClocksFarOff = () => replica.AskAsync(WrongClocksToReport),
-            // An application's heap is its own business.
-            EachSecond = isEmbedded ? null : HeapTrimmer.OfProcess().PassSecond,
             EachHour = storage.Disk is NativeDisk ? () => DirectoryOwner.KeepYoung(storage.Path) : null,
         };
         oversight.Start();

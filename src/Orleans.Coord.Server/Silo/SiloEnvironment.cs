@@ -8,10 +8,7 @@ internal sealed record SiloEnvironment
     /// <summary>The clock of its replica.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
-    /// <summary>
-    /// Whether the process belongs to another program. The silo then writes no pid file, and does not force garbage
-    /// collections.
-    /// </summary>
+    /// <summary>Whether the process belongs to another program. The silo then writes no pid file.</summary>
     public bool IsEmbedded { get; init; }
 
     /// <summary>Whether it has a port for clients.</summary>

@@ -262,7 +262,7 @@ internal sealed class ReplicaHost : IAsyncDisposable
             MaxOfSession = settings.MaxSessionWatches,
             MaxBytes = settings.MaxWatchBytes,
         },
-        FeatureLevel = settings.FeatureLevel == 0 ? FeatureLevels.Newest : (byte)settings.FeatureLevel,
+        FeatureLevel = settings.FeatureLevel == 0 ? FeatureLevels.Latest : (byte)settings.FeatureLevel,
     };
 
     /// <summary>The length of a replica's tick, in milliseconds.</summary>

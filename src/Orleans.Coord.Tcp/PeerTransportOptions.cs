@@ -92,10 +92,13 @@ public sealed record PeerTransportOptions
     public PeerCertificates? Tls { get; init; }
 
     /// <summary>
-    /// The ensemble's key, with which members authenticate each other without TLS; null for none. Without a key and
-    /// TLS, anybody who reaches the port can pose as a member.
+    /// The ensemble's key, from which members derive their TLS certificate; null for none. Without a key and
+    /// <see cref="Tls"/>, anybody who reaches the port can pose as a member.
     /// </summary>
     public EnsembleKey? Key { get; init; }
+
+    /// <summary>The group's feature level, for <see cref="LegacyLinks"/>. Any thread may call it.</summary>
+    internal Func<byte> FeatureLevel { get; init; } = static () => 0;
 
     /// <summary>The size of the largest envelope, in bytes. A larger one closes its link.</summary>
     public int MaxEnvelopeBytes { get; init; } = CoordLimits.MaxLinkFrameBytes;

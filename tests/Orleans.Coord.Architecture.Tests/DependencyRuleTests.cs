@@ -10,6 +10,7 @@ public sealed class DependencyRuleTests
     private static readonly Dictionary<string, string[]> Allowed = new()
     {
         ["Primitives"] = [],
+        ["Net"] = [],
         ["Jute"] = ["Primitives"],
         ["Consensus"] = ["Primitives"],
         ["Tree"] = ["Primitives", "Jute"],
@@ -60,7 +61,8 @@ public sealed class DependencyRuleTests
             .Select(a => a.Name!)
             .Where(n => n.StartsWith(Prefix, StringComparison.Ordinal))
             .Select(n => n[Prefix.Length..]);
-        Assert.Empty(inner.Except(Allowed[project]));
+        // Net depends on nothing of ours, and all that does I/O may use it.
+        Assert.Empty(inner.Except(Core.Contains(project) ? Allowed[project] : [.. Allowed[project], "Net"]));
     }
 
     [Theory]

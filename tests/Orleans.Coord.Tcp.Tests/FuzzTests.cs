@@ -26,8 +26,8 @@ public sealed class FuzzTests
         foreach (byte[] input in Inputs("exchanges.txt"))
         {
             await TryAsync(async () => await Hello.ReadAsync(
-                await KeyExchange.AcceptAsync(Duplex(input), key, CancellationToken.None), CancellationToken.None));
-            await TryAsync(() => KeyExchange.DialAsync(Duplex(input), key, CancellationToken.None));
+                await LegacyHandshake.AcceptAsync(Duplex(input), key, CancellationToken.None), CancellationToken.None));
+            await TryAsync(() => LegacyHandshake.DialAsync(Duplex(input), key, CancellationToken.None));
         }
     }
 

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Sockets;
 
 namespace Orleans.Coord.Tcp.Tests;
@@ -10,9 +11,15 @@ public sealed class KeyTests
     private static readonly EnsembleKey _key = EnsembleKey.Parse(EnsembleKey.NewText());
 
     [Fact]
-    public async Task Members_with_the_key_talk()
+    public async Task Members_with_the_key_talk_without_the_legacy_cipher()
     {
-        Member[] members = await Member.StartAllAsync([.. Member.Configure(3).Select(o => o with { Key = _key })]);
+        // Each member reads the key by itself, and so signs a certificate of its own.
+        string text = EnsembleKey.NewText();
+        Member[] members = await Member.StartAllAsync([.. Member.Configure(3).Select(o => o with
+        {
+            Key = EnsembleKey.Parse(text),
+            FeatureLevel = () => LegacyLinks.RetiredAt,
+        })]);
         byte[] envelope = new byte[3_000_000];
         new Random(4).NextBytes(envelope);
         members[0].Transport.Send(new ReplicaId(3), envelope);
@@ -40,7 +47,7 @@ public sealed class KeyTests
             () => impostor.Log.Has(212, "its ensemble key is not the same as this member's"), "the impostor finds out");
         await Eventually.TrueAsync(
             () => honest.Log.Has(212, "its ensemble key is not the same as this member's"), "the honest one too");
-        await Eventually.TrueAsync(() => honest.Log.Has(221, "another ensemble key"), "the accepting side says why");
+        await Eventually.TrueAsync(() => honest.Log.Has(221, "key is not the same"), "the accepting side says why");
         await Eventually.TrueAsync(() => honest.Counters.ConnectionsMalformed >= 1, "it is counted");
         Assert.Equal(0, honest.Registry.Calls + impostor.Registry.Calls);
         Assert.False(honest.Transport.IsLinkedTo(new ReplicaId(2)));
@@ -56,7 +63,7 @@ public sealed class KeyTests
         await Eventually.TrueAsync(
             () => keyed.Log.Has(221, "it uses no ensemble key, but this member has one"), "one side says so");
         await Eventually.TrueAsync(
-            () => plain.Log.Has(221, "it uses an ensemble key, but this member has none"), "so does the other");
+            () => plain.Log.Has(221, "Give all members the same ensemble key"), "so does the other");
         Assert.Equal(0, keyed.Registry.Calls + plain.Registry.Calls);
     }
 
@@ -70,7 +77,7 @@ public sealed class KeyTests
 
         using RawPeer knocking = await RawPeer.DialAsync(member.Transport.EndPoint);
         await knocking.SendAsync(Opening());
-        byte[] answer = new byte[KeyExchange.AnswerBytes];
+        byte[] answer = new byte[LegacyHandshake.AnswerBytes];
         await knocking.ReadFullyAsync(answer);
 
         // It repeats what it saw of another connection, or invents something: no answer to that.
@@ -91,7 +98,7 @@ public sealed class KeyTests
         await socket.ConnectAsync(member.Transport.EndPoint);
         await using (var tee = new RecordingStream(new NetworkStream(socket, ownsSocket: true), recorded))
         {
-            Stream sealedStream = await KeyExchange.DialAsync(tee, _key, CancellationToken.None);
+            Stream sealedStream = await LegacyHandshake.DialAsync(tee, _key, CancellationToken.None);
             await sealedStream.WriteAsync(RawPeer.HelloOf(2, 1, Incarnation).Encode());
             Assert.Equal(Verdict.Welcome, (await Hello.ReadAsync(sealedStream, CancellationToken.None)).Verdict);
             await sealedStream.WriteAsync(RawPeer.Frame(42));
@@ -100,10 +107,63 @@ public sealed class KeyTests
 
         using RawPeer again = await RawPeer.DialAsync(member.Transport.EndPoint);
         await again.SendAsync(recorded.ToArray());
-        Assert.InRange(await again.ReadToEndAsync(), 0, KeyExchange.AnswerBytes);
+        Assert.InRange(await again.ReadToEndAsync(), 0, LegacyHandshake.AnswerBytes);
         await Eventually.TrueAsync(
             () => member.Log.Has(221, "was not sealed with the ensemble's key"), "it is noticed");
         Assert.Equal(1, member.Observer.Count);
+    }
+
+    [Fact]
+    public void The_key_pair_that_follows_from_a_key_never_changes()
+    {
+        // Computed with OpenSSL: the x of the P-256 point for the key 0, 1, ..., 31.
+        const string X = "6FCDD32BBB354D1AE524D37C9455FA7962E7D63891054D0BB908F1978B0110F8";
+        var derived = new EnsembleCertificate([.. Enumerable.Range(0, 32).Select(static i => (byte)i)]);
+        Assert.Equal(X, Convert.ToHexString(derived.Certificate.GetPublicKey().AsSpan(1, 32)));
+    }
+
+    [Fact]
+    public void Only_a_certificate_of_the_same_key_matches()
+    {
+        string text = EnsembleKey.NewText();
+        var own = EnsembleCertificate.FromText(text);
+        Assert.True(own.Matches(EnsembleCertificate.FromText($"\uFEFF{text}\r\n").Certificate));
+        Assert.False(own.Matches(EnsembleCertificate.FromText(EnsembleKey.NewText()).Certificate));
+        Assert.False(own.Matches(null));
+    }
+
+    [Fact]
+    public async Task An_older_member_is_dialled_with_the_legacy_cipher_until_the_level_rises()
+    {
+        byte level = LegacyLinks.RetiredAt - 1;
+        PeerTransportOptions[] options = Member.Configure(2);
+        using var older = new TcpListener(IPAddress.Loopback, options[1].Listen.Port);
+        older.Start();
+        await using Member member =
+            new Member(options[0] with { Key = _key, FeatureLevel = () => Volatile.Read(ref level) }).Start();
+
+        Assert.Equal(PeerTls.FirstByte, await HangUpAsync(older));
+        using Socket second = await older.AcceptSocketAsync();
+        await using Stream link = await LegacyHandshake.AcceptAsync(new NetworkStream(second), _key, default);
+        await Hello.ReadAsync(link, default);
+        await link.WriteAsync(RawPeer.HelloOf(2, 1, Incarnation).Encode());
+        await member.LinkedToAsync(2);
+
+        Volatile.Write(ref level, LegacyLinks.RetiredAt);
+        await member.NotLinkedToAsync(2);
+        Assert.Equal(PeerTls.FirstByte, await HangUpAsync(older));
+        Assert.Equal(PeerTls.FirstByte, await HangUpAsync(older));
+    }
+
+    [Fact]
+    public async Task The_legacy_cipher_is_refused_once_the_level_has_risen()
+    {
+        await using Member member = new Member(
+            Member.Configure(2)[0] with { Key = _key, FeatureLevel = () => LegacyLinks.RetiredAt }).Start();
+        using RawPeer older = await RawPeer.DialAsync(member.Transport.EndPoint);
+        await older.SendAsync(Opening());
+        Assert.Equal(0, await older.ReadToEndAsync());
+        await Eventually.TrueAsync(() => member.Log.Has(221, "cipher of an older release"), "it says why");
     }
 
     [Theory]
@@ -116,12 +176,21 @@ public sealed class KeyTests
     [Fact]
     public void A_key_may_have_a_line_end() => EnsembleKey.Parse(EnsembleKey.NewText() + "\n");
 
+    // Returns the first byte of the next connection.
+    private static async Task<byte> HangUpAsync(TcpListener listener)
+    {
+        using Socket socket = await listener.AcceptSocketAsync();
+        byte[] first = new byte[1];
+        await socket.ReceiveAsync(first);
+        return first[0];
+    }
+
     private static byte[] Opening()
     {
-        byte[] bytes = new byte[KeyExchange.OpeningBytes];
+        byte[] bytes = new byte[LegacyHandshake.OpeningBytes];
         "OCPK"u8.CopyTo(bytes);
         bytes[5] = 1;
-        bytes[7] = KeyExchange.OpeningBytes;
+        bytes[7] = LegacyHandshake.OpeningBytes;
         return bytes;
     }
 

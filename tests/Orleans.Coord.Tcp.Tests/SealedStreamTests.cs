@@ -28,11 +28,10 @@ public sealed class SealedStreamTests
 
     [Theory]
     [InlineData(1)]
-    [InlineData(RecordCipher.SmallBytes)]
-    [InlineData(RecordCipher.SmallBytes + 1)]
-    public async Task Both_libraries_write_the_records_of_older_members_and_notice_a_wrong_tag(int bytes)
+    [InlineData(9000)]
+    public async Task The_records_are_those_of_older_members_and_a_wrong_tag_is_noticed(int bytes)
     {
-        const int Before = RecordCipher.FirstRecords;
+        const int Before = 16;
         byte[] text = Random(bytes);
         byte[] last = new byte[bytes + SealedStream.OverheadBytes];
         BinaryPrimitives.WriteInt32BigEndian(last, bytes);
@@ -49,31 +48,6 @@ public sealed class SealedStreamTests
 
         Task ReadAsync() => new SealedStream(new MemoryStream(wire), _one, _two).ReadExactlyAsync(read).AsTask();
     }
-
-    [Theory]
-    [InlineData(1, false)]
-    [InlineData(RecordCipher.FirstRecords + 1, true)]
-    public void Neither_handshakes_nor_closed_links_use_up_the_memory_mappings(int records, bool isClosed)
-    {
-        int before = File.ReadLines("/proc/self/maps").Count();
-        RecordCipher[] ciphers = [.. Enumerable.Range(0, 5_000).Select(_ => new RecordCipher(_one))];
-        foreach (RecordCipher cipher in ciphers)
-        {
-            for (int i = 0; i < records; i++)
-            {
-                cipher.Seal([], [], new byte[RecordCipher.TagBytes]);
-            }
-
-            (isClosed ? cipher : null)?.Dispose();
-        }
-
-        Assert.InRange(File.ReadLines("/proc/self/maps").Count(), 0, before + ciphers.Length);
-        GC.KeepAlive(ciphers);
-    }
-
-    [Fact]
-    public void The_faster_library_is_found() =>
-        Assert.True(RecordCipher.HasSodium || !System.Runtime.Intrinsics.X86.Avx2.IsSupported);
 
     [Fact]
     public async Task Every_changed_bit_is_noticed()

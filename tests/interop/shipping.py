@@ -87,17 +87,6 @@ def test_one_file(folder):
     return f"{program.stat().st_size >> 20} MiB, served after {started:.1f} s"
 
 
-def test_without_libsodium(folder):
-    """three members with a key serve even if only the one file was copied"""
-    program = publish("x64", folder / "x64")
-    (program.parent / "libsodium.so").unlink()
-    port = servers.free_port(3)
-    with serving([program, "up", "--nodes", 3, "--port", port, "--data", folder / "data"], folder / "log"):
-        # A link's first records never use libsodium.
-        for number in range(10):
-            run("./coord", "create", f"/{number}", "--servers", f"{servers.HOST}:{port}")
-
-
 def test_one_file_for_arm(folder):
     """the same for arm64 machines serves in an emulator"""
     emulator = "qemu-aarch64-static"

@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Orleans.Coord.Tcp;
 
@@ -70,11 +69,8 @@ internal static class PeerTlsFiles
         }
     }
 
-    // Compares their content: files behind links, as Kubernetes mounts secrets, change without a new time.
-    private static string Print(PeerTlsSettings settings) => string.Concat(
-        new[] { settings.CertificateFile, settings.KeyFile, settings.CaFile }
-            .Where(static file => file.Length > 0)
-            .Select(static file => Convert.ToHexString(SHA256.HashData(File.ReadAllBytes(file)))));
+    private static string Print(PeerTlsSettings settings) =>
+        CertificateFiles.Fingerprint(settings.CertificateFile, settings.KeyFile, settings.CaFile);
 
     private static PeerTlsOptions? Load(PeerTlsSettings settings)
     {
@@ -90,34 +86,25 @@ internal static class PeerTlsFiles
                 + "Coord:PeerTls:CaFile, the authorities that issued the members' certificates; one is not set.");
         }
 
-        string authorities = settings.CaFile;
-        var trusted = new X509Certificate2Collection();
-        Read(nameof(settings.CaFile), authorities, trusted.ImportFromPemFile);
-        if (trusted.Count == 0)
-        {
-            throw new StartupException(
-                $"Setting Coord:PeerTls:CaFile is '{authorities}', which holds no certificate in PEM form.");
-        }
-
-        var chain = new X509Certificate2Collection();
-        Read(nameof(settings.CertificateFile), settings.CertificateFile, chain.ImportFromPemFile);
+        X509Certificate2Collection trusted =
+            Read(nameof(settings.CaFile), settings.CaFile, static file => CertificateFiles.ReadAll(file));
+        // The certificate is read by itself first, so that a fault is blamed on the right one of the two files.
+        Read(nameof(settings.CertificateFile), settings.CertificateFile, static file => CertificateFiles.ReadAll(file));
         bool apart = settings.KeyFile.Length > 0;
-        X509Certificate2? own = null;
-        Read(
+        (X509Certificate2 own, X509Certificate2Collection chain) = Read(
             apart ? nameof(settings.KeyFile) : nameof(settings.CertificateFile),
             apart ? settings.KeyFile : settings.CertificateFile,
-            file => own = X509Certificate2.CreateFromPemFile(settings.CertificateFile, file));
-        return new PeerTlsOptions { Certificate = own!, Intermediates = [.. chain], TrustedAuthorities = [.. trusted] };
+            file => CertificateFiles.ReadIdentity(settings.CertificateFile, file));
+        return new PeerTlsOptions { Certificate = own, Intermediates = [.. chain], TrustedAuthorities = [.. trusted] };
     }
 
-    private static void Read(string setting, string file, Action<string> read)
+    private static T Read<T>(string setting, string file, Func<string, T> read)
     {
         try
         {
-            read(file);
+            return read(file);
         }
-        catch (Exception e) when (
-            e is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException)
+        catch (Exception e) when (CertificateFiles.IsUnreadable(e))
         {
             throw new StartupException(
                 $"Setting Coord:PeerTls:{setting} is '{file}', which cannot be used: {e.Message}", e);

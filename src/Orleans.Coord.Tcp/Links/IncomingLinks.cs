@@ -231,7 +231,7 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
 
     private sealed record Newcomer(NetworkStream Stream, EndPoint? Remote, long Number)
     {
-        // A TLS handshake that waits for its turn does not notice a closed socket.
+        // Tells an eviction from a fault of the other side.
         public CancellationTokenSource Eviction { get; } = new();
     }
 

@@ -34,7 +34,8 @@ internal sealed class Handshake(
     // Longer than the pause between two attempts to link.
     private const int SuspectedMs = 3000;
 
-    private readonly PeerTls? _tls = options.Tls is null ? null : new PeerTls(options.Tls);
+    private readonly PeerTls? _tls = (options.Tls ?? options.Key?.Certificates) is { } tls ? new PeerTls(tls) : null;
+    private readonly LegacyLinks? _legacy = options.Key is { } key ? new(key, options.FeatureLevel) : null;
     private readonly Founders _founders = Founders.Of(options.Founders);
     private readonly ulong _run = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))) | 1;
     private readonly ushort?[] _olderVersion = new ushort?[byte.MaxValue + 1];
@@ -80,9 +81,7 @@ internal sealed class Handshake(
     /// <returns>The stream for the rest of the link.</returns>
     public async Task<Stream> DialAsync(Stream stream, ReplicaId peer, CancellationToken cancellationToken)
     {
-        stream = _tls is not null ? await _tls.DialAsync(stream, options.Cluster, cancellationToken)
-            : options.Key is { } key ? await KeyExchange.DialAsync(stream, key, cancellationToken)
-            : stream;
+        stream = await SecureDialledAsync(stream, peer, cancellationToken);
 
         // Tries the older version once each time the member refuses the current one: it may have been upgraded since.
         ushort version = _olderVersion[peer.Value] ?? Hello.CurrentVersion;
@@ -116,13 +115,7 @@ internal sealed class Handshake(
     public async Task<(Stream Stream, Hello Hello)> AcceptAsync(
         NetworkStream connection, CancellationToken cancellationToken)
     {
-        await RefuseOtherSecurityAsync(connection, cancellationToken);
-        Stream stream = _tls is null ? connection : await _tls.AcceptAsync(connection, cancellationToken);
-        if (_tls is null && options.Key is { } key)
-        {
-            stream = await KeyExchange.AcceptAsync(stream, key, cancellationToken);
-        }
-
+        Stream stream = await SecureAcceptedAsync(connection, cancellationToken);
         Hello hello = await ReadGreetingAsync(stream, cancellationToken);
         Verdict verdict = await AsideAsync(() => JudgeGreeting(hello));
         ushort version = Hello.IsSpoken(hello.Version) ? hello.Version : Hello.CurrentVersion;
@@ -146,7 +139,7 @@ internal sealed class Handshake(
         }
     }
 
-    // The dialling side checks this member's proof first. With another key, it hangs up and sends no greeting.
+    // With the legacy cipher, a dialling side that has another key hangs up and sends no greeting.
     private static async Task<Hello> ReadGreetingAsync(Stream stream, CancellationToken cancellationToken)
     {
         try
@@ -161,26 +154,48 @@ internal sealed class Handshake(
         }
     }
 
-    // Checked before TLS or a greeting is read, because neither can tell what else the other side speaks.
-    private async Task RefuseOtherSecurityAsync(NetworkStream connection, CancellationToken cancellationToken)
+    private async Task<Stream> SecureDialledAsync(Stream stream, ReplicaId peer, CancellationToken cancellationToken)
     {
-        const byte TlsHello = 0x16;
+        if (_legacy is not null && _legacy.TakeTurn(peer))
+        {
+            return await _legacy.DialAsync(stream, cancellationToken);
+        }
+
+        try
+        {
+            return _tls is null ? stream : await _tls.DialAsync(stream, options.Cluster, cancellationToken);
+        }
+        catch (IOException e) when (_legacy is not null)
+        {
+            _legacy.NoteHangUp(peer);
+            throw new IOException(
+                "it hung up on TLS, so it is stopping, has no ensemble key or runs an older release", e);
+        }
+    }
+
+    // The first byte decides, because neither TLS nor a greeting can tell what else the other side speaks.
+    private async Task<Stream> SecureAcceptedAsync(NetworkStream connection, CancellationToken cancellationToken)
+    {
         byte[] first = new byte[1];
         // Waits through the stream. If the peek had to wait, .NET would poll this socket too, until it is closed.
         _ = await connection.ReadAsync(Memory<byte>.Empty, cancellationToken);
         if (await connection.Socket.ReceiveAsync(first, SocketFlags.Peek, cancellationToken) == 0)
         {
-            return;
+            throw new IOException("it closed the connection before its greeting was complete");
         }
 
-        bool speaksTls = first[0] == TlsHello;
-        if (speaksTls != (_tls is not null))
+        if (first[0] == PeerTls.FirstByte)
         {
-            throw new InvalidDataException(speaksTls
-                ? "it uses TLS, but the links of this member do not. Set Coord:PeerTls on this member too, or remove "
-                    + "it from that one"
-                : "it does not use TLS, but the links of this member do. Set Coord:PeerTls on that member too");
+            return _tls is not null ? await _tls.AcceptAsync(connection, cancellationToken)
+                : throw new InvalidDataException(
+                    "it uses TLS, but the links of this member do not. Give all members the same ensemble key, or "
+                    + "set Coord:PeerTls on all of them");
         }
+
+        return _legacy is not null ? await _legacy.AcceptAsync(connection, cancellationToken)
+            : _tls is null ? connection
+            : throw new InvalidDataException(
+                "it does not use TLS, but the links of this member do. Set Coord:PeerTls on that member too");
     }
 
     private Hello Greeting(ushort version, Verdict verdict, ReplicaId to) =>
@@ -200,7 +215,7 @@ internal sealed class Handshake(
     private bool MayAccuse(ReplicaId member) => admissionOf(member) switch
     {
         Admission.Peer => true,
-        Admission.Guest => _tls is not null || options.Key is not null,
+        Admission.Guest => _tls is not null,
         _ => false,
     };
 

@@ -133,7 +133,7 @@ internal sealed record Hello(
         byte[] bytes = new byte[MaxBytes];
         await ReadExactlyAsync(stream, bytes.AsMemory(0, PrefixBytes), cancellationToken);
         uint magic = BinaryPrimitives.ReadUInt32BigEndian(bytes);
-        if (magic == KeyExchange.Magic)
+        if (magic == LegacyHandshake.Magic)
         {
             throw new InvalidDataException(
                 "it uses an ensemble key, but this member has none: give all members the same key");

@@ -1,5 +1,4 @@
 using System.Net.Security;
-using System.Net.Sockets;
 using System.Security.Authentication;
 
 namespace Orleans.Coord.Tcp;
@@ -7,7 +6,8 @@ namespace Orleans.Coord.Tcp;
 /// <summary>Mutual TLS on a connection between members.</summary>
 internal sealed class PeerTls(PeerCertificates certificates)
 {
-    private static readonly HandshakeTurns _turns = new();
+    /// <summary>How a TLS handshake begins.</summary>
+    public const byte FirstByte = 0x16;
 
     /// <summary>The dialling side.</summary>
     /// <exception cref="AuthenticationException">One side does not trust the other.</exception>
@@ -18,7 +18,7 @@ internal sealed class PeerTls(PeerCertificates certificates)
         string? refusal = null;
         var options = new SslClientAuthenticationOptions
         {
-            TargetHost = host,
+            TargetHost = now.Options.Ensemble is null ? host : EnsembleCertificate.HostName,
             RemoteCertificateValidationCallback =
                 (_, certificate, chain, _) => (refusal = now.Trust.Refuse(certificate, chain)) is null,
         };
@@ -27,12 +27,11 @@ internal sealed class PeerTls(PeerCertificates certificates)
         return stream;
     }
 
-    /// <summary>The accepting side.</summary>
+    /// <summary>The accepting side. The caller limits how many handshakes run, and for how long.</summary>
     /// <exception cref="AuthenticationException">One side does not trust the other.</exception>
-    public async Task<Stream> AcceptAsync(NetworkStream connection, CancellationToken cancellationToken)
+    public async Task<Stream> AcceptAsync(Stream connection, CancellationToken cancellationToken)
     {
-        var pace = new HandshakePace(_turns, connection.Socket.RemoteEndPoint);
-        var inner = new StrangerStream(connection, pace);
+        var inner = new HandshakeStream(connection);
         PeerCertificates.State now = certificates.Current;
         var stream = new SslStream(inner, leaveInnerStreamOpen: false);
         string? refusal = null;
@@ -43,15 +42,7 @@ internal sealed class PeerTls(PeerCertificates certificates)
                 (_, certificate, chain, _) => (refusal = now.Trust.Refuse(certificate, chain)) is null,
         };
         now.Apply(options);
-        try
-        {
-            await ShakeHandsAsync(stream, stream.AuthenticateAsServerAsync(options, cancellationToken), () => refusal);
-        }
-        finally
-        {
-            pace.End();
-        }
-
+        await ShakeHandsAsync(stream, stream.AuthenticateAsServerAsync(options, cancellationToken), () => refusal);
         inner.IsTrusted = true;
         return stream;
     }
@@ -72,7 +63,7 @@ internal sealed class PeerTls(PeerCertificates certificates)
             string said = (exception.InnerException?.InnerException ?? exception.InnerException ?? exception).Message;
             throw new AuthenticationException(
                 $"the handshake failed ({said}). The other side does not trust this member's certificate, or does not "
-                + "use TLS. Compare Coord:PeerTls of both members",
+                + "use TLS. Compare the ensemble key and Coord:PeerTls of both members",
                 exception);
         }
         finally
@@ -85,34 +76,32 @@ internal sealed class PeerTls(PeerCertificates certificates)
         }
     }
 
-    private sealed class StrangerStream(Stream inner, HandshakePace pace) : AsyncStream
+    // Caps the bytes of a handshake, because the other side chooses how many certificates this one has to check.
+    private sealed class HandshakeStream(Stream inner) : AsyncStream
     {
-        private readonly TlsRecords _records = new();
+        private int _bytes;
 
         public bool IsTrusted { get; set; }
 
         public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
             IsTrusted ? inner.ReadAsync(buffer, cancellationToken) : ReadHandshakeAsync(buffer, cancellationToken);
 
-        public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
-        {
-            ValueTask sent = inner.WriteAsync(buffer, cancellationToken);
-            if (!sent.IsCompleted)
-            {
-                // A stranger that does not read must not keep its turn.
-                pace.EndTurn();
-            }
-
-            return sent;
-        }
+        public override ValueTask WriteAsync(
+            ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
+            inner.WriteAsync(buffer, cancellationToken);
 
         private async ValueTask<int> ReadHandshakeAsync(Memory<byte> buffer, CancellationToken cancellationToken)
         {
-            pace.EndTurn();
             int count = await inner.ReadAsync(buffer, cancellationToken);
-            pace.Count(count);
-            _records.Follow(buffer.Span[..count]);
-            await pace.BeginTurnAsync(offered: 0, cancellationToken);
+            if ((_bytes += count) > CoordLimits.MaxTlsHandshakeBytes)
+            {
+                throw new IOException(
+                    $"its handshake is too long, over {CoordLimits.MaxTlsHandshakeBytes} bytes. Give it fewer "
+                    + "certificates");
+            }
+
+            // TLS computes next. The present thread may be the one that polls all sockets.
+            await Task.Yield();
             return count;
         }
     }

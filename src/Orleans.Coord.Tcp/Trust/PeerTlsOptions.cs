@@ -22,4 +22,7 @@ public sealed record PeerTlsOptions
     /// without colons.
     /// </summary>
     public IReadOnlyList<string> TrustedThumbprints { get; init; } = [];
+
+    /// <summary>If the certificate follows from an ensemble key: the only one that is trusted.</summary>
+    internal EnsembleCertificate? Ensemble { get; init; }
 }

@@ -15,6 +15,7 @@ public sealed class PeerTrust
     private readonly X509Certificate2Collection _authorities;
     private readonly X509Certificate2Collection _intermediates;
     private readonly HashSet<string> _thumbprints;
+    private readonly EnsembleCertificate? _ensemble;
 
     /// <summary>Reads what is trusted from the TLS settings.</summary>
     /// <exception cref="ArgumentException">They cannot work; the message is for the operator.</exception>
@@ -33,7 +34,8 @@ public sealed class PeerTrust
                 + "server authentication too.");
         }
 
-        if (options.TrustedAuthorities.Count + options.TrustedThumbprints.Count == 0)
+        _ensemble = options.Ensemble;
+        if (_ensemble is null && options.TrustedAuthorities.Count + options.TrustedThumbprints.Count == 0)
         {
             throw new ArgumentException(
                 "Cannot link the members: TLS needs a trusted authority or the thumbprints of trusted certificates.");
@@ -70,6 +72,14 @@ public sealed class PeerTrust
 
     private string? Judge(X509Certificate? certificate, X509Chain? sent, bool isMember)
     {
+        if (_ensemble is not null)
+        {
+            return _ensemble.Matches(certificate) ? null
+                : IsOfKey(certificate)
+                    ? "its ensemble key is not the same as this member's. Give all members the same key"
+                    : "it uses no ensemble key, but this member has one. Give all members the same key";
+        }
+
         if (certificate is not X509Certificate2 shown)
         {
             return "it shows no certificate. Set Coord:PeerTls:CertificateFile on that member";
@@ -78,6 +88,11 @@ public sealed class PeerTrust
         if (_thumbprints.Contains(shown.GetCertHashString(HashAlgorithmName.SHA256)))
         {
             return null;
+        }
+
+        if (IsOfKey(shown))
+        {
+            return "it uses an ensemble key, but this member uses Coord:PeerTls. Use the same on all members";
         }
 
         using var chain = new X509Chain { ChainPolicy = NewOfflinePolicy() };
@@ -92,16 +107,21 @@ public sealed class PeerTrust
         {
             // An authority for clients must not make members either.
             return isMember && chain.ChainElements.FirstOrDefault(static link => !MayServe(link.Certificate)) is { } bad
-                ? $"its certificate '{HandshakePace.ForLog(bad.Certificate.Subject)}' is for clients only. A member's "
-                    + "certificate must allow server authentication too"
+                ? $"its certificate '{CertificateFiles.ForLog(bad.Certificate.Subject)}' is for clients only. A "
+                    + "member's certificate must allow server authentication too"
                 : null;
         }
 
         string why = string.Join(", ", chain.ChainStatus.Select(static status => status.Status).Distinct());
-        (string subject, string issuer) = (HandshakePace.ForLog(shown.Subject), HandshakePace.ForLog(shown.Issuer));
+        string subject = CertificateFiles.ForLog(shown.Subject);
+        string issuer = CertificateFiles.ForLog(shown.Issuer);
         return $"its certificate '{subject}', issued by '{issuer}', is not trusted ({why}). Use a "
             + "certificate of an authority in this member's Coord:PeerTls:CaFile, or add its authority to that file";
     }
+
+    // Anybody can choose this name, so it only selects the message of a refusal.
+    private static bool IsOfKey(X509Certificate? certificate) =>
+        certificate?.Issuer == "CN=" + EnsembleCertificate.HostName;
 
     // Applications often have certificates of the members' authority. Only this usage tells them apart.
     private static bool MayServe(X509Certificate2 certificate) =>

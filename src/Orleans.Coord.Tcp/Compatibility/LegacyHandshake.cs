@@ -1,10 +1,11 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
+using System.Text;
 
 namespace Orleans.Coord.Tcp;
 
 /// <summary>
-/// Proves to both sides of a connection that the other one has the ensemble's key, before either says who it is.
+/// How older releases prove to each other that they have the ensemble's key. Only <see cref="LegacyLinks"/> uses it.
 /// <para>
 /// The dialling side sends a nonce. The other side answers with its own nonce and a proof over both. From then on each
 /// direction is a <see cref="SealedStream"/> under a key of its own, derived from the ensemble's key and both nonces.
@@ -16,7 +17,7 @@ namespace Orleans.Coord.Tcp;
 /// recorded traffic. TLS prevents that; this does not.
 /// </para>
 /// </summary>
-public static class KeyExchange
+internal static class LegacyHandshake
 {
     /// <summary>Bytes of a nonce, and of a proof.</summary>
     internal const int NonceBytes = 32;
@@ -50,7 +51,7 @@ public static class KeyExchange
         await ReadAsync(inner, answer, cancellationToken);
         byte[] nonces = [.. opening.AsSpan(PrefixBytes), .. answer.AsSpan(PrefixBytes, NonceBytes)];
         return CryptographicOperations.FixedTimeEquals(answer.AsSpan(OpeningBytes), Proof(key, nonces))
-            ? new SealedStream(inner, key.Derive(nonces, "to accept"), key.Derive(nonces, "to dial"))
+            ? new SealedStream(inner, Derive(key, nonces, "to accept"), Derive(key, nonces, "to dial"))
             : throw new InvalidDataException("its ensemble key is not the same as this member's");
     }
 
@@ -65,19 +66,41 @@ public static class KeyExchange
     {
         ArgumentNullException.ThrowIfNull(inner);
         ArgumentNullException.ThrowIfNull(key);
+        return await AnswerAsync(inner, key, await ReadOpeningAsync(inner, cancellationToken), cancellationToken);
+    }
+
+    /// <summary>The first half of <see cref="AcceptAsync"/>.</summary>
+    public static async Task<byte[]> ReadOpeningAsync(Stream inner, CancellationToken cancellationToken)
+    {
         byte[] opening = new byte[OpeningBytes];
         await ReadAsync(inner, opening, cancellationToken);
+        return opening;
+    }
+
+    /// <summary>The second half of <see cref="AcceptAsync"/>.</summary>
+    public static async Task<Stream> AnswerAsync(
+        Stream inner, EnsembleKey key, byte[] opening, CancellationToken cancellationToken)
+    {
         byte[] answer = new byte[AnswerBytes];
         WritePrefix(answer);
         RandomNumberGenerator.Fill(answer.AsSpan(PrefixBytes, NonceBytes));
         byte[] nonces = [.. opening.AsSpan(PrefixBytes), .. answer.AsSpan(PrefixBytes, NonceBytes)];
         Proof(key, nonces).CopyTo(answer, OpeningBytes);
         await inner.WriteAsync(answer, cancellationToken);
-        return new SealedStream(inner, key.Derive(nonces, "to dial"), key.Derive(nonces, "to accept"));
+        return new SealedStream(inner, Derive(key, nonces, "to dial"), Derive(key, nonces, "to accept"));
+    }
+
+    // A key for one purpose of one connection.
+    private static byte[] Derive(EnsembleKey key, ReadOnlySpan<byte> nonces, string purpose)
+    {
+        byte[] derived = new byte[EnsembleCertificate.KeyBytes];
+        byte[] context = Encoding.ASCII.GetBytes("orleans-coord peer " + purpose);
+        HKDF.DeriveKey(HashAlgorithmName.SHA256, key.Secret, derived, nonces, context);
+        return derived;
     }
 
     private static byte[] Proof(EnsembleKey key, ReadOnlySpan<byte> nonces) =>
-        HMACSHA256.HashData(key.Derive(nonces, "proof"), nonces);
+        HMACSHA256.HashData(Derive(key, nonces, "proof"), nonces);
 
     // Read in two steps: a greeting without a key is shorter, and its first bytes tell it apart.
     private static async Task ReadAsync(Stream inner, byte[] bytes, CancellationToken cancellationToken)

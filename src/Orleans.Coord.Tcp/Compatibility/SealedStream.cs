@@ -31,6 +31,9 @@ internal sealed class SealedStream(Stream inner, byte[] readKey, byte[] writeKey
     private int _end;
     private Memory<byte> _text;
 
+    /// <summary>Once this returns true, the next record in either direction ends the connection.</summary>
+    public Func<bool> IsRetired { get; set; } = static () => false;
+
     /// <summary>Reads what the other side wrote.</summary>
     /// <exception cref="InvalidDataException">The other side did not seal these bytes.</exception>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
@@ -80,8 +83,6 @@ internal sealed class SealedStream(Stream inner, byte[] readKey, byte[] writeKey
         if (disposing)
         {
             inner.Dispose();
-            _reading.Dispose();
-            _writing.Dispose();
         }
 
         base.Dispose(disposing);
@@ -99,6 +100,7 @@ internal sealed class SealedStream(Stream inner, byte[] readKey, byte[] writeKey
 
     private ReadOnlyMemory<byte> Seal(ReadOnlySpan<byte> text)
     {
+        ThrowIfRetired();
         int records = (text.Length + MaxTextBytes - 1) / MaxTextBytes;
         int size = text.Length + (records * OverheadBytes);
         if (_out.Length < size)
@@ -137,6 +139,7 @@ internal sealed class SealedStream(Stream inner, byte[] readKey, byte[] writeKey
             return false;
         }
 
+        ThrowIfRetired();
         Span<byte> record = _in.AsSpan(_start, size);
         if (!_reading.TryOpen(record[..HeaderBytes], record[HeaderBytes..]))
         {
@@ -170,6 +173,14 @@ internal sealed class SealedStream(Stream inner, byte[] readKey, byte[] writeKey
         _start = 0;
         _end = there;
         Invariant.Check(size <= MaxTextBytes + OverheadBytes);
+    }
+
+    private void ThrowIfRetired()
+    {
+        if (IsRetired())
+        {
+            throw new IOException("all members know TLS, so the link is made anew with it");
+        }
     }
 
     private static InvalidDataException NotSealed() =>

@@ -1,0 +1,91 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+
+namespace Orleans.Coord;
+
+/// <summary>
+/// Reads certificates for every port and every client. A file is PKCS #12 if its name ends in .p12 or .pfx, and PEM
+/// otherwise. The methods throw what <see cref="IsUnreadable"/> recognizes, and the caller names its setting.
+/// </summary>
+internal static class CertificateFiles
+{
+    /// <summary>Whether an exception says that a file is missing, forbidden, or has other content.</summary>
+    public static bool IsUnreadable(Exception exception) =>
+        exception is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException;
+
+    /// <summary>Reads a certificate with its private key, ready for TLS, and the chain in its file.</summary>
+    /// <param name="file">The certificate, followed by its intermediate authorities.</param>
+    /// <param name="keyFile">The private key in PEM; null if it is in <paramref name="file"/>.</param>
+    /// <param name="password">Opens the private key or the PKCS #12 file; null for none.</param>
+    public static (X509Certificate2 Certificate, X509Certificate2Collection Chain) ReadIdentity(
+        string file, string? keyFile = null, string? password = null)
+    {
+        X509Certificate2Collection all = ReadAll(file, password);
+        X509Certificate2 own = IsPkcs12(file)
+            ? all.FirstOrDefault(static one => one.HasPrivateKey)
+                ?? throw new CryptographicException("It contains no certificate with its private key.")
+            : ForTls(password is null
+                ? X509Certificate2.CreateFromPemFile(file, keyFile)
+                : X509Certificate2.CreateFromEncryptedPemFile(file, password, keyFile));
+        return (own, [.. all.Where(one => !one.Equals(own))]);
+    }
+
+    /// <summary>Reads all certificates of a file, such as trusted authorities. There is at least one.</summary>
+    public static X509Certificate2Collection ReadAll(string file, string? password = null)
+    {
+        X509Certificate2Collection all = [];
+        if (IsPkcs12(file))
+        {
+            all = ReadPkcs12(File.ReadAllBytes(file), password);
+        }
+        else
+        {
+            all.ImportFromPemFile(file);
+        }
+
+        return all.Count > 0 ? all : throw new CryptographicException("It contains no certificate in PEM format.");
+    }
+
+    /// <summary>
+    /// A hash of the files' content, to notice a renewal. Their times would not do: files behind links, as Kubernetes
+    /// mounts secrets, change without a new time.
+    /// </summary>
+    /// <param name="files">Null and empty names are left out.</param>
+    public static string Fingerprint(params string?[] files) => string.Concat(files
+        .Where(static file => !string.IsNullOrEmpty(file))
+        .Select(static file => Convert.ToHexString(SHA256.HashData(File.ReadAllBytes(file!)))));
+
+    /// <summary>
+    /// Makes a certificate usable whose private key exists only in this process's memory. Windows does TLS in another
+    /// process, which finds a key only after an import from PKCS #12. Disposes the original if it returns another.
+    /// </summary>
+    public static X509Certificate2 ForTls(X509Certificate2 certificate)
+    {
+        if (!OperatingSystem.IsWindows())
+        {
+            return certificate;
+        }
+
+        using (certificate)
+        {
+            return ReadPkcs12(certificate.Export(X509ContentType.Pkcs12), password: null)[0];
+        }
+    }
+
+    /// <summary>A name from somebody else's certificate, made short and printable for the log.</summary>
+    public static string ForLog(string name) =>
+        string.Concat(name.Take(256).Select(static c => char.IsControl(c) ? '?' : c));
+
+    private static bool IsPkcs12(string file) => Path.GetExtension(file).ToUpperInvariant() is ".P12" or ".PFX";
+
+    private static X509Certificate2Collection ReadPkcs12(byte[] bytes, string? password)
+    {
+#if NET9_0_OR_GREATER
+        return X509CertificateLoader.LoadPkcs12Collection(bytes, password);
+#else
+        X509Certificate2Collection all = [];
+        all.Import(bytes, password);
+        return all;
+#endif
+    }
+}

@@ -24,6 +24,7 @@ public static class CoordGrainServiceCollectionExtensions
             options.LoggerFactory ??= provider.GetService<ILoggerFactory>();
             return new CoordDataSource(GrainConnection.Through(provider.GetRequiredService<IGrainFactory>(), options));
         });
+        CoordGrainClientExtensions.AddClientSource(services);
         return services;
     }
 }

@@ -124,6 +124,7 @@ public static class CoordServiceCollectionExtensions
         if (key is null)
         {
             services.TryAddSingleton<CoordHealthCheck>();
+            ServiceForwards.AddClientSource(services);
         }
 
         return services;

@@ -53,7 +53,9 @@ public sealed record ZnodeWrite
     [Id(6)]
     public TimeSpan? TimeToLive { get; init; }
 
-    /// <summary>Creates a znode; see <see cref="IZnodeGrain.CreateAsync"/>.</summary>
+    /// <summary>
+    /// Creates a znode; see <see cref="IZnodeGrain.CreateAsync(byte[], ZnodeCreateMode, Acl[], TimeSpan?)"/>.
+    /// </summary>
     public static ZnodeWrite Create(
         string path,
         byte[] data,

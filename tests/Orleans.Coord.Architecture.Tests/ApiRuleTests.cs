@@ -21,7 +21,7 @@ public sealed class ApiRuleTests
     {
         // An end waits for nobody.
         string[] ends = [nameof(IAsyncDisposable.DisposeAsync), "StopAsync"];
-        Assert.Empty(Assembly.Load("Orleans.Coord." + project).GetExportedTypes()
+        Assert.Empty(CurrentTypes(project)
             .SelectMany(type => type.GetMethods(Declared)
                 .Where(method => method.Name.EndsWith("Async", StringComparison.Ordinal) && !ends.Contains(method.Name))
                 .Where(method => method.GetParameters() is not [.., { Name: "cancellationToken" } last]
@@ -38,7 +38,7 @@ public sealed class ApiRuleTests
     {
         // Without joining or leaving members there is nothing to do.
         string[] exempt = [nameof(ICoordClient.ReconfigAsync)];
-        MethodInfo[] methods = [.. Assembly.Load("Orleans.Coord." + project).GetExportedTypes()
+        MethodInfo[] methods = [.. CurrentTypes(project)
             .SelectMany(type => type.GetMethods(Declared))];
         Assert.Empty(methods
             .Where(method => !exempt.Contains(method.Name) && method.GetParameters()
@@ -58,7 +58,7 @@ public sealed class ApiRuleTests
     [InlineData("Server")]
     public void Extensions_of_other_libraries_types_need_no_using_of_ours(string project)
     {
-        Type[] extended = [.. Assembly.Load("Orleans.Coord." + project).GetExportedTypes()
+        Type[] extended = [.. CurrentTypes(project)
             .Where(static type => type.IsDefined(typeof(ExtensionAttribute)))];
         Assert.NotEmpty(extended);
         Assert.DoesNotContain(extended, static type =>
@@ -89,6 +89,12 @@ public sealed class ApiRuleTests
                 != EditorBrowsableState.Never)
             .Select(static type => type.Name).Order(StringComparer.Ordinal));
     }
+
+    // Forwards keep the forms of earlier releases, and are hidden from editors.
+    private static IEnumerable<Type> CurrentTypes(string project) =>
+        Assembly.Load("Orleans.Coord." + project).GetExportedTypes().Where(static type =>
+            (type.DeclaringType ?? type).GetCustomAttribute<EditorBrowsableAttribute>()?.State
+                != EditorBrowsableState.Never && !type.Name.StartsWith('<'));
 
     // The other method may be an extension of an interface of the type.
     private static bool TakesOnlyToken(MethodInfo other, MethodInfo method)

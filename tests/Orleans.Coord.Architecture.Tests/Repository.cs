@@ -9,7 +9,8 @@ internal static class Repository
     public static IEnumerable<string> Sources() =>
         Directory.EnumerateFiles(Root, "*.cs", SearchOption.AllDirectories)
             .Select(f => Path.GetRelativePath(Root, f))
-            .Where(f => !f.Split(Path.DirectorySeparatorChar).Any(part => part is "bin" or "obj" or "artifacts"));
+            .Where(f => !f.Split(Path.DirectorySeparatorChar).Any(part => part is "bin" or "obj" or "artifacts"))
+            .Where(f => !f.EndsWith(".g.cs", StringComparison.Ordinal));
 
     private static string Find()
     {

@@ -9,7 +9,7 @@ internal static class GlobalOptions
     /// <summary>Which servers to ask.</summary>
     public static readonly Option<string?> Servers = Make<string?>(
         "--servers", "HOST:PORT,...", "The servers, with an optional root: HOST:PORT,HOST:PORT/ROOT "
-        + "(or COORD_SERVERS; default localhost:2181)", "-s");
+        + "(or COORD_SERVERS; default localhost:2181)", "-s", "--server");
 
     /// <summary>The caller's credentials.</summary>
     public static readonly Option<string[]> Auth = Make<string[]>(

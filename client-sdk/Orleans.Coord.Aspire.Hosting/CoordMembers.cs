@@ -1,6 +1,7 @@
 using System.Globalization;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Logging;
+using Orleans.Coord;
 using Orleans.Coord.Client.Hosting;
 
 namespace Aspire.Hosting.ApplicationModel;

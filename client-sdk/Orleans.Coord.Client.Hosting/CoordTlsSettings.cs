@@ -63,38 +63,16 @@ internal static class CoordTlsSettings
     private static X509ChainPolicy TrustIn(string file, X509RevocationMode mode)
     {
         var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = mode };
-        policy.CustomTrustStore.ImportFromPemFile(file);
-        return policy.CustomTrustStore.Count > 0
-            ? policy
-            : throw new CryptographicException("It contains no certificate in PEM format.");
+        policy.CustomTrustStore.AddRange(CertificateFiles.ReadAll(file));
+        return policy;
     }
 
     // A server may not know the intermediate authorities, so they are read from the certificate's file.
     private static SslStreamCertificateContext Load(string file, string? keyFile, string? password)
     {
-        X509Certificate2Collection all = [];
-        if (Path.GetExtension(file).ToUpperInvariant() is ".PFX" or ".P12")
-        {
-            all = X509CertificateLoader.LoadPkcs12CollectionFromFile(file, password);
-        }
-        else
-        {
-            all.ImportFromPemFile(file);
-            X509Certificate2 own = password is null
-                ? X509Certificate2.CreateFromPemFile(file, keyFile)
-                : X509Certificate2.CreateFromEncryptedPemFile(file, password, keyFile);
-            if (all.Count > 0)
-            {
-                all.RemoveAt(0);
-            }
-
-            all.Insert(0, own);
-        }
-
-        X509Certificate2 leaf = all.FirstOrDefault(static one => one.HasPrivateKey)
-            ?? throw new CryptographicException("It contains no certificate with its private key.");
-        all.Remove(leaf);
-        return SslStreamCertificateContext.Create(leaf, all, offline: true);
+        (X509Certificate2 own, X509Certificate2Collection chain) =
+            CertificateFiles.ReadIdentity(file, keyFile, password);
+        return SslStreamCertificateContext.Create(own, chain, offline: true);
     }
 
     private static T Using<T>(IConfigurationSection setting, string name, Func<T> load)

@@ -36,7 +36,7 @@ internal static class CertificateFiles
         X509Certificate2Collection all = [];
         if (IsPkcs12(file))
         {
-            all = ReadPkcs12(File.ReadAllBytes(file), password);
+            all = X509CertificateLoader.LoadPkcs12Collection(File.ReadAllBytes(file), password);
         }
         else
         {
@@ -68,7 +68,7 @@ internal static class CertificateFiles
 
         using (certificate)
         {
-            return ReadPkcs12(certificate.Export(X509ContentType.Pkcs12), password: null)[0];
+            return X509CertificateLoader.LoadPkcs12Collection(certificate.Export(X509ContentType.Pkcs12), null)[0];
         }
     }
 
@@ -77,15 +77,4 @@ internal static class CertificateFiles
         string.Concat(name.Take(256).Select(static c => char.IsControl(c) ? '?' : c));
 
     private static bool IsPkcs12(string file) => Path.GetExtension(file).ToUpperInvariant() is ".P12" or ".PFX";
-
-    private static X509Certificate2Collection ReadPkcs12(byte[] bytes, string? password)
-    {
-#if NET9_0_OR_GREATER
-        return X509CertificateLoader.LoadPkcs12Collection(bytes, password);
-#else
-        X509Certificate2Collection all = [];
-        all.Import(bytes, password);
-        return all;
-#endif
-    }
 }

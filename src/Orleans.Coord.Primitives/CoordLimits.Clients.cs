@@ -66,13 +66,9 @@ public static partial class CoordLimits
     [Limit(LimitTopic.Clients, "", "The connection is closed")]
     public const int MaxAdminReadSeconds = 30;
 
-    /// <summary>Names of authorities in a TLS hello. OpenSSL keeps up to 50 times their size.</summary>
+    /// <summary>TLS records without data, such as key updates, that a client may send between two replies.</summary>
     [Limit(LimitTopic.Clients, "bytes", "The connection is closed")]
-    public const int MaxTlsAuthoritiesBytes = 4 << 10;
-
-    /// <summary>TLS records without data that a client may send between two replies.</summary>
-    [Limit(LimitTopic.Clients, "", "The connection is closed")]
-    public const int MaxEmptyTlsRecords = 1024;
+    public const int MaxTlsBytesWithoutData = 128 << 10;
 
     /// <summary>Size of one write in the log: the request, the caller's identities and what the member adds.</summary>
     [Limit(LimitTopic.Requests, "bytes", "`BADARGUMENTS`")]

@@ -11,6 +11,7 @@ public sealed class DependencyRuleTests
     {
         ["Primitives"] = [],
         ["Net"] = [],
+        ["Membership"] = [],
         ["Jute"] = ["Primitives"],
         ["Consensus"] = ["Primitives"],
         ["Tree"] = ["Primitives", "Jute"],
@@ -20,12 +21,12 @@ public sealed class DependencyRuleTests
         ["Gateway"] = ["Primitives", "Jute", "Replication", "Diagnostics"],
         ["Tcp"] = ["Primitives", "Jute", "Replication"],
         ["Grains.Abstractions"] = ["Primitives"],
-        ["Grains"] = ["Primitives", "Jute", "Replication", "Grains.Abstractions"],
+        ["Grains"] = ["Primitives", "Jute", "Replication", "Grains.Abstractions", "Membership"],
         ["Client"] = ["Primitives", "Jute"],
         ["Server"] =
         [
             "Primitives", "Jute", "Consensus", "Tree", "Replication", "Wal", "Gateway", "Tcp", "Grains",
-            "Grains.Abstractions",
+            "Grains.Abstractions", "Membership",
         ],
         ["Migration"] = ["Primitives", "Jute", "Consensus", "Tree", "Replication", "Wal", "Server", "Client"],
         ["SiloHost"] =
@@ -39,8 +40,8 @@ public sealed class DependencyRuleTests
         ["DistributedLock"] = ["Client", "Recipes"],
         ["RateLimiting"] = ["Primitives", "Client", "Recipes"],
         ["ServiceDiscovery"] = ["Client", "Recipes"],
-        ["Clustering"] = ["Primitives", "Client"],
-        ["Client.Grains"] = ["Primitives", "Jute", "Client", "Grains.Abstractions"],
+        ["Clustering"] = ["Primitives", "Client", "Membership"],
+        ["Client.Grains"] = ["Primitives", "Jute", "Client", "Grains.Abstractions", "Membership"],
         ["Recipes"] = ["Primitives", "Jute", "Client"],
         ["Client.Hosting"] = ["Primitives", "Client", "Recipes"],
         ["OpenTelemetry"] = ["Client"],

@@ -15,7 +15,7 @@ public sealed partial class PlantsTests
     [MemberData(nameof(Projects))]
     public void What_ships_is_built_without_planted_bugs(string project)
     {
-        FieldInfo built = Load(project).GetType("Orleans.Coord.Plants", throwOnError: true)!.GetField("Built")!;
+        FieldInfo built = Load(project).GetType($"Orleans.Coord.{project}.Plants", true)!.GetField("Built")!;
         Assert.False((bool)built.GetRawConstantValue()!);
     }
 

@@ -180,57 +180,6 @@ public sealed class HerdTests
         await Eventually.TrueAsync(() => both[1].TurnBytes == int.MaxValue, "the limit to end");
     }
 
-    [Theory]
-    [InlineData(0, false, "12345")]
-    [InlineData(2000, false, "54312")]
-    [InlineData(0, true, "54312")]
-    public async Task A_slow_line_of_handshakes_mostly_serves_the_newest(long waitedMs, bool losesOne, string order)
-    {
-        long now = 0;
-        var lane = new HandshakeLane(0) { NowMs = () => now };
-        Dictionary<Task, char> waiting = "12345".ToDictionary(_ => lane.WaitAsync(default));
-        if (losesOne)
-        {
-            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => lane.WaitAsync(new(canceled: true)));
-        }
-
-        now += waitedMs;
-        foreach (char expected in order)
-        {
-            lane.Release();
-            waiting.Remove(await Task.WhenAny(waiting.Keys), out char served);
-            Assert.Equal(expected, served);
-        }
-    }
-
-    [Fact]
-    public async Task A_handshake_that_has_begun_does_not_wait_for_new_ones()
-    {
-        var turns = new HandshakeTurns(1);
-        var pace = new HandshakePace(turns, null);
-        await pace.BeginTurnAsync(500, default);
-        pace.EndTurn();
-        await turns.LaneOf(null, 500).WaitAsync(default);
-        await turns.StageOf(hasBegun: false).WaitAsync();
-        await pace.BeginTurnAsync(500, default).AsTask().WaitAsync(Eventually.Patience);
-    }
-
-    [LinuxFact]
-    public async Task The_hello_of_a_client_that_has_given_up_is_not_answered()
-    {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        using (TestClient client = await TestClient.OpenAsync((IPEndPoint)listener.LocalEndpoint))
-        {
-            await client.SendAsync(new byte[1]);
-        }
-
-        await using var stream = new NetworkStream(await listener.AcceptSocketAsync(), ownsSocket: true);
-        await Eventually.TrueAsync(() => KernelQueue.HasHungUp(stream.Socket), "its end to arrive");
-        await using var transport = new TransportStream(stream, stream, new());
-        await Assert.ThrowsAsync<IOException>(() => transport.ReadAsync(new byte[1]).AsTask());
-    }
-
     private static JuteWriter Output(int middle = 0)
     {
         var output = new JuteWriter(100_000);

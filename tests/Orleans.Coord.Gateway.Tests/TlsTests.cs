@@ -5,6 +5,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Threading.RateLimiting;
 using Orleans.Coord.Replication;
 
 namespace Orleans.Coord.Gateway.Tests;
@@ -12,6 +13,8 @@ namespace Orleans.Coord.Gateway.Tests;
 /// <summary>TLS clients, with certificates made on the spot.</summary>
 public sealed class TlsTests : IDisposable
 {
+    private static readonly ConcurrencyLimiter _turns = TransportStream.NewTurns(100);
+
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("coord-tls-");
     private readonly X509Certificate2 _authority = Certificates.MakeAuthority("CN=ours");
     private readonly X509Certificate2 _otherAuthority = Certificates.MakeAuthority("CN=theirs");
@@ -73,7 +76,7 @@ public sealed class TlsTests : IDisposable
     [Fact]
     public async Task Few_handshakes_compute_at_once_and_a_silent_client_holds_up_nobody()
     {
-        var turns = new HandshakeTurns(1);
+        using ConcurrencyLimiter turns = TransportStream.NewTurns(1);
         Pipe[] pipes = [new(), new()];
         TransportStream[] streams =
             [.. pipes.Select(pipe => new TransportStream(pipe.Reader.AsStream(), Stream.Null, turns))];
@@ -91,35 +94,24 @@ public sealed class TlsTests : IDisposable
         Assert.Equal(1, await second);
         Assert.False(silent.IsCompleted);
         streams[1].EndHandshake();
-        Assert.Equal(1, turns.All.CurrentCount);
+        Assert.Equal(1, turns.GetStatistics()!.CurrentAvailablePermits);
     }
 
-    [Theory]
-    [InlineData(6_000)]
-    [InlineData(30_000)]
-    public async Task A_short_handshake_passes_a_flood_of_longer_ones(int bytes)
+    [Fact]
+    public async Task Records_without_data_end_a_connection_unless_the_server_writes_in_between()
     {
-        const int Flood = 50;
-        var turns = new HandshakeTurns(1);
-        var first = new HandshakePace(turns, null);
-        await first.BeginTurnAsync(bytes, default);
-        int served = 0;
-        Task[] flood = [.. Enumerable.Repeat(bytes, Flood).Select(ShakeAsync)];
-        Task<int> usual = ShakeAsync(2_000);
-        await Eventually.TrueAsync(() => turns.LaneOf(null, 2_000).CurrentCount == 0, "its place in its lane");
-        first.End();
-        Assert.InRange(await usual, 1, Flood - 1);
-        await Task.WhenAll(flood);
-
-        async Task<int> ShakeAsync(int length)
+        byte[] records = new byte[CoordLimits.MaxTlsBytesWithoutData];
+        await using var transport = new TransportStream(new MemoryStream(new byte[1 << 20]), Stream.Null, _turns);
+        transport.EndHandshake();
+        for (int i = 0; i < 5; i++)
         {
-            var pace = new HandshakePace(turns, null);
-            await pace.BeginTurnAsync(length, default);
-            int place = ++served;
-            await Task.Delay(10);
-            pace.End();
-            return place;
+            await transport.ReadExactlyAsync(records);
+            await transport.WriteAsync(new byte[1]);
         }
+
+        await transport.ReadExactlyAsync(records);
+        await transport.ReadExactlyAsync(new byte[1]);
+        await Assert.ThrowsAsync<IOException>(() => transport.ReadAsync(records).AsTask());
     }
 
     [Fact]
@@ -133,7 +125,7 @@ public sealed class TlsTests : IDisposable
     public async Task A_handshake_cannot_go_on_without_end()
     {
         byte[] buffer = new byte[CoordLimits.MaxTlsHandshakeBytes];
-        await using var transport = new TransportStream(new MemoryStream([.. buffer, 0]), Stream.Null, new());
+        await using var transport = new TransportStream(new MemoryStream([.. buffer, 0]), Stream.Null, _turns);
         await transport.ReadExactlyAsync(buffer);
         await Assert.ThrowsAsync<IOException>(() => transport.ReadAsync(buffer).AsTask());
     }
@@ -143,7 +135,7 @@ public sealed class TlsTests : IDisposable
     [InlineData(false, 2)]
     public void The_thread_that_polls_sockets_neither_shakes_hands_nor_reads_a_flood(bool shakesHands, int mostReads)
     {
-        using var transport = new TransportStream(new MemoryStream(new byte[1 << 20]), Stream.Null, new());
+        using var transport = new TransportStream(new MemoryStream(new byte[1 << 20]), Stream.Null, _turns);
         if (!shakesHands)
         {
             transport.EndHandshake();
@@ -161,7 +153,7 @@ public sealed class TlsTests : IDisposable
     public async Task The_shutdown_of_TLS_waits_until_nothing_is_being_decrypted()
     {
         var pipe = new Pipe();
-        await using var transport = new TransportStream(pipe.Reader.AsStream(), Stream.Null, new());
+        await using var transport = new TransportStream(pipe.Reader.AsStream(), Stream.Null, _turns);
         transport.EndHandshake();
         await pipe.Writer.WriteAsync(new byte[1]);
         Assert.Equal(1, await transport.ReadAsync(new byte[1]));

@@ -9,7 +9,7 @@ namespace Orleans.Coord.Gateway;
 /// </summary>
 internal static class Revocation
 {
-    private static readonly HandshakeLane _threads = new(8);
+    private static readonly SemaphoreSlim _threads = new(8);
 
     /// <summary>Refuses a certificate that is revoked, or whose state cannot be found out.</summary>
     /// <param name="certificate">The client's certificate.</param>

@@ -2,6 +2,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
+using System.Threading.RateLimiting;
 
 namespace Orleans.Coord.Gateway;
 
@@ -12,7 +13,9 @@ internal sealed class TlsAcceptor(ClientTlsOptions options, Action<string> compl
     private const byte HelloByte = 0x16;
 
     // Each acceptor has its own, so that a flood of clients does not delay the admin port's probes.
-    private readonly HandshakeTurns _turns = new();
+    private readonly ConcurrencyLimiter _turns =
+        TransportStream.NewTurns(Math.Max(1, Environment.ProcessorCount / 2));
+
     private readonly TlsMaterial _material = new(options, complain);
 
     /// <summary>Whether the plain port accepts TLS too.</summary>
@@ -29,7 +32,7 @@ internal sealed class TlsAcceptor(ClientTlsOptions options, Action<string> compl
     public async Task<TlsWire> AcceptAsync(Stream input, NetworkStream connection, CancellationToken deadline)
     {
         TlsMaterial.State material = _material.Current;
-        var transport = new TransportStream(input, connection, _turns, connection.Socket.RemoteEndPoint);
+        var transport = new TransportStream(input, connection, _turns);
         SslStream stream = transport.Secure();
         string? refusal = null;
         X509ChainPolicy? revocation = options.CheckRevocation ? material.Policy : null;

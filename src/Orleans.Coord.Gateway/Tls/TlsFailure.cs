@@ -9,7 +9,8 @@ internal static class TlsFailure
     public static string NotTrusted(X509Certificate shown, X509Chain? chain)
     {
         string why = string.Join(", ", chain?.ChainStatus.Select(status => status.Status).Distinct() ?? []);
-        (string subject, string issuer) = (HandshakePace.ForLog(shown.Subject), HandshakePace.ForLog(shown.Issuer));
+        string subject = CertificateFiles.ForLog(shown.Subject);
+        string issuer = CertificateFiles.ForLog(shown.Issuer);
         return $"its certificate '{subject}', issued by '{issuer}', is not trusted ({why}). Give the "
             + "client a certificate of an authority in ClientTls:Authorities, or add its authority to that file";
     }

@@ -1,5 +1,4 @@
 using System.Net.Security;
-using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
 namespace Orleans.Coord.Gateway;
@@ -86,18 +85,12 @@ internal sealed class TlsMaterial
     private State Load()
     {
         string print = PrintIfReadable();
-        (X509Certificate2 certificate, X509Certificate2Collection chain) =
-            Read("ClientTls:Certificate", _options.CertificateFile, ReadCertificate);
+        (X509Certificate2 certificate, X509Certificate2Collection chain) = Read(
+            "ClientTls:Certificate", _options.CertificateFile,
+            file => CertificateFiles.ReadIdentity(file, _options.KeyFile, _options.Password));
         X509Certificate2Collection authorities = _options.AuthoritiesFile is { } file
-            ? Read("ClientTls:Authorities", file, ReadAuthorities)
+            ? Read("ClientTls:Authorities", file, static file => CertificateFiles.ReadAll(file))
             : [];
-        if (!certificate.HasPrivateKey)
-        {
-            throw new ArgumentException(
-                $"ClientTls:Certificate: {_options.CertificateFile} has no private key; "
-                + "name its file in ClientTls:Key.");
-        }
-
         return new State(print, SslStreamCertificateContext.Create(certificate, chain, offline: true), authorities);
     }
 
@@ -107,43 +100,14 @@ internal sealed class TlsMaterial
         {
             return read(file);
         }
-        catch (Exception exception) when (exception is IOException or CryptographicException
-            or UnauthorizedAccessException)
+        catch (Exception exception) when (CertificateFiles.IsUnreadable(exception))
         {
             throw new ArgumentException($"{setting}: {file} cannot be read: {exception.Message}", exception);
         }
     }
 
-    private (X509Certificate2 Certificate, X509Certificate2Collection Chain) ReadCertificate(string file)
-    {
-        if (Path.GetExtension(file) is ".p12" or ".pfx")
-        {
-            X509Certificate2Collection all =
-                X509CertificateLoader.LoadPkcs12CollectionFromFile(file, _options.Password);
-            X509Certificate2 own = all.FirstOrDefault(one => one.HasPrivateKey) ?? all[0];
-            return (own, [.. all.Where(one => one != own)]);
-        }
-
-        X509Certificate2 certificate = _options.Password is { } password
-            ? X509Certificate2.CreateFromEncryptedPemFile(file, password, _options.KeyFile)
-            : X509Certificate2.CreateFromPemFile(file, _options.KeyFile);
-        var chain = new X509Certificate2Collection();
-        chain.ImportFromPemFile(file);
-        return (certificate, [.. chain.Where(one => !one.Equals(certificate))]);
-    }
-
-    private static X509Certificate2Collection ReadAuthorities(string file)
-    {
-        var authorities = new X509Certificate2Collection();
-        authorities.ImportFromPemFile(file);
-        return authorities.Count > 0 ? authorities : throw new CryptographicException("it holds no certificate");
-    }
-
-    // Compares their content: files behind links, as Kubernetes mounts secrets, change without a new time.
-    private string Print() => string.Concat(
-        new[] { _options.CertificateFile, _options.KeyFile, _options.AuthoritiesFile }
-            .OfType<string>()
-            .Select(static file => Convert.ToHexString(SHA256.HashData(File.ReadAllBytes(file)))));
+    private string Print() =>
+        CertificateFiles.Fingerprint(_options.CertificateFile, _options.KeyFile, _options.AuthoritiesFile);
 
     // If a file cannot be read, the code that reads it names the file and its setting.
     private string PrintIfReadable()

@@ -1,30 +1,30 @@
-using System.Net;
 using System.Net.Security;
-using System.Net.Sockets;
 using System.Runtime.CompilerServices;
+using System.Threading.RateLimiting;
 
 namespace Orleans.Coord.Gateway;
 
-/// <summary>What TLS runs on.</summary>
+/// <summary>
+/// What TLS runs on. It caps what a client's TLS may cost. A handshake computes between two reads, and needs a turn for
+/// that. It holds none while it waits for the client, so a silent client holds up nobody.
+/// </summary>
 /// <param name="input">What the client sends.</param>
 /// <param name="output">Takes what is written.</param>
-/// <param name="turns">See <see cref="HandshakePace"/>.</param>
-/// <param name="client">The client's address.</param>
-internal sealed class TransportStream(Stream input, Stream output, HandshakeTurns turns, EndPoint? client = null)
-    : AsyncStream
+/// <param name="turns">From <see cref="NewTurns"/>; shared by the connections of a port.</param>
+internal sealed class TransportStream(Stream input, Stream output, RateLimiter turns) : AsyncStream
 {
     // TLS reads key updates in a loop without returning. Other sockets of this thread must not wait for that.
     private const int BytesInARow = 16 * 1024;
 
-    // OpenSSL keeps its answers to key updates until the next write. So records must carry data, on average.
-    private const int LeastRecordBytes = 8;
-    private const int MaxOwedBytes = CoordLimits.MaxEmptyTlsRecords * LeastRecordBytes;
+    // OpenSSL keeps its answers to key updates in memory until the next write. So between two writes, what a client
+    // sends must mostly be data: each byte of data pays for this many bytes on the wire.
+    private const int WireBytesPerDataByte = 8;
 
     private readonly Lock _lock = new();
-    private readonly TlsRecords _records = new();
 
-    // Null after the handshake.
-    private HandshakePace? _pace = new(turns, client);
+    private bool _shakesHands = true;
+    private int _handshakeBytes;
+    private RateLimitLease? _turn;
 
     // The bytes that were read since the last wait.
     private int _bytes;
@@ -33,11 +33,21 @@ internal sealed class TransportStream(Stream input, Stream output, HandshakeTurn
     private bool _decrypts;
     private Action? _deferred;
 
+    /// <summary>
+    /// Lets so many handshakes compute at once. The newest waiter goes first. After a failover, more clients may come
+    /// than can be served before they give up. In the order of arrival, a port would begin all and finish none.
+    /// </summary>
+    public static ConcurrencyLimiter NewTurns(int count) => new(new()
+    {
+        PermitLimit = count,
+        // The limit on connections and the handshake's time-out bound the queue.
+        QueueLimit = int.MaxValue,
+        QueueProcessingOrder = QueueProcessingOrder.NewestFirst,
+    });
+
     /// <inheritdoc/>
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
-        _pace is { } pace
-            ? ReadInTurnAsync(pace, buffer, cancellationToken)
-            : ReadRecordsAsync(buffer, cancellationToken);
+        _shakesHands ? ReadInTurnAsync(buffer, cancellationToken) : ReadRecordsAsync(buffer, cancellationToken);
 
     /// <inheritdoc/>
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
@@ -47,18 +57,17 @@ internal sealed class TransportStream(Stream input, Stream output, HandshakeTurn
         ValueTask sent = output.WriteAsync(buffer, cancellationToken);
         if (!sent.IsCompleted)
         {
-            _pace?.EndTurn();
+            EndTurn();
         }
 
         return sent;
     }
 
-    /// <summary>The handshake is over. From now on there is no limit.</summary>
+    /// <summary>The handshake is over, or has failed.</summary>
     public void EndHandshake()
     {
-        _records.EndHandshake();
-        _pace?.End();
-        _pace = null;
+        _shakesHands = false;
+        EndTurn();
     }
 
     /// <summary>Puts TLS on top of this stream.</summary>
@@ -96,22 +105,25 @@ internal sealed class TransportStream(Stream input, Stream output, HandshakeTurn
         }
     }
 
-    private async ValueTask<int> ReadInTurnAsync(
-        HandshakePace pace, Memory<byte> buffer, CancellationToken cancellationToken)
+    private void EndTurn() => Interlocked.Exchange(ref _turn, null)?.Dispose();
+
+    private async ValueTask<int> ReadInTurnAsync(Memory<byte> buffer, CancellationToken cancellationToken)
     {
-        pace.EndTurn();
+        EndTurn();
         int count = await input.ReadAsync(buffer, cancellationToken);
-        pace.Count(count);
-        _records.Follow(buffer.Span[..count]);
-        // TLS waits for bytes with an empty read, and computes nothing after it.
-        if (!buffer.IsEmpty)
+        if ((_handshakeBytes += count) > CoordLimits.MaxTlsHandshakeBytes)
         {
-            await pace.BeginTurnAsync(offered: 0, cancellationToken);
-            // The answer to a hello costs a signature, and other clients may wait for this turn.
-            if (!_hasWritten && output is NetworkStream { Socket: var socket } && KernelQueue.HasHungUp(socket))
-            {
-                throw new IOException("it closed the connection before its hello was answered");
-            }
+            throw new IOException(
+                $"its handshake is too long, over {CoordLimits.MaxTlsHandshakeBytes} bytes. Give it fewer "
+                + "certificates");
+        }
+
+        // TLS waits for bytes with an empty read, and computes nothing after it.
+        if (count > 0)
+        {
+            // The present thread may be the one that polls all sockets.
+            await Task.Yield();
+            _turn = await turns.AcquireAsync(1, cancellationToken);
         }
 
         return count;
@@ -131,7 +143,7 @@ internal sealed class TransportStream(Stream input, Stream output, HandshakeTurn
         {
             (_hasWritten, _owedBytes) = (false, 0);
         }
-        else if (_owedBytes > MaxOwedBytes)
+        else if (_owedBytes > CoordLimits.MaxTlsBytesWithoutData)
         {
             throw new IOException("it sends too many TLS records without data");
         }
@@ -139,7 +151,7 @@ internal sealed class TransportStream(Stream input, Stream output, HandshakeTurn
         ValueTask<int> read = input.ReadAsync(buffer, cancellationToken);
         _bytes = read.IsCompleted ? _bytes : 0;
         int count = await read;
-        _owedBytes += LeastRecordBytes * _records.Follow(buffer.Span[..count]);
+        _owedBytes += count;
         _bytes += count;
         BeginDecrypting();
         return count;
@@ -155,7 +167,7 @@ internal sealed class TransportStream(Stream input, Stream output, HandshakeTurn
         {
             int count = await base.ReadAsync(buffer, cancellationToken);
             var beneath = (TransportStream)InnerStream;
-            beneath._owedBytes = Math.Max(0, beneath._owedBytes - count);
+            beneath._owedBytes = Math.Max(0, beneath._owedBytes - (count * WireBytesPerDataByte));
             return count;
         }
     }

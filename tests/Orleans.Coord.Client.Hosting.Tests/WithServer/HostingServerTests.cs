@@ -21,7 +21,8 @@ public sealed class HostingServerTests : IAsyncLifetime
     {
         if (Server.Length > 0)
         {
-            _client = await TestServer.ConnectAsync(Server + _root);
+            _client = await CoordClient.ConnectAsync(
+                new CoordClientOptions { ConnectionString = Server + _root, ConnectTimeout = Eventually.Patience });
             await _client.EnsurePathAsync("/app/Log");
             await _client.CreateAsync("/app/Name", Encoding.UTF8.GetBytes("one"));
             await _client.CreateAsync("/app/Log/Level", Encoding.UTF8.GetBytes("Debug"));

@@ -147,7 +147,7 @@ internal sealed record ConnectionSettings
             }
 
             Read(certificate, "--cert", () => options.ClientCertificates =
-                [X509Certificate2.CreateFromPemFile(certificate, key ?? certificate)]);
+                [CertificateFiles.ReadIdentity(certificate, key).Certificate]);
         }
 
         return options;

@@ -1,7 +1,7 @@
 using System.Net;
 using Microsoft.AspNetCore.Connections;
 
-namespace Orleans.Coord;
+namespace Orleans.Coord.Gateway;
 
 /// <summary>
 /// Accepts connections no faster than the thread pool starts to serve them. Kestrel and Orleans put each connection

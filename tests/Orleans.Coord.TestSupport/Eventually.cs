@@ -1,7 +1,7 @@
 namespace Orleans.Coord.Testing;
 
 /// <summary>Waits for what must become true, far longer than it takes on the busiest machine.</summary>
-internal static class Eventually
+public static class Eventually
 {
     public static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
 

@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 
-namespace Orleans.Coord.Client.Tests;
+namespace Orleans.Coord.Testing;
 
 /// <summary>Keeps what is logged.</summary>
-internal sealed class CollectedLog : ILoggerFactory, ILoggerProvider
+public sealed class CollectedLog : ILoggerFactory, ILoggerProvider
 {
     private readonly ConcurrentQueue<(LogLevel Level, string Category, string Text)> _entries = new();
 

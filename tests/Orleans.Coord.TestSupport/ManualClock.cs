@@ -1,7 +1,7 @@
-namespace Orleans.Coord.Client.Tests;
+namespace Orleans.Coord.Testing;
 
 /// <summary>A clock that stands still until the test moves it. Timers fire on the test's own thread.</summary>
-internal sealed class ManualClock : TimeProvider
+public sealed class ManualClock : TimeProvider
 {
     private readonly Lock _gate = new();
     private readonly List<Alarm> _alarms = [];

@@ -1,3 +1,4 @@
+#if !NET9_0_OR_GREATER
 namespace System;
 
 /// <summary>Gives .NET 8 what spans have since .NET 9.</summary>
@@ -17,3 +18,4 @@ internal static class SpanSplit
         return parts;
     }
 }
+#endif

@@ -1,4 +1,4 @@
-namespace Orleans.Coord.Client.Tests;
+namespace Orleans.Coord.Testing;
 
 /// <summary>
 /// A test against the servers that COORD_TEST_SERVER (host:port,host:port) names; skipped when it is not set. Such ones
@@ -16,12 +16,4 @@ public sealed class ServerFactAttribute : FactAttribute
             Skip = $"{Variable} is not set";
         }
     }
-}
-
-/// <summary>The server under test.</summary>
-internal static class TestServer
-{
-    /// <summary>Connects to it, also on a machine that is so busy that this takes long.</summary>
-    public static Task<CoordClient> ConnectAsync(string servers) => CoordClient.ConnectAsync(
-        new CoordClientOptions { ConnectionString = servers, ConnectTimeout = Eventually.Patience });
 }

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 namespace Orleans.Coord.Testing;
 
 /// <summary>Keeps our own log lines; Kestrel's go nowhere.</summary>
-internal sealed class TestLog : ILoggerFactory, ILogger
+public sealed class TestLog : ILoggerFactory, ILogger
 {
     private readonly ConcurrentQueue<(int Id, LogLevel Level, string Text)> _lines = new();
 

@@ -1,3 +1,4 @@
+#if !NET9_0_OR_GREATER
 namespace System;
 
 /// <summary>Gives .NET 8 what <see cref="Convert"/> has since .NET 9.</summary>
@@ -9,3 +10,4 @@ internal static class LowerHex
             Convert.ToHexString(bytes).ToLowerInvariant();
     }
 }
+#endif

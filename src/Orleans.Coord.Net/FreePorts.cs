@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 
-namespace Orleans.Coord.Server;
+namespace Orleans.Coord;
 
 /// <summary>Free ports of the loopback address.</summary>
 internal static class FreePorts

@@ -5,7 +5,7 @@ namespace Orleans.Coord.Testing;
 /// or from a failure that was mended. With COORD_UPDATE_CORPUS=1 the lines from healthy runs are written anew. Those of
 /// failures stand in a file of their own, and stay.
 /// </summary>
-internal static class Corpus
+public static class Corpus
 {
     /// <summary>All inputs of this test project.</summary>
     public static IEnumerable<(string Kind, byte[] Bytes)> All => Directory

@@ -44,6 +44,17 @@ public sealed partial class CoordClient
         string path, WatchScope scope = WatchScope.Znode, CancellationToken cancellationToken = default) =>
         _watches.WatchAsync(path, scope, cancellationToken);
 
+    /// <summary>
+    /// Like <see cref="WatchAsync"/> for a subtree. Between two events of the stream, the consumer may take those that
+    /// wait from the buffer. An event is there before any newer answer completes.
+    /// </summary>
+    internal IAsyncEnumerable<WatchEvent> WatchSubtreeAsync(
+        string path, int capacity, out WatchBuffer buffer, CancellationToken cancellationToken)
+    {
+        buffer = new(path, _root, Math.Max(capacity, _session.Options.WatchBufferCapacity));
+        return _watches.SignalsAsync(path, WatchScope.Subtree, buffer, cancellationToken);
+    }
+
     /// <inheritdoc/>
     public IAsyncEnumerable<WatchEvent> WatchSinceAsync(
         string path, long sinceZxid, WatchScope scope = WatchScope.Subtree,

@@ -39,6 +39,8 @@ public sealed class CoordDataSource : IAsyncDisposable, IDisposable
     /// <summary>The clock for time-outs and for the waits between attempts.</summary>
     public TimeProvider TimeProvider => _options.TimeProvider;
 
+    internal CoordClientOptions Options => _options;
+
     /// <summary>The current session's state; <see cref="SessionState.Connecting"/> before the first one.</summary>
     public SessionState State
     {

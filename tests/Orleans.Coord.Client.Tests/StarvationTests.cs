@@ -1,3 +1,7 @@
+using System.Net;
+using System.Net.Sockets;
+using Orleans.Coord.Jute;
+
 namespace Orleans.Coord.Client.Tests;
 
 /// <summary>Takes threads away that the whole process shares, so it runs alone.</summary>
@@ -18,6 +22,56 @@ public sealed class StarvationTests
             connection.AnswerPingsSynchronously(count: 4);
             Assert.False(client.SessionLost.IsCancellationRequested);
             // Here, as nobody answers pings any more once the pool is given back.
+            Assert.Equal(SessionState.Connected, client.State);
+        });
+    }
+
+    [Fact]
+    public async Task A_starved_thread_pool_and_a_dropped_connection_cost_no_session()
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        await using var client = new CoordClient(new()
+        {
+            ConnectionString = $"localhost:{((IPEndPoint)listener.LocalEndpoint).Port}",
+            AttemptTimeout = Eventually.Patience,
+            CloseTimeout = TimeSpan.Zero,
+        });
+        using var first = new FakeConnection(await listener.AcceptSocketAsync().Soon());
+        await first.ReadFrameAsync();
+        await first.SendWelcomeAsync(9_000, FakeServer.SessionId);
+        await first.TellExtensionsAsync();
+        await client.WaitForConnectedAsync().Soon();
+
+        WhileStarved(() =>
+        {
+            first.Dispose();
+            Assert.True(SpinWait.SpinUntil(
+                () => listener.Pending() || client.SessionLost.IsCancellationRequested, Eventually.Patience));
+            Assert.False(client.SessionLost.IsCancellationRequested);
+            using var second = new NetworkStream(listener.AcceptSocket(), ownsSocket: true);
+            Assert.Equal(FakeServer.SessionId, ConnectRequest.TryRead(ReadFrame(second))!.SessionId);
+            WriteFrame(second, writer =>
+            {
+                writer.WriteInt(0);
+                writer.WriteInt(9_000);
+                writer.WriteLong(FakeServer.SessionId);
+                writer.WriteBuffer(FakeConnection.Password);
+            });
+
+            // The search for extensions, which finds none, and a ping.
+            foreach (CoordErrorCode code in (CoordErrorCode[])[CoordErrorCode.NoNode, CoordErrorCode.Ok])
+            {
+                int xid = new JuteReader(ReadFrame(second)).ReadInt();
+                WriteFrame(second, writer =>
+                {
+                    writer.WriteInt(xid);
+                    writer.WriteLong(1);
+                    writer.WriteInt((int)code);
+                });
+            }
+
+            Assert.True(SpinWait.SpinUntil(() => client.State != SessionState.Disconnected, Eventually.Patience));
             Assert.Equal(SessionState.Connected, client.State);
         });
     }
@@ -49,6 +103,24 @@ public sealed class StarvationTests
         using var late = new LateHeartbeat();
         Assert.True(SpinWait.SpinUntil(() => client.State == SessionState.Expired, Eventually.Patience));
         Assert.True(client.SessionLost.IsCancellationRequested);
+    }
+
+    private static byte[] ReadFrame(NetworkStream stream)
+    {
+        byte[] head = new byte[sizeof(int)];
+        stream.ReadExactly(head);
+        byte[] body = new byte[new JuteReader(head).ReadInt()];
+        stream.ReadExactly(body);
+        return body;
+    }
+
+    private static void WriteFrame(NetworkStream stream, Action<JuteWriter> body)
+    {
+        var writer = new JuteWriter();
+        writer.WriteInt(0);
+        body(writer);
+        writer.PatchInt(0, writer.Length - sizeof(int));
+        stream.Write(writer.Written);
     }
 
     /// <summary>Runs something on this thread while the pool has none left.</summary>

@@ -283,7 +283,8 @@ internal sealed class WatchCalls(Calls calls)
         }
     }
 
-    private async IAsyncEnumerable<WatchEvent> SignalsAsync(
+    /// <summary>Sets a persistent watch that fills the buffer, and streams the buffer's events.</summary>
+    public async IAsyncEnumerable<WatchEvent> SignalsAsync(
         string path, WatchScope scope, WatchBuffer buffer, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         string serverPath = calls.Root.ToServer(path);

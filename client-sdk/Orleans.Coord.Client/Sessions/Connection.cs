@@ -39,9 +39,14 @@ internal sealed partial class Connection : IThreadPoolWorkItem
     /// <summary>Completes with the reason once the connection is lost.</summary>
     public Task<string> Lost => _lost.Task;
 
+    /// <summary>Sends the preamble on the caller's thread, because the pool may be starved.</summary>
     public void Start()
     {
-        ScheduleFlush();
+        lock (_writeGate)
+        {
+            WriteQueued();
+        }
+
         _ = ReadAsync();
     }
 

@@ -7,10 +7,12 @@ namespace Orleans.Coord.Client;
 
 /// <summary>
 /// Opens connections to a session's servers. It knows whose turn it is, how long to wait after a failure, and what went
-/// wrong last.
+/// wrong last. Its calls block (<see cref="OwnThread"/>).
 /// </summary>
 internal sealed class Dialer(CoordClientOptions options, ILogger log)
 {
+    private readonly ConcurrentDictionary<DnsEndPoint, AddressTurns> _addresses = new();
+
     // The last problem logged for each server since the last success. Otherwise an outage would fill the log.
     private readonly ConcurrentDictionary<string, string> _said = new();
     private volatile ServerList _servers = ServerList.Parse(options.Servers, options.ShuffleServers);
@@ -23,11 +25,21 @@ internal sealed class Dialer(CoordClientOptions options, ILogger log)
     /// <summary>Why there is no connection.</summary>
     public string Trouble => _trouble ?? "no attempt has ended yet";
 
+    /// <summary>Finds the addresses of a name. Tests replace it.</summary>
+    public Func<string, IPAddress[]> Resolve { get; init; } = Dns.GetHostAddresses;
+
+    /// <summary>Where the last connection was opened to; null with a connect callback.</summary>
+    public IPEndPoint? LastAddress { get; private set; }
+
     /// <summary>The server to try next.</summary>
     public DnsEndPoint Next() => _servers.Next();
 
-    /// <summary>Makes <see cref="Next"/> return the last server again.</summary>
-    public void Again() => _servers.Again();
+    /// <summary>Makes the next attempt go to the same server and address as the last one.</summary>
+    public void Again(DnsEndPoint server)
+    {
+        _servers.Again();
+        _addresses.GetValueOrDefault(server)?.Again();
+    }
 
     /// <summary>Continues with other servers.</summary>
     /// <param name="servers">The new ones, as in a connection string.</param>
@@ -51,14 +63,13 @@ internal sealed class Dialer(CoordClientOptions options, ILogger log)
     }
 
     /// <summary>Connects to the server, with TLS if the options say so.</summary>
-    public async Task<Socket> OpenAsync(DnsEndPoint server, CancellationToken cancellationToken)
+    public Socket Open(DnsEndPoint server, Attempt attempt)
     {
         Socket socket = options.ConnectCallback is { } connect
-            ? await connect(cancellationToken).ConfigureAwait(false)
-            : await DialAsync(server, cancellationToken).ConfigureAwait(false);
-        return options.Tls is { } tls
-            ? await TlsBridge.OpenAsync(socket, server.Host, tls, cancellationToken).ConfigureAwait(false)
-            : socket;
+            ? connect(attempt.Token).AsTask().GetAwaiter().GetResult()
+            : Dial(server, attempt);
+        attempt.Limit(socket);
+        return options.Tls is { } tls ? attempt.Limit(TlsBridge.Open(socket, server.Host, tls)) : socket;
     }
 
     /// <summary>The server's name in messages. A connect callback does not say which server it reaches.</summary>
@@ -72,9 +83,9 @@ internal sealed class Dialer(CoordClientOptions options, ILogger log)
     public void ResetBackOff() => _failures = 0;
 
     /// <summary>Notes a failed attempt, and logs the reason if it is new.</summary>
-    public void NoteFailure(DnsEndPoint server, Exception error)
+    public void NoteFailure(DnsEndPoint server, Attempt attempt, Exception error)
     {
-        string reason = error is OperationCanceledException
+        string reason = attempt.IsOver || error is OperationCanceledException or TimeoutException
             ? $"it did not answer within {options.AttemptTimeout.TotalSeconds:0.###} s"
             : error.Message;
         string name = NameOf(server);
@@ -89,33 +100,47 @@ internal sealed class Dialer(CoordClientOptions options, ILogger log)
         _trouble = $"the connection to {NameOf(server)} was lost: {reason}";
 
     /// <summary>Waits after a failure. The wait grows once all servers have failed.</summary>
-    public async Task BackOffAsync(CancellationToken cancellationToken)
+    public void BackOff(CancellationToken cancellationToken)
     {
         int round = Math.Min(_failures++ / _servers.Count, 16);
         TimeSpan delay = options.ReconnectDelay * (1 << round);
         TimeSpan most = TimeSpan.FromTicks(Math.Min(options.MaxReconnectDelay.Ticks, options.SessionTimeout.Ticks / 4));
-        await PauseAsync(delay < most ? delay : most, cancellationToken).ConfigureAwait(false);
+        Pause(delay < most ? delay : most, cancellationToken);
     }
 
     /// <summary>Waits for a random time, so that many clients do not connect at the same moment.</summary>
-    public Task PauseAsync(TimeSpan most, CancellationToken cancellationToken) =>
-        Task.Delay(most * Random.Shared.NextDouble(), options.TimeProvider, cancellationToken);
-
-    private static async Task<Socket> DialAsync(DnsEndPoint server, CancellationToken cancellationToken)
+    public void Pause(TimeSpan most, CancellationToken cancellationToken)
     {
-        // One name can have the addresses of many servers, so this tries them in random order.
-        IPAddress[] addresses = await Dns.GetHostAddressesAsync(server.Host, cancellationToken).ConfigureAwait(false);
-        Random.Shared.Shuffle(addresses);
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-        try
+        OwnThread.Sleep(most * Random.Shared.NextDouble(), options.TimeProvider, cancellationToken);
+        cancellationToken.ThrowIfCancellationRequested();
+    }
+
+    private Socket Dial(DnsEndPoint server, Attempt attempt)
+    {
+        // A look-up has no time limit of its own.
+        IPAddress[] found = IPAddress.TryParse(server.Host, out IPAddress? literal)
+            ? [literal]
+            : attempt.Await(OwnThread.RunAsync(() => Resolve(server.Host)));
+        if (found.Length == 0)
         {
-            await socket.ConnectAsync(addresses, server.Port, cancellationToken).ConfigureAwait(false);
-            return socket;
+            throw new SocketException((int)SocketError.HostNotFound);
         }
-        catch
+
+        AddressTurns turns = _addresses.GetOrAdd(server, static _ => new());
+        turns.Update(found);
+        for (int left = turns.Count - 1; ; left--)
         {
-            socket.Dispose();
-            throw;
+            IPAddress address = turns.Next();
+            try
+            {
+                Socket socket = attempt.Connect(address, server.Port);
+                LastAddress = new(address, server.Port);
+                return socket;
+            }
+            catch (SocketException) when (left > 0 && !attempt.IsOver)
+            {
+                // A refusal takes no time, so the same attempt goes on with the next address.
+            }
         }
     }
 }

@@ -16,7 +16,7 @@ internal sealed class Goodbye(CoordClientOptions options, Dialer dialer, Credent
     /// <summary>
     /// Tries one server after another until one has closed the session, or until the client is disposed.
     /// </summary>
-    public async Task SayAsync(Welcome? session, CancellationToken disposed)
+    public void Say(Welcome? session, CancellationToken disposed)
     {
         int welcomes = 0;
         try
@@ -24,17 +24,16 @@ internal sealed class Goodbye(CoordClientOptions options, Dialer dialer, Credent
             while (welcomes < MaxTries)
             {
                 DnsEndPoint server = dialer.Next();
+                using var attempt = new Attempt(options, disposed);
                 try
                 {
-                    using var limit = new TimeLimit(options.AttemptTimeout, options.TimeProvider, disposed);
-                    using Socket socket = await dialer.OpenAsync(server, limit.Token).ConfigureAwait(false);
+                    using Socket socket = dialer.Open(server, attempt);
                     // Sends no zxid, so that a server that is behind can close the session too.
-                    Welcome welcome = await Handshake.RunAsync(socket, lastZxid: 0, options, session, limit.Token)
-                        .ConfigureAwait(false);
+                    Welcome welcome = Handshake.Run(socket, lastZxid: 0, options, session);
                     welcomes++;
                     if (welcome.TimeoutMs > 0)
                     {
-                        await CloseAsync(socket, limit.Token).ConfigureAwait(false);
+                        Close(socket);
                         Log.ClosedLate(log, session?.SessionId ?? 0);
                     }
 
@@ -42,8 +41,8 @@ internal sealed class Goodbye(CoordClientOptions options, Dialer dialer, Credent
                 }
                 catch (Exception e) when (!disposed.IsCancellationRequested)
                 {
-                    dialer.NoteFailure(server, e);
-                    await dialer.BackOffAsync(disposed).ConfigureAwait(false);
+                    dialer.NoteFailure(server, attempt, e);
+                    dialer.BackOff(disposed);
                 }
             }
         }
@@ -53,22 +52,20 @@ internal sealed class Goodbye(CoordClientOptions options, Dialer dialer, Credent
         }
     }
 
-    private async Task CloseAsync(Socket socket, CancellationToken cancellationToken)
+    private void Close(Socket socket)
     {
         const int authXid = -4;
         const int closeXid = 1;
         foreach (CoordAuth auth in credentials.Sasl)
         {
-            await SaslLogin.RunAsync(socket, auth, cancellationToken).ConfigureAwait(false);
+            SaslLogin.Run(socket, auth);
         }
 
         foreach (CoordAuth auth in credentials.Plain)
         {
-            await Handshake.AskAsync<AuthOperation, Nothing>(
-                socket, authXid, new(auth, OnLoss.Drop), cancellationToken).ConfigureAwait(false);
+            Handshake.Ask<AuthOperation, Nothing>(socket, authXid, new(auth, OnLoss.Drop));
         }
 
-        await Handshake.AskAsync<CloseOperation, Nothing>(socket, closeXid, default, cancellationToken)
-            .ConfigureAwait(false);
+        Handshake.Ask<CloseOperation, Nothing>(socket, closeXid, default);
     }
 }

@@ -17,9 +17,9 @@ internal static class SaslLogin
 
     /// <exception cref="CoordException">The client or the server does not know the password, or the server has no SASL
     /// users.</exception>
-    public static async Task RunAsync(Socket socket, CoordAuth auth, CancellationToken cancellationToken)
+    public static void Run(Socket socket, CoordAuth auth)
     {
-        byte[] challenge = await AskAsync(socket, 1, [], cancellationToken).ConfigureAwait(false);
+        byte[] challenge = Ask(socket, 1, []);
         if (DigestMd5.Parse(challenge)?.GetValueOrDefault("nonce") is not { } nonce)
         {
             throw Refused("it has no SASL users");
@@ -31,19 +31,16 @@ internal static class SaslLogin
         string response = $"charset=utf-8,username=\"{Quoted(user[0])}\",realm=\"{DigestMd5.Realm}\","
             + $"nonce=\"{Quoted(nonce)}\",nc=00000001,cnonce=\"{own}\",digest-uri=\"{Uri}\",maxbuf=65536,"
             + $"response={digest.ClientProof(Uri)},qop=auth";
-        byte[] proof = await AskAsync(socket, 2, Encoding.UTF8.GetBytes(response), cancellationToken)
-            .ConfigureAwait(false);
+        byte[] proof = Ask(socket, 2, Encoding.UTF8.GetBytes(response));
         if (DigestMd5.Parse(proof)?.GetValueOrDefault("rspauth") != digest.ServerProof(Uri))
         {
             throw Refused("it could not prove that it knows the password");
         }
     }
 
-    private static async Task<byte[]> AskAsync(
-        Socket socket, int xid, byte[] token, CancellationToken cancellationToken)
+    private static byte[] Ask(Socket socket, int xid, byte[] token)
     {
-        CoordResult<byte[]> answer = await Handshake.AskAsync<SaslOperation, byte[]>(
-            socket, xid, new(token), cancellationToken).ConfigureAwait(false);
+        CoordResult<byte[]> answer = Handshake.Ask<SaslOperation, byte[]>(socket, xid, new(token));
         return answer.Succeeded ? answer.Value : throw Refused("the user or the password is wrong");
     }
 

@@ -97,10 +97,10 @@ internal sealed partial class Session : IHeartbeatTarget
 
         EndClosed();
         // If the session was given up before, this leaves time to close it on a server.
-        await _run.WaitAsync(Options.CloseTimeout, Options.TimeProvider)
+        await Settled.WaitAsync(Options.CloseTimeout, Options.TimeProvider)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _leave.CancelAsync().ConfigureAwait(false);
-        await _run.ConfigureAwait(false);
+        await Settled.ConfigureAwait(false);
     }
 
     private void EndClosed()

@@ -3,7 +3,10 @@ using System.Net.Sockets;
 
 namespace Orleans.Coord.Client;
 
-/// <content>Finds a server, resumes the session there, and decides what happens to requests in between.</content>
+/// <content>
+/// Finds a server, resumes the session there, and decides what happens to requests in between. All of it blocks, on a
+/// thread that lives from the loss of one connection to the start of the next (<see cref="OwnThread"/>).
+/// </content>
 internal sealed partial class Session
 {
     private volatile Welcome? _welcome;
@@ -21,22 +24,31 @@ internal sealed partial class Session
     /// <summary>Whether the last connected server has the extension.</summary>
     public bool Has(ServerExtensions extension) => (Volatile.Read(ref _extensions) & (int)extension) != 0;
 
-    private async Task RunAsync(Task? after)
+    private void Start(Task? after) => OwnThread.RunAfter(
+        after?.WaitAsync(Options.ConnectTimeout, Options.TimeProvider, _stop.Token) ?? Task.CompletedTask,
+        () => Run(lost: null));
+
+    private void Run(Connection? lost)
     {
         try
         {
-            if (after is not null)
+            if (lost is not null)
             {
-                await after.WaitAsync(Options.ConnectTimeout, Options.TimeProvider, _stop.Token)
-                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                Detach(lost);
             }
 
-            while (Volatile.Read(ref _end) is null)
+            while (!HasEnded)
             {
-                await RunConnectionAsync().ConfigureAwait(false);
+                if (TryConnect() is { } connection)
+                {
+                    OwnThread.RunAfter(connection.Lost, () => Run(connection));
+                    return;
+                }
+
+                _dialer.BackOff(_stop.Token);
             }
         }
-        catch (OperationCanceledException) when (_stop.IsCancellationRequested)
+        catch (OperationCanceledException) when (HasEnded)
         {
             // The session has ended while this loop was looking for a server.
         }
@@ -46,16 +58,24 @@ internal sealed partial class Session
             End(new(SessionState.Closed, $"the client has failed: {e.Message}", (path, _, _) => new CoordException(
                 CoordErrorCode.SystemError, path, "The client has failed and is closed", e)));
         }
-        finally
+
+        Settle();
+    }
+
+    private void Settle()
+    {
+        try
         {
             HeartbeatThread.Unregister(this);
             _repeats.Fail();
+            if (_end is { IsUnclosed: true })
+            {
+                new Goodbye(Options, _dialer, Credentials, _log).Say(_welcome, _leave.Token);
+            }
         }
-
-        if (_end is { IsUnclosed: true })
+        finally
         {
-            await new Goodbye(Options, _dialer, Credentials, _log).SayAsync(_welcome, _leave.Token)
-                .ConfigureAwait(false);
+            _settled.SetResult();
         }
     }
 
@@ -68,28 +88,38 @@ internal sealed partial class Session
         }
     }
 
-    private async Task RunConnectionAsync()
+    private Connection? TryConnect()
     {
         DnsEndPoint server = _dialer.Next();
         _server = server;
+        using var attempt = new Attempt(Options, _stop.Token);
         Connection connection;
         try
         {
-            connection = await ConnectAsync(server).ConfigureAwait(false);
+            connection = Connect(server, attempt);
         }
-        catch (Exception e) when (!_stop.IsCancellationRequested)
+        catch (Exception e)
         {
-            _dialer.NoteFailure(server, e);
-            await _dialer.BackOffAsync(_stop.Token).ConfigureAwait(false);
-            return;
+            if (!HasEnded)
+            {
+                _dialer.NoteFailure(server, attempt, e);
+            }
+
+            return null;
         }
 
         if (IsReadOnly && Options.ConnectCallback is null)
         {
-            _ = new WriterSearch(Options, _dialer).RunAsync(connection, server, _stop.Token);
+            new WriterSearch(Options, _dialer).Start(connection, _stop.Token);
         }
 
-        string reason = await connection.Lost.ConfigureAwait(false);
+        return connection;
+    }
+
+    private void Detach(Connection connection)
+    {
+        DnsEndPoint server = _server!;
+        string reason = connection.Lost.Result;
         if (_end is null && !_closing)
         {
             _dialer.NoteLoss(server, reason);
@@ -109,31 +139,30 @@ internal sealed partial class Session
         if (!Watches.IsRearmed)
         {
             // The watches may have ended this connection, and may end the next one too.
-            await _dialer.BackOffAsync(_stop.Token).ConfigureAwait(false);
+            _dialer.BackOff(_stop.Token);
             return;
         }
 
         _dialer.ResetBackOff();
         // Otherwise all clients of a dead server would connect to the next one in the same millisecond.
-        await _dialer.PauseAsync(Options.ReconnectDelay, _stop.Token).ConfigureAwait(false);
+        _dialer.Pause(Options.ReconnectDelay, _stop.Token);
     }
 
-    private async Task<Connection> ConnectAsync(DnsEndPoint server)
+    private Connection Connect(DnsEndPoint server, Attempt attempt)
     {
-        using var limit = new TimeLimit(Options.AttemptTimeout, Options.TimeProvider, _stop.Token);
-        Socket socket = await _dialer.OpenAsync(server, limit.Token).ConfigureAwait(false);
+        Socket socket = _dialer.Open(server, attempt);
         try
         {
             Welcome? present = _welcome is { IsProvisional: true } ? null : _welcome;
             // The server must not be behind the position of the watches either.
             long seen = Math.Max(LastZxid, Watches.ToldUpTo);
-            Welcome welcome = await Handshake.RunAsync(socket, seen, Options, present, limit.Token)
-                .ConfigureAwait(false);
+            Welcome welcome = Handshake.Run(socket, seen, Options, present);
             foreach (CoordAuth auth in welcome.TimeoutMs > 0 ? Credentials.Sasl : [])
             {
-                await SaslLogin.RunAsync(socket, auth, limit.Token).ConfigureAwait(false);
+                SaslLogin.Run(socket, auth);
             }
 
+            attempt.Dispose();
             return Attach(socket, server, present, welcome);
         }
         catch (Exception e)

@@ -3,6 +3,11 @@ namespace Orleans.Coord.Client;
 /// <content>Time limits for callers.</content>
 internal sealed partial class Session
 {
+    /// <summary>Which server the client is connected to, or why there is none. For messages.</summary>
+    public string Whereabouts => State.Value == SessionState.Connected && _server is { } server
+        ? $"the client is connected to {_dialer.NameOf(server)}"
+        : _dialer.Trouble;
+
     /// <summary>Waits until connected, at most <see cref="CoordClientOptions.ConnectTimeout"/>.</summary>
     public async Task<SessionState> WaitForConnectedAsync(TimeLimit limit)
     {
@@ -37,13 +42,10 @@ internal sealed partial class Session
     public CoordTimeoutException TimedOut(Request request, bool outcomeUnknown)
     {
         string? path = request.CallerPath;
-        string where = State.Value == SessionState.Connected && _server is { } server
-            ? $"the client is connected to {_dialer.NameOf(server)}"
-            : _dialer.Trouble;
         return new CoordTimeoutException(
             path,
             $"{request.Code}{(path is null ? "" : $" at {path}")} was not answered within "
-            + $"{Seconds(Options.OperationTimeout)}: {where}."
+            + $"{Seconds(Options.OperationTimeout)}: {Whereabouts}."
             + (outcomeUnknown ? " The write may have happened, or may still happen." : ""),
             outcomeUnknown);
     }

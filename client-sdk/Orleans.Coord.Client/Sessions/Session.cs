@@ -22,7 +22,7 @@ internal sealed partial class Session
     private readonly Repeats _repeats;
     private readonly Deadlines _deadlines;
     private readonly ILogger _log;
-    private readonly Task _run;
+    private readonly TaskCompletionSource _settled = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lazy<Task> _closeOnServer;
     private Ending? _end;
     private volatile Connection? _connection;
@@ -43,7 +43,7 @@ internal sealed partial class Session
         _repeats = new Repeats(this);
         _deadlines = new Deadlines(this);
         _closeOnServer = new(() => SendOwn(new Request<CloseOperation, Nothing>(default)));
-        _run = Task.Run(() => RunAsync(after));
+        Start(after);
     }
 
     public CoordClientOptions Options { get; }
@@ -59,7 +59,7 @@ internal sealed partial class Session
     public Credentials Credentials { get; }
 
     /// <summary>Completes when nothing more needs to be done for the session.</summary>
-    public Task Settled => _run;
+    public Task Settled => _settled.Task;
 
     public bool HasEnded => Volatile.Read(ref _end) is not null;
 
@@ -125,7 +125,8 @@ internal sealed partial class Session
         Request<TOperation, T> request, CancellationToken cancellationToken)
         where TOperation : struct, IOperation<T>
     {
-        ObjectDisposedException.ThrowIf(_closing, typeof(CoordClient));
+        // A session that has ended says how. A data source disposes the client of a lost one, which stays a lost one.
+        ObjectDisposedException.ThrowIf(_closing && _end?.State != SessionState.Expired, typeof(CoordClient));
         return cancellationToken.IsCancellationRequested ? Task.FromCanceled<CoordResult<T>>(cancellationToken)
             : _places.Wait(0, CancellationToken.None) ? Queue(request, cancellationToken)
             : WaitAndQueueAsync(request, cancellationToken);

@@ -16,16 +16,15 @@ internal static class TlsBridge
     /// <param name="server">Connected. The bridge owns it.</param>
     /// <param name="host">The name that the server's certificate must have, unless the options say otherwise.</param>
     /// <param name="options">TLS options.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="System.Security.Authentication.AuthenticationException">One side refused the other.</exception>
-    public static async Task<Socket> OpenAsync(
-        Socket server, string host, SslClientAuthenticationOptions options, CancellationToken cancellationToken)
+    public static Socket Open(Socket server, string host, SslClientAuthenticationOptions options)
     {
         var secure = new SslStream(new NetworkStream(server, ownsSocket: true));
         try
         {
-            await secure.AuthenticateAsClientAsync(For(host, options), cancellationToken).ConfigureAwait(false);
-            (Socket inner, Socket outer) = await NewPairAsync(cancellationToken).ConfigureAwait(false);
+            secure.AuthenticateAsClient(For(host, options));
+            server.ReceiveTimeout = server.SendTimeout = 0;
+            (Socket inner, Socket outer) = NewPair();
             var plain = new NetworkStream(outer, ownsSocket: true);
             Start("Orleans.Coord TLS out", plain, secure);
             Start("Orleans.Coord TLS in", secure, plain);
@@ -33,7 +32,7 @@ internal static class TlsBridge
         }
         catch
         {
-            await secure.DisposeAsync().ConfigureAwait(false);
+            secure.Dispose();
             throw;
         }
     }
@@ -54,7 +53,7 @@ internal static class TlsBridge
         RemoteCertificateValidationCallback = options.RemoteCertificateValidationCallback,
     };
 
-    private static async Task<(Socket Inner, Socket Outer)> NewPairAsync(CancellationToken cancellationToken)
+    private static (Socket Inner, Socket Outer) NewPair()
     {
         using var listener = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         listener.Bind(new IPEndPoint(IPAddress.Loopback, 0));
@@ -62,8 +61,8 @@ internal static class TlsBridge
         var inner = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try
         {
-            await inner.ConnectAsync(listener.LocalEndPoint!, cancellationToken).ConfigureAwait(false);
-            Socket outer = await listener.AcceptAsync(cancellationToken).ConfigureAwait(false);
+            inner.Connect(listener.LocalEndPoint!);
+            Socket outer = listener.Accept();
             outer.NoDelay = true;
             if (!Equals(outer.RemoteEndPoint, inner.LocalEndPoint))
             {

@@ -10,39 +10,47 @@ internal sealed class WriterSearch(CoordClientOptions options, Dialer dialer)
     /// Asks one server after the other until one accepts writes. Then it ends the connection, and the session resumes
     /// on that server.
     /// </summary>
-    public async Task RunAsync(Connection connection, DnsEndPoint present, CancellationToken stop)
+    public void Start(Connection connection, CancellationToken stop)
     {
-        while (!connection.Lost.IsCompleted)
+        IPEndPoint? present = dialer.LastAddress;
+        OwnThread.RunAfter(Task.CompletedTask, () =>
         {
-            DnsEndPoint server = dialer.Next();
-            try
+            while (!connection.Lost.IsCompleted && !TryMove(connection, present, stop))
             {
-                using var limit = new TimeLimit(options.AttemptTimeout, options.TimeProvider, stop);
-                using Socket socket = await dialer.OpenAsync(server, limit.Token).ConfigureAwait(false);
-                if (!server.Equals(present) && await TakesWritesAsync(socket, limit.Token).ConfigureAwait(false))
-                {
-                    dialer.Again();
-                    connection.Abort("moving to a server that accepts writes");
-                    return;
-                }
+                OwnThread.Sleep(options.MaxReconnectDelay * Random.Shared.NextDouble(), options.TimeProvider, stop);
             }
-            catch (Exception e)
-            {
-                dialer.NoteFailure(server, e);
-            }
+        });
+    }
 
-            await Task.WhenAny(dialer.PauseAsync(options.MaxReconnectDelay, stop), connection.Lost)
-                .ConfigureAwait(false);
+    private bool TryMove(Connection connection, IPEndPoint? present, CancellationToken stop)
+    {
+        DnsEndPoint server = dialer.Next();
+        using var attempt = new Attempt(options, stop);
+        try
+        {
+            using Socket socket = dialer.Open(server, attempt);
+            if (!Equals(dialer.LastAddress, present) && TakesWrites(socket))
+            {
+                dialer.Again(server);
+                connection.Abort("moving to a server that accepts writes");
+                return true;
+            }
         }
+        catch (Exception e)
+        {
+            dialer.NoteFailure(server, attempt, e);
+        }
+
+        return false;
     }
 
     // With ZooKeeper's word `isro`. The server closes the connection after its answer.
-    private static async Task<bool> TakesWritesAsync(Socket socket, CancellationToken cancellationToken)
+    private static bool TakesWrites(Socket socket)
     {
         using var stream = new NetworkStream(socket, ownsSocket: false);
-        await stream.WriteAsync("isro"u8.ToArray(), cancellationToken).ConfigureAwait(false);
+        stream.Write("isro"u8);
         byte[] answer = new byte[2];
-        await stream.ReadExactlyAsync(answer, cancellationToken).ConfigureAwait(false);
+        stream.ReadExactly(answer);
         return answer.AsSpan().SequenceEqual("rw"u8);
     }
 }

@@ -101,6 +101,21 @@ internal sealed class WatchBuffer(string path, Chroot root, int capacity)
         }
     }
 
+    /// <summary>Takes the next event, if one waits.</summary>
+    public bool TryTake(out WatchEvent what)
+    {
+        lock (_gate)
+        {
+            if (_events.TryDequeue(out what))
+            {
+                QuietUntil = _quietUntil;
+                return true;
+            }
+
+            return _error is null ? false : throw _error;
+        }
+    }
+
     // Only the first event that waits ends a quiet time.
     private void NoteQuiet(long until)
     {
@@ -115,19 +130,5 @@ internal sealed class WatchBuffer(string path, Chroot root, int capacity)
     {
         _events.Clear();
         _events.Enqueue(new WatchEvent(WatchEventKind.Resync, path, -1));
-    }
-
-    private bool TryTake(out WatchEvent what)
-    {
-        lock (_gate)
-        {
-            if (_events.TryDequeue(out what))
-            {
-                QuietUntil = _quietUntil;
-                return true;
-            }
-
-            return _error is null ? false : throw _error;
-        }
     }
 }

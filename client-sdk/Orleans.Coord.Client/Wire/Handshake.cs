@@ -17,7 +17,7 @@ internal sealed record Welcome(int TimeoutMs, long SessionId, byte[] Password, b
     public bool IsProvisional { get; init; }
 }
 
-/// <summary>The exchange of the first frames on a new connection.</summary>
+/// <summary>The exchange of the first frames on a new connection. It blocks (<see cref="Attempt"/>).</summary>
 internal static class Handshake
 {
     // The largest frame expected here: a welcome, or anything that may come before the confirmation that a session is
@@ -25,9 +25,7 @@ internal static class Handshake
     private const int MaxFrameBytes = 64 * 1024;
 
     /// <summary>Asks for a session. Throws <see cref="IOException"/> if the server turns the client away.</summary>
-    public static async Task<Welcome> RunAsync(
-        Socket socket, long lastZxid, CoordClientOptions options, Welcome? session,
-        CancellationToken cancellationToken)
+    public static Welcome Run(Socket socket, long lastZxid, CoordClientOptions options, Welcome? session)
     {
         var writer = new JuteWriter();
         writer.WriteInt(0);
@@ -41,13 +39,12 @@ internal static class Handshake
 
         long askedAt = HeartbeatThread.NowMs;
         using var stream = new NetworkStream(socket, ownsSocket: false);
-        await stream.WriteAsync(writer.WrittenMemory, cancellationToken).ConfigureAwait(false);
-        return Parse(await ReadFrameAsync(stream, cancellationToken).ConfigureAwait(false), askedAt);
+        stream.Write(writer.Written);
+        return Parse(ReadFrame(stream), askedAt);
     }
 
     /// <summary>Makes one request on a connection that carries no others yet, and waits for its answer.</summary>
-    public static async Task<CoordResult<T>> AskAsync<TOperation, T>(
-        Socket socket, int xid, TOperation operation, CancellationToken cancellationToken)
+    public static CoordResult<T> Ask<TOperation, T>(Socket socket, int xid, TOperation operation)
         where TOperation : struct, IOperation<T>
     {
         var writer = new JuteWriter();
@@ -57,10 +54,10 @@ internal static class Handshake
         operation.Write(writer, watch: false);
         writer.PatchInt(0, writer.Length - sizeof(int));
         using var stream = new NetworkStream(socket, ownsSocket: false);
-        await stream.WriteAsync(writer.WrittenMemory, cancellationToken).ConfigureAwait(false);
+        stream.Write(writer.Written);
         while (true)
         {
-            byte[] frame = await ReadFrameAsync(stream, cancellationToken).ConfigureAwait(false);
+            byte[] frame = ReadFrame(stream);
             if (TryReadAnswer(frame, xid, operation, out CoordResult<T> answer))
             {
                 return answer;
@@ -81,10 +78,10 @@ internal static class Handshake
         return reader.Failed ? throw new IOException("The server's answer is not valid") : answered == xid;
     }
 
-    private static async Task<byte[]> ReadFrameAsync(NetworkStream stream, CancellationToken cancellationToken)
+    private static byte[] ReadFrame(NetworkStream stream)
     {
         byte[] head = new byte[sizeof(int)];
-        await stream.ReadExactlyAsync(head, cancellationToken).ConfigureAwait(false);
+        stream.ReadExactly(head);
         int length = new JuteReader(head).ReadInt();
         if (length is < 0 or > MaxFrameBytes)
         {
@@ -92,7 +89,7 @@ internal static class Handshake
         }
 
         byte[] body = new byte[length];
-        await stream.ReadExactlyAsync(body, cancellationToken).ConfigureAwait(false);
+        stream.ReadExactly(body);
         return body;
     }
 

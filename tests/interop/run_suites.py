@@ -38,6 +38,8 @@ SUITES = {
     "conformance-orleans": ("conformance", 20, "--orleans"),
     "packages": ("packages.py", 20),
     "applications": ("applications.py", 60),
+    "compatibility": ("compatibility.py", 20),
+    "released-programs": ("released_programs.py", 30),
     "admin": ("admin.py", 10),
     "monitoring": ("monitoring.py", 10),
     "dashboard": ("dashboard.py", 10),
@@ -84,9 +86,10 @@ MEASURING = {"hostile", "crowds", "floods", "neighbours", "bursts", "memory", "l
              "herds", "prepared"}
 SHORTCUTS = {"DOTNET_TieredPGO", "DOTNET_EnableWriteXorExecute"}
 # With `--long` these have the machine to themselves. They measure, or they build and so change the others' programs.
-ALONE = MEASURING | {"import", "packages", "shipping", "production", "kubernetes", "site"}
+ALONE = MEASURING | {"import", "released-programs", "packages", "shipping", "production", "kubernetes", "site"}
 # Only with `--long`, or when named.
-LONG_ONLY = {"others", "applications", "upgrade", "shipping", "kubernetes", "production", "site", "packages", "samples",
+LONG_ONLY = {"released-programs",
+             "others", "applications", "upgrade", "shipping", "kubernetes", "production", "site", "packages", "samples",
              "dashboard", "operating", "recovery", "backup", "chaos", "diskless", "dotnet-orleans", "kazoo-orleans",
              "zkcli-orleans", "cclient-orleans", "neighbours", "crowds", "floods", "bursts", "disks", "lagging",
              "mistakes", "conformance-orleans", "growth", "fulltrees", "herds", "prepared"}

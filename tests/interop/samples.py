@@ -27,10 +27,12 @@ class Sample:
 
     # How long a line is waited for.
     patience = zkwire.DEADLINE
+    # Programs to run in place of this checkout's samples, by name.
+    programs = {}
 
     def __init__(self, name, *arguments, command=None, folder=None, environment=None):
         self.lines = []
-        command = command or ["dotnet", servers.program_of(f"samples/{name}")]
+        command = command or ["dotnet", self.programs.get(name) or servers.program_of(f"samples/{name}")]
         self.process = subprocess.Popen(
             [str(word) for word in (*command, *arguments)], cwd=folder, stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,

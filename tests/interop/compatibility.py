@@ -1,0 +1,296 @@
+#!/usr/bin/env python3
+"""What a release offered is still there, and what it stored opens whole. tests/released has the records.
+
+For a new release, `--record NAME` adds what its program offers to the lists, and saves its data as NAME.tar.gz.
+"""
+
+import contextlib
+import json
+import re
+import shutil
+import subprocess
+import sys
+import tarfile
+import tempfile
+import unittest
+import urllib.error
+import urllib.request
+from pathlib import Path
+
+from kazoo.client import KazooClient
+from kazoo.security import make_digest_acl, make_digest_acl_credential
+
+import servers
+import suite
+import zkwire
+
+RELEASED = servers.REPOSITORY / "tests/released"
+SUPER = "super:secret"
+SETTINGS = [f"Coord:SuperDigest={make_digest_acl_credential(*SUPER.split(':'))}", "Coord:ExtendedTypes=true",
+            "Coord:FourLetterWords=*", servers.WITHOUT_ORLEANS]
+YEAR_MS = 365 * 86_400_000
+# The commit whose PublicAPI files list what was released first.
+API_RELEASE = "339de3a0"
+
+
+def coord(*words, program=("./coord",), check=True):
+    done = subprocess.run([*program, *map(str, words)], cwd=servers.REPOSITORY, stdin=subprocess.DEVNULL,
+                          capture_output=True, text=True)
+    assert done.returncode == 0 or not check, (words, done.stdout, done.stderr)
+    return done.stdout
+
+
+def released(kind):
+    lines = set((RELEASED / f"{kind}.txt").read_text().splitlines())
+    assert lines
+    return lines
+
+
+def require(kind, offered):
+    gone = released(kind) - set(offered)
+    assert not gone, f"These {kind} were released, so they must stay: {sorted(gone)}"
+
+
+def fetch(server, route):
+    """The status and text of an answer of the admin port."""
+    try:
+        with urllib.request.urlopen(f"http://{zkwire.HOST}:{server.admin_port}{route}", timeout=zkwire.DEADLINE) as got:
+            return got.status, got.read().decode()
+    except urllib.error.HTTPError as refusal:
+        return refusal.code, refusal.read().decode()
+
+
+def flags(commands, program=("./coord",)):
+    """Lines `COMMAND --FLAG`, from the help of each command."""
+    for command in commands:
+        text = coord(*command.split(), "--help", program=program, check=False)
+        if f"coord {command}" in text:
+            yield f"{command} --help"
+        for line in text.splitlines():
+            if names := re.match(r"  (-[-\w?]+(?:, -[-\w?]+)*)", line):
+                yield from (f"{command} {name}" for name in names[1].split(", ") if name not in ("-?", "-h", "--help"))
+
+
+def commands():
+    return sorted({line.rpartition(" ")[0] for line in released("flags")})
+
+
+def settings(program=("./coord",)):
+    return re.findall(r"^\| `([\w:]+)`", coord("settings", program=program, check=False), re.MULTILINE)
+
+
+def metrics(server):
+    """The names in /metrics and in `mntr`."""
+    yield from re.findall(r"^(?!up\b)(\w+)[ {]", fetch(server, "/metrics")[1], re.MULTILINE)
+    yield from ("mntr " + line.split("\t")[0] for line in servers.four_letter_word(server.port, "mntr").splitlines())
+
+
+def is_served(server, route):
+    """A refusal for a missing login or argument shows that the route exists."""
+    status, text = fetch(server, route)
+    return status != 404 and "Unknown command" not in text
+
+
+@contextlib.contextmanager
+def connected(server):
+    client = KazooClient(server.address, timeout=zkwire.DEADLINE, auth_data=[("digest", SUPER)])
+    client.start(zkwire.DEADLINE)
+    try:
+        yield client
+    finally:
+        client.stop()
+        client.close()
+
+
+def tree_of(server):
+    """Each znode below /app with its data, ACL and stat."""
+    tree, paths = {}, ["/app"]
+    with connected(server) as client:
+        for path in paths:
+            data, stat = client.get(path)
+            tree[path] = {"data": None if data is None else data.hex(), "stat": list(stat),
+                          "acl": [[acl.perms, *acl.id] for acl in client.get_acls(path)[0]]}
+            paths += [f"{path}/{name}" for name in sorted(client.get_children(path))]
+    return tree
+
+
+@contextlib.contextmanager
+def unpacked(archive):
+    with tempfile.TemporaryDirectory() as folder, tarfile.open(archive) as files:
+        files.extractall(folder)
+        yield Path(folder), json.loads((Path(folder) / "tree.json").read_text())
+
+
+def stored(part):
+    """For each release that could store this part: its name, the part, and the tree that it holds."""
+    for archive in sorted(RELEASED.glob("*.tar.gz")):
+        with unpacked(archive) as (folder, tree):
+            if (folder / part).exists():
+                yield archive.name.split(".")[0], folder / part, tree
+
+
+def test_api(_):
+    """each public member of the release is still listed as shipped"""
+    def git(*words):
+        return subprocess.run(["git", *words], cwd=servers.REPOSITORY, capture_output=True, text=True).stdout
+
+    files = [name for name in git("ls-tree", "-r", "--name-only", API_RELEASE).split() if "PublicAPI." in name]
+    if not files:
+        raise unittest.SkipTest("this copy has no history")
+    shipped = "".join(file.read_text() for file in servers.REPOSITORY.glob("*/*/PublicAPI.Shipped.txt"))
+    listed = {line.split(" (forwarded, ")[0] for line in shipped.splitlines()}
+    gone = {line for name in files for line in git("show", f"{API_RELEASE}:{name}").splitlines()} - listed
+    assert not gone, sorted(gone)
+
+
+def test_settings(_):
+    """each released setting is still known"""
+    require("settings", settings())
+
+
+def test_flags(server):
+    """each released command still has its flags"""
+    require("flags", flags(commands()))
+    assert coord("ls", "/", "--server", server.address).split() == ["zookeeper"]
+
+
+def test_routes(server):
+    """each released route of the admin port is still served"""
+    assert not is_served(server, "/commands/nonsense") and not is_served(server, "/nonsense")
+    require("routes", [route for route in released("routes") if is_served(server, route)])
+
+
+def test_metrics(server):
+    """each released metric still has its name"""
+    require("metrics", metrics(server))
+
+
+def test_data_directories(_):
+    """a data directory of each format opens whole, and takes writes"""
+    formats = set()
+    for release, data, tree in stored("data"):
+        formats.add(re.search(r"format\D*(\d+)", (data / "MANIFEST").read_text())[1])
+        server = servers.Server("coord", SETTINGS)
+        shutil.copytree(data, server.data, dirs_exist_ok=True)
+        with server:
+            assert tree_of(server) == tree, release
+            with connected(server) as client:
+                assert client.create("/app/queue/entry-", sequence=True) == "/app/queue/entry-0000000005", release
+    assert formats >= {"1", "2", "3"}, formats
+
+
+def test_backups(_):
+    """a backup of each format is restored whole"""
+    restored = []
+    for release, backup, tree in stored("backup"):
+        server = servers.Server("coord", SETTINGS)
+        coord("backup", "restore", "--from", backup, "--data", server.data)
+        with server:
+            assert tree_of(server) == tree, release
+        restored.append(release)
+    assert len(restored) >= 2, restored
+
+
+def test_dumps(server):
+    """a dump of each format is loaded whole"""
+    def contents(tree):
+        return {path: (znode["data"], znode["acl"]) for path, znode in tree.items()}
+
+    loaded = []
+    for part in ("dump.jsonl", "dump.tar"):
+        for release, dump, tree in stored(part):
+            coord("load", dump, "/app", "--servers", server.address, "--auth", "digest:" + SUPER)
+            assert contents(tree_of(server)) == contents(tree), (release, part)
+            with connected(server) as client:
+                client.delete("/app", recursive=True)
+            loaded.append(release)
+    assert len(loaded) >= 4, loaded
+
+
+def fill_snapshot(server):
+    """Writes one of each kind of znode, then so much that the silo takes snapshots and reuses its old files."""
+    with connected(server) as client:
+        client.create("/app/text", "grüße 日本".encode(), makepath=True)
+        client.create("/app/名前 with spaces", bytes(range(256)))
+        client.create("/app/null", None)
+        client.create("/app/secret", b"s", acl=[make_digest_acl("ann", "pw", read=True, admin=True)])
+        wire = zkwire.Client(server.port)
+        wire.must(zkwire.create_container("/app/container"))
+        wire.must(zkwire.create("/app/container/child"))
+        wire.must(zkwire.create_ttl("/app/ttl", b"t", 30 * YEAR_MS))
+        wire.close()
+        while (server.data / "log-000000000008.wal").exists() or client.exists("/app/null").version < 100:
+            client.set("/app/null", bytes(500_000))
+        client.set("/app/null", None)
+
+
+def fill_log(server):
+    """Writes what only the log will hold."""
+    with connected(server) as client:
+        for _ in range(5):
+            client.create("/app/queue/entry-", b"job", sequence=True, makepath=True)
+        both = client.transaction()
+        both.delete("/app/queue/entry-0000000000")
+        both.set_data("/app/queue", b"one taken")
+        both.commit()
+        for done in [client.create_async(f"/app/burst-{number}", b"%d" % number) for number in range(50)]:
+            done.get()
+
+
+def record(name, program):
+    """Adds a release to tests/released."""
+    with tempfile.TemporaryDirectory() as temporary:
+        folder = Path(temporary)
+        known = settings(program)
+        extra = [f"Coord:SegmentBytes={3 << 20}", f"Coord:SnapshotLogBytes={1 << 20}"]
+        first = servers.Server("coord", SETTINGS + extra)
+        first.program = program
+        with first:
+            fill_snapshot(first)
+            first.stop()
+            shutil.copytree(first.data, folder / "data")
+        if "Backup:To" in known:
+            (folder / "backup").mkdir()
+            extra += [f"Coord:Backup:To={folder / 'backup'}", "Coord:Backup:IntervalMs=100", "Coord:Dashboard=true"]
+        server = servers.Server("coord", SETTINGS + extra)
+        server.program = program
+        server.data.rmdir()
+        shutil.move(folder / "data", server.data)
+        with server:
+            routes = ["/commands/" + name for name in re.findall(r"commands/(\w+)", fetch(server, "/commands")[1])]
+            offered = {"settings": known, "metrics": list(metrics(server)), "routes": routes,
+                       "flags": list(flags(commands(), program))}
+            fill_log(server)
+            (folder / "tree.json").write_text(json.dumps(tree_of(server), indent=1))
+            for dump in ("dump.jsonl", "dump.tar"):
+                coord("dump", "/app", "-o", folder / dump, "--servers", server.address, "--auth", "digest:" + SUPER,
+                      program=program, check=False)
+            if "Backup:To" in known:
+                with connected(server) as client:
+                    newest = client.exists("/app").pzxid
+                suite.eventually(lambda: float(re.search(
+                    r"^coord_backup_zxid\S* (\S+)", fetch(server, "/metrics")[1], re.MULTILINE)[1]) >= newest, "backup")
+            server.stop()
+            shutil.copytree(server.data, folder / "data", ignore=shutil.ignore_patterns("admin-token*"))
+        with tarfile.open(RELEASED / f"{name}.tar.gz", "w:gz") as archive:
+            for part in sorted(folder.iterdir()):
+                archive.add(part, part.name)
+    for kind, lines in offered.items():
+        (RELEASED / f"{kind}.txt").write_text("".join(line + "\n" for line in sorted(released(kind) | set(lines))))
+
+
+def main():
+    parser = suite.arguments(__doc__)
+    parser.add_argument("--record", metavar="NAME")
+    parser.add_argument("--program", default="./coord", help="the program to record")
+    options = parser.parse_args()
+    if options.record:
+        return record(options.record, [options.program])
+    report = suite.Report("compatibility")
+    with servers.Server("coord", [*SETTINGS, "Coord:Dashboard=true"]) as server:
+        suite.run_tests(report, options.match, suite.tests_of(sys.modules[__name__]), server)
+    sys.exit(report.finish())
+
+
+if __name__ == "__main__":
+    main()

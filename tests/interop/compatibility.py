@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """What a release offered is still there, and what it stored opens whole. tests/released has the records.
 
 For a new release, `--record NAME` adds what its program offers to the lists, and saves its data as NAME.tar.gz.
@@ -64,8 +64,10 @@ def flags(commands, program=("./coord",)):
     """Lines `COMMAND --FLAG`, from the help of each command."""
     for command in commands:
         text = coord(*command.split(), "--help", program=program, check=False)
-        if f"coord {command}" in text:
-            yield f"{command} --help"
+        # An unknown command gets the help of the whole program.
+        if f"coord {command}" not in text:
+            continue
+        yield f"{command} --help"
         for line in text.splitlines():
             if names := re.match(r"  (-[-\w?]+(?:, -[-\w?]+)*)", line):
                 yield from (f"{command} {name}" for name in names[1].split(", ") if name not in ("-?", "-h", "--help"))
@@ -160,9 +162,17 @@ def test_routes(server):
     require("routes", [route for route in released("routes") if is_served(server, route)])
 
 
-def test_metrics(server):
+def test_metrics(_):
     """each released metric still has its name"""
-    require("metrics", metrics(server))
+    # Some metrics appear only once there is a snapshot, or a backup.
+    with unpacked(RELEASED / "339de3a0.tar.gz") as (folder, _):
+        (folder / "new").mkdir()
+        backup = [f"Coord:Backup:To={folder / 'new'}", "Coord:Backup:IntervalMs=100"]
+        server = servers.Server("coord", SETTINGS + backup)
+        shutil.copytree(folder / "data", server.data, dirs_exist_ok=True)
+        with server:
+            suite.eventually(lambda: "coord_backup_age_seconds" in metrics(server), "a first backup")
+            require("metrics", metrics(server))
 
 
 def test_data_directories(_):
@@ -194,7 +204,8 @@ def test_backups(_):
 def test_dumps(server):
     """a dump of each format is loaded whole"""
     def contents(tree):
-        return {path: (znode["data"], znode["acl"]) for path, znode in tree.items()}
+        # A dump does not tell null data from empty data.
+        return {path: (znode["data"] or "", znode["acl"]) for path, znode in tree.items()}
 
     loaded = []
     for part in ("dump.jsonl", "dump.tar"):

@@ -103,6 +103,9 @@ internal static partial class GatewayLog
         "Refused a request of the client {Client}: {Reason}. Make it request less, or see the limit in docs/LIMITS.md")]
     public static partial void RequestRefused(ILogger logger, IPEndPoint client, string reason);
 
+    [LoggerMessage(570, LogLevel.Warning, "The client {Client} was not served, because {Reason}")]
+    public static partial void Mismatch(ILogger logger, IPEndPoint client, string reason);
+
     [LoggerMessage(116, LogLevel.Debug, "Answered {Word} to {Client}")]
     public static partial void Word(ILogger logger, string word, IPEndPoint client);
 }

@@ -26,6 +26,21 @@ public static class MultiHeader
         return (OpCode)code;
     }
 
+    /// <summary>
+    /// Reads the header of a result, and the code of a failed one, in ZooKeeper's form or in ClickHouse Keeper's.
+    /// </summary>
+    /// <param name="reader">Where to read.</param>
+    /// <param name="code">Why the operation has failed.</param>
+    /// <returns>The operation, whose result follows; <see cref="OpCode.Error"/> if it has failed.</returns>
+    public static OpCode ReadResult(ref JuteReader reader, out CoordErrorCode code)
+    {
+        var op = (OpCode)reader.ReadInt();
+        reader.ReadBool();
+        code = (CoordErrorCode)reader.ReadInt();
+        code = op == OpCode.Error ? (CoordErrorCode)reader.ReadInt() : code;
+        return code == CoordErrorCode.Ok ? op : OpCode.Error;
+    }
+
     /// <summary>Reads the header of the next operation. Returns false at the end, or if the bytes end before.</summary>
     public static bool TryReadNext(ref JuteReader reader, out OpCode op)
     {

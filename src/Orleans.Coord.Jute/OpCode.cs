@@ -146,4 +146,7 @@ public enum OpCode
 
     /// <summary>Ours: tell a contender for a lock who is before it.</summary>
     GetTurn = 1007,
+
+    /// <summary>Ours: list a znode's children after a name, in order, up to a number.</summary>
+    ListPage = 1008,
 }

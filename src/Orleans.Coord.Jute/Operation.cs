@@ -178,6 +178,7 @@ public sealed record Operation(
         new(OpCode.LinearizableRead, OperationKind.Sync, "LINR", RequestRecord.Wrapped),
         new(OpCode.GetChanges, OperationKind.Read, "CHNG", RequestRecord.Own),
         new(OpCode.GetTurn, OperationKind.Read, "TURN", RequestRecord.Own),
+        new(OpCode.ListPage, OperationKind.Read, "PAGE", RequestRecord.Own, OperationTraits.InSlices),
         new(OpCode.TransferLeadership, OperationKind.Steer, "LEAD", RequestRecord.Own),
         new(OpCode.EndSession, OperationKind.Steer, "ENDS", RequestRecord.Own),
         // The server removes this wrapper before it looks here. So a traced request within another one is unknown.

@@ -391,6 +391,14 @@ public sealed class Replica
     /// <summary>A connection's client has read some or all of the output that had filled up.</summary>
     public void Drained(IClientConnection connection) => _server.Drained(connection);
 
+    /// <summary>The host has checked the token that it got by <see cref="IKerberosExchange.Take"/>.</summary>
+    public void KerberosAnswered(IClientConnection connection, SaslStep step)
+    {
+        ArgumentNullException.ThrowIfNull(connection);
+        // The session has stalled at its SASL request, and tries again when this turn ends.
+        (connection.Attachment as ClientSession)?.Kerberos?.Answered(step);
+    }
+
     /// <summary>The connection is gone. The session stays until it expires.</summary>
     public void Disconnected(IClientConnection connection) => _table.Disconnected(connection);
 

@@ -50,6 +50,17 @@ public sealed partial class CoordStateMachine
         RaiseLevel(level);
     }
 
+    /// <summary>What this member's settings change about reads.</summary>
+    public ReadRules ReadRules
+    {
+        get => _core.ReadRules;
+        set
+        {
+            _core.ReadRules = value;
+            _virtualNodes.Update();
+        }
+    }
+
     /// <summary>The index of the last applied entry. It is also the zxid of the newest write.</summary>
     public long LastApplied => _core.LastApplied;
 
@@ -511,7 +522,7 @@ public sealed partial class CoordStateMachine
     {
         Invariant.Check(level > FeatureLevel && level <= FeatureLevels.Latest);
         _core.FeatureLevel = level;
-        _virtualNodes.LevelChanged();
+        _virtualNodes.Update();
     }
 
     // A clock slightly behind the last leader's must not turn time back. A clock far behind is either right, and the

@@ -12,6 +12,8 @@ internal sealed class TreeCore(ZnodeTree tree, SessionTable sessions, long lastA
 
     public WatchTable Watches { get; } = new();
 
+    public ReadRules ReadRules { get; set; } = new();
+
     /// <summary>The newest changes, for clients that were away.</summary>
     public ChangeHistory History { get; set; } = new(lastApplied, ChangeLimits.Default);
 

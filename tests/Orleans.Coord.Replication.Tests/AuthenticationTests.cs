@@ -45,8 +45,9 @@ public sealed class AuthenticationTests
     public void A_wrong_password_or_user_is_refused_and_closes_the_connection(string user, string password)
     {
         TestClient client = SiloWith(_users).Join();
-        Assert.Equal(CoordErrorCode.AuthFailed, Login(client, user, password).Code);
-        Assert.NotNull(client.Closed);
+        Reply reply = Login(client, user, password);
+        Assert.Equal((CoordErrorCode.AuthFailed, "FFFFFFFF"), (reply.Code, Convert.ToHexString(reply.Body)));
+        Assert.Equal(ClosingKind.Mismatch, client.ClosedFor);
     }
 
     [Theory]

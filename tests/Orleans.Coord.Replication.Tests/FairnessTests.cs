@@ -396,8 +396,8 @@ public sealed class FairnessTests
     {
         var silo = new TestSilo(
             TestSilo.DefaultOptions with { Watches = new WatchLimits { MaxOfSession = 2, Max = 3 } });
-        TestClient client = silo.Join();
-        TestClient other = silo.Join();
+        TestClient client = silo.Join().AsSdk();
+        TestClient other = silo.Join().AsSdk();
         foreach (string path in new[] { "/w0", "/w1", "/w0", "/w2" })
         {
             AddExists(client, path);

@@ -440,7 +440,7 @@ public sealed class MembershipTests
     }
 
     [Fact]
-    public void A_change_while_the_voters_are_changing_is_told_to_wait()
+    public void A_move_while_the_voters_are_changing_is_told_to_wait()
     {
         TestMember leader = Start();
         TestClient admin = Admin(leader);
@@ -449,9 +449,50 @@ public sealed class MembershipTests
         admin.Send();
         _group.RunUntil(() => leader.Replica.Raft.Configuration.IsJoint, "the change");
         Assert.Equal(Ok, _group.Next(admin).Code);
-        Assert.Equal(ReconfigInProgress, Change(admin, joining: TestGroup.Line(9)).Code);
-        _group.RunUntil(() => !leader.Replica.Raft.Configuration.IsJoint, "its end");
+        Assert.Equal(ReconfigInProgress, Change(admin, joining: Typo(_group.Members.Last(m => m != leader))).Code);
         Assert.Equal(Ok, Change(admin, joining: TestGroup.Line(9)).Code);
+    }
+
+    [Theory]
+    [InlineData(5, false, false)]
+    [InlineData(5, true, false)]
+    [InlineData(5, false, true)]
+    [InlineData(4, false, false)]
+    [InlineData(4, false, true)]
+    public void A_removal_may_follow_the_answer_to_the_last_one(int members, bool atLeader, bool removesLeader)
+    {
+        for (ulong seed = 1; seed <= 10; seed++)
+        {
+            _group = TestGroup.WithConfiguration(members, seed);
+            TestMember leader = Start();
+            TestMember host = atLeader ? leader : _group.Follower(leader);
+            TestClient admin = Admin(host);
+            TestMember[] leaving = [.. _group.Members.Where(m => m != host && (removesLeader || m != leader))
+                .OrderBy(m => m != leader).Take(2)];
+            // A slower client meets other stages of the first change.
+            Assert.Equal(Ok, Change(admin, leaving: $"{leaving[0].Id}").Code);
+            _group.Run(3 * ((int)seed - 1));
+            Assert.Equal((seed, Ok), (seed, Change(admin, leaving: $"{leaving[1].Id}").Code));
+            _group.RunUntil(() => VotersAre(_group.Members.Except(leaving).Select(m => (int)m.Id.Value)), "the end");
+            Write(admin, "/after");
+        }
+    }
+
+    [Fact]
+    public void Members_may_be_added_one_after_the_answer_to_the_other()
+    {
+        for (ulong seed = 1; seed <= 10; seed++)
+        {
+            _group = TestGroup.WithConfiguration(3, seed);
+            TestClient admin = Admin(Start());
+            foreach (TestMember joiner in (TestMember[])[_group.AddWaiting(), _group.AddWaiting()])
+            {
+                Assert.Equal(Ok, Change(admin, joining: TestGroup.Line(joiner.Id.Value)).Code);
+                _group.Run(10 * ((int)seed - 1));
+            }
+
+            _group.RunUntil(() => VotersAre([1, 2, 3, 4, 5]), "all to vote");
+        }
     }
 
     [Fact]

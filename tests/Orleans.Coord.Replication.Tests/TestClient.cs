@@ -14,6 +14,8 @@ internal sealed class TestClient(ITurns silo) : IClientConnection
 
     public IPEndPoint RemoteEndPoint { get; init; } = new(IPAddress.Loopback, 40000);
 
+    public IReadOnlyList<(string Scheme, string Id)> TransportIdentities { get; init; } = [];
+
     public JuteWriter Output { get; } = new();
 
     public int OutputLength => Output.Length;
@@ -70,6 +72,20 @@ internal sealed class TestClient(ITurns silo) : IClientConnection
     }
 
     public void Close(string reason) => Closed ??= reason;
+
+    public void Close(string reason, ClosingKind kind) => (Closed, ClosedFor) = (Closed ?? reason, ClosedFor ?? kind);
+
+    /// <summary>The kind of that reason, if the replica has named one.</summary>
+    public ClosingKind? ClosedFor { get; private set; }
+
+    /// <summary>Asks for the extensions, as our SDK does first on each connection.</summary>
+    public TestClient AsSdk()
+    {
+        AddGet("/zookeeper/coord");
+        Send();
+        Assert.Equal(CoordErrorCode.Ok, Next().Code);
+        return this;
+    }
 
     public void Refused(string reason) => Refusals.Add(reason);
 

@@ -450,7 +450,7 @@ public sealed class ThrongTests
             LocalSessions = areLocal,
         });
         TestClient[] clients = Join(silo, 200);
-        int[] watches = [.. clients.Select(TakeAll)];
+        int[] watches = [.. clients.Select(static client => TakeAll(client.AsSdk()))];
         Assert.Equal(0, watches[^1]);
         Assert.NotEqual(0, TakeAll(JoinFromElsewhere(silo)));
 

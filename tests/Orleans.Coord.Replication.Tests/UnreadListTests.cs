@@ -72,7 +72,7 @@ public sealed class UnreadListTests
     public void A_list_gets_no_watch_if_others_have_taken_the_room_meanwhile()
     {
         var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 10_000 });
-        TestClient slow = JoinAndFill(silo);
+        TestClient slow = JoinAndFill(silo).AsSdk();
         silo.Replica.Machine.Watches.Limits = silo.Replica.Machine.Watches.Limits with { Max = 1 };
         slow.IsOutputFull = true;
         List(slow);

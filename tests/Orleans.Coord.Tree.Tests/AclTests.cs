@@ -122,7 +122,7 @@ public sealed class AclTests
         _grid.Create("/a");
         _grid.Create("/a/b");
         _grid.SetAcl("/a", -1, new Acl(given, "world", "anyone"));
-        Assert.Equal(Ok, _grid.Exists("/a"));
+        Assert.Equal(read, _grid.Exists("/a"));
         Assert.Equal(read, _grid.GetData("/a"));
         Assert.Equal(read, _grid.GetChildren("/a"));
         Assert.Equal(read, _grid.Read(OpCode.GetChildren2, Body.PathWatch("/a", false)));

@@ -41,13 +41,44 @@ public sealed class KeeperTests
         Assert.Equal("3", _grid.Data("/keeper/api_version"));
         Assert.Equal(CoordErrorCode.Ok, _grid.GetData("/keeper/feature_flags"));
         var reader = new JuteReader(_grid.Reply.Written);
-        Assert.Equal([0xFB, 0xE0], reader.ReadBuffer().ToArray());
+        Assert.Equal([0xFB, 0xF4], reader.ReadBuffer().ToArray());
         Assert.Equal(["api_version", "feature_flags"], _grid.Children("/keeper"));
         Assert.Equal(["zookeeper"], _grid.Children("/"));
         Assert.Equal(CoordErrorCode.NoNode, _grid.Exists("/keeper/other"));
         Assert.Equal(CoordErrorCode.NoNode, _grid.SetData("/keeper/api_version", "4"));
         Assert.Equal(CoordErrorCode.Ok, _grid.Create("/keeper", data: "real"));
         Assert.Equal("real", _grid.Data("/keeper"));
+    }
+
+    [Theory]
+    [InlineData(FeatureLevels.MultiStat - 1, false, "FB74")]
+    [InlineData(FeatureLevels.MultiStat, true, "FBFC")]
+    public void The_flags_follow_the_level_and_the_settings(byte level, bool hasTtl, string flags)
+    {
+        var grid = new Harness { Level = level };
+        grid.Machine.ReadRules = new() { HasTtl = hasTtl };
+        grid.Open(1);
+        Assert.Equal(CoordErrorCode.Ok, grid.GetData("/keeper/feature_flags"));
+        Assert.Equal(flags, Convert.ToHexString(new JuteReader(grid.Reply.Written).ReadBuffer()));
+    }
+
+    [Theory]
+    [InlineData("00000003 00 ffffff9b", "/keeper/feature_flags")]
+    [InlineData("00000003 00 ffffff9b", "/keeper/api_version", "/zookeeper/coord")]
+    [InlineData("ffffffff 00 ffffff9b ffffff9b")]
+    [InlineData("ffffffff 00 ffffff9b ffffff9b", "/keeper")]
+    [InlineData("ffffffff 00 ffffff9b ffffff9b", "/zookeeper/coord", "/keeper/feature_flags")]
+    public void A_failed_part_of_a_multiRead_has_the_form_that_its_client_expects(string form, params string[] read)
+    {
+        _grid.Open(1);
+        Assert.All(read, path => Assert.Equal(CoordErrorCode.Ok, _grid.GetData(path)));
+        _grid.Read(OpCode.MultiRead, Body.Multi((OpCode.Exists, Body.PathWatch("/none", false))));
+        Assert.Equal(
+            Convert.FromHexString($"{form} ffffffff 01 ffffffff".Replace(" ", "", StringComparison.Ordinal)),
+            _grid.Reply.Written.ToArray());
+        var reader = new JuteReader(_grid.Reply.Written);
+        Assert.Equal(OpCode.Error, MultiHeader.ReadResult(ref reader, out CoordErrorCode code));
+        Assert.Equal((CoordErrorCode.NoNode, 9), (code, reader.Rest.Length));
     }
 
     [Fact]
@@ -267,6 +298,7 @@ public sealed class KeeperTests
     public void In_a_multiRead_they_stand_beside_the_others()
     {
         MakeFamily();
+        _grid.GetData("/keeper/feature_flags");
         byte[] body = Body.Multi(
             (OpCode.Exists, Body.PathWatch("/a", false)),
             (OpCode.FilteredList, ListBody("/x", 0)),
@@ -276,8 +308,7 @@ public sealed class KeeperTests
         var reader = new JuteReader(_grid.Reply.Written);
         Assert.Equal(OpCode.Exists, ReadHeader(ref reader));
         reader.ReadStat();
-        Assert.Equal((OpCode.Error, false), ((OpCode)reader.ReadInt(), reader.ReadBool()));
-        Assert.Equal((-101, -101), (reader.ReadInt(), reader.ReadInt()));
+        Assert.Equal((500, false, -101), (reader.ReadInt(), reader.ReadBool(), reader.ReadInt()));
         Assert.Equal(OpCode.FilteredList, ReadHeader(ref reader));
         Assert.Equal(["e"], Harness.ReadStrings(ref reader));
         reader.ReadStat();

@@ -69,6 +69,10 @@ internal sealed partial class ClientConnection
             _gateway.Counters.AddFault();
             _gateway.Log.Fault(RemoteEndPoint, reason);
         }
+        else if (kind == ClosingKind.Mismatch && _closeReason is null)
+        {
+            _gateway.Log.Mismatch(RemoteEndPoint, reason);
+        }
 
         Close(reason);
     }

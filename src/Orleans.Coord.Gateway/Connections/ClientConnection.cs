@@ -242,6 +242,12 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
 
     private bool Connect(byte[] body)
     {
+        if (KeeperHandshake.Refuse(body) is { } reason)
+        {
+            _gateway.Log.Mismatch(RemoteEndPoint, reason);
+            return false;
+        }
+
         ConnectRequest? request = ConnectRequest.TryRead(body);
         if (request is null)
         {

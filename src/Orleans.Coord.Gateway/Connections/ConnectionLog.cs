@@ -31,6 +31,15 @@ internal sealed class ConnectionLog(ILogger logger, int maxLinesPerSecond)
         }
     }
 
+    /// <summary>The client cannot be served until somebody changes it, or the settings.</summary>
+    public void Mismatch(IPEndPoint client, string reason)
+    {
+        if (MayWrite(LogLevel.Warning, reason))
+        {
+            GatewayLog.Mismatch(logger, client, reason);
+        }
+    }
+
     /// <summary>The client spoke without TLS to a port for TLS only.</summary>
     public void WithoutTls(IPEndPoint client)
     {

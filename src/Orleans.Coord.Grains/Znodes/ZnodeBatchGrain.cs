@@ -193,10 +193,9 @@ internal sealed class ZnodeBatchGrain(IGrainContext context, CallerSessions call
         foreach (ZnodeRead read in reads)
         {
             bytes += ReadingBytes + (sizeof(char) * read.Path.Length);
-            OpCode op = MultiHeader.Read(ref reader);
+            OpCode op = MultiHeader.ReadResult(ref reader, out _);
             if (op == OpCode.Error)
             {
-                reader.ReadInt();
                 continue;
             }
 
@@ -223,7 +222,8 @@ internal sealed class ZnodeBatchGrain(IGrainContext context, CallerSessions call
 
     private static ZnodeReading ReadFound(string path, ref JuteReader reader)
     {
-        switch (MultiHeader.Read(ref reader))
+        // Callers share the session. If one of them has read Keeper's flags, failures come in Keeper's form.
+        switch (MultiHeader.ReadResult(ref reader, out CoordErrorCode code))
         {
             case OpCode.GetData:
                 byte[] data = reader.ReadBuffer().ToArray();
@@ -234,7 +234,7 @@ internal sealed class ZnodeBatchGrain(IGrainContext context, CallerSessions call
             case OpCode.Exists:
                 return new ZnodeReading(path, CoordErrorCode.Ok, reader.ReadStat(), null, null);
             default:
-                return new ZnodeReading(path, (CoordErrorCode)reader.ReadInt(), null, null, null);
+                return new ZnodeReading(path, code, null, null, null);
         }
     }
 

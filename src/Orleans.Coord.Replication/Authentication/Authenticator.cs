@@ -14,6 +14,7 @@ internal sealed class Authenticator
     private readonly AuthenticationOptions _options;
     private readonly ReadOnlyMemory<byte> _secret;
     private readonly string[] _schemes;
+    private readonly HashSet<(string Scheme, string? Id)> _superUsers;
     private ulong _nonces;
 
     /// <exception cref="ArgumentException">A scheme is unknown, or two providers have the same.</exception>
@@ -21,6 +22,7 @@ internal sealed class Authenticator
     {
         _options = options;
         _secret = secret;
+        _superUsers = [("digest", options.SuperDigest), ("sasl", options.SaslSuperUser), .. options.SuperUsers];
         _schemes = [.. options.Providers.Select(provider => provider.Scheme)];
         foreach (string scheme in _schemes)
         {
@@ -41,12 +43,15 @@ internal sealed class Authenticator
             }
         }
 
-        if (options.RequiredSchemes is ["sasl"] && options.SaslUsers.Count == 0)
+        if (options.RequiredSchemes is ["sasl"] && !HasSasl)
         {
             throw new ArgumentException(
-                "RequireAuth: it requires sasl, but there is no SASL user. Add one with Sasl:Users:NAME.");
+                "RequireAuth: it requires sasl, but there is no SASL user. Add one with Sasl:Users:NAME, or set "
+                + "Kerberos:Keytab.");
         }
     }
+
+    private bool HasSasl => _options.SaslUsers.Count > 0 || _options.Kerberos is not null;
 
     /// <summary>The identities that a connection has from the start.</summary>
     public CallerIdentities IdentitiesOf(IClientConnection connection)
@@ -54,7 +59,11 @@ internal sealed class Authenticator
         var identities = new CallerIdentities(connection.RemoteEndPoint.Address.ToString(), _schemes);
         foreach ((string scheme, string id) in connection.TransportIdentities)
         {
-            identities.Add(scheme, id);
+            Add(identities, scheme, id);
+            if (scheme == "x509" && CertificateNames.Shorten(id, _options.CertificateAttributes) is { } shortened)
+            {
+                Add(identities, scheme, shortened);
+            }
         }
 
         return identities;
@@ -115,56 +124,110 @@ internal sealed class Authenticator
         };
     }
 
+    /// <summary>
+    /// Whether a SASL request must wait, because the host checks its token. Ask until the answer is false, and only
+    /// then call <see cref="Sasl"/>.
+    /// </summary>
+    public bool WaitsForKerberos(ClientSession session, ReadOnlySpan<byte> body)
+    {
+        if (_options.Kerberos is not { } acceptor || session.Sasl is not null
+            || !TryReadToken(body, out ReadOnlySpan<byte> token) || token.Length > CoordLimits.MaxCredentialsBytes)
+        {
+            return false;
+        }
+
+        session.Kerberos ??= KerberosLogin.BeginsWith(token) ? new(acceptor.Begin(session.Connection)) : null;
+        return session.Kerberos?.Waits(token) == true;
+    }
+
     /// <summary>Takes one step of a SASL exchange.</summary>
     /// <param name="session">The session that sent it.</param>
     /// <param name="body">The request's body: a token.</param>
-    /// <param name="token">The token to answer with; null for none.</param>
-    public CoordErrorCode Sasl(ClientSession session, ReadOnlySpan<byte> body, out byte[]? token)
+    /// <param name="step">The token to answer with, or why the login has failed.</param>
+    public CoordErrorCode Sasl(ClientSession session, ReadOnlySpan<byte> body, out SaslStep step)
     {
-        token = null;
-        var reader = new JuteReader(body);
-        ReadOnlySpan<byte> response = reader.ReadBuffer(out bool isNull);
-        if (reader.Failed || isNull)
+        if (!TryReadToken(body, out ReadOnlySpan<byte> token))
         {
+            step = new();
             return CoordErrorCode.MarshallingError;
+        }
+
+        step = NextStep(session, token);
+        if (step.User is { } user)
+        {
+            Add(session.Identities, "sasl", user);
+        }
+
+        return step.Failure is null ? CoordErrorCode.Ok
+            : _options.RequiredSchemes.Contains("sasl") ? CoordErrorCode.SessionClosedRequireSaslAuth
+            : CoordErrorCode.AuthFailed;
+    }
+
+    private static bool TryReadToken(ReadOnlySpan<byte> body, out ReadOnlySpan<byte> token)
+    {
+        var reader = new JuteReader(body);
+        token = reader.ReadBuffer(out bool isNull);
+        return !reader.Failed && !isNull;
+    }
+
+    private SaslStep NextStep(ClientSession session, ReadOnlySpan<byte> token)
+    {
+        if (session.Sasl is null && _options.Kerberos is null && KerberosLogin.BeginsWith(token))
+        {
+            return new() { Failure = "it tried Kerberos, but Coord:Kerberos:Keytab is not set here" };
+        }
+
+        if (!HasSasl)
+        {
+            // ZooKeeper answers like this if SASL is not set up. Clients then continue without it.
+            return new();
+        }
+
+        if (token.Length > CoordLimits.MaxCredentialsBytes)
+        {
+            return new() { Failure = $"its token is longer than {CoordLimits.MaxCredentialsBytes} bytes" };
+        }
+
+        if (session.Kerberos is { } login)
+        {
+            return login.TakeAnswer();
         }
 
         if (_options.SaslUsers.Count == 0)
         {
-            // ZooKeeper answers like this if SASL is not set up. Clients then continue without it.
-            return CoordErrorCode.Ok;
+            return new() { Failure = "it did not use Kerberos, and Coord:Sasl:Users has no user for DIGEST-MD5" };
         }
 
         session.Sasl ??= new DigestMd5Exchange(_options.SaslUsers, NewNonce(session.Id));
-        token = response.Length > CoordLimits.MaxCredentialsBytes ? null : session.Sasl.Next(response);
-        if (token is null)
-        {
-            return _options.RequiredSchemes.Contains("sasl")
-                ? CoordErrorCode.SessionClosedRequireSaslAuth
-                : CoordErrorCode.AuthFailed;
-        }
+        return session.Sasl.Next(token) is { } answer
+            ? new() { Token = answer, User = session.Sasl.User }
+            : new() { Failure = "its user is not in Coord:Sasl:Users, or its password is wrong" };
+    }
 
-        if (session.Sasl.User is { } user)
-        {
-            session.Identities.Add("sasl", user);
-            if (user == _options.SaslSuperUser)
-            {
-                session.Identities.Add("super", "");
-            }
-        }
+    private void Add(CallerIdentities identities, string scheme, string id)
+    {
+        identities.Add(scheme, id);
+        AddIfSuper(identities, scheme, id);
+    }
 
-        return CoordErrorCode.Ok;
+    private void AddIfSuper(CallerIdentities identities, string scheme, string id)
+    {
+        if (_superUsers.Contains((scheme, id)))
+        {
+            identities.Add("super", "");
+        }
     }
 
     private bool AddDigest(CallerIdentities identities, ReadOnlySpan<byte> credentials, out bool tooMany)
     {
-        string id = CallerIdentities.DigestId(Encoding.UTF8.GetString(credentials));
-        if (id == _options.SuperDigest)
+        tooMany = false;
+        foreach (HashAlgorithmName algorithm in _options.DigestAlgorithms)
         {
-            identities.Add("super", "");
+            string id = CallerIdentities.DigestId(Encoding.UTF8.GetString(credentials), algorithm);
+            AddIfSuper(identities, "digest", id);
+            tooMany |= !identities.TryAdd("digest", id);
         }
 
-        tooMany = !identities.TryAdd("digest", id);
         return !tooMany;
     }
 

@@ -316,7 +316,7 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
     /// <summary>What the leader knows about a request to change the membership when it proposes it.</summary>
     public CommandOptions LeadersView(ReadOnlySpan<byte> body, ReadOnlySpan<byte> identities)
     {
-        if (core.Raft.Configuration.IsJoint || IsReplaying)
+        if (IsReplaying)
         {
             return CommandOptions.ReconfigUnderWay;
         }
@@ -326,6 +326,14 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
             request, 0, core.Machine.FeatureLevel, out EnsembleConfig? next))
         {
             return CommandOptions.None;
+        }
+
+        // A reconfig is answered before the joint change that it causes, so the next one may meet that change. It
+        // counts on the new voters, because it commits after them. But a wrong address could cut off an old voter that
+        // the joint change still needs.
+        if (core.Raft.Configuration.IsJoint && next.Members.Any(Moves))
+        {
+            return CommandOptions.ReconfigUnderWay;
         }
 
         if (!KeepsQuorum(next, core.Raft.IsCaughtUp))
@@ -366,9 +374,12 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
         before is not null && AddressOf(before) != AddressOf(after)
         && !new DnsEndPoint(after.Host, after.PeerPort).Equals(_given.GetValueOrDefault(after.Replica));
 
+    private bool Moves(EnsembleMember member) =>
+        member.Id is >= 1 and <= byte.MaxValue && NeedsNewLink(core.Machine.Ensemble.Find(member.Replica), member);
+
     private bool KeepsQuorum(EnsembleConfig next, Func<ReplicaId, bool> follows)
     {
-        QuorumConfig now = core.Raft.Configuration;
+        var now = QuorumConfig.Create(core.Raft.Configuration.Voters);
         (int voters, int added, int kept, int present, int moved, bool waits) = (0, 0, 0, 0, 0, false);
         foreach (EnsembleMember member in next.Members.Where(static member => !member.IsObserver))
         {

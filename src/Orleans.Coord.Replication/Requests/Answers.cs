@@ -208,6 +208,7 @@ internal sealed class Answers(
         CoordErrorCode code = machine.Read(op, body, session.Id, session.Identities, output);
         NoteRefusedWatch(session, code);
         WireFrames.EndReply(output, start, code);
+        CloseIfUnwatched(session, op, code);
         return code;
     }
 
@@ -266,7 +267,7 @@ internal sealed class Answers(
 
     private CoordErrorCode AnswerSasl(ClientSession session, int xid, JuteWriter output, ReadOnlySpan<byte> body)
     {
-        CoordErrorCode code = authenticator.Sasl(session, body, out byte[]? token);
+        CoordErrorCode code = authenticator.Sasl(session, body, out SaslStep step);
         budget.Spend(ReadBudget.CostOfLogin(session.Identities.Encoded.Length));
         if (code == CoordErrorCode.MarshallingError)
         {
@@ -274,13 +275,11 @@ internal sealed class Answers(
             return code;
         }
 
-        core.Body.Clear();
-        core.Body.WriteBufferOrNull(token);
-        WireFrames.Reply(output, xid, 0, code, core.Body.Written);
+        WireFrames.SaslReply(output, xid, code, step.Token);
         if (code != CoordErrorCode.Ok)
         {
             core.Counters.RefusedLogins++;
-            table.Close(session, "SASL authentication failed");
+            table.Close(session, $"its SASL login failed: {step.Failure}", ClosingKind.Mismatch);
         }
 
         return code;
@@ -360,10 +359,20 @@ internal sealed class Answers(
         }
 
         session.Connection.FlushAfterTurn();
-        if (read.Code == CoordErrorCode.ThrottledOp && request.Op is OpCode.SetWatches or OpCode.SetWatches2)
+        CloseIfUnwatched(session, request.Op, read.Code);
+    }
+
+    // No client looks at the answer to setWatches, and caches such as Curator's skip a read that fails with a code they
+    // do not know. They would lack znodes and events without a word, but all of them notice a lost connection. Our SDK
+    // knows the code, and waits for room.
+    private void CloseIfUnwatched(ClientSession session, OpCode op, CoordErrorCode code)
+    {
+        if (code == CoordErrorCode.ThrottledOp
+            && (op is OpCode.SetWatches or OpCode.SetWatches2 || session.Identities.Dialect != ClientDialect.Coord))
         {
-            // Clients ignore the answer, and would wait for events that never come.
-            table.Close(session, "it has more watches than are allowed", ClosingKind.Limit);
+            table.Close(
+                session, "it needs more watches than are allowed (Coord:MaxWatchBytes, MaxWatches, MaxSessionWatches)",
+                ClosingKind.Limit);
         }
     }
 

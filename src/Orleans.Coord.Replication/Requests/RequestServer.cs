@@ -517,6 +517,9 @@ internal sealed class RequestServer(
                 // Earlier requests must not gain rights by it, and later ones must not miss them. So it is handled
                 // alone.
                 return Step.Wait;
+            case OperationKind.Sasl when authenticator.WaitsForKerberos(session, body):
+                // The host checks the token on another thread, and brings the result with Replica.KerberosAnswered.
+                return Step.Wait;
             case OperationKind.Unknown:
                 session.HasSentLast = true;
                 break;

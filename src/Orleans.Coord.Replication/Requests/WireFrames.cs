@@ -59,6 +59,18 @@ internal static class WireFrames
     }
 
     /// <summary>
+    /// Writes the answer to a step of a SASL exchange. It has its token even after an error: the Java client reads one
+    /// in any case, and would take its lack for a broken connection and try again for ever.
+    /// </summary>
+    public static void SaslReply(JuteWriter output, int xid, CoordErrorCode code, byte[]? token)
+    {
+        int start = BeginReply(output, xid, 0);
+        output.WriteBufferOrNull(token);
+        EndReply(output, start, CoordErrorCode.Ok);
+        output.PatchInt(start + ErrorOffset, (int)code);
+    }
+
+    /// <summary>
     /// Writes a whole reply that was begun in a writer of its own. If possible, the writers exchange their buffers.
     /// A copy of a large reply would need new memory, and that takes long.
     /// </summary>

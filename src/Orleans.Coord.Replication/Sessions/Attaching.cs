@@ -10,6 +10,7 @@ internal sealed class Attaching(
     ReplicaCore core, ClientTable table, LocalSessions local, SessionExpiry expiry, Proposals proposals,
     RequestServer server, Heartbeats heartbeats, Authenticator authenticator, SessionLimit limit)
 {
+    private readonly ClientsAhead _ahead = new(core);
     private long _connections;
 
     /// <summary>Why an older connection of a session is closed.</summary>
@@ -45,9 +46,7 @@ internal sealed class Attaching(
         if (request.LastZxidSeen > core.Machine.LastApplied)
         {
             // ZooKeeper closes without an answer too. Clients take that as "try another server".
-            connection.Close(
-                $"the client has seen zxid 0x{request.LastZxidSeen:x}, but this replica is at "
-                + $"0x{core.Machine.LastApplied:x}");
+            _ahead.TurnAway(connection, request.LastZxidSeen);
             return;
         }
 

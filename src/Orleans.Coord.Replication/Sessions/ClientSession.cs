@@ -57,6 +57,9 @@ internal sealed class ClientSession(IClientConnection connection, ConnectRequest
     /// <summary>The SASL exchange, once one has begun.</summary>
     public DigestMd5Exchange? Sasl { get; set; }
 
+    /// <summary>The Kerberos login, once one has begun.</summary>
+    public KerberosLogin? Kerberos { get; set; }
+
     /// <summary>Session id; 0 until it is chosen.</summary>
     public long Id { get; set; }
 

@@ -11,4 +11,7 @@ public enum ClosingKind
 
     /// <summary>Serving it failed. That is a defect, and other clients are not affected.</summary>
     Fault,
+
+    /// <summary>The client cannot be served until somebody changes it, or the settings. The reason says how.</summary>
+    Mismatch,
 }

@@ -15,6 +15,8 @@ internal static class TreeLoader
         }
 
         machine.Watches.Limits = options.Watches;
+        machine.ReadRules =
+            new() { ExistsNeedsRead = options.Authentication.ExistsNeedsRead, HasTtl = options.ExtendedTypes };
         machine.Prefetch.FromBytes = options.AlwaysPrefetch ? 0 : machine.Prefetch.FromBytes;
         machine.Watches.MaxEvents = options.MaxEntryEvents ?? machine.Watches.MaxEvents;
         return machine;

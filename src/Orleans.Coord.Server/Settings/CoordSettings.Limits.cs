@@ -41,16 +41,17 @@ internal sealed partial class CoordSettings
     public int MaxSessions { get; set; } = 120_000;
 
     [Setting(
-        "Watches of all clients of this silo. Further ones get `THROTTLEDOP`. If a client sets its old watches again "
-        + "after a reconnect, it is disconnected instead. The last eighth is for sessions with few watches: at most "
-        + "1/32 of the number that is left. Clients at one address can have 31/32 of the limit",
+        "Watches of all clients of this silo. By default, `MaxWatchBytes` is reached first. Further ones get "
+        + "`THROTTLEDOP`. ZooKeeper's clients are disconnected too, because their caches would not notice the code; "
+        + "so is any client that sets its old watches again. The last eighth is for sessions with few watches: at "
+        + "most 1/32 of the number that is left. Clients at one address can have 31/32 of the limit",
         Min = 1, Max = 100_000_000)]
     [Limit(LimitTopic.Clients, "", "`THROTTLEDOP`, or the connection is closed")]
-    public int MaxWatches { get; set; } = 1_200_000;
+    public int MaxWatches { get; set; } = 100_000_000;
 
     [Setting("Watches of one session. Beyond this, the same happens as for `MaxWatches`", Min = 1, Max = 100_000_000)]
     [Limit(LimitTopic.Clients, "", "`THROTTLEDOP`, or the connection is closed")]
-    public int MaxSessionWatches { get; set; } = 200_000;
+    public int MaxSessionWatches { get; set; } = 100_000_000;
 
     [Setting(
         "Memory for all watches: 250 bytes for each, plus its path. Further watchers of a path take 100 bytes, plus "

@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using System.Text;
 using Orleans.Coord.Jute;
 
@@ -51,6 +52,9 @@ public sealed class CallerIdentities
             return all;
         }
     }
+
+    /// <summary>Which extensions the connection's client expects.</summary>
+    public ClientDialect Dialect { get; internal set; }
 
     /// <summary>The scheme of each identity.</summary>
     public IReadOnlyList<string> Schemes => _own;
@@ -110,16 +114,17 @@ public sealed class CallerIdentities
     }
 
     /// <summary>The id that ZooKeeper's digest scheme gives to <c>user:password</c>.</summary>
-    public static string DigestId(string userAndPassword)
+    public static string DigestId(string userAndPassword) => DigestId(userAndPassword, HashAlgorithmName.SHA1);
+
+    /// <summary>The same with another hash than SHA-1 (ZooKeeper's <c>digestAlg</c>).</summary>
+    public static string DigestId(string userAndPassword, HashAlgorithmName algorithm)
     {
         ArgumentNullException.ThrowIfNull(userAndPassword);
-        byte[] bytes = Encoding.UTF8.GetBytes(userAndPassword);
-#pragma warning disable CA5350 // The protocol fixes SHA-1 here.
-        byte[] hash = System.Security.Cryptography.SHA1.HashData(bytes);
-#pragma warning restore CA5350
+        using var hash = IncrementalHash.CreateHash(algorithm);
+        hash.AppendData(Encoding.UTF8.GetBytes(userAndPassword));
         int colon = userAndPassword.IndexOf(':', StringComparison.Ordinal);
         string user = colon < 0 ? userAndPassword : userAndPassword[..colon];
-        return $"{user}:{Convert.ToBase64String(hash)}";
+        return $"{user}:{Convert.ToBase64String(hash.GetHashAndReset())}";
     }
 
     /// <summary>Appends the answer to whoAmI: each scheme with its user, without the passwords' digests.</summary>

@@ -174,6 +174,7 @@ public sealed partial class LongRead
     {
         OpCode.MultiRead => Multi(),
         OpCode.GetEphemerals => Ephemerals(),
+        OpCode.ListPage => Page(),
         OpCode.SetWatches => SetWatches(vectors: 3),
         OpCode.SetWatches2 => SetWatches(vectors: 5),
         _ => Single(),
@@ -237,7 +238,7 @@ public sealed partial class LongRead
             if (_part != CoordErrorCode.Ok)
             {
                 Reply.Truncate(start);
-                MultiFormat.WriteError(Reply, _part);
+                MultiFormat.WriteFailedRead(Reply, op, _part, _who.Dialect);
             }
 
             if (IsSpent)

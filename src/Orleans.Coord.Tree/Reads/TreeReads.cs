@@ -159,7 +159,7 @@ internal sealed class TreeReads(TreeCore core, VirtualNodes virtualNodes)
 
         node.Read(out ZnodeFields fields, out ZnodeData data);
         AclList acl = core.Tree.Acls[fields.Acl];
-        if (op != OpCode.Exists && !acl.IsOpen)
+        if (!acl.IsOpen && (op != OpCode.Exists || core.ReadRules.ExistsNeedsRead))
         {
             Permissions wanted = op == OpCode.GetAcl ? Permissions.Read | Permissions.Admin : Permissions.Read;
             core.ExtraWork += ReadWork.Judgement(acl, who.Encoded);
@@ -177,6 +177,7 @@ internal sealed class TreeReads(TreeCore core, VirtualNodes virtualNodes)
         else if (op == OpCode.GetData)
         {
             reply.WriteBufferOrNull(data.Bytes, data.IsNull);
+            who.Dialect = who.Dialect == ClientDialect.ZooKeeper ? VirtualNodes.DialectOf(path) : who.Dialect;
         }
         else if (op == OpCode.GetAcl)
         {

@@ -25,13 +25,21 @@ internal sealed class VirtualNodes
     /// </summary>
     public static ReadOnlySpan<byte> AboutPath => "/zookeeper/coord"u8;
 
-    /// <summary>The group has agreed to another feature level.</summary>
-    public void LevelChanged()
+    /// <summary>What kind of client reads the data at this path.</summary>
+    public static ClientDialect DialectOf(ReadOnlySpan<byte> path) =>
+        path.SequenceEqual(AboutPath) ? ClientDialect.Coord
+        : KeeperNodes.Announces(path) ? ClientDialect.Keeper
+        : ClientDialect.ZooKeeper;
+
+    /// <summary>The group has agreed to another feature level, or this member has other rules.</summary>
+    public void Update()
     {
+        _keeper.Announce(_core.FeatureLevel, _core.ReadRules);
         string numbered = _core.HasExtensions ? "numbered-writes 1\n" : "";
         byte[] text = Encoding.ASCII.GetBytes(
             $"orleans.coord 1\nfeature-level {(int)_core.FeatureLevel}\n{numbered}linearizable-reads 1\n"
-            + "change-history 1\nleadership-transfer 1\ntrace-context 1\nsession-end 1\nlock-turns 1\n");
+            + "change-history 1\nleadership-transfer 1\ntrace-context 1\nsession-end 1\nlock-turns 1\n"
+            + "paged-lists 1\n");
         _tree.ImportData(_about, text, 0, default);
     }
 

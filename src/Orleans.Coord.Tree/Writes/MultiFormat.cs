@@ -21,6 +21,22 @@ internal static class MultiFormat
         output.WriteInt((int)code);
     }
 
+    /// <summary>
+    /// Writes a failed part of a multiRead. ClickHouse expects the part's own type and no body, and throws on
+    /// ZooKeeper's form. ZooKeeper's clients cannot read Keeper's.
+    /// </summary>
+    public static void WriteFailedRead(JuteWriter output, OpCode op, CoordErrorCode code, ClientDialect dialect)
+    {
+        if (dialect == ClientDialect.Keeper)
+        {
+            WriteHeader(output, (int)op, done: false, (int)code);
+        }
+        else
+        {
+            WriteError(output, code);
+        }
+    }
+
     public static void WriteEnd(JuteWriter output) => WriteHeader(output, Done, done: true, Done);
 
     private static void WriteHeader(JuteWriter output, int type, bool done, int error)

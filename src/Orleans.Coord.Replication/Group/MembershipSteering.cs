@@ -37,6 +37,9 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
     // The newest applied entry, and when it was applied.
     private (long Index, long RanMs) _progress;
 
+    // The newest term that this member has led, and since when.
+    private (Term Term, long RanMs) _led;
+
     // Since when another member's clients have waited for this leader's replay.
     private (Term Term, long SinceMs) _awaited;
 
@@ -63,6 +66,16 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
 
     /// <summary>Whether the group knows this member. If not, it waits to be added.</summary>
     public bool IsMember => core.Raft.Configuration.Contains(core.Options.Id);
+
+    /// <summary>
+    /// Whether a reconfig must wait before it is proposed. A leader that has just taken over, perhaps because the last
+    /// reconfig removed its predecessor, cannot tell yet which voters follow it, and would report a lack of quorum.
+    /// </summary>
+    public bool IsTooEarlyToJudge => core.Leads
+        && (_led.Term != core.Raft.Term
+            || core.RanMs - _led.RanMs < (long)core.Options.Raft.ElectionTicks * core.Options.TickMs)
+        && core.Machine.Ensemble.Members.Any(member => core.Raft.Configuration.IsVoter(member.Replica)
+            && !core.Raft.IsCaughtUp(member.Replica));
 
     private bool WaitsForVoters => core.Machine.Ensemble.Members.Any(
         member => !member.IsObserver && !core.Raft.Configuration.IsVoter(member.Replica));
@@ -106,6 +119,7 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
     /// <summary>After each turn's entries: if the group has changed, links the members that it has now.</summary>
     public void Follow()
     {
+        _led = core.Leads && _led.Term != core.Raft.Term ? (core.Raft.Term, core.RanMs) : _led;
         // The configuration and the group change rarely, and always become new objects.
         bool changed = !ReferenceEquals(_ensemble, core.Machine.Ensemble)
             || !ReferenceEquals(_linkedFor, core.Raft.Configuration) || _linkedDuringChange != IsChangeUnderWay;

@@ -395,8 +395,12 @@ public sealed class Replica
     public void KerberosAnswered(IClientConnection connection, SaslStep step)
     {
         ArgumentNullException.ThrowIfNull(connection);
-        // The session has stalled at its SASL request, and tries again when this turn ends.
-        (connection.Attachment as ClientSession)?.Kerberos?.Answered(step);
+        if (connection.Attachment is ClientSession { State: SessionState.Live, Kerberos: { } login } session)
+        {
+            // The session has stalled at its SASL request, with its pings, and tries again when this turn ends.
+            login.Answered(step);
+            _heartbeats.KeepAlive(session);
+        }
     }
 
     /// <summary>The connection is gone. The session stays until it expires.</summary>

@@ -1,4 +1,6 @@
 # Alert rules for Prometheus. Each says what is wrong and what to do. alerts_test.yml tests them (promtool test rules).
+# Whether a state is a problem is the silo's judgement, coord_health. The other rules look at changes over time.
+# The labels job, namespace and service tell one ensemble from another.
 groups:
   - name: coord
     rules:
@@ -10,18 +12,25 @@ groups:
           summary: "{{ $labels.instance }} does not answer."
           action: "Check whether the silo runs. The ensemble works as long as a majority does."
       - alert: CoordNoQuorum
-        expr: max by (job) (coord_has_leader) == 0
+        expr: max by (job, namespace, service) (coord_has_leader) == 0
         for: 15s
         labels: {severity: critical}
         annotations:
           summary: "No member has a leader, so all writes wait."
           action: "Start the members that are down, and check the network between them. Event 304 in their logs names the missing ones."
+      - alert: CoordVoterDown
+        expr: max by (job, namespace, service) (coord_health{check="member_down"}) == 2
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "A voter cannot be reached, so the ensemble survives fewer failures than it should."
+          action: "`coord status` names it. Start it, or replace it if its machine is gone: docs/MEMBERSHIP.md."
       - alert: CoordNoLeader
-        expr: coord_has_leader == 0
+        expr: coord_health{check="serving"} > 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has no leader, so its clients move to other members."
+          summary: "{{ $labels.instance }} has no leader or has not caught up with it, so its clients move to other members."
           action: "Check the network between it and the other members."
       - alert: CoordManyElections
         expr: increase(coord_leader_changes_total[15m]) > 3
@@ -30,7 +39,7 @@ groups:
           summary: "The leader changed {{ printf \"%.0f\" $value }} times in 15 minutes."
           action: "Check the load, the disks and the network of the members. If they are far apart, raise Coord:ElectionTimeoutMs."
       - alert: CoordCommitStuck
-        expr: coord_commit_stuck_seconds > 5
+        expr: coord_commit_stuck_seconds and on (job, instance) coord_health{check="commit_stuck"} > 0
         for: 15s
         labels: {severity: critical}
         annotations:
@@ -44,18 +53,18 @@ groups:
           summary: "Member {{ $labels.member }} is {{ printf \"%.0f\" $value }} entries behind its leader."
           action: "Check its disk, its load and the network to it."
       - alert: CoordMemberNotSynced
-        expr: coord_member_synced == 0
+        expr: coord_member_synced == 0 and on (job, instance) coord_health{check=~"member_behind|member_down"} > 0
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: "Member {{ $labels.member }} does not follow its leader."
           action: "If it runs, look at its disk and its load. Start it, or replace it if its machine is gone: docs/MEMBERSHIP.md."
       - alert: CoordSlowSync
-        expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(coord_sync_duration_seconds_bucket[5m]))) > 0.1
+        expr: coord_health{check="disk_slow"} > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "On {{ $labels.instance }}, one log sync in a hundred takes more than {{ printf \"%.2f\" $value }} s."
+          summary: "On {{ $labels.instance }}, one log sync in a hundred takes more than 100 ms."
           action: "Use a faster disk for the log, or a separate one."
       - alert: CoordSlowRequests
         expr: increase(coord_slow_requests_total[5m]) > 100
@@ -70,13 +79,26 @@ groups:
           summary: "The audit log of {{ $labels.instance }} lacks {{ printf \"%.0f\" $value }} lines."
           action: "Event 441 or 442 in its log says why. Clients are not affected."
       - alert: CoordDiskLow
-        expr: coord_disk_low == 1
+        expr: coord_health{check="disk_low"} > 0
         labels: {severity: critical}
         annotations:
-          summary: "The disk of {{ $labels.instance }} is nearly full: it refuses writes other than deletes."
+          summary: "{{ $labels.instance }} refuses writes other than deletes: its disk is nearly full, or the disks of too many others are."
           action: "Free some space, or enlarge the disk. The silo then accepts writes again by itself."
+      - alert: CoordTreeFull
+        expr: coord_health{check="tree_full"} > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The tree fills the memory of {{ $labels.instance }}: it refuses writes other than deletes."
+          action: "Delete znodes, or give all members more memory."
+      - alert: CoordOverloaded
+        expr: coord_health{check=~"overload|descriptors"} > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is near its limits: {{ $labels.check }}."
+          action: "`coord status` says what is short."
       - alert: CoordDiskFilling
-        expr: coord_disk_free_bytes < 4 * (coord_disk_reserve_bytes + coord_snapshot_bytes)
+        expr: coord_disk_free_bytes and on (job, instance) coord_health{check="disk_filling"} > 0
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -91,26 +113,32 @@ groups:
           summary: "{{ printf \"%.0f\" $value }} sessions expired in 5 minutes, as seen by {{ $labels.instance }}."
           action: "Check for network failures and paused clients. The locks and ephemeral znodes of these sessions are gone."
       - alert: CoordCertificateEnds
-        expr: coord_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        expr: coord_certificate_expiry_timestamp_seconds - time() < 14 * 86400 and on (job, instance) coord_health{check="certificate"} > 0
         labels: {severity: warning}
         annotations:
           summary: "The certificate of {{ $labels.instance }} for {{ $labels.use }} expires in {{ humanizeDuration $value }}."
           action: "Renew it and replace its file."
       - alert: CoordDivergence
-        expr: coord_writes_stopped == 1
+        expr: coord_health{check="writes_stopped"} > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: the members' states differ and none has a majority. Writes are stopped."
           action: "Delete nothing. Keep a copy of all data folders, find the right state and restore it from a snapshot."
+      - alert: CoordMemberDiverged
+        expr: coord_health{check="member_diverged"} > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Another member has a different state than {{ $labels.instance }}."
+          action: "`coord status` names it. Read the logs of both now."
       - alert: CoordDatabaseAway
-        expr: coord_storage_answering == 0
+        expr: coord_health{check="database"} > 0
         for: 15s
         labels: {severity: critical}
         annotations:
           summary: "The database with the replicas does not answer {{ $labels.instance }}."
           action: "Check the database, and the network to it."
       - alert: CoordOutsideCluster
-        expr: coord_orleans_joined == 0
+        expr: coord_health{check="outside_cluster"} > 0
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -129,7 +157,9 @@ groups:
           summary: "{{ $labels.instance }} had an internal error while it served a client."
           action: "Please report it with events 114 and 118 from its log."
       - alert: CoordBackupOld
-        expr: min by (job) (coord_backup_age_seconds) > 900
+        expr: >-
+          min by (job, namespace, service) (coord_backup_age_seconds) > 900
+          unless min by (job, namespace, service) (coord_health{check="backup_old"}) == 0
         labels: {severity: warning}
         annotations:
           summary: "The backup is {{ humanizeDuration $value }} old."

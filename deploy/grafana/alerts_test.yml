@@ -9,6 +9,7 @@ tests:
       - {series: 'up{job="coord", instance="b"}', values: '1x4 0x36'}
       - {series: 'coord_has_leader{job="coord", instance="a"}', values: '1x20 0x20'}
       - {series: 'coord_member_synced{job="coord", instance="a", member="2"}', values: '1x4 0x16'}
+      - {series: 'coord_health{job="coord", instance="a", check="member_down"}', values: '0x4 2x36'}
     alert_rule_test:
       - {eval_time: 1m, alertname: CoordMemberDown, exp_alerts: []}
       - eval_time: 3m
@@ -33,17 +34,24 @@ tests:
             exp_annotations:
               summary: "No member has a leader, so all writes wait."
               action: "Start the members that are down, and check the network between them. Event 304 in their logs names the missing ones."
+      - eval_time: 7m
+        alertname: CoordVoterDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: coord}
+            exp_annotations:
+              summary: "A voter cannot be reached, so the ensemble survives fewer failures than it should."
+              action: "`coord status` names it. Start it, or replace it if its machine is gone: docs/MEMBERSHIP.md."
   - name: a silo cannot join its cluster
     interval: 15s
     input_series:
-      - {series: 'coord_orleans_joined{job="coord", instance="a"}', values: '0x20'}
-      - {series: 'coord_orleans_joined{job="coord", instance="b"}', values: '0x4 1x16'}
+      - {series: 'coord_health{job="coord", instance="a", check="outside_cluster"}', values: '1x20'}
+      - {series: 'coord_health{job="coord", instance="b", check="outside_cluster"}', values: '1x4 0x16'}
     alert_rule_test:
       - {eval_time: 1m, alertname: CoordOutsideCluster, exp_alerts: []}
       - eval_time: 3m
         alertname: CoordOutsideCluster
         exp_alerts:
-          - exp_labels: {severity: warning, job: coord, instance: a}
+          - exp_labels: {severity: warning, job: coord, instance: a, check: outside_cluster}
             exp_annotations:
               summary: "a is not in its Orleans cluster, so Orleans clients cannot use it."
               action: "Read its log. Check the database with the membership, and the network between the silos."
@@ -51,9 +59,8 @@ tests:
     interval: 15s
     input_series:
       - {series: 'coord_disk_free_bytes{job="coord", instance="a"}', values: '1000000000x4 300000000x40'}
-      - {series: 'coord_disk_reserve_bytes{job="coord", instance="a"}', values: '67108864x44'}
-      - {series: 'coord_snapshot_bytes{job="coord", instance="a"}', values: '10000000x44'}
-      - {series: 'coord_disk_low{job="coord", instance="a"}', values: '0x20 1x20'}
+      - {series: 'coord_health{job="coord", instance="a", check="disk_filling"}', values: '0x4 1x40'}
+      - {series: 'coord_health{job="coord", instance="a", check="disk_low"}', values: '0x20 2x20'}
     alert_rule_test:
       - {eval_time: 1m, alertname: CoordDiskFilling, exp_alerts: []}
       - eval_time: 4m
@@ -67,9 +74,9 @@ tests:
       - eval_time: 6m
         alertname: CoordDiskLow
         exp_alerts:
-          - exp_labels: {severity: critical, job: coord, instance: a}
+          - exp_labels: {severity: critical, job: coord, instance: a, check: disk_low}
             exp_annotations:
-              summary: "The disk of a is nearly full: it refuses writes other than deletes."
+              summary: "a refuses writes other than deletes: its disk is nearly full, or the disks of too many others are."
               action: "Free some space, or enlarge the disk. The silo then accepts writes again by itself."
   - name: an audit log on a slow disk
     interval: 1m
@@ -100,21 +107,21 @@ tests:
   - name: a slow disk, sessions that drop, a certificate near its end, divergence
     interval: 1m
     input_series:
-      - {series: 'coord_sync_duration_seconds_bucket{job="coord", instance="a", le="0.05"}', values: '0+10x30'}
-      - {series: 'coord_sync_duration_seconds_bucket{job="coord", instance="a", le="0.25"}', values: '0+100x30'}
-      - {series: 'coord_sync_duration_seconds_bucket{job="coord", instance="a", le="+Inf"}', values: '0+100x30'}
+      - {series: 'coord_health{job="coord", instance="a", check="disk_slow"}', values: '1x30'}
+      - {series: 'coord_health{job="coord", instance="a", check="certificate"}', values: '0x5 1x25'}
+      - {series: 'coord_health{job="coord", instance="a", check="commit_stuck"}', values: '0x10 2x20'}
       - {series: 'stale_sessions_expired{job="coord", instance="a"}', values: '0x10 100x20'}
       - {series: 'global_sessions{job="coord", instance="a"}', values: '500x30'}
       - {series: 'coord_certificate_expiry_timestamp_seconds{job="coord", instance="a", use="clients"}', values: '1209900x30'}
-      - {series: 'coord_writes_stopped{job="coord", instance="a"}', values: '0x10 1x20'}
+      - {series: 'coord_health{job="coord", instance="a", check="writes_stopped"}', values: '0x10 2x20'}
       - {series: 'coord_commit_stuck_seconds{job="coord", instance="a"}', values: '0x10 20x20'}
     alert_rule_test:
       - eval_time: 12m
         alertname: CoordSlowSync
         exp_alerts:
-          - exp_labels: {severity: warning, job: coord, instance: a}
+          - exp_labels: {severity: warning, job: coord, instance: a, check: disk_slow}
             exp_annotations:
-              summary: "On a, one log sync in a hundred takes more than 0.25 s."
+              summary: "On a, one log sync in a hundred takes more than 100 ms."
               action: "Use a faster disk for the log, or a separate one."
       - {eval_time: 9m, alertname: CoordSessionsDropping, exp_alerts: []}
       - eval_time: 13m
@@ -136,7 +143,7 @@ tests:
       - eval_time: 12m
         alertname: CoordDivergence
         exp_alerts:
-          - exp_labels: {severity: critical, job: coord, instance: a}
+          - exp_labels: {severity: critical, job: coord, instance: a, check: writes_stopped}
             exp_annotations:
               summary: "a: the members' states differ and none has a majority. Writes are stopped."
               action: "Delete nothing. Keep a copy of all data folders, find the right state and restore it from a snapshot."
@@ -161,4 +168,48 @@ tests:
           - exp_labels: {severity: warning, job: coord}
             exp_annotations:
               summary: "The backup is 16m 0s old."
+              action: "Event 452 in the members' logs says why it cannot be written. Clients are not affected."
+  - name: a backup that is made once a day is not overdue after an hour
+    interval: 1m
+    input_series:
+      - {series: 'coord_backup_age_seconds{job="coord", instance="a"}', values: '0+60x70'}
+      - {series: 'coord_health{job="coord", instance="a", check="backup_old"}', values: '0x70'}
+    alert_rule_test:
+      - {eval_time: 60m, alertname: CoordBackupOld, exp_alerts: []}
+  - name: a full tree
+    interval: 15s
+    input_series:
+      - {series: 'coord_health{job="coord", instance="a", check="tree_full"}', values: '0x4 2x8'}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: CoordTreeFull, exp_alerts: []}
+      - eval_time: 2m
+        alertname: CoordTreeFull
+        exp_alerts:
+          - exp_labels: {severity: critical, job: coord, instance: a, check: tree_full}
+            exp_annotations:
+              summary: "The tree fills the memory of a: it refuses writes other than deletes."
+              action: "Delete znodes, or give all members more memory."
+  - name: healthy releases, in the same namespace or with the same name, do not silence another one
+    interval: 1m
+    input_series:
+      - {series: 'coord_has_leader{job="coord", namespace="one", service="x", instance="a"}', values: '0x9'}
+      - {series: 'coord_has_leader{job="coord", namespace="one", service="y", instance="b"}', values: '1x9'}
+      - {series: 'coord_has_leader{job="coord", namespace="two", service="x", instance="c"}', values: '1x9'}
+      - {series: 'coord_backup_age_seconds{job="coord", namespace="one", service="x", instance="a"}', values: '3600x9'}
+      - {series: 'coord_backup_age_seconds{job="coord", namespace="one", service="y", instance="b"}', values: '30x9'}
+      - {series: 'coord_backup_age_seconds{job="coord", namespace="two", service="x", instance="c"}', values: '30x9'}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: CoordNoQuorum
+        exp_alerts:
+          - exp_labels: {severity: critical, job: coord, namespace: one, service: x}
+            exp_annotations:
+              summary: "No member has a leader, so all writes wait."
+              action: "Start the members that are down, and check the network between them. Event 304 in their logs names the missing ones."
+      - eval_time: 5m
+        alertname: CoordBackupOld
+        exp_alerts:
+          - exp_labels: {severity: warning, job: coord, namespace: one, service: x}
+            exp_annotations:
+              summary: "The backup is 1h 0m 0s old."
               action: "Event 452 in the members' logs says why it cannot be written. Clients are not affected."

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Microsoft.AspNetCore.Routing;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Replication;
@@ -19,7 +20,7 @@ public sealed class GatewayServer : IAsyncDisposable
     private readonly ClientConnectionHandler _handler;
     private readonly ILogger _logger;
     private readonly AdminServer? _admin;
-    private readonly IServerReport? _report;
+    private readonly Dashboard? _dashboard;
     private readonly CancellationTokenSource _stopping = new();
     private readonly List<Socket> _listeners = [];
     private Task _accepting = Task.CompletedTask;
@@ -43,7 +44,6 @@ public sealed class GatewayServer : IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(options);
         EndPoint = options.EndPoint;
-        _report = report;
         _logger = loggers.CreateLogger("Orleans.Coord.Gateway");
         var counters = new GatewayCounters();
         var connections = new ConnectionTable(options.MaxConnections, options.MaxConnectionsPerAddress);
@@ -73,21 +73,27 @@ public sealed class GatewayServer : IAsyncDisposable
             new CommonOutputs(output, pools),
             new SharedMemory<UnfinishedRequests>(options.MaxLargeRequestsBytes, static one => one.Origin),
             new TokenBucket(options.MaxConnectsPerSecond, static () => Environment.TickCount64));
+        Reports = reports;
         if (options.AdminEndPoint is { } admin)
         {
-            var commands = new AdminCommands(reports);
-            var access = new AdminAccess(authority, options.AdminHosts, options.AdminLogin);
             var wire = new AdminWire(options, _context.Log, counters, why => GatewayLog.OldCertificates(_logger, why));
-            AdminSnapshots? files = snapshots is null ? null : new(
-                snapshots, access, options.AdminSnapshotInterval, counters.Snapshots);
-            var writer = new TreeWriter(frontend, options.MaxFrameBytes);
-            var answers = new AdminAnswers(reports.Lists, wire);
-            // The dashboard needs a login. It has its own line, so that strangers cannot block it.
-            var pages = new AdminAnswers(AnswerLine.ForLists(), wire);
-            Dashboard? dashboard = options.Dashboard && tree is not null
-                ? new Dashboard(access, pages, report, tree, writer, counters, connections, intake)
-                : null;
-            _admin = new AdminServer(admin, wire, answers, commands, files, dashboard, access, loggers);
+            // The dashboard needs a login. It has its own line for lists, so that strangers cannot block it.
+            _dashboard = !options.Dashboard || tree is null ? null : new Dashboard(
+                reports, new AdminAnswers(AnswerLine.ForLists(), wire), tree,
+                new TreeWriter(frontend, options.MaxFrameBytes));
+            var access = new AdminAccess(authority, options.AdminHosts, options.AdminLogin);
+            _admin = new AdminServer(admin, wire, access, Map, loggers);
+
+            void Map(IEndpointRouteBuilder routes)
+            {
+                new AdminProbes(reports).Map(routes);
+                new AdminCommands(reports, new AdminAnswers(reports.Lists, wire)).Map(routes);
+                _dashboard?.Map(routes);
+                if (snapshots is not null)
+                {
+                    new AdminSnapshots(snapshots, options.AdminSnapshotInterval, counters.Snapshots).Map(routes);
+                }
+            }
         }
 
         _handler = new ClientConnectionHandler(_context);
@@ -98,6 +104,9 @@ public sealed class GatewayServer : IAsyncDisposable
 
     /// <summary>The limits on the requests of all connections.</summary>
     internal SharedIntake Intake => _context.Intake;
+
+    /// <summary>What reports are made from.</summary>
+    internal ReportSource Reports { get; }
 
     /// <summary>Where TLS clients connect, once started; null if they have no port of their own.</summary>
     public IPEndPoint? TlsEndPoint { get; private set; }
@@ -113,7 +122,7 @@ public sealed class GatewayServer : IAsyncDisposable
 
     /// <summary>Reads the figures of <c>/metrics</c> for exporters, without the histograms.</summary>
     public async Task<IReadOnlyList<Figure>> ReadFiguresAsync() =>
-        (await AllFigures.ReadAsync(_report, _context.Counters, _context.Connections, _context.Intake)).Figures;
+        (await SiloReading.TakeAsync(Reports, ReportParts.Quotas)).Exported;
 
     /// <summary>
     /// Starts the admin server, if there is one. It answers before clients are accepted, so that probes can tell a silo
@@ -137,7 +146,7 @@ public sealed class GatewayServer : IAsyncDisposable
         }
 
         await StartAdminAsync(cancellationToken);
-        _sweeping = SweepAsync();
+        _sweeping = Task.WhenAll(SweepAsync(), _dashboard?.RecordAsync(_stopping.Token) ?? Task.CompletedTask);
     }
 
     /// <summary>Stops accepting clients and closes all connections. Their sessions live until they expire.</summary>

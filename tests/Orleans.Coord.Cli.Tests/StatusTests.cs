@@ -83,13 +83,13 @@ public sealed class StatusTests
 
         Assert.Contains(StatusChecks.Find([full]), finding => finding.Severity == Severity.Bad);
         Assert.Contains(
-            StatusChecks.Find([lost]), finding => finding.What.Contains("no quorum", StringComparison.Ordinal));
+            StatusChecks.Find([lost]), finding => finding.What.Contains("no leader", StringComparison.Ordinal));
         Assert.Equal(ExitCode.Failed, StatusCommand.CodeOf([full], StatusChecks.Find([full])));
     }
 
     [Theory]
-    [InlineData("zk_cnt_fsynctime\t100\nzk_p99_fsynctime\t250\n", "The disk of a:2181 is slow")]
-    [InlineData("zk_coord_certificate_end_clients\t1000\n", "a:2181 presents to clients has expired")]
+    [InlineData("zk_cnt_fsynctime\t100\nzk_p99_fsynctime\t250\n", "a:2181: the disk is slow")]
+    [InlineData("zk_coord_certificate_end_clients\t1000\n", "a:2181: the certificate for clients has expired")]
     public void A_slow_disk_and_an_expired_certificate_stand_out(string figures, string words) =>
         Assert.Contains(words, Assert.Single(StatusChecks.Find([ServerStatus.Parse(_server, Srvr, figures)])).What);
 
@@ -135,8 +135,8 @@ public sealed class StatusTests
         Assert.Equal(
             "a:2181 leads for 1 min 5 s, term 7, voters 3, 1 GiB free on the fullest disk",
             StatusScreen.Summary([leader]));
-        Assert.StartsWith(
-            "Member 3 does not follow", Assert.Single(StatusChecks.Find([leader])).What, StringComparison.Ordinal);
+        Assert.Equal(
+            "a:2181: member 3, a voter, does not follow the leader.", Assert.Single(StatusChecks.Find([leader])).What);
     }
 
     [Theory]

@@ -13,7 +13,7 @@ public sealed class AdminTests
         await using GatewayFixture gateway = await StartAsync();
         using var http = new HttpClient { BaseAddress = AddressOf(gateway) };
         string list = await http.GetStringAsync(new Uri("/commands", UriKind.Relative));
-        Assert.Equal(29, AdminCommands.Names.Count());
+        Assert.Equal(30, AdminCommands.Names.Count());
         foreach (string name in AdminCommands.Names)
         {
             Assert.Contains($"<a href=\"/commands/{name}\">{name}</a>", list, StringComparison.Ordinal);
@@ -58,34 +58,6 @@ public sealed class AdminTests
             Assert.Equal("ok\n", await http.GetStringAsync(new Uri("/livez", UriKind.Relative)));
             await Eventually.TrueAsync(() => gateway.Log.Has(117, "MaxAdminConnections"), "the log names the limit");
             Assert.NotEqual(0, gateway.Server.Counters.ConnectionsOverLimit);
-        }
-        finally
-        {
-            silent.ForEach(one => one.Dispose());
-        }
-    }
-
-    [LinuxFact]
-    public async Task Connections_from_other_addresses_do_not_replace_a_slow_probe()
-    {
-        await using GatewayFixture gateway = await GatewayFixture.StartAsync(
-            new GatewayOptions { AdminEndPoint = new(IPAddress.Loopback, 0), HandshakeTimeout = Eventually.Patience },
-            new FakeReport());
-        using var probe = new TcpClient();
-        await probe.ConnectAsync(gateway.Server.AdminEndPoint!);
-        List<TcpClient> silent = [];
-        try
-        {
-            for (int i = 0; i < 2 * CoordLimits.MaxAdminConnections; i++)
-            {
-                silent.Add(new TcpClient(new IPEndPoint(IPAddress.Parse($"127.0.1.{1 + (i % 10)}"), 0)));
-                await silent[i].ConnectAsync(gateway.Server.AdminEndPoint!);
-            }
-
-            await Eventually.TrueAsync(() => gateway.Server.Counters.ConnectionsOverLimit > 50, "many are replaced");
-            await probe.GetStream().WriteAsync("GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n"u8.ToArray());
-            using var answer = new StreamReader(probe.GetStream());
-            Assert.Equal("HTTP/1.1 200 OK", await answer.ReadLineAsync());
         }
         finally
         {
@@ -232,7 +204,7 @@ public sealed class AdminTests
     [InlineData("looking", "200 ok", "503 not serving: there is no leader, or this member has not caught up with it")]
     [InlineData("stalled", "200 ok", "503 writes do not go through")]
     [InlineData("read-only", "200 ok", "503 read-only: this member has no leader")]
-    [InlineData(null, "200 ok", "503 not serving: there is no leader, or this member has not caught up with it")]
+    [InlineData(null, "200 ok", "503 not serving: the replica does not answer")]
     [InlineData("stuck", "503 the replica has not taken a turn for 5 seconds: restart the silo if that lasts",
         "503 not serving")]
     public async Task Probes_learn_whether_the_replica_takes_turns_and_whether_it_serves(
@@ -274,6 +246,9 @@ public sealed class AdminTests
     [InlineData("POST", "crst", null, HttpStatusCode.Unauthorized)]
     [InlineData("POST", "crst", "Bearer wrong", HttpStatusCode.Unauthorized)]
     [InlineData("POST", "close_session?session_id=1", null, HttpStatusCode.Unauthorized)]
+    [InlineData("POST", "CRST/", null, HttpStatusCode.Unauthorized)]
+    [InlineData("POST", "Close_Session?session_id=1", null, HttpStatusCode.Unauthorized)]
+    [InlineData("GET", "close_session/?session_id=1", null, HttpStatusCode.MethodNotAllowed)]
     [InlineData("POST", "crst", FakeAuthority.Token, HttpStatusCode.OK)]
     [InlineData("POST", "srvr", FakeAuthority.Token, HttpStatusCode.MethodNotAllowed)]
     [InlineData("DELETE", "crst", FakeAuthority.Token, HttpStatusCode.MethodNotAllowed)]

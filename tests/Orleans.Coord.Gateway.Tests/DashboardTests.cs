@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Diagnostics;
 using System.Net;
 using System.Text.Json.Nodes;
 using Orleans.Coord.Jute;
@@ -111,13 +112,52 @@ public sealed class DashboardTests
         Assert.Equal(
             [
                 "Writes do not go through.",
-                "Member 4 is behind the leader. It catches up by itself unless it is too slow.",
-                "Member 5 cannot be reached from here. Check whether it runs, and its log.",
+                "Member 5, a voter, cannot be reached. Check whether it runs, and the network to it. Replace it if its "
+                    + "machine is gone.",
+                "Member 4 is behind the leader. It catches up by itself, unless its disk is too slow.",
             ],
             answer["warnings"]!.AsArray().Select(one => (string)one!));
         Assert.Equal(8, (double)answer["figures"]!["znode_count"]!);
-        Assert.Equal(
-            answer["bounds"]!.AsArray().Count, answer["times"]!["readlatency"]!["cumulative"]!.AsArray().Count);
+        Assert.True((bool)answer["failing"]!);
+    }
+
+    [Fact]
+    public async Task The_charts_are_recorded_before_a_page_is_opened()
+    {
+        int readings = 0;
+        await using GatewayFixture gateway = await GatewayFixture.StartAsync(
+            new GatewayOptions { AdminEndPoint = new IPEndPoint(IPAddress.Loopback, 0), Dashboard = true },
+            new FakeReport { Before = () => Task.FromResult(Interlocked.Increment(ref readings)) },
+            authority: new FakeAuthority(), tree: new FakeTree());
+        await Eventually.TrueAsync(() => Volatile.Read(ref readings) >= 2, "two readings that nobody has asked for");
+        JsonArray points = [];
+        await Eventually.TrueAsync(
+            async () => (points = (await ApiAsync(gateway, "overview"))["points"]!.AsArray()).Count > 0, "a point");
+        long newest = (long)points[^1]!["at"]!;
+        Assert.All(
+            (await ApiAsync(gateway, $"overview?since={newest}"))["points"]!.AsArray(),
+            one => Assert.True((long)one!["at"]! > newest));
+    }
+
+    [Fact]
+    public async Task The_charts_keep_an_hour_and_show_the_times_between_two_readings()
+    {
+        await using GatewayFixture gateway = await StartAsync();
+        var syncs = new LatencyHistogram();
+        ServerStatistics server = FakeReport.Sample with { Times = [new("fsynctime", "", "", syncs)] };
+        var history = new ChartHistory();
+        syncs.Add(Stopwatch.Frequency, weight: 1000);
+        for (int i = 0; i <= ChartHistory.MaxPoints; i++)
+        {
+            history.Add(new SiloReading(gateway.Server.Reports, server));
+        }
+
+        syncs.Add(Stopwatch.Frequency / 250);
+        history.Add(new SiloReading(gateway.Server.Reports, server));
+        JsonArray points = history.Since(0);
+        Assert.Equal(TimeSpan.FromHours(1), points.Count * ChartHistory.Period);
+        Assert.Null(points[^2]!["sync50"]);
+        Assert.InRange((double)points[^1]!["sync50"]!, 2.5, 5);
     }
 
     [Fact]
@@ -127,7 +167,7 @@ public sealed class DashboardTests
         JsonNode answer = await ApiAsync(gateway, "overview");
         Assert.Equal("silent", (string?)answer["state"]);
         Assert.StartsWith(
-            "The replica does not answer.", (string?)Assert.Single(answer["warnings"]!.AsArray()),
+            "Not serving: the replica does not answer.", (string?)Assert.Single(answer["warnings"]!.AsArray()),
             StringComparison.Ordinal);
     }
 

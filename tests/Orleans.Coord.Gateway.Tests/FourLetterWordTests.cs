@@ -490,7 +490,7 @@ public sealed partial class FourLetterWordTests
     {
         var exception = Assert.Throws<ArgumentException>(() => FourLetterWord.Parse(["ruok", "abcd"]));
         Assert.Contains("there is no word 'abcd'", exception.Message);
-        Assert.Equal(18, FourLetterWord.Parse(["*"]).Count);
+        Assert.Equal(19, FourLetterWord.Parse(["*"]).Count);
     }
 
     private static LatencyHistogram TimesOf(params int[] milliseconds)

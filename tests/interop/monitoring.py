@@ -3,8 +3,10 @@
 
 import contextlib
 import json
+import os
 import re
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -113,10 +115,15 @@ def test_ensemble():
         for text in texts:
             promtool("check", "metrics", text=text)
         names = {name for text in texts for name in re.findall(r"^# TYPE (\w+) ", text, re.M)}
+        rules = (DEPLOY / "alerts.yml").read_text()
+        checks = set(re.findall(r'^coord_health{check="(\w+)"}', texts[0], re.M))
+        alerted = {check for some in re.findall(r'check=~?"([\w|]+)"', rules) for check in some.split("|")}
+        # A fault stays a warning until the silo restarts, so its alert looks at the counters.
+        assert checks - {"faults"} == alerted, checks ^ alerted
         for panel in BOARD["panels"]:
             for target in panel["targets"]:
                 expression = target["expr"].replace("$__rate_interval", "1m").replace("$job", "coord")
-                prometheus.query(expression.replace("$instance", ".*"))
+                prometheus.query(re.sub(r"\$(instance|namespace|service)", ".*", expression))
                 used = set(re.findall(r"\b([a-z]+_[a-z_]+|uptime|fsynctime)\b(?!\()", re.sub(r'"[^"]*"', "", expression)))
                 for name in used - SOMETIMES - WORDS - {"histogram_quantile"}:
                     family = re.sub(r"_(bucket|count|sum)$", "", name)
@@ -129,6 +136,18 @@ def test_ensemble():
         suite.eventually(lambda: "CoordMemberDown" in prometheus.alerts("pending"), "the killed member to be noticed")
         members[1].kill()
         suite.eventually(lambda: "CoordNoQuorum" in prometheus.alerts("firing"), "the alert of the lost quorum")
+
+
+def test_paused_voters():
+    """a leader whose voters are paused does not send the operator to voters without a link, of which there are none"""
+    with running(servers.ensemble(3)) as members:
+        [leader] = [member for member in members if "coord_is_leader 1" in figures(member)]
+        for member in members:
+            if member is not leader:
+                os.kill(member.pid, signal.SIGSTOP)
+        suite.eventually(lambda: "no longer leads" in leader.log.read_text(), "the leader to step down")
+        [line] = [line for line in leader.log.read_text().splitlines() if "no longer leads" in line]
+        assert ("paused or overloaded" if "not linked: none" in line else "that are not linked") in line, line
 
 
 def test_agents():

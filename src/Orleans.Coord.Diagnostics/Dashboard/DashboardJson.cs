@@ -119,6 +119,18 @@ internal static class DashboardJson
         ["error"] = null,
     };
 
+    /// <summary>The outcome of a change.</summary>
+    /// <param name="path">The znode's path, which the server completes for a sequential one.</param>
+    /// <param name="code">The server's answer.</param>
+    /// <param name="problems">The server's problems, if it has refused the change without a reason.</param>
+    public static JsonObject Changed(string path, CoordErrorCode code, IEnumerable<HealthProblem> problems) => new()
+    {
+        ["path"] = path,
+        ["error"] = code == CoordErrorCode.Ok ? null
+            : problems.FirstOrDefault(static one => Health.RefusesWrites(one.Check))?.Text ?? Explain(code),
+        ["code"] = $"{code}",
+    };
+
     /// <summary>Why something was not done, for the reader of the page.</summary>
     public static string Explain(CoordErrorCode code) => code switch
     {

@@ -1,8 +1,40 @@
 using System.Net;
-using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 
 namespace Orleans.Coord.Gateway;
+
+/// <summary>What a route asks of its callers, as its metadata. A route without one gets <see cref="Read"/>.</summary>
+/// <param name="Name">The command's name in refusals and in the audit log.</param>
+internal sealed record AdminPolicy(string Name)
+{
+    /// <summary>Anybody, with any host name. A probe learns nothing but the state.</summary>
+    public static AdminPolicy Probe { get; } = new("") { IsForAnySite = true };
+
+    /// <summary>Anybody. The dashboard's page has a login of its own, and shows nothing without one.</summary>
+    public static AdminPolicy Page { get; } = new("");
+
+    /// <summary>Anybody, or with <c>AdminLogin</c> who has at least the token for reading.</summary>
+    public static AdminPolicy Read { get; } = new("") { IsBehindAdminLogin = true };
+
+    /// <summary>Administrators. The dashboard mostly reads, and its changes are audited in their sessions.</summary>
+    public static AdminPolicy Dashboard { get; } = new("dashboard") { NeedsAdministrator = true };
+
+    /// <summary>Whether any host name and any page may ask.</summary>
+    public bool IsForAnySite { get; private init; }
+
+    /// <summary>Whether <c>AdminLogin</c> applies.</summary>
+    public bool IsBehindAdminLogin { get; private init; }
+
+    /// <summary>Whether the caller must be an administrator.</summary>
+    public bool NeedsAdministrator { get; private init; }
+
+    /// <summary>Whether each attempt goes to the audit log. Otherwise only failed logins do.</summary>
+    public bool IsAudited { get; private init; }
+
+    /// <summary>Administrators, for a command that changes something or gives away the tree.</summary>
+    public static AdminPolicy Change(string command) =>
+        new(command) { IsBehindAdminLogin = true, NeedsAdministrator = true, IsAudited = true };
+}
 
 /// <summary>
 /// Decides which callers the admin server answers. It refuses web pages of other sites, whatever host name they use. A
@@ -18,8 +50,20 @@ internal sealed class AdminAccess(IAdminAuthority? authority, IReadOnlyList<stri
     private readonly HashSet<string> _hosts =
         new([.. hosts, "localhost", Dns.GetHostName()], StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>Why a request is refused whoever sends it; null if it is not.</summary>
-    public string? WhyForeign(HttpRequest request)
+    /// <summary>The middleware: refuses a request that does not meet its route's policy, and says why.</summary>
+    public async Task CheckAsync(HttpContext context, RequestDelegate next)
+    {
+        AdminPolicy policy = context.GetEndpoint()?.Metadata.GetMetadata<AdminPolicy>() ?? AdminPolicy.Read;
+        (int Status, string Error)? refusal = !policy.IsForAnySite && WhyForeign(context.Request) is { } why
+            ? (StatusCodes.Status403Forbidden, why)
+            : await CheckLoginAsync(context, policy);
+        await (refusal is var (status, error)
+            ? context.WriteErrorAsync(context.Request.RouteValues["name"] as string ?? policy.Name, status, error)
+            : next(context));
+    }
+
+    // Why a request is refused whoever sends it; null if it is not.
+    private string? WhyForeign(HttpRequest request)
     {
         // As it was sent, because request.Host throws if it cannot decode an international name.
         var named = new HostString(request.Headers.Host.ToString());
@@ -37,64 +81,49 @@ internal sealed class AdminAccess(IAdminAuthority? authority, IReadOnlyList<stri
                 ? null : "Requests from pages of other sites are refused";
     }
 
-    /// <summary>Refuses a caller that has not logged in, if reading requires a login.</summary>
-    /// <returns>Whether the caller was refused.</returns>
-    public async Task<bool> RefuseStrangerAsync(HttpContext context, string? command)
+    private async Task<(int Status, string Error)?> CheckLoginAsync(HttpContext context, AdminPolicy policy)
     {
-        if (!asksLogin || await RightOfAsync(context) is AdminRight.Granted or AdminRight.ReadOnly)
+        bool needsReader = asksLogin && policy.IsBehindAdminLogin;
+        if (!needsReader && !policy.NeedsAdministrator)
         {
-            return false;
+            return null;
         }
 
-        NoteFailedLogin(context);
-
-        // This makes a browser ask for a name and a password. Any name works, with a token as the password.
-        context.Response.Headers.WWWAuthenticate = "Basic realm=\"Orleans.Coord\"";
-        await AnswerAsync(
-            context, command ?? "", StatusCodes.Status401Unauthorized,
-            "This admin server requires a login. Send the token of Coord:AdminTokenFile as Authorization: Bearer "
-            + "TOKEN");
-        return true;
-    }
-
-    /// <summary>Refuses a caller that may not change anything, and says why.</summary>
-    /// <returns>Whether the caller was refused.</returns>
-    public async Task<bool> RefuseAsync(HttpContext context, string command)
-    {
         AdminRight? right = await RightOfAsync(context);
-        (int status, string error) = right switch
+        bool isKnown = right is AdminRight.Granted or AdminRight.ReadOnly;
+        if (needsReader && !isKnown)
         {
-            null => (StatusCodes.Status401Unauthorized, "Auth info is missing for the command"),
-            AdminRight.NotAuthenticated => (StatusCodes.Status401Unauthorized, "Not authenticated"),
-            AdminRight.NotAuthorized or AdminRight.ReadOnly => (
-                StatusCodes.Status403Forbidden,
-                "Not authorized. Use the token of Coord:AdminTokenFile, or log in as the super user. Users with all "
-                + "permissions on the root count only with Coord:RootAdmins, and only while this silo serves"),
-            _ => (0, ""),
-        };
-        if (!Dashboard.Has(context.Request.Path.Value ?? ""))
-        {
-            // The dashboard mostly reads, and makes its changes in a session.
-            authority?.Judged(context.Connection.RemoteIpAddress ?? IPAddress.None, command, isGranted: status == 0);
+            NoteFailedLogin(context);
+
+            // This makes a browser ask for a name and a password. Any name works, with a token as the password.
+            context.Response.Headers.WWWAuthenticate = "Basic realm=\"Orleans.Coord\"";
+            return (
+                StatusCodes.Status401Unauthorized,
+                "This admin server requires a login. Send the token of Coord:AdminTokenFile as Authorization: Bearer "
+                + "TOKEN");
         }
-        else if (status != 0 && right != AdminRight.ReadOnly)
+
+        if (policy.IsAudited)
+        {
+            authority?.Judged(
+                context.Connection.RemoteIpAddress ?? IPAddress.None, policy.Name, right == AdminRight.Granted);
+        }
+        else if (!isKnown)
         {
             NoteFailedLogin(context);
         }
 
-        if (status != 0)
+        return right switch
         {
-            await AnswerAsync(context, command, status, error);
-        }
-
-        return status != 0;
-    }
-
-    /// <summary>Answers with a command's name and what went wrong.</summary>
-    public static Task AnswerAsync(HttpContext context, string command, int status, string? error)
-    {
-        context.Response.StatusCode = status;
-        return AdminServer.WriteAsync(context, new JsonObject { ["command"] = command, ["error"] = error });
+            AdminRight.Granted => null,
+            AdminRight.ReadOnly when !policy.NeedsAdministrator => null,
+            null => (StatusCodes.Status401Unauthorized, "Auth info is missing for the command"),
+            AdminRight.NotAuthenticated => (StatusCodes.Status401Unauthorized, "Not authenticated"),
+            _ => (
+                StatusCodes.Status403Forbidden,
+                "Not authorized. Use the token of Coord:AdminTokenFile, or log in as the super user. Users with all "
+                + "permissions on the root count only with Coord:RootAdmins, and only while this silo serves"),
+        };
     }
 
     // A browser's first request has no credentials, so it does not count.

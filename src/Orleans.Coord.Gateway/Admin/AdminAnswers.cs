@@ -34,11 +34,11 @@ internal sealed class AdminAnswers(AnswerLine lists, AdminWire wire)
     public async Task SendListAsync(HttpContext context, string name, Func<Task<JsonObject>> compose)
     {
         bool isServed = await lists.TryRunAsync(
-            async () => await WaitForReaderAsync(context, AdminServer.WriteAsync(context, await compose())),
+            async () => await WaitForReaderAsync(context, context.WriteJsonAsync(await compose())),
             context.RequestAborted);
         if (!isServed)
         {
-            await AdminAccess.AnswerAsync(context, name, StatusCodes.Status503ServiceUnavailable, AnswerLine.Refusal);
+            await context.WriteErrorAsync(name, StatusCodes.Status503ServiceUnavailable, AnswerLine.Refusal);
         }
     }
 

@@ -1,14 +1,16 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
 
 namespace Orleans.Coord.Gateway;
 
 /// <summary>
-/// The answers to the admin server's commands, in ZooKeeper's shape: the command's own entries, then <c>command</c>
-/// with its name and <c>error</c>, which is null if all went well.
+/// <c>/metrics</c>, and the commands of ZooKeeper's admin server below <c>/commands</c>. An answer has the command's
+/// own entries, then <c>command</c> with its name and <c>error</c>, which is null if all went well.
 /// </summary>
-internal sealed class AdminCommands(ReportSource source)
+internal sealed class AdminCommands(ReportSource source, AdminAnswers answers)
 {
     // This command is ours and not ZooKeeper's, and it is not a report.
     private const string CloseSession = "close_session";
@@ -20,10 +22,49 @@ internal sealed class AdminCommands(ReportSource source)
     public static bool Changes(string name) =>
         name == CloseSession || AllReports.Find(name) is { Change: not null };
 
-    /// <summary>Runs a command.</summary>
-    /// <param name="name">Its name, or a short one.</param>
-    /// <param name="query">Its arguments.</param>
-    public async Task<JsonObject> RunAsync(string name, IQueryCollection query)
+    /// <summary>Adds the routes. A command that changes anything needs POST and an administrator.</summary>
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet("/metrics", context => answers.SendFiguresAsync(
+            context, MetricsAsync, text => context.WriteTextAsync(text, type: "text/plain; version=0.0.4")));
+        routes.MapGet("/commands", static context => context.WriteTextAsync(
+            string.Concat(Names.Select(static name => $"<a href=\"/commands/{name}\">{name}</a>\n<br/>\n")),
+            type: "text/html"));
+        routes.MapGet("/commands/{name}", context => GetAsync(context, (string)context.Request.RouteValues["name"]!));
+        foreach (string name in Names.SelectMany(static name => AllReports.Find(name)!.Names).Where(Changes))
+        {
+            routes.MapPost($"/commands/{name}", context => SendAsync(context, name))
+                .WithMetadata(AdminPolicy.Change(name));
+        }
+
+        routes.MapPost($"/commands/{CloseSession}", EndSessionAsync).WithMetadata(AdminPolicy.Change(CloseSession));
+    }
+
+    private Task GetAsync(HttpContext context, string name)
+    {
+        if (!Changes(name))
+        {
+            return SendAsync(context, name);
+        }
+
+        context.Response.Headers.Allow = HttpMethods.Post;
+        return context.WriteErrorAsync(
+            name, StatusCodes.Status405MethodNotAllowed,
+            "This command changes something. Send it with POST and the header Authorization");
+    }
+
+    private async Task SendAsync(HttpContext context, string name)
+    {
+        Task<JsonObject> Compose() => RunAsync(name, context.Request.Query);
+        await (AllReports.Find(name) switch
+        {
+            { IsLong: true } => answers.SendListAsync(context, name, Compose),
+            { HasAllFigures: true } => answers.SendFiguresAsync(context, Compose, context.WriteJsonAsync),
+            _ => context.WriteJsonAsync(await Compose()),
+        });
+    }
+
+    private async Task<JsonObject> RunAsync(string name, IQueryCollection query)
     {
         var answer = new JsonObject();
         Report? report = AllReports.Find(name);
@@ -33,12 +74,10 @@ internal sealed class AdminCommands(ReportSource source)
         return answer;
     }
 
-    /// <summary>
-    /// Ends the session that <c>session_id</c> names, in decimal or with 0x. This is ours; ZooKeeper uses JMX for it.
-    /// </summary>
-    public async Task<JsonObject> EndSessionAsync(IQueryCollection query)
+    // Ends the session that session_id names, in decimal or with 0x. ZooKeeper uses JMX for this.
+    private async Task EndSessionAsync(HttpContext context)
     {
-        string text = query["session_id"].ToString();
+        string text = context.Request.Query["session_id"].ToString();
         bool isHex = text.StartsWith("0x", StringComparison.OrdinalIgnoreCase);
         bool readable = long.TryParse(
             isHex ? text[2..] : text, isHex ? NumberStyles.HexNumber : NumberStyles.AllowLeadingSign,
@@ -46,32 +85,13 @@ internal sealed class AdminCommands(ReportSource source)
         string? error = !readable ? "close_session requires session_id, a number, or hexadecimal after 0x"
             : !await source.Replica.TryEndSessionAsync(id) ? $"there is no session {text} here"
             : null;
-        return new JsonObject { ["command"] = CloseSession, ["error"] = error };
+        await context.WriteErrorAsync(CloseSession, StatusCodes.Status200OK, error);
     }
 
-    /// <summary>Why the process should be restarted; null while its replica takes turns.</summary>
-    public async Task<string?> WhyNotLiveAsync() =>
-        await source.Replica.TakesTurnsAsync()
-            ? null
-            : "the replica has not taken a turn for 5 seconds: restart the silo if that lasts";
-
-    /// <summary>Why clients should use another member; null while this one serves and writes succeed.</summary>
-    /// <param name="excludesSpace">Whether it is enough that reads and deletes succeed.</param>
-    public async Task<string?> WhyNotReadyAsync(bool excludesSpace) =>
-        await source.Replica.TryReadAsync(ReportParts.None) switch
-        {
-            null => "not serving: there is no leader, or this member has not caught up with it",
-            { Mode: "read-only" } => "read-only: this member has no leader",
-            { LacksOnlySpace: true } when excludesSpace => null,
-            { } server => server.WhyNotReady,
-        };
-
-    /// <summary>The figures of <c>mntr</c> and more, in Prometheus' format, with or without a leader.</summary>
-    public async Task<string> MetricsAsync()
+    private async Task<string> MetricsAsync()
     {
-        (IReadOnlyList<Figure> figures, IReadOnlyList<TimesFigure> times) =
-            await AllFigures.ReadAsync(source.Replica, source.Counters, source.Connections, source.Intake);
-        return PrometheusText.Compose(figures, times);
+        SiloReading reading = await SiloReading.TakeAsync(source, ReportParts.Quotas);
+        return PrometheusText.Compose([.. reading.Exported, .. PrefixedMetrics.Of(reading)], reading.Times);
     }
 
     // Returns what went wrong.

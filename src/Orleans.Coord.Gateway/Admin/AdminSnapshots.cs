@@ -1,7 +1,9 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
 
 namespace Orleans.Coord.Gateway;
 
@@ -10,14 +12,28 @@ namespace Orleans.Coord.Gateway;
 /// with the header <c>Authorization: SCHEME CREDENTIALS</c> and are administrators. Each command has a minimum
 /// interval.
 /// </summary>
-internal sealed class AdminSnapshots(
-    ISnapshotAdmin snapshots, AdminAccess access, TimeSpan interval, SnapshotCounters counters)
+internal sealed class AdminSnapshots(ISnapshotAdmin snapshots, TimeSpan interval, SnapshotCounters counters)
 {
     private readonly RateLimit _takes = new(interval);
     private readonly RateLimit _restores = new(interval);
 
-    /// <summary><c>GET</c> or <c>POST /commands/snapshot</c>, with the file unless <c>streaming=false</c>.</summary>
-    public async Task TakeAsync(HttpContext context)
+    /// <summary>Adds the routes, with ZooKeeper's long and short names.</summary>
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        foreach (string name in (string[])["snapshot", "snap"])
+        {
+            routes.MapMethods($"/commands/{name}", [HttpMethods.Get, HttpMethods.Post], TakeAsync)
+                .WithMetadata(AdminPolicy.Change("snapshot"));
+        }
+
+        foreach (string name in (string[])["restore", "rest"])
+        {
+            routes.MapPost($"/commands/{name}", RestoreAsync).WithMetadata(AdminPolicy.Change("restore"));
+        }
+    }
+
+    // Answers with the file, unless streaming=false.
+    private async Task TakeAsync(HttpContext context)
     {
         if (await RefuseAsync(context, "snapshot", _takes))
         {
@@ -48,8 +64,8 @@ internal sealed class AdminSnapshots(
         await content.CopyToAsync(context.Response.Body, context.RequestAborted);
     }
 
-    /// <summary><c>POST /commands/restore</c> with a snapshot's file.</summary>
-    public async Task RestoreAsync(HttpContext context)
+    // The body is a snapshot's file.
+    private async Task RestoreAsync(HttpContext context)
     {
         if (await RefuseAsync(context, "restore", _restores))
         {
@@ -57,7 +73,7 @@ internal sealed class AdminSnapshots(
         }
 
         // The host knows whether its disk has room.
-        AdminServer.AllowBody(context, bytes: null);
+        context.AllowBody(bytes: null);
         long begun = Stopwatch.GetTimestamp();
         RestoreResult result = await snapshots.RestoreAsync(context.Request.Body, context.RequestAborted);
         if (result.Refusal is null)
@@ -75,11 +91,6 @@ internal sealed class AdminSnapshots(
 
     private async Task<bool> RefuseAsync(HttpContext context, string command, RateLimit limit)
     {
-        if (await access.RefuseAsync(context, command))
-        {
-            return true;
-        }
-
         if (limit.TryTake())
         {
             return false;
@@ -102,7 +113,7 @@ internal sealed class AdminSnapshots(
         }
 
         context.Response.StatusCode = status;
-        return AdminServer.WriteAsync(context, answer);
+        return context.WriteJsonAsync(answer);
     }
 
     private sealed class RateLimit(TimeSpan interval)

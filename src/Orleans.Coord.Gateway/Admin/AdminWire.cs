@@ -33,8 +33,9 @@ internal sealed class AdminWire(
     private readonly TlsAcceptor? _tls = options.AdminTls is not { } tls ? null : new TlsAcceptor(
         tls with { ClientCertificates = ClientCertificates.None, AuthoritiesFile = null }, complain);
 
-    // If there are too many connections, the address with most of them loses one. So nobody can keep a probe out.
-    private readonly Strangers<Action<string>> _callers = new(CoordLimits.MaxAdminConnections);
+    // How to end each connection, oldest first. Kestrel's own limit refuses the newest connection instead, so idle ones
+    // that a monitor has leaked would keep the liveness probe out, and get the silo restarted.
+    private readonly List<Action<string>> _callers = [];
 
     /// <summary>Serves a connection until it ends.</summary>
     /// <param name="connection">The connection.</param>
@@ -44,7 +45,7 @@ internal sealed class AdminWire(
         var caller = (IPEndPoint)connection.RemoteEndPoint!;
         Socket socket = connection.Features.Get<IConnectionSocketFeature>()!.Socket;
         Action<string> place = End;
-        _callers.Add(place, caller)?.Invoke("the admin port has too many connections (MaxAdminConnections)");
+        Admit(place)?.Invoke("the admin port has too many connections (MaxAdminConnections)");
         try
         {
             KernelQueue.Limit(socket);
@@ -65,7 +66,10 @@ internal sealed class AdminWire(
         }
         finally
         {
-            _callers.Remove(place);
+            lock (_callers)
+            {
+                _callers.Remove(place);
+            }
         }
 
         void End(string reason)
@@ -80,6 +84,23 @@ internal sealed class AdminWire(
     {
         counters.AddOverLimit();
         log.OverLimit(caller, reason);
+    }
+
+    // Returns the connection that must end for the new one; null if there is room.
+    private Action<string>? Admit(Action<string> connection)
+    {
+        lock (_callers)
+        {
+            _callers.Add(connection);
+            if (_callers.Count <= CoordLimits.MaxAdminConnections)
+            {
+                return null;
+            }
+
+            Action<string> oldest = _callers[0];
+            _callers.RemoveAt(0);
+            return oldest;
+        }
     }
 
     private async Task ServeAsync(ConnectionContext connection, IPEndPoint caller, ConnectionDelegate next)

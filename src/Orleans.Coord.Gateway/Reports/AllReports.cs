@@ -69,6 +69,13 @@ internal static class AllReports
                 string.Create(CultureInfo.InvariantCulture, $"{pair.Key:x}: {pair.Value}\n"))),
             Json = static (answer, from) => AdminText.AddDigests(answer, from.Server.Digests),
         },
+        new("health", HealthReport.Word)
+        {
+            Needs = ReportNeeds.Replica,
+            IsHealth = true,
+            Text = static (text, from) => text.Append(HealthOf(from).AddTo([]).ToJsonString()).Append('\n'),
+            Json = static (answer, from) => HealthOf(from).AddTo(answer),
+        },
         new("initial_configuration", "icfg")
         {
             Json = static (answer, from) => answer["initial_configuration"] = from.Server.Configuration.Members,
@@ -84,10 +91,10 @@ internal static class AllReports
         new("monitor", "mntr")
         {
             Parts = ReportParts.Quotas,
-            Text = static (text, from) => MonitorText.Append(text, FiguresOf(from)),
+            Text = static (text, from) => MonitorText.Append(text, MonitorText.Figures(from)),
             Json = static (answer, from) =>
             {
-                foreach ((string key, string value) in FiguresOf(from))
+                foreach ((string key, string value) in MonitorText.Figures(from))
                 {
                     answer[key["zk_".Length..]] = AdminText.Value(value);
                 }
@@ -201,6 +208,5 @@ internal static class AllReports
     private static void AddTraceMask(JsonObject answer, ReportSource from) =>
         answer["tracemask"] = from.TraceMask.Value;
 
-    private static List<KeyValuePair<string, string>> FiguresOf(ReportSource from) =>
-        MonitorText.Figures(from.Counters, from.Connections, from.Intake, from.Server);
+    private static HealthReport HealthOf(ReportSource from) => new SiloReading(from, from.Server).Report;
 }

@@ -29,8 +29,11 @@ internal sealed record Report(string Name, params string[] ShortNames)
     /// <summary>Whether it lists connections, sessions or watches, of which there may be many.</summary>
     public bool IsLong => ListsConnections || (Parts & (ReportParts.Sessions | ReportParts.Watches)) != 0;
 
-    /// <summary>Whether it has all figures, which take a millisecond or more to print.</summary>
-    public bool HasAllFigures => Parts.HasFlag(ReportParts.Quotas);
+    /// <summary>Whether it is the silo's health. Like a probe, its word is answered without being allowed.</summary>
+    public bool IsHealth { get; init; }
+
+    /// <summary>Whether it needs all figures, which take a millisecond or more to print.</summary>
+    public bool HasAllFigures => IsHealth || Parts.HasFlag(ReportParts.Quotas);
 
     /// <summary>Makes a change before the report is printed. Null if it changes nothing.</summary>
     public Action<ReportSource>? Change { get; init; }

@@ -45,7 +45,10 @@ public sealed record ServerStatistics
     /// </summary>
     public bool IsServing { get; init; } = true;
 
-    /// <summary>Why clients should use another member although this one serves; null while writes succeed.</summary>
+    /// <summary>
+    /// A reason of the host's own why clients should use another member; null for none. The gateway finds the usual
+    /// reasons itself, in <see cref="Figures"/>.
+    /// </summary>
     public string? WhyNotReady { get; init; }
 
     /// <summary>Whether the only reason is that the whole group lacks space. Reads and deletes then work.</summary>

@@ -16,12 +16,12 @@ internal sealed class FourLetterAnswers(ReportSource source)
     /// <param name="evicted">Cancelled if this server ends the asker's connection.</param>
     public async ValueTask<string> AnswerAsync(string word, long argument, CancellationToken evicted)
     {
-        if (!_allowed.Contains(word))
+        Report report = AllReports.ByWord[word];
+        if (!report.IsHealth && !_allowed.Contains(word))
         {
             return $"{word} is not executed because it is not in the whitelist.";
         }
 
-        Report report = AllReports.ByWord[word];
         if (!report.IsLong && !report.HasAllFigures)
         {
             return await ComposeAsync(report, argument);

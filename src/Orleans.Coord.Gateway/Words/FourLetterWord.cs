@@ -9,7 +9,7 @@ namespace Orleans.Coord.Gateway;
 /// </summary>
 internal static class FourLetterWord
 {
-    /// <summary>All words that ZooKeeper 3.9 knows.</summary>
+    /// <summary>All words that ZooKeeper 3.9 knows, and our own for health.</summary>
     public static readonly IReadOnlyList<string> All = [.. AllReports.ByWord.Keys.Order(StringComparer.Ordinal)];
 
     /// <summary>Reads a word's argument. Missing bytes count as zeros.</summary>

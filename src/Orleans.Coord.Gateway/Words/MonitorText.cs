@@ -19,9 +19,9 @@ internal static class MonitorText
     }
 
     /// <summary>The figures at this moment.</summary>
-    public static List<KeyValuePair<string, string>> Figures(
-        GatewayCounters counters, ConnectionTable connections, SharedIntake intake, ServerStatistics server)
+    public static List<KeyValuePair<string, string>> Figures(ReportSource source)
     {
+        ServerStatistics server = source.Server;
         var lines = new List<KeyValuePair<string, string>>
         {
             new("zk_version", ServerVersion.Text),
@@ -32,12 +32,9 @@ internal static class MonitorText
             lines.Add(new("zk_peer_state", state));
         }
 
-        IEnumerable<Figure> figures = GatewayFigures.OfTree(server)
-            .Concat(GatewayFigures.OfClients(counters, connections, intake))
-            .Concat(GatewayFigures.OfProcess())
-            .Concat(server.Figures);
-        lines.AddRange(figures.Select(static one => KeyValuePair.Create("zk_" + one.Word, ValueOf(one))));
-        foreach (TimesFigure one in GatewayFigures.Times(counters).Concat(server.Times))
+        var reading = new SiloReading(source, server);
+        lines.AddRange(reading.Figures.Select(static one => KeyValuePair.Create("zk_" + one.Word, ValueOf(one))));
+        foreach (TimesFigure one in reading.Times)
         {
             AddTimes(lines, one.Word, one.Times);
         }

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using Orleans.Coord.Gateway;
@@ -18,9 +17,6 @@ namespace Orleans.Coord.Server.Admin;
 internal sealed class ReplicaReport(ReplicaHost host, CoordSettings settings, SiloSurroundings surroundings)
     : IServerReport
 {
-    // Longer than an election or a slow sync takes.
-    private const int StuckMs = 3000;
-
     private readonly ReplicaPump _pump = host.Pump;
 
     // The descriptions that wait for a turn.
@@ -57,14 +53,10 @@ internal sealed class ReplicaReport(ReplicaHost host, CoordSettings settings, Si
 
         // Reads sizes on disk here, because the replica's turn must not touch files.
         SnapshotReport? snapshot = LastSnapshot();
-        bool isStorageSilent = surroundings.IsStorageAnswering() == false;
         return server with
         {
             Configuration = Configuration(server),
             LastSnapshot = snapshot,
-            LacksOnlySpace = server.LacksOnlySpace && !isStorageSilent,
-            WhyNotReady = isStorageSilent
-                ? "the database that has the replicas does not answer: writes wait for it" : server.WhyNotReady,
             Figures =
             [
                 .. server.Figures,
@@ -85,8 +77,6 @@ internal sealed class ReplicaReport(ReplicaHost host, CoordSettings settings, Si
         return new ServerStatistics
         {
             IsServing = isServing,
-            WhyNotReady = WhyStopped(replica) ?? WhyFull(replica),
-            LacksOnlySpace = replica.IsGroupFull && WhyStopped(replica) is null,
             Mode = replica.IsReadOnly ? "read-only"
                 : !isServing ? "looking"
                 : replica.IsAlone ? "standalone"
@@ -127,19 +117,6 @@ internal sealed class ReplicaReport(ReplicaHost host, CoordSettings settings, Si
             LocalSessions = parts.HasFlag(ReportParts.Sessions) && (settings.LocalSessions || replica.IsReadOnly)
                 ? LocalSessions(replica) : null,
         };
-    }
-
-    private static string? WhyFull(Replica replica) =>
-        replica.IsDiskLow ? "the disk is nearly full: writes other than deletes are refused"
-        : replica.IsTreeFull ? "the tree fills its memory: writes other than deletes are refused"
-        : null;
-
-    private string? WhyStopped(Replica replica)
-    {
-        long stuckMs = (long)host.Watch.CommitStuck(Stopwatch.GetTimestamp()).TotalMilliseconds;
-        return replica.WritesStopped is { } why ? $"writes are stopped: {why}"
-            : stuckMs >= StuckMs ? $"writes do not go through: nothing was committed for {stuckMs / 1000} s"
-            : null;
     }
 
     // What ZooKeeper adds to conf in a quorum, without the settings that do not exist here.

@@ -170,8 +170,8 @@ internal sealed class GroupWatch(ILogger logger, SiloMeters meters)
             }
             else if (tell && before == raft.Id)
             {
-                (string linked, string notLinked) = Links(raft);
-                SiloLog.StoppedLeading(logger, before, _term, linked, notLinked);
+                (string linked, string notLinked, string advice) = Links(raft);
+                SiloLog.StoppedLeading(logger, before, _term, linked, notLinked, advice);
             }
             else if (tell)
             {
@@ -202,10 +202,10 @@ internal sealed class GroupWatch(ILogger logger, SiloMeters meters)
         RaftNode raft = replica.Raft;
         if (replica.IsMember)
         {
-            (string linked, string notLinked) = Links(raft);
+            (string linked, string notLinked, string advice) = Links(raft);
             SiloLog.NoQuorum(
                 logger, raft.Id, (nowMs - _leaderlessSinceMs) / 1000, linked, notLinked,
-                string.Join(", ", raft.Configuration.Voters.ToArray()));
+                string.Join(", ", raft.Configuration.Voters.ToArray()), advice);
         }
         else
         {
@@ -214,14 +214,19 @@ internal sealed class GroupWatch(ILogger logger, SiloMeters meters)
     }
 
     // The other voters, with a link and without. Each is asked only once, because links change all the time.
-    private (string Linked, string NotLinked) Links(RaftNode raft)
+    private (string Linked, string NotLinked, string Advice) Links(RaftNode raft)
     {
         ILookup<bool?, ReplicaId> links = raft.Configuration.Voters.ToArray().Where(id => id != raft.Id)
             .ToLookup(id => IsLinkedTo?.Invoke(id));
-        return (Text(true), Text(false));
+        // A link counts as up until it has been silent for seconds, which is longer than a leader waits.
+        string advice = links.Contains(false)
+            ? "Start the voters that are not linked, or check the network and the ports to them"
+            : "No link is known to be down, so the other voters are paused or overloaded, or the network has only just "
+                + "failed. Check their machines and their logs";
+        return (Text(true), Text(false), advice);
 
         string Text(bool linked) =>
-            IsLinkedTo is null ? "unknown" : links.Contains(linked) ? string.Join(", ", links[linked]) : "none";
+            links.Contains(linked) ? string.Join(", ", links[linked]) : links.Contains(null) ? "unknown" : "none";
     }
 
     private void MembersChanged(EnsembleConfig now)

@@ -59,6 +59,9 @@ internal static class ReplicaFigures
             new(
                 "coord_tree_full", Gauge, "1 if the tree fills its memory and writes are refused.",
                 Bit(replica.IsTreeFull)),
+            new(
+                "coord_group_full", Gauge, "1 if no majority has room on its disks and in memory.",
+                Bit(replica.IsGroupFull)),
         ];
         AddMembers(figures, replica, watch);
         if (raft.Role == RaftRole.Leader && !replica.IsAlone)
@@ -216,6 +219,7 @@ internal static class ReplicaFigures
                 Add("coord_member_linked", "1 if this member can reach the other one, else 0.", Bit(isLinked));
             }
 
+            Add("coord_member_voter", "1 if another member votes, else 0.", Bit(group.Voters.Contains(id)));
             (long index, bool isSame) = replica.CompareWith(id) ?? (0, true);
             Add(
                 "coord_member_feature_level", "Highest feature level of another member, 0 if it is not known yet.",

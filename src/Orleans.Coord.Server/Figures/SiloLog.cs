@@ -27,18 +27,17 @@ internal static partial class SiloLog
     [LoggerMessage(
         303, LogLevel.Warning,
         "This member ({Member}) no longer leads term {Term}: a majority of the voters did not answer in time. Voters "
-        + "linked: {Linked}; not linked: {NotLinked}. Check the voters that are not linked")]
+        + "linked: {Linked}; not linked: {NotLinked}. {Advice}")]
     public static partial void StoppedLeading(
-        ILogger logger, ReplicaId member, Term term, string linked, string notLinked);
+        ILogger logger, ReplicaId member, Term term, string linked, string notLinked, string advice);
 
     [LoggerMessage(
         304, LogLevel.Warning,
         "This member ({Member}) has had no leader for {Seconds} s, and accepts no writes until it has one. Voters "
-        + "linked with it: {Linked}; not linked: {NotLinked}. A leader needs a majority of the voters {Voters}. Start "
-        + "the members that are down, and check the network and the ports between them. The members then elect a "
-        + "leader")]
+        + "linked with it: {Linked}; not linked: {NotLinked}. A leader needs a majority of the voters {Voters}. "
+        + "{Advice}")]
     public static partial void NoQuorum(
-        ILogger logger, ReplicaId member, long seconds, string linked, string notLinked, string voters);
+        ILogger logger, ReplicaId member, long seconds, string linked, string notLinked, string voters, string advice);
 
     [LoggerMessage(
         305, LogLevel.Information,
@@ -172,7 +171,7 @@ internal static partial class SiloLog
         + "raise the limit (ulimit -n)")]
     public static partial void FewFiles(ILogger logger, int usable, int wanted);
 
-    [LoggerMessage(425, LogLevel.Warning, "Setting Coord:{Name} has no effect, and you can remove it. {Reason}")]
+    [LoggerMessage(425, LogLevel.Warning, "Setting Coord:{Name} has no effect. You can remove it. {Reason}")]
     public static partial void RetiredSetting(ILogger logger, string name, string reason);
 
     [LoggerMessage(

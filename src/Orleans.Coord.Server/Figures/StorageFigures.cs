@@ -36,6 +36,14 @@ internal static class StorageFigures
             });
         }
 
+        if (settings.Backup.To.Length > 0)
+        {
+            figures.Add(new("coord_backup_interval_ms", Gauge, "Time between two backups.", settings.Backup.IntervalMs)
+            {
+                BaseName = "coord_backup_interval_seconds", Scale = 1 / MsPerSecond,
+            });
+        }
+
         if (surroundings.IsStorageAnswering() is { } isAnswering)
         {
             figures.Add(new(

@@ -52,30 +52,27 @@ public sealed class ReplicaReportTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_store_that_does_not_answer_ends_readiness_at_once()
+    public async Task A_store_that_does_not_answer_is_reported_at_once()
     {
         await _host.Pump.Serving;
-        Assert.Null((await ReadAsync()).WhyNotReady);
+        Assert.Equal(1, Find(await ReadAsync(), "coord_storage_answering").Value);
         _isAnswering = false;
         ServerStatistics server = await ReadAsync();
-        Assert.StartsWith("the database", server.WhyNotReady, StringComparison.Ordinal);
         Assert.Equal(0, Find(server, "coord_storage_answering").Value);
     }
 
     [Fact]
-    public async Task Writes_that_are_not_committed_end_readiness_until_they_are()
+    public async Task Writes_that_are_not_committed_are_reported_until_they_are()
     {
         await _host.Pump.Serving;
         _records.IsAway = true;
         // Whatever goes to the log will do.
         await _host.AskAsync(replica => replica.ChangeMembers(new Tree.ReconfigRequest(null, "9", null, -1)));
         await Eventually.TrueAsync(
-            async () => (await ReadAsync()).WhyNotReady is { } why
-                && why.StartsWith("writes do not go through", StringComparison.Ordinal),
-            "a commit to be missed");
-        Assert.True(Find(await ReadAsync(), "coord_commit_stuck_ms").Value >= 3000);
+            async () => Find(await ReadAsync(), "coord_commit_stuck_ms").Value >= 3000, "a commit to be missed");
         _records.IsAway = false;
-        await Eventually.TrueAsync(async () => (await ReadAsync()).WhyNotReady is null, "writes to go through");
+        await Eventually.TrueAsync(
+            async () => Find(await ReadAsync(), "coord_commit_stuck_ms").Value == 0, "writes to go through");
     }
 
     [Fact]

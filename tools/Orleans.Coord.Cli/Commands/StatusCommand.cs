@@ -13,7 +13,7 @@ internal sealed class StatusCommand : CliCommand
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>
     [
         ("coord status --servers a:2181,b:2181,c:2181", "three servers"),
-        ("coord status -q || page-somebody", "for scripts: 0 all is well, 1 a problem, 3 no server answers"),
+        ("coord status -q || page-somebody", "for scripts: prints only failures; then 1, or 3 if no server answers"),
     ];
 
     /// <inheritdoc/>
@@ -29,6 +29,14 @@ internal sealed class StatusCommand : CliCommand
         {
             context.Terminal.Rich().Write(StatusScreen.Compose(
                 servers, null, findings, context.Terminal.Width));
+        }
+        else
+        {
+            // Whoever is paged needs the cause.
+            foreach (Finding failure in findings.Where(static finding => finding.Severity == Severity.Bad))
+            {
+                failure.Write(context.Terminal.Error, context.Terminal.ErrorPaint);
+            }
         }
 
         return CodeOf(servers, findings);

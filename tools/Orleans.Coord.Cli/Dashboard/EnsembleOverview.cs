@@ -18,7 +18,7 @@ internal static class EnsembleOverview
     private static readonly string[] _ofOne =
     [
         "znode_count", "approximate_data_size", "ephemerals_count", "global_sessions", "coord_term",
-        "coord_feature_level",
+        "coord_feature_level", "coord_backup_age_ms", "coord_backup_zxid",
     ];
 
     /// <summary>Composes the whole view.</summary>
@@ -27,6 +27,7 @@ internal static class EnsembleOverview
         ServerStatus? leader = servers.FirstOrDefault(static one => one.Role == Leader);
         ServerStatus? best = leader ?? servers.FirstOrDefault(static one => one.Role is not null);
         bool isAlone = servers is [{ Role: "standalone" }];
+        List<Finding> findings = StatusChecks.Find(servers);
         return new JsonObject
         {
             ["now"] = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
@@ -37,8 +38,9 @@ internal static class EnsembleOverview
             ["last_zxid"] = DashboardJson.Hex(servers.Max(static one => one.Zxid) ?? 0),
             ["members"] = new JsonArray([.. servers.Select(
                 one => (JsonNode)Member(one, servers.Max(static other => other.Zxid)))]),
-            ["warnings"] = new JsonArray([.. StatusChecks.Find(servers).Select(
+            ["warnings"] = new JsonArray([.. findings.Select(
                 static finding => JsonValue.Create($"{finding.What} {finding.Advice}".Trim()))]),
+            ["failing"] = findings.Exists(static finding => finding.Severity == Severity.Bad),
             ["figures"] = Figures(servers, best),
         };
     }

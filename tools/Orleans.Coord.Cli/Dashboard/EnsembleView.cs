@@ -119,12 +119,10 @@ internal sealed class EnsembleView(CommandContext context, AdminLink? admin)
             code = e is OutcomeUnknownException ? CoordErrorCode.ConnectionLoss : e.Code;
         }
 
-        return new JsonObject
-        {
-            ["path"] = made,
-            ["error"] = code == CoordErrorCode.Ok ? null : DashboardJson.Explain(code),
-            ["code"] = $"{code}",
-        };
+        ServerStatus[] servers = code == CoordErrorCode.SystemError
+            ? await StatusReader.ReadAsync(context.Link.Settings, cancellation)
+            : [];
+        return DashboardJson.Changed(made, code, servers.SelectMany(static one => one.Problems));
     }
 
     // Returns the path, which the server completes for a sequential znode.

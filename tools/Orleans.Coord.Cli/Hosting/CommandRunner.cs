@@ -193,7 +193,9 @@ internal sealed class CommandRunner
         }
         catch (Exception e) when (Failures.Explain(e) is { } explained)
         {
-            Complain(explained.Message);
+            Complain(explained.Code == ExitCode.Failed && (Shared ?? own) is { IsOpen: true } link
+                ? await Causes.AddAsync(explained.Message, link, cancellation)
+                : explained.Message);
             return explained.Code;
         }
         finally

@@ -3,6 +3,9 @@ namespace Orleans.Coord.Cli;
 /// <summary>Explains an exception in plain English, with what to do and the exit code.</summary>
 internal static class Failures
 {
+    /// <summary>Ends a refusal whose code names no cause. <see cref="Causes"/> replaces it if it finds one.</summary>
+    public const string UnknownCause = "`coord status` or the server's log says why.";
+
     /// <summary>The message and the exit code; null if the exception is a bug.</summary>
     public static (string Message, int Code)? Explain(Exception failure) => failure switch
     {
@@ -59,9 +62,7 @@ internal static class Failures
                 "The connection was lost repeatedly. `coord status` shows which servers answer.",
             CoordErrorCode.SessionExpired => "The session was lost, and with it the command's watches. Run it again.",
             CoordErrorCode.HistoryLost => "The server no longer has all changes since that zxid.",
-            CoordErrorCode.SystemError =>
-                $"The server could not do this at {where}. Its log says why. One possible reason is a disk that is "
-                + "nearly full.",
+            CoordErrorCode.SystemError => $"The server refuses this at {where}. {UnknownCause}",
             _ => $"The server answers {code} at {where}.",
         };
     }

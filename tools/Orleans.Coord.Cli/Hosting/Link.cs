@@ -18,6 +18,9 @@ internal sealed class Link(ConnectionSettings settings) : IAsyncDisposable
     /// <summary>Whether the answers come from one server that has no quorum, and may be old.</summary>
     public bool IsReadOnly => _opening is { IsCompletedSuccessfully: true } opened && opened.Result.IsReadOnly;
 
+    /// <summary>Whether a session has been opened.</summary>
+    public bool IsOpen => _opening is { IsCompletedSuccessfully: true };
+
     /// <summary>The connected session, or a new one if the last was lost.</summary>
     /// <exception cref="CliException">No server answers in time.</exception>
     public Task<CoordClient> OpenAsync(CancellationToken cancellation)

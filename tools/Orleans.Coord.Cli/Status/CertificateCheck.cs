@@ -8,7 +8,7 @@ namespace Orleans.Coord.Cli;
 /// <summary>Checks how long the certificates of the servers and of the caller are valid.</summary>
 internal static class CertificateCheck
 {
-    private static readonly TimeSpan _near = TimeSpan.FromDays(30);
+    private static readonly TimeSpan _near = TimeSpan.FromDays(Health.CertificateDays);
 
     /// <summary>A finding for each certificate.</summary>
     public static async Task<List<Finding>> FindAsync(ConnectionSettings settings, CancellationToken cancellation)

@@ -79,7 +79,7 @@ internal sealed class Examination(ConnectionSettings settings, bool mayWrite, Ca
     private async Task ExamineAsync(ServerStatus status)
     {
         ServerAddress server = status.Server;
-        await using var link = new Link(settings with { Servers = [server] });
+        await using var link = new Link(settings with { Servers = [server], Root = "" });
         try
         {
             CoordClient client = await link.OpenAsync(cancellation);
@@ -122,14 +122,24 @@ internal sealed class Examination(ConnectionSettings settings, bool mayWrite, Ca
 
     private async Task ExamineEnsembleAsync()
     {
+        // The list of members is not below a chroot.
+        await using var whole = new Link(settings with { Root = "" });
         await using var link = new Link(settings);
         try
         {
-            await ExamineMembersAsync(link);
-            if (mayWrite && _hasQuorum)
+            await ExamineMembersAsync(whole);
+            if (await Causes.MissingChrootAsync(link, cancellation) is { } missing)
+            {
+                Add(missing);
+            }
+            else if (mayWrite && _hasQuorum)
             {
                 await ExamineWriteAsync(link);
             }
+        }
+        catch (CoordException e) when (e.Code == CoordErrorCode.SystemError)
+        {
+            Bad("The test write was refused.", "If no failure above says why, the server's log does.");
         }
         catch (Exception e) when (e is CliException or CoordException)
         {

@@ -1,18 +1,5 @@
 namespace Orleans.Coord.Cli;
 
-/// <summary>How bad a finding is.</summary>
-internal enum Severity
-{
-    /// <summary>All is well.</summary>
-    Good,
-
-    /// <summary>It works, but needs attention.</summary>
-    Warning,
-
-    /// <summary>Something does not work.</summary>
-    Bad,
-}
-
 /// <summary>The result of a check, and what to do about it.</summary>
 /// <param name="Severity">How bad it is.</param>
 /// <param name="What">What was found.</param>

@@ -14,7 +14,10 @@ internal sealed record ServerStatus(ServerAddress Server)
     /// <summary>What to do about the problem.</summary>
     public string Remedy { get; init; } = "Check whether that silo runs, and whether its port is reachable from here.";
 
-    /// <summary>Whether it allows neither srvr nor mntr.</summary>
+    /// <summary>Its own judgement of its health; null if it gives none, like ZooKeeper.</summary>
+    public HealthReport? Report { get; init; }
+
+    /// <summary>Whether it answers none of the words.</summary>
     public bool IsSilent { get; init; }
 
     /// <summary>Whether it reports that it serves no requests, or only reads.</summary>
@@ -53,6 +56,18 @@ internal sealed record ServerStatus(ServerAddress Server)
     /// <summary>The number of packets received since it started.</summary>
     public long? Received { get; init; }
 
+    /// <summary>Whether it is known to be a silo, and not a ZooKeeper.</summary>
+    public bool IsSilo => Version?.StartsWith("coord ", StringComparison.Ordinal) == true;
+
+    /// <summary>What is wrong with it: by its own judgement, or else by the same rules from its figures.</summary>
+    public IReadOnlyList<HealthProblem> Problems => Report?.Problems
+        ?? new Health(LacksQuorum && Role != "read-only" ? "looking" : Role, Metrics(), DateTimeOffset.UtcNow)
+            .Problems();
+
+    // A server that does not know the word logs a malformed request. So it is not asked if its answers show that.
+    private bool MayJudgeItself =>
+        Figures.Count > 0 ? Figures.ContainsKey("coord_health_serving") : IsSilo || Version is null;
+
     /// <summary>A figure of mntr as a whole number.</summary>
     public long? Figure(string name) => (long?)Exact(name);
 
@@ -73,7 +88,13 @@ internal sealed record ServerStatus(ServerAddress Server)
             string? srvr = await FourLetterWords.AskAsync(settings, server, "srvr", cancellation);
             TimeSpan roundTrip = Stopwatch.GetElapsedTime(start);
             string? mntr = await FourLetterWords.AskAsync(settings, server, "mntr", cancellation);
-            return Parse(server, srvr, mntr) with { RoundTrip = roundTrip, AskedAt = start };
+            ServerStatus status = Parse(server, srvr, mntr);
+            if (status.MayJudgeItself)
+            {
+                status = Parse(server, srvr, mntr, await TryAskHealthAsync(settings, server, cancellation));
+            }
+
+            return status with { RoundTrip = roundTrip, AskedAt = start };
         }
         catch (UnansweredException e)
         {
@@ -85,9 +106,10 @@ internal sealed record ServerStatus(ServerAddress Server)
         }
     }
 
-    /// <summary>Reads the two answers.</summary>
-    internal static ServerStatus Parse(ServerAddress server, string? srvr, string? mntr)
+    /// <summary>Reads the answers.</summary>
+    internal static ServerStatus Parse(ServerAddress server, string? srvr, string? mntr, string? health = null)
     {
+        HealthReport? report = HealthReport.TryParse(health);
         Dictionary<string, string> facts = Lines(srvr, ": ");
         Dictionary<string, string> figures = Lines(mntr, "\t");
         figures = figures.ToDictionary(
@@ -95,16 +117,17 @@ internal sealed record ServerStatus(ServerAddress Server)
             static pair => pair.Value);
         var status = new ServerStatus(server)
         {
-            IsSilent = srvr is null && mntr is null,
+            Report = report,
+            IsSilent = srvr is null && mntr is null && report is null,
             Figures = figures,
-            Role = facts.GetValueOrDefault("Mode") ?? figures.GetValueOrDefault("server_state"),
-            Zxid = facts.TryGetValue("Zxid", out string? zxid) ? Units.ParseZxid(zxid) : null,
+            Role = facts.GetValueOrDefault("Mode") ?? figures.GetValueOrDefault("server_state") ?? report?.State,
+            Zxid = facts.TryGetValue("Zxid", out string? zxid) ? Units.ParseZxid(zxid) : report?.Zxid,
             Version =
                 ShortVersion(facts.GetValueOrDefault("Zookeeper version") ?? figures.GetValueOrDefault("version")),
         };
         return status with
         {
-            LacksQuorum = status.Role == "read-only"
+            LacksQuorum = status.Role is "read-only" or "looking" or Health.Silent
                 || (srvr ?? mntr)?.Contains("not currently serving", StringComparison.Ordinal) == true,
             LatencyMs = Latency(facts, status),
             Connections = Number(facts, "Connections") ?? status.Figure("num_alive_connections"),
@@ -112,6 +135,31 @@ internal sealed record ServerStatus(ServerAddress Server)
             Znodes = Number(facts, "Node count") ?? status.Figure("znode_count"),
             Received = Number(facts, "Received") ?? status.Figure("packets_received"),
         };
+    }
+
+    private static async Task<string?> TryAskHealthAsync(
+        ConnectionSettings settings, ServerAddress server, CancellationToken cancellation)
+    {
+        try
+        {
+            return await FourLetterWords.AskAsync(settings, server, HealthReport.Word, cancellation);
+        }
+        catch (IOException)
+        {
+            // A server that does not know the word may reset the connection.
+            return null;
+        }
+    }
+
+    private Dictionary<string, double> Metrics()
+    {
+        Dictionary<string, double> metrics = Figures.Keys.Where(name => Exact(name) is not null)
+            .ToDictionary(static name => name, name => Exact(name)!.Value);
+        // These are in srvr too, which is all that ZooKeeper answers by default.
+        metrics["outstanding_requests"] = Outstanding ?? 0;
+        metrics["packets_received"] = Received ?? 0;
+        metrics["avg_latency"] = LatencyMs?.Average ?? 0;
+        return metrics;
     }
 
     // "3.9.3-orleans.coord.0.1.0, built on ..." and "3.8.0-6-1+deb, built on ...".

@@ -1,31 +1,22 @@
-using System.Globalization;
-
 namespace Orleans.Coord.Cli;
 
-/// <summary>Finds what needs attention in the states of servers.</summary>
+/// <summary>
+/// Collects what needs attention. Each server judges its own <see cref="Health"/>. The checks here add only what no
+/// server can know: that it does not answer, or does not fit the others.
+/// </summary>
 internal static class StatusChecks
 {
-    private const long ManyWaiting = 1000;
     private const long FarBehind = 10_000;
-    private const double SlowMs = 100;
-    private const double DescriptorsUsed = 0.85;
-    private const double SlowSyncMs = 100;
-    private const long ManySyncs = 100;
     private const string CertificateKey = "coord_certificate_end_";
 
     /// <summary>Warnings and failures; empty if all is well.</summary>
     public static List<Finding> Find(IReadOnlyList<ServerStatus> servers)
     {
-        List<Finding> found = [.. servers.SelectMany(Check)];
+        List<Finding> found = [.. servers.SelectMany(CheckAnswer), .. OwnProblems(servers)];
         List<ServerStatus> serving =
             [.. servers.Where(static s => s is { Problem: null, Role: not null, LacksQuorum: false })];
         found.AddRange(CheckLeaders(servers, serving));
         found.AddRange(CheckLag(serving));
-        if (servers.All(static server => server.Problem is null))
-        {
-            found.AddRange(serving.SelectMany(CheckOthers));
-        }
-
         string[] versions = [.. serving.Select(static s => s.Version).OfType<string>().Distinct()];
         if (versions.Length > 1)
         {
@@ -37,86 +28,32 @@ internal static class StatusChecks
         return found;
     }
 
-    private static IEnumerable<Finding> Check(ServerStatus server)
+    /// <summary>What the servers report, with each problem once, however many of them see it.</summary>
+    public static IEnumerable<Finding> OwnProblems(
+        IEnumerable<ServerStatus> servers, Func<HealthProblem, bool>? isWanted = null) =>
+        from server in servers
+        from problem in server.Problems.Where(isWanted ?? (static _ => true))
+        group server.Server by problem into same
+        orderby same.Key.Severity descending
+        select new Finding(same.Key.Severity, $"{string.Join(", ", same)}: {same.Key.What}.", same.Key.Advice);
+
+    private static IEnumerable<Finding> CheckAnswer(ServerStatus server)
     {
-        string name = server.Server.ToString();
         if (server.Problem is { } problem)
         {
-            yield return new(Severity.Bad, $"{name} {problem}.", server.Remedy);
+            yield return new(Severity.Bad, $"{server.Server} {problem}.", server.Remedy);
         }
         else if (server.IsSilent)
         {
             yield return new(
-                Severity.Warning, $"{name} answers neither srvr nor mntr: its role and figures are not known.",
-                "Allow these words: Coord:FourLetterWords on a silo, 4lw.commands.whitelist on ZooKeeper.");
+                Severity.Warning, $"{server.Server} answers neither srvr nor mntr: its health is not known.",
+                "Allow these words: 4lw.commands.whitelist on ZooKeeper, Coord:FourLetterWords on an older silo.");
         }
-        else if (server.LacksQuorum)
+        else if (server is { IsSilo: true, Report: null, Figures.Count: 0 })
         {
             yield return new(
-                Severity.Bad, $"{name} runs, but accepts no writes, because it has no quorum.",
-                "Start the other members, or check its log to see why it cannot reach them.");
-        }
-
-        if (server.Outstanding > ManyWaiting)
-        {
-            yield return new(
-                Severity.Warning, $"{name} has {server.Outstanding:N0} requests waiting.",
-                "Its disk or processor is too slow for the load. `coord top` shows whether it recovers.");
-        }
-
-        if (server.LatencyMs is { } latency && latency.Average > SlowMs)
-        {
-            yield return new(
-                Severity.Warning,
-                string.Create(
-                    CultureInfo.InvariantCulture, $"{name} takes {latency.Average:0.#} ms for a request on average."),
-                "The usual reason is a slow disk. Give the log a disk of its own.");
-        }
-
-        foreach (Finding finding in CheckFigures(server, name))
-        {
-            yield return finding;
-        }
-    }
-
-    private static IEnumerable<Finding> CheckFigures(ServerStatus server, string name)
-    {
-        if (server.Figure("coord_disk_low") > 0)
-        {
-            yield return new(
-                Severity.Bad, $"The disk of {name} is nearly full: it refuses writes other than deletes.",
-                "Free some space, or enlarge the disk.");
-        }
-
-        if (server.Figure("coord_writes_stopped") > 0)
-        {
-            yield return new(
-                Severity.Bad, $"{name} has stopped all writes.", "Its log says why, and what to do.");
-        }
-
-        // The first syncs are slow because the files are new.
-        if (server.Figure("cnt_fsynctime") >= ManySyncs && server.Exact("p99_fsynctime") is > SlowSyncMs and var slow)
-        {
-            yield return new(
-                Severity.Warning,
-                string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"The disk of {name} is slow: 1 % of the log's syncs take {slow:0} ms or more."),
-                "Writes wait for these syncs. Use a faster disk for the log, or a separate one.");
-        }
-
-        foreach (Finding finding in CheckCertificates(server).Where(static one => one.Severity != Severity.Good))
-        {
-            yield return finding;
-        }
-
-        long? open = server.Figure("open_file_descriptor_count");
-        long? most = server.Figure("max_file_descriptor_count");
-        if (open > 0 && most > 0 && open > most * DescriptorsUsed)
-        {
-            yield return new(
-                Severity.Warning, $"{name} uses {open:N0} of {most:N0} file descriptors.",
-                "Raise the limit (ulimit -n) before connections are refused.");
+                Severity.Warning, $"{server.Server} does not report its health, so a full disk would not show here.",
+                "Upgrade that silo, or allow mntr with Coord:FourLetterWords.");
         }
     }
 
@@ -153,17 +90,6 @@ internal static class StatusChecks
                 Severity.Bad, $"{string.Join(" and ", alone)} are separate servers, each with its own tree.",
                 "Clients that connect to several of them see different trees. Pass only members of one ensemble.");
         }
-    }
-
-    // A leader also knows members that are not in --servers.
-    private static IEnumerable<Finding> CheckOthers(ServerStatus leader)
-    {
-        const string Key = "coord_member_synced_";
-        return leader.Figures.Keys
-            .Where(name => name.StartsWith(Key, StringComparison.Ordinal) && leader.Figure(name) == 0)
-            .Select(static name => new Finding(
-                Severity.Warning, $"Member {name[Key.Length..]} does not follow the leader.",
-                "`coord member list` shows its state. Start it, or replace it if its machine is gone."));
     }
 
     private static IEnumerable<Finding> CheckLag(List<ServerStatus> serving)

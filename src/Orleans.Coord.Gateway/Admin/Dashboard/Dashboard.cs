@@ -1,96 +1,129 @@
+using System.Globalization;
 using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
 
 namespace Orleans.Coord.Gateway;
 
 /// <summary>
 /// The dashboard at <c>/dashboard</c>: a page of plain modules, and its figures in JSON below <c>/dashboard/api</c>,
 /// which require the admin token. It reads and changes the tree with the caller's identities. A caller can add one with
-/// the header <c>Coord-Identity: digest BASE64</c>. It does nothing until a page asks.
+/// the header <c>Coord-Identity: digest BASE64</c>.
 /// </summary>
-internal sealed class Dashboard(
-    AdminAccess access, AdminAnswers answers, IServerReport? report, ITreeReader tree, TreeWriter writer,
-    GatewayCounters counters, ConnectionTable connections, SharedIntake intake)
+internal sealed class Dashboard(ReportSource source, AdminAnswers answers, ITreeReader tree, TreeWriter writer)
 {
-    private const string Root = "/dashboard";
-    private const string Api = Root + "/api/";
     private const string IdentityHeader = "Coord-Identity";
 
-    /// <summary>Whether a path belongs to the dashboard.</summary>
-    public static bool Has(string path) => path == Root || path.StartsWith(Root + "/", StringComparison.Ordinal);
+    private readonly ChartHistory _history = new();
 
-    /// <summary>Answers a GET.</summary>
-    public Task AnswerAsync(HttpContext context, string path)
+    /// <summary>Adds the routes.</summary>
+    public void Map(IEndpointRouteBuilder routes)
     {
-        IHeaderDictionary headers = context.Response.Headers;
-        foreach ((string name, string value) in DashboardFiles.Headers)
+        routes.MapGet("/dashboard/{file?}", SendFileAsync).WithMetadata(AdminPolicy.Page);
+        RouteGroupBuilder api = routes.MapGroup("/dashboard/api").WithMetadata(AdminPolicy.Dashboard);
+        void Get(string name, RequestDelegate answer) => api.MapGet(name, context =>
         {
-            headers[name] = value;
-        }
+            AddHeaders(context, "no-store");
+            return answer(context);
+        });
 
-        if (path.StartsWith(Api, StringComparison.Ordinal))
-        {
-            headers.CacheControl = "no-store";
-            return AnswerApiAsync(context, path[Api.Length..]);
-        }
+        // What is read from the tree is read with the caller's identities, and may be long.
+        void GetAsCaller(string name, Func<HttpContext, TreeCaller, Task<JsonObject>> read) => Get(name, context =>
+            CallerOf(context) is { } caller
+                ? answers.SendListAsync(context, name, () => read(context, caller))
+                : context.WriteJsonAsync(new JsonObject { ["error"] = $"The header {IdentityHeader} cannot be read" }));
 
-        headers.CacheControl = "no-cache";
-        if (context.Request.Path.Value == Root)
-        {
-            // The page names its parts relative to the folder, so it also works behind a proxy.
-            context.Response.Redirect("dashboard/");
-            return Task.CompletedTask;
-        }
-
-        return SendAsync(context, path == Root ? "" : path[(Root.Length + 1)..]);
+        Get("overview", SendOverviewAsync);
+        Get("elections", async context => await context.WriteJsonAsync(
+            Elections(await source.Replica.TryReadAlwaysAsync(ReportParts.Elections))));
+        Get("sessions", context => answers.SendListAsync(context, "sessions", async () => DashboardSessions.Compose(
+            await source.Replica.TryReadAsync(ReportParts.Sessions | ReportParts.Watches), source.Connections)));
+        GetAsCaller("znode", (context, caller) =>
+            new DashboardTree(tree, caller, context.RequestAborted).ReadAsync(PathOf(context)));
+        GetAsCaller("locks", async (context, caller) => await new DashboardLocks(tree, caller, context.RequestAborted)
+            .ReadAsync(await source.Replica.TryReadAsync(ReportParts.Sessions)));
+        api.MapPost("znode", ChangeAsync);
     }
 
-    /// <summary>Answers a POST: a change of a znode, in the caller's name.</summary>
-    public async Task ChangeAsync(HttpContext context, string path)
+    /// <summary>Records the charts until it is cancelled, whether a page is open or not.</summary>
+    public async Task RecordAsync(CancellationToken cancellationToken)
     {
-        if (path != Api + "znode")
+        using var timer = new PeriodicTimer(ChartHistory.Period);
+        try
         {
-            context.Response.StatusCode = StatusCodes.Status405MethodNotAllowed;
-            return;
+            do
+            {
+                await SampleAsync().WaitAsync(cancellationToken);
+            }
+            while (await timer.WaitForNextTickAsync(cancellationToken));
         }
-
-        if (await access.RefuseAsync(context, "znode"))
+        catch (OperationCanceledException)
         {
-            return;
+            // The gateway stops.
         }
+    }
 
+    private async Task SampleAsync()
+    {
+        try
+        {
+            _history.Add(await SiloReading.TakeAsync(source));
+        }
+        catch (Replication.StorageException)
+        {
+            // The replica has stopped, and has reported the reason itself.
+        }
+    }
+
+    private async Task SendOverviewAsync(HttpContext context)
+    {
+        JsonObject answer = DashboardOverview.Compose(
+            await SiloReading.TakeAsync(source, ReportParts.Elections | ReportParts.SlowRequests));
+        answer["points"] = _history.Since(
+            long.TryParse(context.Request.Query["since"], CultureInfo.InvariantCulture, out long since) ? since : 0);
+        await context.WriteJsonAsync(answer);
+    }
+
+    // Changes a znode in the caller's name.
+    private async Task ChangeAsync(HttpContext context)
+    {
         if (context.Request.ContentLength > writer.MaxJsonBytes)
         {
-            await AdminAccess.AnswerAsync(
-                context, "znode", StatusCodes.Status413PayloadTooLarge, "The data are too large (Coord:MaxFrameBytes)");
+            await context.WriteErrorAsync(
+                "znode", StatusCodes.Status413PayloadTooLarge, "The data are too large (Coord:MaxFrameBytes)");
             return;
         }
 
         // Parsed JSON takes many times its own size.
-        AdminServer.AllowBody(context, writer.MaxJsonBytes);
-        string znode = context.Request.Query["path"].ToString();
+        context.AllowBody(writer.MaxJsonBytes);
+        string znode = PathOf(context);
         if (CallerOf(context) is not { } caller
             || await ZnodeChange.TryReadAsync(znode, context.Request.Body, context.RequestAborted) is not { } change)
         {
-            await AdminAccess.AnswerAsync(
-                context, "znode", StatusCodes.Status400BadRequest, "The request cannot be read");
+            await context.WriteErrorAsync("znode", StatusCodes.Status400BadRequest, "The request cannot be read");
             return;
         }
 
         (CoordErrorCode code, string made) = await writer.ApplyAsync(caller, change);
-        await AdminServer.WriteAsync(context, new JsonObject
-        {
-            ["path"] = made,
-            ["error"] = code == CoordErrorCode.Ok ? null : DashboardJson.Explain(code),
-            ["code"] = $"{code}",
-        });
+        SiloReading? reading = code == CoordErrorCode.SystemError ? await SiloReading.TakeAsync(source) : null;
+        await context.WriteJsonAsync(DashboardJson.Changed(made, code, reading?.Report.Problems ?? []));
     }
 
-    private static async Task SendAsync(HttpContext context, string file)
+    private static async Task SendFileAsync(HttpContext context)
     {
-        if (DashboardFiles.Open(file) is not var (content, type))
+        AddHeaders(context, "no-cache");
+        string? file = context.Request.RouteValues["file"] as string;
+        if (file is null && !context.Request.Path.Value!.EndsWith('/'))
+        {
+            // The page names its parts relative to the folder, so it also works behind a proxy.
+            context.Response.Redirect("dashboard/");
+            return;
+        }
+
+        if (DashboardFiles.Open(file ?? "") is not var (content, type))
         {
             context.Response.StatusCode = StatusCodes.Status404NotFound;
             return;
@@ -104,32 +137,16 @@ internal sealed class Dashboard(
         }
     }
 
-    private async Task AnswerApiAsync(HttpContext context, string name)
+    private static void AddHeaders(HttpContext context, string caching)
     {
-        if (await access.RefuseAsync(context, name))
+        context.Response.Headers.CacheControl = caching;
+        foreach ((string name, string value) in DashboardFiles.Headers)
         {
-            return;
+            context.Response.Headers[name] = value;
         }
-
-        string path = context.Request.Query["path"].ToString();
-        Task Send(JsonObject answer) => AdminServer.WriteAsync(context, answer);
-        await (name switch
-        {
-            "overview" => Send(DashboardOverview.Compose(
-                await report.TryReadAlwaysAsync(ReportParts.Elections | ReportParts.SlowRequests),
-                counters, connections, intake)),
-            "elections" => Send(Elections(await report.TryReadAlwaysAsync(ReportParts.Elections))),
-            "sessions" => answers.SendListAsync(context, name, async () => DashboardSessions.Compose(
-                await report.TryReadAsync(ReportParts.Sessions | ReportParts.Watches), connections)),
-            "znode" when CallerOf(context) is { } caller => answers.SendListAsync(
-                context, name, () => new DashboardTree(tree, caller, context.RequestAborted).ReadAsync(path)),
-            "locks" when CallerOf(context) is { } caller => answers.SendListAsync(context, name, async () =>
-                await new DashboardLocks(tree, caller, context.RequestAborted).ReadAsync(
-                    await report.TryReadAsync(ReportParts.Sessions))),
-            "znode" or "locks" => Send(new JsonObject { ["error"] = $"The header {IdentityHeader} cannot be read" }),
-            _ => AdminAccess.AnswerAsync(context, name, StatusCodes.Status404NotFound, "There is no such page"),
-        });
     }
+
+    private static string PathOf(HttpContext context) => context.Request.Query["path"].ToString();
 
     private static JsonObject Elections(ServerStatistics? server) => new()
     {

@@ -31,10 +31,8 @@ internal sealed class Dashboard(ReportSource source, AdminAnswers answers, ITree
         });
 
         // What is read from the tree is read with the caller's identities, and may be long.
-        void GetAsCaller(string name, Func<HttpContext, TreeCaller, Task<JsonObject>> read) => Get(name, context =>
-            CallerOf(context) is { } caller
-                ? answers.SendListAsync(context, name, () => read(context, caller))
-                : context.WriteJsonAsync(new JsonObject { ["error"] = $"The header {IdentityHeader} cannot be read" }));
+        void GetAsCaller(string name, Func<HttpContext, TreeCaller, Task<JsonObject>> read) =>
+            Get(name, context => SendAsCallerAsync(context, name, read));
 
         Get("overview", SendOverviewAsync);
         Get("elections", async context => await context.WriteJsonAsync(
@@ -77,6 +75,12 @@ internal sealed class Dashboard(ReportSource source, AdminAnswers answers, ITree
             // The replica has stopped, and has reported the reason itself.
         }
     }
+
+    private Task SendAsCallerAsync(
+        HttpContext context, string name, Func<HttpContext, TreeCaller, Task<JsonObject>> read) =>
+        CallerOf(context) is { } caller
+            ? answers.SendListAsync(context, name, () => read(context, caller))
+            : context.WriteJsonAsync(new JsonObject { ["error"] = $"The header {IdentityHeader} cannot be read" });
 
     private async Task SendOverviewAsync(HttpContext context)
     {

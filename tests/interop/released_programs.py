@@ -59,7 +59,7 @@ def build(folder, items, sdk="", kind="Exe"):
     for project in folder.glob("*.csproj"):
         project.unlink()
     (folder / f"{folder.name}.csproj").write_text(PROJECT.format(sdk=sdk, kind=kind, items=items))
-    run("dotnet", "build", folder, "-c", "Release", "--nologo", "-v", "quiet", "-nodeReuse:false")
+    run("dotnet", "build", folder, "-c", "Release", "--nologo", "-v", "quiet", "-nodeReuse:false", "-clp:ErrorsOnly")
     return folder / "bin/Release/net10.0" / f"{folder.name}.dll"
 
 

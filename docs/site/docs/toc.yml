@@ -104,8 +104,6 @@
       href: RELIABILITY.md
     - name: Simulator
       href: SIMULATOR.md
-    - name: What the tests reach
-      href: TESTING.md
     - name: Performance
       href: PERFORMANCE.md
     - name: Benchmarks

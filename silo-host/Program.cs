@@ -25,7 +25,7 @@ internal static class Program
         showSettings.SetAction(_ => Console.Out.Write(SettingsPage.Text()));
         var root = new RootCommand("Orleans.Coord: a coordination service that speaks ZooKeeper's protocol")
         {
-            UpCommand.Create(), Clustered.InitDbCommand.Create(), showSettings, KeyCommand.Create(),
+            UpCommand.Create(), Postgres.InitDbCommand.Create(), showSettings, KeyCommand.Create(),
             ImportCommand.Create(), ExportCommand.Create(), RecoverCommand.Create(), BackupCommand.Create(),
         };
         foreach (HelpOption help in root.Options.OfType<HelpOption>())

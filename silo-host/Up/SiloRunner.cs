@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging.Console;
 using OpenTelemetry.Logs;
 using Orleans.Coord.Migration.Backup;
 using Orleans.Coord.Replication;
+using Orleans.Coord.SiloHost.Postgres;
 using Orleans.Coord.SiloHost.Telemetry;
 using Orleans.Coord.Tree;
 
@@ -23,9 +24,10 @@ internal static class SiloRunner
         ILogger log = loggers.CreateLogger("Orleans.Coord.Silo");
         // A signal limits the time for a stop, but a failure does not. No supervisor restarts a process that hangs.
         await using var lastResort = new Timer(static _ => Environment.Exit(1));
+        PostgresCluster? database = settings.Database.Length > 0 ? new(settings, loggers) : null;
         // Ends after the replica, which transfers leadership first.
         await using ISiloHost host = Hosts.Choose(settings) == Hosts.Orleans
-            ? new Clustered.OrleansHost(settings, loggers, cancelled)
+            ? new ProgramSilo(settings, database, loggers, cancelled)
             : new StandaloneHost(settings, loggers);
         SiloLog.Starts(log, host.Description, Path.GetFullPath(settings.DataDirectory));
         StartWarnings.OfPorts(log, settings, host);
@@ -40,7 +42,7 @@ internal static class SiloRunner
             return 0;
         }
 
-        Clustered.ReplicaClaim.RememberStorage(settings);
+        ReplicaClaim.RememberStorage(settings);
         await using RunningSilo silo = Open(settings, host, loggers, storage);
         _ = Task.WhenAny(silo.Failure, host.Failure).ContinueWith(
             _ => lastResort.Change(Program.StopTime, Timeout.InfiniteTimeSpan), TaskScheduler.Default);

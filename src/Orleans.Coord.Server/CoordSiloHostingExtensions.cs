@@ -34,16 +34,10 @@ public static class CoordSiloHostingExtensions
             throw new CoordServerException(e.Message, e);
         }
 
-        var replicas = new LocalReplicas(settings.Replica)
-        {
-            MaxFrameBytes = settings.MaxFrameBytes,
-            MaxUnreadBytes = settings.MaxUnsentBytes,
-            LinkPort = settings.IsGrouped ? settings.LinkPort : 0,
-        };
-        builder.AddCoordGrains(replicas);
+        builder.AddCoordGrains(OrleansHost.NewReplicas(settings, settings.IsGrouped ? settings.LinkPort : 0));
         if (options.UseMembershipTimings)
         {
-            builder.UseCoordMembershipTimings();
+            OrleansDefaults.AddMembershipTimings(builder.Services);
         }
 
         builder.Services.AddSingleton(services => new EmbeddedSilo(

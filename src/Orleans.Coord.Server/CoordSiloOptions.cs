@@ -36,8 +36,8 @@ public sealed class CoordSiloOptions
     public TimeSpan TickTime { get; set; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// Whether Orleans declares a silo dead after about eight seconds of silence, as in the silo program. False keeps
-    /// the cluster's own timings.
+    /// Whether Orleans declares a silo dead after about eight seconds of silence, as in the silo program. Timings
+    /// that the application has set stay in any case. False keeps Orleans' defaults for the others too.
     /// </summary>
     public bool UseMembershipTimings { get; set; } = true;
 

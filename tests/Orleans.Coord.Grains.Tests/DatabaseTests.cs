@@ -1,5 +1,5 @@
 using Npgsql;
-using Orleans.Coord.SiloHost.Clustered;
+using Orleans.Coord.SiloHost.Postgres;
 
 namespace Orleans.Coord.Grains.Tests;
 

@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
 using Orleans.Coord.Grains.Clustering;
-using Orleans.Coord.SiloHost.Clustered;
 using Orleans.Runtime;
 
 namespace Orleans.Coord.Grains.Tests;
@@ -16,7 +15,7 @@ public class EndedSilosTests
         var table = new StoredMembershipTable(store);
         using var running = new TcpListener(IPAddress.Loopback, 0);
         running.Start();
-        var free = new IPEndPoint(IPAddress.Loopback, Server.FreePorts.Find());
+        var free = new IPEndPoint(IPAddress.Loopback, FreePorts.Find());
         (IPEndPoint, string)[] silos =
         [
             ((IPEndPoint)running.LocalEndpoint, Dns.GetHostName()), (free, Dns.GetHostName()),

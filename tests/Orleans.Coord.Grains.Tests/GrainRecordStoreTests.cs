@@ -6,7 +6,7 @@ using Npgsql;
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Replication;
 using Orleans.Coord.SiloHost;
-using Orleans.Coord.SiloHost.Clustered;
+using Orleans.Coord.SiloHost.Postgres;
 using Orleans.Coord.Wal;
 using Orleans.Storage;
 
@@ -39,7 +39,7 @@ public sealed class SiloWithDatabase : IAsyncLifetime
         builder.UseOrleans(silo =>
         {
             silo.UseLocalhostClustering(ports[0], ports[1]);
-            ReplicaStore.Configure(silo, Settings);
+            new PostgresCluster(Settings, NullLoggerFactory.Instance).AddStorage(silo);
         });
         _silo = builder.Build();
         await _silo.StartAsync();
@@ -195,7 +195,8 @@ public sealed class GrainRecordStoreTests(SiloWithDatabase silo) : IClassFixture
 
         public Owner(SiloWithDatabase silo, ReplicaId replica)
         {
-            _store = new ReplicaStore(silo.Services, silo.Settings, NullLoggerFactory.Instance);
+            var database = new PostgresCluster(silo.Settings, NullLoggerFactory.Instance);
+            _store = new ReplicaStore(database, silo.Services, silo.Settings, NullLoggerFactory.Instance);
             (RecordDisk disk, ReplicaStorage storage) = _store.Of(replica);
             _directory = DataDirectory.Open(
                 storage.Path, new WalOptions { SegmentBytes = 1 << 20, QuickSegmentBytes = 1 << 18 }, disk);

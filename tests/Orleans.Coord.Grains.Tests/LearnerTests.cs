@@ -2,7 +2,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Coord.Client;
 using Orleans.Coord.Grains.Links;
-using Orleans.Coord.SiloHost.Clustered;
 using Orleans.TestingHost;
 
 namespace Orleans.Coord.Grains.Tests;

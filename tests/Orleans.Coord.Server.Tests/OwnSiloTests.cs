@@ -5,6 +5,7 @@ using System.Security.Cryptography;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Coord.Grains;
 using Orleans.Coord.Replication;
@@ -75,7 +76,7 @@ public sealed class OwnSiloTests : IDisposable
         IPEndPoint port = (await await Task.WhenAny(serving).WaitAsync(Eventually.Patience))!;
         await using CoordClient client = await PatientClient.ConnectAsync(port.ToString());
         await client.CreateAsync("/a");
-        await Eventually.TrueAsync(() => log.Has(221, "another ensemble key"), "a member refuses the other key");
+        await Eventually.TrueAsync(() => log.Has(221, "ensemble key"), "a member refuses the other key");
         Assert.False(log.Has(210, "member 3") || log.Has(213, "Member 3"));
         Assert.Contains(serving, static silo => !silo.IsCompleted);
         Assert.True(log.Has(435, "only in memory"));
@@ -261,6 +262,37 @@ public sealed class OwnSiloTests : IDisposable
             () => log.Has(434, "Neither PeerTls nor the ensemble's key protects them"), "the warning");
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Timings_that_the_application_has_set_stay(bool isSetFirst)
+    {
+        var probe = TimeSpan.FromSeconds(17);
+        TimeSpan refresh = new ClusterMembershipOptions().TableRefreshTimeout;
+        Action<ISiloBuilder>[] steps =
+        [
+            silo => silo
+                .Configure<ClusterMembershipOptions>(own =>
+                    (own.ProbeTimeout, own.TableRefreshTimeout) = (probe, refresh))
+                .Configure<SiloMessagingOptions>(own => own.SystemResponseTimeout = probe),
+            static silo => silo.AddCoord(),
+        ];
+        using IHost host = Build(isSetFirst ? steps : [steps[1], steps[0]]);
+
+        ClusterMembershipOptions membership = OptionsOf<ClusterMembershipOptions>(host);
+        Assert.Equal((probe, 4 * probe), (membership.ProbeTimeout, membership.MaxProbeTimeout));
+        Assert.Equal(refresh, membership.TableRefreshTimeout);
+        Assert.Equal(probe, OptionsOf<SiloMessagingOptions>(host).SystemResponseTimeout);
+    }
+
+    [Fact]
+    public void Timings_that_the_application_leaves_alone_are_shortened()
+    {
+        using IHost host = Build(static silo => silo.AddCoord());
+        ClusterMembershipOptions membership = OptionsOf<ClusterMembershipOptions>(host);
+        Assert.Equal((2, 2), (membership.ProbeTimeout.TotalSeconds, membership.MaxProbeTimeout.TotalSeconds));
+    }
+
     [Fact]
     public void The_documented_silo_can_be_built()
     {
@@ -278,6 +310,16 @@ public sealed class OwnSiloTests : IDisposable
         using IHost host = builder.Build();
         Assert.False(host.Services.GetRequiredService<CoordSilo>().Serving.IsCompleted);
     }
+
+    private static IHost Build(params Action<ISiloBuilder>[] steps)
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
+        builder.UseOrleans(silo => Array.ForEach(steps, step => step(silo)));
+        return builder.Build();
+    }
+
+    private static T OptionsOf<T>(IHost host)
+        where T : class => host.Services.GetRequiredService<IOptions<T>>().Value;
 
     private static async Task<InProcessTestCluster> StartAsync(
         short silos, Action<CoordSiloOptions> configure, TestLog? log = null)

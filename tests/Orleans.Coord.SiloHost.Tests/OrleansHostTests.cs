@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging.Abstractions;
-using Orleans.Coord.SiloHost.Clustered;
 using Orleans.Coord.Tcp;
 
 namespace Orleans.Coord.SiloHost.Tests;
@@ -17,7 +16,7 @@ public sealed class OrleansHostTests
         string address, bool isTrusted, string? warning, string listening)
     {
         string key = EnsembleKey.NewText();
-        await using OrleansHost host =
+        await using ProgramSilo host =
             Create(new() { Voters = "1", SiloAddress = address, TrustNetwork = isTrusted, EnsembleKey = key });
 
         Assert.Equal(listening, host.GrainClientAddress.ToString());
@@ -38,7 +37,7 @@ public sealed class OrleansHostTests
         {
             await File.WriteAllTextAsync(file, EnsembleKey.NewText());
             File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.OtherRead);
-            await using OrleansHost host =
+            await using ProgramSilo host =
                 Create(new() { Voters = "1", SiloAddress = Network, TrustNetwork = true, EnsembleKeyFile = file });
 
             Assert.Contains("no authentication", host.Warning, StringComparison.Ordinal);
@@ -53,13 +52,13 @@ public sealed class OrleansHostTests
     [Fact]
     public async Task Only_a_silo_that_others_may_join_warns_that_it_has_no_key()
     {
-        await using OrleansHost alone = Create(new());
-        await using OrleansHost grouped = Create(new() { Voters = "1" });
+        await using ProgramSilo alone = Create(new());
+        await using ProgramSilo grouped = Create(new() { Voters = "1" });
 
         Assert.Null(alone.Warning);
         Assert.Contains("./coord key new", grouped.Warning, StringComparison.Ordinal);
     }
 
-    private static OrleansHost Create(CoordSettings settings) =>
-        new(settings, NullLoggerFactory.Instance, CancellationToken.None);
+    private static ProgramSilo Create(CoordSettings settings) =>
+        new(settings, database: null, NullLoggerFactory.Instance, CancellationToken.None);
 }

@@ -5,7 +5,6 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Orleans.Coord.Grains.Clustering;
 using Orleans.Coord.Grains.Placement;
-using Orleans.Coord.SiloHost.Clustered;
 
 namespace Orleans.Coord.SiloHost.Tests;
 

@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Coord.Grains.Links;
 using Orleans.Coord.Replication;
-using Orleans.Coord.SiloHost.Clustered;
 
 namespace Orleans.Coord.SiloHost.Tests;
 

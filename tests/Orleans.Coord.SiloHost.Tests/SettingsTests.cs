@@ -37,7 +37,7 @@ public sealed partial class SettingsTests
     public void A_URL_in_the_place_of_a_connection_string_is_refused_and_not_shown()
     {
         string message = Assert.Throws<StartupException>(
-            () => Clustered.Database.NameOf("postgres://app:hunter2@db/coord?sslmode=require")).Message;
+            () => Postgres.Database.NameOf("postgres://app:hunter2@db/coord?sslmode=require")).Message;
         Assert.DoesNotContain("hunter2", message, StringComparison.Ordinal);
         Assert.Contains("A URL does not work", message, StringComparison.Ordinal);
     }

@@ -1,15 +1,12 @@
-using System.Globalization;
 using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Coord.Grains;
-using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Server.Figures;
 using Orleans.Coord.Server.Silo;
-using Orleans.Coord.Tcp;
 using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Server.Clustered;
@@ -18,106 +15,73 @@ namespace Orleans.Coord.Server.Clustered;
 /// The replica in an application's own silo. It exists before other silos may call it, and serves once the silo is
 /// active and its group has a quorum. The silo's start does not wait for that, because the others may start later.
 /// </summary>
-internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<ISiloLifecycle>
+internal sealed partial class EmbeddedSilo : OrleansHost, ILifecycleParticipant<ISiloLifecycle>
 {
     private readonly IServiceProvider _services;
-    private readonly CoordSettings _settings;
     private readonly string? _dataDirectory;
     private readonly bool _hasGateway;
     private readonly QueuedLoggers _queued;
-    private readonly CalmLoggers _loggers;
-    private readonly ILogger _logger;
     private readonly CancellationTokenSource _stop = new();
-    private readonly CancellationTokenSource _failed = new();
-    private readonly TaskCompletionSource<Exception> _failure =
-        new(TaskCreationOptions.RunContinuationsAsynchronously);
-
     private readonly TaskCompletionSource<IPEndPoint?> _serving =
         new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private readonly PeerSecurity _security;
     private RunningSilo? _silo;
-    private SiloLinks? _links;
-    private Roster? _roster;
     private Task _run = Task.CompletedTask;
 
     public EmbeddedSilo(IServiceProvider services, CoordSettings settings, string? dataDirectory, bool hasGateway)
-    {
-        (_services, _settings, _dataDirectory, _hasGateway) = (services, settings, dataDirectory, hasGateway);
-        _queued = new QueuedLoggers(services.GetRequiredService<ILoggerFactory>());
-        _loggers = new CalmLoggers(_queued, TimeProvider.System);
-        _logger = _loggers.CreateLogger("Orleans.Coord.Silo");
-        _security = settings.IsGrouped
-            ? PeerSecurity.OfSilos(settings, "the port for the other replicas")
-            : new PeerSecurity(null, null, null);
-    }
+        : this(services, settings, new QueuedLoggers(services.GetRequiredService<ILoggerFactory>())) =>
+        (_dataDirectory, _hasGateway) = (dataDirectory, hasGateway);
 
-    public string Description => "a replica in an application's silo";
+    private EmbeddedSilo(IServiceProvider services, CoordSettings settings, QueuedLoggers queued)
+        : base(settings, SecurityOf(settings), new CalmLoggers(queued, TimeProvider.System)) =>
+        (_services, _queued) = (services, queued);
 
-    public string? Warning => _security.Warning;
-
-    public IReadOnlyList<ReplicaId> Voters =>
-        _settings.VoterIds.Contains(_settings.Replica) ? _settings.VoterIds : [];
-
-    public bool AddsMembers => true;
-
-    public PeerCounters? LinkCounters => _links?.Counters;
-
-    public long GrainRefusals => _services.GetRequiredService<LocalReplicas>().Refusals.Count;
-
-    public Task<Exception> Failure => _failure.Task;
+    public override string Description => "a replica in an application's silo";
 
     /// <summary>Completes with the client port when the replica serves.</summary>
     public Task<IPEndPoint?> Serving => _serving.Task;
 
-    public bool? IsLinkedTo(ReplicaId member) => _links?.IsLinkedTo(member);
+    protected override LocalReplicas Replicas => _services.GetRequiredService<LocalReplicas>();
+
+    protected override (IPAddress Address, int SiloPort, int GatewayPort) Endpoints =>
+        (OrleansPorts.AdvertisedIPAddress ?? IPAddress.Loopback, OrleansPorts.SiloPort, OrleansPorts.GatewayPort);
+
+    protected override int ClientPort => _silo?.Gateway?.EndPoint.Port ?? 0;
+
+    private EndpointOptions OrleansPorts => _services.GetRequiredService<IOptions<EndpointOptions>>().Value;
 
     public void Participate(ISiloLifecycle observer)
     {
         observer.Subscribe(
-            "Orleans.Coord.Replica", ServiceLifecycleStage.RuntimeGrainServices, OpenAsync, CloseAsync);
-        observer.Subscribe("Orleans.Coord.Serving", ServiceLifecycleStage.Active, ServeAsync, LeaveAsync);
+            "Orleans.Coord.Replica", ServiceLifecycleStage.RuntimeGrainServices, OpenAsync,
+            _ => DisposeAsync().AsTask());
+        observer.Subscribe("Orleans.Coord.Serving", ServiceLifecycleStage.Active, ServeAsync, _ => CloseReplicaAsync());
     }
 
-    public IPeerTransport? OpenLinks(ReplicaHost replica, PeerMemory memory, Beginning beginning)
+    public override Task StartAsync(ReplicaHost replica)
     {
-        if (!_settings.IsGrouped)
-        {
-            return null;
-        }
-
-        _links = SiloLinks.Listen(_settings, _security, replica, memory, beginning, _loggers);
-        return _links;
-    }
-
-    public Task StartAsync(ReplicaHost replica)
-    {
-        _roster ??= Roster.Start(_services, replica, _settings.VoterIds, _settings.LongestAbsence, _loggers);
+        StartRoster(_services);
         return Task.CompletedTask;
     }
 
-    public async ValueTask StopAsync()
+    public override async ValueTask DisposeAsync()
     {
-        // Orleans waits for running grain calls, and the replica will not answer them any more.
-        await _failed.CancelAsync();
-        await (_roster?.DisposeAsync() ?? default);
+        // Orleans stops no stage of a silo whose start has failed, so the replica may still be open.
+        await CloseReplicaAsync();
+        await base.DisposeAsync();
+        await _queued.FlushAsync();
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        SiloLinks? links = Interlocked.Exchange(ref _links, null);
-        await (links?.DisposeAsync() ?? default);
-        await _queued.FlushAsync();
-        _stop.Dispose();
-        _failed.Dispose();
-    }
+    private static PeerSecurity SecurityOf(CoordSettings settings) => settings.IsGrouped
+        ? PeerSecurity.OfSilos(settings, "the port for the other replicas")
+        : new PeerSecurity(null, null, null);
 
     private Task OpenAsync(CancellationToken cancellationToken)
     {
         try
         {
             _silo = RunningSilo.Open(
-                _settings, this, _loggers, CoordServer.StorageOf(_dataDirectory, disk: null),
+                Settings, this, Loggers, CoordServer.StorageOf(_dataDirectory, disk: null),
                 new SiloEnvironment { IsEmbedded = true, HasGateway = _hasGateway });
         }
         catch (Exception e) when (e is StartupException or StorageException or FeatureLevelException
@@ -126,31 +90,22 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
             throw new CoordServerException(e.Message, e);
         }
 
-        ReplicaHost replica = _silo.Replica;
-        _services.GetRequiredService<LocalReplicas>().Add(
-            new LocalReplica(_settings.Replica, replica.Pump, replica.Pump, static (_, _) => false)
-            {
-                Describe = Describe,
-                Founders = Beginning.TextOf(replica.Founders),
-                ExpectedFounders = _settings.VoterIds,
-                Failed = _failed.Token,
-                LargeBuffers = Gateway.LargeBuffers.Shared,
-            });
-        _links?.Follow(_services.GetRequiredService<ReplicaSilos>());
-        StartWarnings.OfPorts(_logger, _settings, this);
-        StartWarnings.OfData(_logger, _settings, _silo);
-        EndpointOptions own = _services.GetRequiredService<IOptions<EndpointOptions>>().Value;
+        Publish(_silo.Replica);
+        FollowMembership(_services);
+        StartWarnings.OfPorts(Logger, Settings, this);
+        StartWarnings.OfData(Logger, Settings, _silo);
+        EndpointOptions own = OrleansPorts;
         IPAddress?[] addresses =
             [own.AdvertisedIPAddress, own.SiloListeningEndpoint?.Address, own.GatewayListeningEndpoint?.Address];
-        if (_security.Tls is not null || _security.Key is not null
+        if (Security.Tls is not null || Security.Key is not null
             || addresses.Any(static one => one is not null && !IPAddress.IsLoopback(one)))
         {
-            OwnPorts(_logger, own.SiloPort, own.GatewayPort);
+            OwnPorts(Logger, own.SiloPort, own.GatewayPort);
         }
 
-        if (_settings.IsGrouped && _dataDirectory is null)
+        if (Settings.IsGrouped && _dataDirectory is null)
         {
-            OnlyInMemory(_logger);
+            OnlyInMemory(Logger);
         }
 
         return Task.CompletedTask;
@@ -180,7 +135,7 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
         try
         {
             (long zxid, int znodes) = await silo.ServeAsync(_stop.Token);
-            Serves(_logger, _settings.ReplicaId, znodes, zxid, silo.Gateway?.EndPoint);
+            Serves(Logger, Settings.ReplicaId, znodes, zxid, silo.Gateway?.EndPoint);
             _serving.TrySetResult(silo.Gateway?.EndPoint);
         }
         catch (StartupException e)
@@ -188,7 +143,7 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
             if (!silo.Failure.IsCompleted)
             {
                 // The replica still votes, serves grains, and may lead.
-                CannotServe(_logger, e);
+                CannotServe(Logger, e);
                 await StartAsync(silo.Replica);
             }
 
@@ -198,39 +153,20 @@ internal sealed partial class EmbeddedSilo : ISiloHost, ILifecycleParticipant<IS
 
     private async Task GiveUpAsync(RunningSilo silo, Exception failure)
     {
-        Failed(_logger, failure);
-        _failure.TrySetResult(failure);
+        Failed(Logger, failure);
+        Fail(failure);
         // Clients move to other members at once, instead of waiting for answers that never come.
-        await _failed.CancelAsync();
+        await EndGrainCallsAsync();
         await (silo.Gateway?.StopAsync() ?? Task.CompletedTask);
     }
 
     // Runs while other silos can still be called, so that a leader can name its successor and clients can move to other
     // members.
-    private async Task LeaveAsync(CancellationToken cancellationToken)
+    private async Task CloseReplicaAsync()
     {
         await _stop.CancelAsync();
         await _run;
-        await (_silo?.DisposeAsync() ?? default);
-        _silo = null;
-    }
-
-    private async Task CloseAsync(CancellationToken cancellationToken)
-    {
-        await (_silo?.DisposeAsync() ?? default);
-        await DisposeAsync();
-    }
-
-    // Others reach this replica by its id alone, so the silo's port only informs operators.
-    private string Describe()
-    {
-        EndpointOptions silo = _services.GetRequiredService<IOptions<EndpointOptions>>().Value;
-        string address = silo.AdvertisedIPAddress?.ToString() ?? "127.0.0.1";
-        string host = address.Contains(':', StringComparison.Ordinal) ? $"[{address}]" : address;
-        string clients = _silo?.Gateway?.EndPoint is { Port: > 0 } endPoint ? ";" + endPoint : "";
-        return string.Create(
-            CultureInfo.InvariantCulture,
-            $"server.{_settings.ReplicaId}={host}:{silo.SiloPort}:{Math.Max(1, silo.GatewayPort)}:observer{clients}");
+        await (Interlocked.Exchange(ref _silo, null)?.DisposeAsync() ?? default);
     }
 
     [LoggerMessage(

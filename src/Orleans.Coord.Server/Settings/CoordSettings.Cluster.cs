@@ -86,7 +86,7 @@ internal sealed partial class CoordSettings
         + "nor TLS listens for members only on the loopback")]
     public bool TrustNetwork { get; set; }
 
-    [Setting("After its start, the silo program prepares its code for elections and large writes")]
+    [Setting("The program is compiled ahead of time, and needs no warm-up", Retired = true)]
     public bool WarmUp { get; set; } = true;
 
     [Setting("Allows changes of the members while the ensemble runs", ZooKeeper = "reconfigEnabled")]

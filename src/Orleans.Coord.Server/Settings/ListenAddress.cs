@@ -22,11 +22,14 @@ internal static class ListenAddress
                 + "it must be localhost, * or an IP address.");
     }
 
+    /// <summary>Whether an address stands for all addresses of a machine.</summary>
+    public static bool IsWildcard(IPAddress address) =>
+        address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
+
     /// <summary>Where a client on this machine connects.</summary>
     public static string ForClients(CoordSettings settings, int port)
     {
-        bool own = IPAddress.TryParse(settings.ClientAddress, out IPAddress? address)
-            && !address.Equals(IPAddress.Any) && !address.Equals(IPAddress.IPv6Any);
+        bool own = IPAddress.TryParse(settings.ClientAddress, out IPAddress? address) && !IsWildcard(address);
         return new IPEndPoint(own ? address! : IPAddress.Loopback, port).ToString();
     }
 }

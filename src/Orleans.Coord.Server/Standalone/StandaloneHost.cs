@@ -72,6 +72,7 @@ internal sealed class StandaloneHost : ISiloHost
                 Generation = replica.Directory.Generation,
                 LastIndex = () => replica.Directory.Log.LastIndex.Value,
                 IsOnlyVoter = replica.Pump.IsOnlyVoter,
+                FeatureLevel = () => replica.Pump.FeatureLevel,
                 Founders = beginning.Founders,
                 FirstTree = beginning.FirstTree,
                 IsFirstRun = beginning.IsFirstRun,

@@ -55,6 +55,7 @@ internal sealed partial class ReplicaPump(
     private readonly StandbyThread _standby = new("coord replica");
     private Replica? _replica;
     private volatile QuorumConfig? _quorum;
+    private volatile byte _featureLevel;
     private ReplicaClock? _clock;
     private long _firstLetterAt;
     private long _waitedFrom;
@@ -70,6 +71,9 @@ internal sealed partial class ReplicaPump(
 
     /// <summary>Requests that took longer than Coord:SlowRequestMs; for one of the replica's turns.</summary>
     public long SlowRequests => witness.SlowCount;
+
+    /// <summary>The group's feature level after the last turn; 0 before the start. Any thread may read it.</summary>
+    public byte FeatureLevel => _featureLevel;
 
     /// <summary>Lines that are missing in the audit log.</summary>
     public long LostAuditLines => witness.LostAuditLines;
@@ -112,6 +116,7 @@ internal sealed partial class ReplicaPump(
     {
         _standby.Start();
         (_replica, _clock, _quorum) = (replica, clock, replica.Raft.Configuration);
+        _featureLevel = replica.Machine.FeatureLevel;
         Run();
     }
 
@@ -427,6 +432,7 @@ internal sealed partial class ReplicaPump(
 
             _replica.EndTurn();
             _quorum = _replica.Raft.Configuration;
+            _featureLevel = _replica.Machine.FeatureLevel;
             _clock.Sleep(_replica.TicksUntilDue(_clock.LongestSleep));
             _reading.Clear();
             if (!serves && (_replica.CanServe || _replica.IsReadOnly))

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Wal;
 
-namespace Orleans.Coord.SiloHost.Clustered;
+namespace Orleans.Coord.Server.Clustered;
 
 /// <summary>What a silo checks before it opens its replica, if it has or had a database.</summary>
 internal static partial class ReplicaClaim
@@ -16,18 +16,18 @@ internal static partial class ReplicaClaim
 
     /// <summary>Makes sure that a change of <c>Coord:Storage</c> does not hide the tree behind an empty one.</summary>
     /// <exception cref="StartupException">Only the other storage has data, or the database cannot say.</exception>
-    public static async Task RequireSameStorageAsync(CoordSettings settings)
+    public static async Task RequireSameStorageAsync(CoordSettings settings, IClusterDatabase database)
     {
         string folder = Path.GetFullPath(settings.DataDirectory);
         bool isOnDisk = DataDirectory.Exists(folder);
-        if (settings.IsInGrainStorage && isOnDisk && !await Database.HasReplicaAsync(settings))
+        if (settings.IsInGrainStorage && isOnDisk && !await database.HasReplicaAsync())
         {
             throw new StartupException(
                 $"This member's data are in {folder}, but Coord:Storage is GrainStorage. The setting moves no data, "
                 + "so the tree would be empty. Set Coord:Storage=Disk, or use an empty directory for a new group.");
         }
 
-        if (!settings.IsInGrainStorage && !isOnDisk && await IsKnownToHaveReplicaAsync(settings))
+        if (!settings.IsInGrainStorage && !isOnDisk && await IsKnownToHaveReplicaAsync(database))
         {
             throw new StartupException(
                 "This member's data are in the database, but Coord:Storage is Disk. The setting moves no data, so the "
@@ -78,11 +78,11 @@ internal static partial class ReplicaClaim
         }
     }
 
-    private static async Task<bool> IsKnownToHaveReplicaAsync(CoordSettings settings)
+    private static async Task<bool> IsKnownToHaveReplicaAsync(IClusterDatabase database)
     {
         try
         {
-            return await Database.HasReplicaAsync(settings);
+            return await database.HasReplicaAsync();
         }
         catch (StartupException)
         {

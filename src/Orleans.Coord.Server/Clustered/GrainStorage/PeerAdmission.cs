@@ -3,9 +3,10 @@ using Microsoft.Extensions.Logging;
 using Orleans.Coord.Grains;
 using Orleans.Coord.Grains.Links;
 using Orleans.Coord.Replication;
+using Orleans.Coord.Server.Silo;
 using Orleans.Coord.Wal;
 
-namespace Orleans.Coord.SiloHost.Clustered;
+namespace Orleans.Coord.Server.Clustered;
 
 /// <summary>
 /// Decides from which members a replica accepts messages. It refuses a member that was removed, that has other data

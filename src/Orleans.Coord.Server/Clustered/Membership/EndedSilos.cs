@@ -1,6 +1,6 @@
 using System.Net;
 
-namespace Orleans.Coord.SiloHost.Clustered;
+namespace Orleans.Coord.Server.Clustered;
 
 /// <summary>
 /// Silos of this machine whose processes have ended without a word. Orleans waits about 20 seconds for the answers of

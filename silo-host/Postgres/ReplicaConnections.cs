@@ -2,7 +2,7 @@ using System.Data.Common;
 using System.Runtime.CompilerServices;
 using Npgsql;
 
-namespace Orleans.Coord.SiloHost.Clustered;
+namespace Orleans.Coord.SiloHost.Postgres;
 
 /// <summary>
 /// Connections for the replicas' data, which notice a commit that the synchronous standby lacks. If somebody cancels

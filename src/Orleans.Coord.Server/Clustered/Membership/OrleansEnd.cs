@@ -1,7 +1,8 @@
 using System.Diagnostics;
 using Microsoft.Extensions.Logging;
+using Orleans.Coord.Server.Figures;
 
-namespace Orleans.Coord.SiloHost.Clustered;
+namespace Orleans.Coord.Server.Clustered;
 
 /// <summary>
 /// Decides what happens when Orleans cannot continue, usually because the other silos have declared this one dead.

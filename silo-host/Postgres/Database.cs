@@ -1,7 +1,7 @@
 using System.Data.Common;
 using Npgsql;
 
-namespace Orleans.Coord.SiloHost.Clustered;
+namespace Orleans.Coord.SiloHost.Postgres;
 
 /// <summary>
 /// The PostgreSQL database where silos of several machines find each other, and where replicas may keep their data.
@@ -10,6 +10,9 @@ internal static class Database
 {
     /// <summary>The name under which Orleans knows PostgreSQL's driver.</summary>
     public const string Invariant = "Npgsql";
+
+    // Each pod of a deployment may run init-db at the same moment, and IF NOT EXISTS does not survive that.
+    private const string TakeTurn = "SELECT pg_advisory_xact_lock(hashtext('coord init-db'))";
 
     // The tables that Orleans' stock script makes. Ours have other names.
     private const string ForeignTables =
@@ -84,7 +87,11 @@ internal static class Database
         try
         {
             await using NpgsqlDataSource source = NpgsqlDataSource.Create(connectionString);
-            await using NpgsqlCommand foreign = source.CreateCommand(ForeignTables);
+            await using NpgsqlConnection connection = await source.OpenConnectionAsync();
+            await using NpgsqlTransaction transaction = await connection.BeginTransactionAsync();
+            await using var turn = new NpgsqlCommand(TakeTurn, connection);
+            await turn.ExecuteNonQueryAsync();
+            await using var foreign = new NpgsqlCommand(ForeignTables, connection);
             if (await foreign.ExecuteScalarAsync() is > 0L)
             {
                 throw new StartupException(
@@ -94,9 +101,14 @@ internal static class Database
 
             foreach (string script in new[] { "clustering.sql", "storage.sql" })
             {
-                await using NpgsqlCommand create = source.CreateCommand(await ReadScriptAsync(script));
+                await using NpgsqlCommand create = connection.CreateCommand();
+#pragma warning disable CA2100 // The scripts are part of this program.
+                create.CommandText = await ReadScriptAsync(script);
+#pragma warning restore CA2100
                 await create.ExecuteNonQueryAsync();
             }
+
+            await transaction.CommitAsync();
         }
         catch (ArgumentException e)
         {

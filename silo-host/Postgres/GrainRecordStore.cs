@@ -1,7 +1,7 @@
 using Orleans.Coord.Wal;
 using Orleans.Storage;
 
-namespace Orleans.Coord.SiloHost.Clustered;
+namespace Orleans.Coord.SiloHost.Postgres;
 
 /// <summary>A replica's records in Orleans' grain storage. Each is the state of a grain that never runs.</summary>
 internal sealed class GrainRecordStore(IGrainStorage storage, ReplicaId replica) : IRecordStore

@@ -1,16 +1,13 @@
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Orleans.Coord.Server.Silo;
 using Orleans.Coord.Wal;
-using Orleans.Storage;
 
-namespace Orleans.Coord.SiloHost.Clustered;
+namespace Orleans.Coord.Server.Clustered;
 
 /// <summary>The replicas' data in Orleans' grain storage. Any silo of the cluster can open any replica.</summary>
-internal sealed partial class ReplicaStore(IServiceProvider silo, CoordSettings settings, ILoggerFactory loggers)
-    : IDisposable
+internal sealed partial class ReplicaStore(
+    IClusterDatabase database, IServiceProvider silo, CoordSettings settings, ILoggerFactory loggers) : IDisposable
 {
-    private const string ProviderName = "coord";
-
     private readonly ILogger _logger = loggers.CreateLogger("Orleans.Coord.Storage");
     private readonly List<RecordDisk> _disks = [];
 
@@ -26,20 +23,10 @@ internal sealed partial class ReplicaStore(IServiceProvider silo, CoordSettings 
         }
     }
 
-    /// <summary>Adds the provider to a silo.</summary>
-    public static void Configure(ISiloBuilder silo, CoordSettings settings) =>
-        silo.AddAdoNetGrainStorage(ProviderName, options =>
-        {
-            options.Invariant = Database.Invariant;
-            options.DataSource = new ReplicaConnections(Database.ForReplicas(settings.Database));
-            options.GrainStorageSerializer = new RecordSerializer();
-            options.DeleteStateOnClear = true;
-        });
-
     /// <summary>A replica's disk. Nobody owns it yet.</summary>
     public (RecordDisk Disk, ReplicaStorage Storage) Of(ReplicaId replica)
     {
-        var records = new GrainRecordStore(silo.GetRequiredKeyedService<IGrainStorage>(ProviderName), replica);
+        IRecordStore records = database.RecordsOf(silo, replica);
         string owner = $"silo {settings.ReplicaId} (process {Environment.ProcessId} on {Environment.MachineName})";
         var disk = new RecordDisk(records, owner, error =>
         {

@@ -4,10 +4,11 @@ using Orleans.Coord.Grains;
 using Orleans.Coord.Grains.Links;
 using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Replication;
+using Orleans.Coord.Server.Silo;
 using Orleans.Coord.Tree;
 using Orleans.Coord.Wal;
 
-namespace Orleans.Coord.SiloHost.Clustered;
+namespace Orleans.Coord.Server.Clustered;
 
 /// <summary>
 /// Runs voters whose own silos are gone, if all silos can reach their data. So a quorum heals without an operator. When

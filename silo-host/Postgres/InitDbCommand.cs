@@ -1,7 +1,7 @@
 using System.CommandLine;
 using static Orleans.Coord.SiloHost.SettingOptions;
 
-namespace Orleans.Coord.SiloHost.Clustered;
+namespace Orleans.Coord.SiloHost.Postgres;
 
 /// <summary><c>./coord init-db</c>: prepares the database of setting <c>Coord:Database</c>.</summary>
 internal static class InitDbCommand

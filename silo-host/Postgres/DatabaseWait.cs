@@ -2,7 +2,7 @@ using System.Data.Common;
 using Microsoft.Extensions.Logging;
 using Npgsql;
 
-namespace Orleans.Coord.SiloHost.Clustered;
+namespace Orleans.Coord.SiloHost.Postgres;
 
 /// <summary>
 /// A silo that starts while its database is away or slow waits for it, as a running one does. After a power cut the two
@@ -37,9 +37,10 @@ internal static partial class DatabaseWait
     }
 
     // Waiting does not cure a wrong password or a missing table. It helps if the server is unavailable or busy, or if
-    // it is a standby during a failover.
+    // it is a standby during a failover. If all of several hosts are standbys, only the driver's message says so.
     private static bool IsAway(Exception cause) => cause is DbException { IsTransient: true } or TimeoutException
-        or DbException { SqlState: PostgresErrorCodes.ReadOnlySqlTransaction };
+        or DbException { SqlState: PostgresErrorCodes.ReadOnlySqlTransaction }
+        || (cause is NpgsqlException && cause.Message.StartsWith("No suitable host", StringComparison.Ordinal));
 
     private static IEnumerable<Exception> Causes(Exception? exception)
     {

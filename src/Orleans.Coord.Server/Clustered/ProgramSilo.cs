@@ -1,131 +1,132 @@
-using System.Globalization;
 using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
-using Orleans.Coord.Gateway;
 using Orleans.Coord.Grains;
 using Orleans.Coord.Grains.Clustering;
 using Orleans.Coord.Grains.Links;
 using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Replication;
+using Orleans.Coord.Server.Silo;
 using Orleans.Coord.Tcp;
 using Orleans.Networking.Shared;
 
-namespace Orleans.Coord.SiloHost.Clustered;
+namespace Orleans.Coord.Server.Clustered;
 
-/// <summary>One silo of an Orleans cluster: its replica, its sessions and its znodes are grains.</summary>
-internal sealed partial class OrleansHost : ISiloHost
+/// <summary>
+/// The Orleans host of the silo program. It builds and starts Orleans itself. A replica with a disk outlives Orleans:
+/// it serves ZooKeeper clients before the silo has joined its cluster, and while the silo joins it again.
+/// </summary>
+internal sealed partial class ProgramSilo : OrleansHost
 {
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(5);
 
-    private readonly CoordSettings _settings;
-    private readonly PeerSecurity _security;
-    private readonly ILoggerFactory _loggers;
+    private readonly IClusterDatabase? _database;
     private readonly CancellationTokenSource _stop;
-    private readonly CancellationTokenSource _replicaEnds = new();
-    // Replicas that any silo may run are reached through their grains. Replicas with a home of their own use sockets.
-    private GrainPeerTransport? _grainLinks;
-    private SiloLinks? _siloLinks;
-    private readonly TaskCompletionSource<Exception> _failure =
-        new(TaskCreationOptions.RunContinuationsAsynchronously);
-
     private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private LocalReplicas _replicas;
 
     // The ports for other silos and for Orleans clients. They are chosen when the cluster is joined, unless the
     // settings name them.
     private int _siloPort;
-    private int _clientPort;
+    private int _gatewayPort;
     private int _attempts;
-    private ReplicaStore? _store;
-    private PeerAdmission? _admission;
-    private StandIns? _standIns;
-    private Roster? _roster;
     private Task<IHost>? _built;
     private Task _services = Task.CompletedTask;
     private IHost? _host;
     private Task _staying = Task.CompletedTask;
 
+    // Only for replicas in grain storage. Any silo may run them, so they are reached through their grains.
+    private ReplicaStore? _store;
+    private GrainPeerTransport? _grainLinks;
+    private PeerAdmission? _admission;
+    private StandIns? _standIns;
+
     /// <param name="settings">Checked settings.</param>
+    /// <param name="database">The database that the settings name; null if they name none.</param>
     /// <param name="loggers">For links, storage and Orleans.</param>
     /// <param name="cancelled">Ends a start that waits for the database or for other silos.</param>
     /// <exception cref="StartupException">The silos cannot authenticate each other.</exception>
-    public OrleansHost(CoordSettings settings, ILoggerFactory loggers, CancellationToken cancelled)
+    public ProgramSilo(
+        CoordSettings settings, IClusterDatabase? database, ILoggerFactory loggers, CancellationToken cancelled)
+        : base(settings, PeerSecurity.OfSilos(settings, "the ports for other silos"), loggers)
     {
-        _settings = settings;
+        _database = database;
         _stop = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
-        _security = PeerSecurity.OfSilos(settings, "the ports for other silos");
-        if (_security.Tls is { } tls)
+        _replicas = NewReplicas(settings, linkPort: 0);
+        if (Security.Tls is { } tls)
         {
             tls.Logger = loggers.CreateLogger("Orleans.Coord.Tcp");
         }
-
-        _loggers = loggers;
-        _replicas = NewReplicas(new GrainRefusals());
     }
 
-    public string Description =>
-        (_settings.IsGrouped
-            ? $"silo {_settings.ReplicaId} of a group, Orleans host"
-            : "one silo, Orleans host")
-        + (_settings.IsInGrainStorage ? ", replicas in grain storage" : "");
+    public override string Description =>
+        (Settings.IsGrouped ? $"silo {Settings.ReplicaId} of a group, Orleans host" : "one silo, Orleans host")
+        + (Settings.IsInGrainStorage ? ", replicas in grain storage" : "");
 
-    public string? Warning => IsAlone && IsOnLoopback ? null
-        : WarningAboutClients is { } clients ? $"{clients} {_security.Warning}".TrimEnd()
-        : _security.Warning;
+    public override string? Warning => IsAlone && IsOnLoopback ? null
+        : WarningAboutClients is { } clients ? $"{clients} {Security.Warning}".TrimEnd()
+        : Security.Warning;
 
-    public bool AddsMembers => true;
+    public override long? GrainLinkDrops => _grainLinks?.Drops;
 
-    // A silo that is not among them waits until the leader adds it.
-    public IReadOnlyList<ReplicaId> Voters =>
-        _settings.VoterIds.Contains(_settings.Replica) ? _settings.VoterIds : [];
+    public override bool? IsStorageAnswering => _store?.IsAnswering;
+
+    public override bool? IsInCluster => _host is not null;
+
+    public override Task Started => _started.Task;
 
     /// <summary>Where the port for Orleans clients listens.</summary>
     public IPAddress GrainClientAddress =>
-        HasKeyOnNetwork && !_settings.TrustNetwork ? IPAddress.Loopback : IPAddress.Parse(_settings.SiloAddress);
+        HasKeyOnNetwork && !Settings.TrustNetwork ? IPAddress.Loopback : IPAddress.Parse(Settings.SiloAddress);
+
+    protected override LocalReplicas Replicas => _replicas;
+
+    protected override (IPAddress Address, int SiloPort, int GatewayPort) Endpoints =>
+        (IPAddress.Parse(Settings.SiloAddress), _siloPort, _gatewayPort);
+
+    protected override int ClientPort => Settings.ClientPort;
 
     // With any of these settings, other silos may join the cluster.
     private bool IsAlone =>
-        !_settings.IsGrouped && _settings.Database.Length == 0 && string.IsNullOrWhiteSpace(_settings.ClusterDirectory);
+        !Settings.IsGrouped && Settings.Database.Length == 0 && string.IsNullOrWhiteSpace(Settings.ClusterDirectory);
 
-    private bool IsOnLoopback => PeerSecurity.IsLoopback(_settings.SiloAddress);
+    private bool IsOnLoopback => PeerSecurity.IsLoopback(Settings.SiloAddress);
 
     // Orleans clients do not have the key, so it cannot protect their port.
-    private bool HasKeyOnNetwork => _security.Key is not null && !IsOnLoopback;
+    private bool HasKeyOnNetwork => Security.Key is not null && !IsOnLoopback;
 
     private string? WarningAboutClients => !HasKeyOnNetwork ? null
-        : _settings.TrustNetwork
+        : Settings.TrustNetwork
             ? "There is no authentication on the port for Orleans clients, because Coord:TrustNetwork is set. The "
                 + "ensemble's key protects only the ports for other silos. To protect all ports, set Coord:PeerTls, "
                 + "and remove the key."
             : "Orleans clients can connect only at 127.0.0.1, because the ensemble's key does not protect their "
                 + "port. To admit others, set Coord:PeerTls instead of the key. ZooKeeper clients are not affected.";
 
-    public IPeerTransport? OpenLinks(ReplicaHost replica, PeerMemory memory, Beginning beginning)
+    public override IPeerTransport? OpenLinks(ReplicaHost replica, PeerMemory memory, Beginning beginning)
     {
-        if (!_settings.IsGrouped)
+        if (Settings.IsGrouped && Settings.IsInGrainStorage)
         {
-            return null;
-        }
-
-        if (_settings.IsInGrainStorage)
-        {
-            _grainLinks = PeerAdmission.LinksOf(_settings.Replica, beginning.Founders, _loggers);
+            _grainLinks = PeerAdmission.LinksOf(Settings.Replica, beginning.Founders, Loggers);
             _admission = new PeerAdmission(memory, _grainLinks);
             return _grainLinks;
         }
 
-        string table = _settings.Database.Length > 0 ? Database.NameOf(_settings.Database) : _settings.ClusterFolder;
-        memory.KeepAddresses($"{_settings.SiloAddress} {_settings.ClusterId} {table}");
-        _siloLinks = SiloLinks.Listen(_settings, _security, replica, memory, beginning, _loggers);
-        _replicas.LinkPort = _siloLinks.Port;
-        return _siloLinks;
+        if (Settings.IsGrouped)
+        {
+            string table = _database?.Name ?? Settings.ClusterFolder;
+            memory.KeepAddresses($"{Settings.SiloAddress} {Settings.ClusterId} {table}");
+        }
+
+        IPeerTransport? links = base.OpenLinks(replica, memory, beginning);
+        _replicas.LinkPort = LinkPort;
+        return links;
     }
 
     // Most of Orleans' start is the creation of its services. They open no port and join nothing yet.
-    public void Prepare()
+    public override void Prepare()
     {
         if (_host is null)
         {
@@ -134,82 +135,55 @@ internal sealed partial class OrleansHost : ISiloHost
         }
     }
 
-    public PeerCounters? LinkCounters => _siloLinks?.Counters;
-
-    public long? GrainLinkDrops => _grainLinks?.Drops;
-
-    public long GrainRefusals => _replicas.Refusals.Count;
-
-    public bool? IsLinkedTo(ReplicaId member) => _siloLinks?.IsLinkedTo(member);
-
-    public bool? IsStorageAnswering => _store?.IsAnswering;
-
-    public bool? IsInCluster => _host is not null;
-
-    public Task Started => _started.Task;
-
-    public Task<Exception> Failure => _failure.Task;
-
-    public async Task<ReplicaStorage?> OpenStorageAsync()
+    public override async Task<ReplicaStorage?> OpenStorageAsync()
     {
-        if (_settings.Database.Length > 0)
+        if (_database is { } database)
         {
-            await DatabaseWait.UntilItAnswersAsync(
-                () => ReplicaClaim.RequireSameStorageAsync(_settings).WaitAsync(_stop.Token),
-                _loggers.CreateLogger("Orleans.Coord.Storage"), _stop.Token);
+            await database.UntilItAnswersAsync(
+                () => ReplicaClaim.RequireSameStorageAsync(Settings, database).WaitAsync(_stop.Token), _stop.Token);
         }
 
-        if (!_settings.IsInGrainStorage)
+        if (!Settings.IsInGrainStorage)
         {
             return null;
         }
 
         await JoinAsync();
-        _store = new ReplicaStore(_host!.Services, _settings, _loggers);
-        (_, ReplicaStorage storage) = _store.Of(_settings.Replica);
+        _store = new ReplicaStore(_database!, _host!.Services, Settings, Loggers);
+        (_, ReplicaStorage storage) = _store.Of(Settings.Replica);
         return storage;
     }
 
-    public Task StartAsync(ReplicaHost replica)
+    public override Task StartAsync(ReplicaHost replica)
     {
         // Read this first. The log changes once the replica hears from others.
         PeerIdentity identity = PeerAdmission.IdentityOf(replica.Directory);
-        LocalReplica local = _admission?.Guard(_settings.Replica, replica.Pump)
-            ?? new LocalReplica(_settings.Replica, replica.Pump, replica.Pump, static (_, _) => false);
-        _replicas.Add(local with
-        {
-            LargeBuffers = LargeBuffers.Shared,
-            Describe = Describe,
-            Founders = Beginning.TextOf(replica.Founders),
-            ExpectedFounders = _settings.VoterIds,
-            Failed = _replicaEnds.Token,
-        });
+        Publish(replica, _admission);
         _grainLinks?.Start(_host!.Services, identity, replica.Pump);
         _staying = Task.Run(() => StayAsync(replica));
-        if (_settings.IsGrouped && _store is not null)
+        if (Settings.IsGrouped && _store is not null)
         {
-            _standIns = StandIns.Start(_settings, _host!.Services, _store, replica, _loggers);
+            _standIns = StandIns.Start(Settings, _host!.Services, _store, replica, Loggers);
         }
 
         return Task.CompletedTask;
     }
 
-    public async ValueTask StopAsync()
+    public override async ValueTask StopAsync()
     {
-        // Orleans waits for running grain calls, and the replica will not answer them any more.
-        await _replicaEnds.CancelAsync();
+        await EndGrainCallsAsync();
         await _stop.CancelAsync();
         await _staying;
-        await (_roster?.DisposeAsync() ?? default);
+        await base.StopAsync();
         await (_standIns?.DisposeAsync() ?? default);
         // Writes are tried no longer than now: a database that does not answer must not keep the process alive.
         _store?.StopWaiting();
     }
 
-    public async ValueTask DisposeAsync()
+    public override async ValueTask DisposeAsync()
     {
         _grainLinks?.Stop();
-        await (_siloLinks?.DisposeAsync() ?? default);
+        await base.DisposeAsync();
         _store?.Dispose();
         if (Interlocked.Exchange(ref _host, null) is { } host)
         {
@@ -218,16 +192,7 @@ internal sealed partial class OrleansHost : ISiloHost
         }
 
         _stop.Dispose();
-        _replicaEnds.Dispose();
     }
-
-    private LocalReplicas NewReplicas(GrainRefusals refusals) => new(_settings.Replica)
-    {
-        MaxFrameBytes = _settings.MaxFrameBytes,
-        MaxUnreadBytes = _settings.MaxUnsentBytes,
-        LinkPort = _siloLinks?.Port ?? 0,
-        Refusals = refusals,
-    };
 
     // Joins the cluster, and again whenever Orleans drops this silo. The replica serves ZooKeeper clients meanwhile.
     private async Task StayAsync(ReplicaHost replica)
@@ -247,10 +212,13 @@ internal sealed partial class OrleansHost : ISiloHost
             _started.SetResult();
             while (true)
             {
-                _roster = IsAlone ? null : Roster.Start(
-                    _host!.Services, replica, _settings.VoterIds, _settings.LongestAbsence, _loggers);
+                if (!IsAlone)
+                {
+                    StartRoster(_host!.Services);
+                }
+
                 await _host!.Services.GetRequiredService<OrleansEnd>().Dropped.WaitAsync(_stop.Token);
-                await (Interlocked.Exchange(ref _roster, null)?.DisposeAsync() ?? default);
+                await StopRosterAsync();
                 using (IHost old = Interlocked.Exchange(ref _host, null))
                 {
                     await DiscardAsync(old.StopAsync);
@@ -258,7 +226,7 @@ internal sealed partial class OrleansHost : ISiloHost
 
                 // The old grains may not have given back their shares of the limits.
                 LocalReplica own = _replicas.Own;
-                _replicas = NewReplicas(_replicas.Refusals);
+                _replicas = NewReplicas(Settings, LinkPort, _replicas.Refusals);
                 _replicas.Add(own);
                 await RejoinAsync();
             }
@@ -269,14 +237,13 @@ internal sealed partial class OrleansHost : ISiloHost
         {
             if (!_stop.IsCancellationRequested)
             {
-                _failure.TrySetResult(e);
+                Fail(e);
             }
         }
     }
 
     private async Task RejoinAsync()
     {
-        ILogger logger = _loggers.CreateLogger("Orleans.Coord.Silo");
         while (_host is null)
         {
             try
@@ -285,12 +252,12 @@ internal sealed partial class OrleansHost : ISiloHost
             }
             catch (StartupException e)
             {
-                CannotRejoin(logger, e.Message);
+                CannotRejoin(Logger, e.Message);
                 await Task.Delay(_patience, _stop.Token);
             }
         }
 
-        Rejoined(logger);
+        Rejoined(Logger);
     }
 
     private static async Task DiscardAsync(Func<CancellationToken, Task> stop)
@@ -306,7 +273,7 @@ internal sealed partial class OrleansHost : ISiloHost
         bool hasStarted = false;
         var stages = host.Services.GetRequiredService<ISiloLifecycleSubject>();
         stages.Subscribe(
-            nameof(OrleansHost), ServiceLifecycleStage.RuntimeInitialize + 1, static _ => Task.CompletedTask,
+            nameof(ProgramSilo), ServiceLifecycleStage.RuntimeInitialize + 1, static _ => Task.CompletedTask,
             _ => hasStarted ? Task.CompletedTask : Task.Run(host.Dispose, CancellationToken.None));
         try
         {
@@ -324,8 +291,7 @@ internal sealed partial class OrleansHost : ISiloHost
     {
         while (_host is null)
         {
-            await (_settings.Database.Length == 0 ? JoinOnceAsync() : DatabaseWait.UntilItAnswersAsync(
-                JoinOnceAsync, _loggers.CreateLogger("Orleans.Coord.Storage"), _stop.Token));
+            await (_database?.UntilItAnswersAsync(JoinOnceAsync, _stop.Token) ?? JoinOnceAsync());
         }
     }
 
@@ -333,35 +299,31 @@ internal sealed partial class OrleansHost : ISiloHost
     private async Task JoinOnceAsync()
     {
         _attempts++;
-        if (_settings.Database.Length > 0)
-        {
-            await Database.CheckAsync(_settings.Database, _settings.IsInGrainStorage).WaitAsync(_stop.Token);
-        }
-
+        await (_database?.CheckAsync().WaitAsync(_stop.Token) ?? Task.CompletedTask);
         IHost host = Interlocked.Exchange(ref _built, null) is { } built ? await built : Build();
 
         // If a service cannot be created, the start below fails in the same way, and reports it.
         await _services.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         // The links need only the others' addresses, so they do not wait until Orleans has joined.
-        _siloLinks?.Follow(host.Services.GetRequiredService<ReplicaSilos>());
+        FollowMembership(host.Services);
         Task dropped = host.Services.GetRequiredService<OrleansEnd>().Dropped;
         using var attempt = new CancellationTokenSource();
         // A cancelled start logs stack traces, so it gets some time to finish.
         using CancellationTokenRegistration stopping = _stop.Token.Register(() => attempt.CancelAfter(_patience));
         try
         {
-            if (_settings.Database.Length > 0)
+            if (_database is not null)
             {
                 await EndedSilos.DeclareDeadAsync(
                     host.Services.GetRequiredService<PatientMembership>().Stored,
-                    IPAddress.Parse(_settings.SiloAddress), _stop.Token);
+                    IPAddress.Parse(Settings.SiloAddress), _stop.Token);
             }
 
-            if (_settings.IsInGrainStorage)
+            if (Settings.IsInGrainStorage)
             {
                 await ReplicaClaim.WaitForIdAsync(
-                    host.Services.GetRequiredService<PatientMembership>().Stored, _settings.Replica,
-                    _loggers.CreateLogger("Orleans.Coord.Silo"), _stop.Token);
+                    host.Services.GetRequiredService<PatientMembership>().Stored, Settings.Replica, Logger,
+                    _stop.Token);
             }
 
             Task started = StartOrDiscardAsync(host, attempt.Token);
@@ -384,7 +346,7 @@ internal sealed partial class OrleansHost : ISiloHost
             }
 
             throw new StartupException(
-                $"The Orleans cluster {_settings.ClusterId} could not be joined: {e.Message}", e);
+                $"The Orleans cluster {Settings.ClusterId} could not be joined: {e.Message}", e);
         }
 
         _host = host;
@@ -394,7 +356,7 @@ internal sealed partial class OrleansHost : ISiloHost
     // Orleans would log a stack trace without the setting or the port.
     private int PortOf(string setting, int chosen, int last)
     {
-        var address = IPAddress.Parse(_settings.SiloAddress);
+        var address = IPAddress.Parse(Settings.SiloAddress);
         int wanted = chosen == 0 ? last : chosen;
         return FreePorts.IsFree(wanted, address) ? wanted
             : chosen == 0 ? FreePorts.Find()
@@ -405,26 +367,25 @@ internal sealed partial class OrleansHost : ISiloHost
 
     private IHost Build()
     {
-        _siloPort = PortOf(nameof(_settings.SiloPort), _settings.SiloPort, _siloPort);
-        _clientPort = PortOf(nameof(_settings.GrainClientPort), _settings.GrainClientPort, _clientPort);
+        _siloPort = PortOf(nameof(Settings.SiloPort), Settings.SiloPort, _siloPort);
+        _gatewayPort = PortOf(nameof(Settings.GrainClientPort), Settings.GrainClientPort, _gatewayPort);
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new HostApplicationBuilderSettings
         {
             DisableDefaults = true,
             // The default is the program's folder. A deployment may remove that before this silo joins again.
             ContentRootPath = Path.GetPathRoot(AppContext.BaseDirectory),
         });
-        builder.Services.AddSingleton(_loggers);
+        builder.Services.AddSingleton(Loggers);
         // The silo belongs to this program and ends with it, so Orleans must not handle signals.
         builder.Services.AddSingleton<IHostLifetime, NoLifetime>();
-        var end = new OrleansEnd(_loggers, canRejoin: !_settings.IsInGrainStorage);
+        var end = new OrleansEnd(Loggers, canRejoin: !Settings.IsInGrainStorage);
         builder.Services.AddSingleton(end).AddSingleton<IFatalErrorHandler>(end);
-        ReplicaHomes homes = _settings.IsInGrainStorage ? ReplicaHomes.AnySilo : ReplicaHomes.OwnSilo;
-        ILogger logger = _loggers.CreateLogger("Orleans.Coord.Silo");
+        ReplicaHomes homes = Settings.IsInGrainStorage ? ReplicaHomes.AnySilo : ReplicaHomes.OwnSilo;
         builder.UseOrleans(silo => silo
             .Configure<ClusterOptions>(options =>
             {
-                options.ClusterId = _settings.ClusterId;
-                options.ServiceId = _settings.ClusterId;
+                options.ClusterId = Settings.ClusterId;
+                options.ServiceId = Settings.ClusterId;
             })
             .Configure<EndpointOptions>(ConfigureEndpoints)
             // A dead client's connection ends after two minutes.
@@ -435,73 +396,51 @@ internal sealed partial class OrleansHost : ISiloHost
             .UseCoordMembershipTimings(homes)
             .AddCoordGrains(_replicas, homes));
         builder.UseOrleans(UseClustering);
-        PatientMembership.Use(builder.Services, _settings.Replica, member => IsLinkedTo(member) == true, logger);
-        ProtectPorts(builder.Services, logger);
-        if (_settings.IsInGrainStorage)
-        {
-            builder.UseOrleans(silo => ReplicaStore.Configure(silo, _settings));
-        }
-
+        PatientMembership.Use(builder.Services, Settings.Replica, member => IsLinkedTo(member) == true, Logger);
+        builder.Services.Configure<SiloConnectionOptions>(ProtectPorts);
         return builder.Build();
     }
 
-    private void ProtectPorts(IServiceCollection services, ILogger logger)
+    private void ProtectPorts(SiloConnectionOptions connections)
     {
-        if (_security.Tls is { } tls)
+        if (Security.Tls is { } certificates)
         {
-            services.Configure<SiloConnectionOptions>(new TlsConnections(tls, _settings.ClusterId).Protect);
+            var tls = new OrleansTls(certificates, Settings.ClusterId);
+            tls.ProtectSilos(connections);
+            tls.ProtectGateway(connections);
         }
-
-        if (_security.Key is { } key)
+        else if (Security.Key is { } key)
         {
-            services.Configure<SiloConnectionOptions>(new KeyedConnections(key, _replicas.Refusals, logger).Protect);
+            var legacy = new LegacyLinks(key, () => FeatureLevel);
+            new OrleansTls(key.Certificates).ProtectSilos(connections, legacy, Logger);
         }
     }
 
     private void UseClustering(ISiloBuilder silo)
     {
-        if (_settings.Database.Length == 0)
+        if (_database is null)
         {
-            silo.UseFileClustering(_settings.ClusterFolder);
-            return;
+            silo.UseFileClustering(Settings.ClusterFolder);
         }
-
-        silo.UseAdoNetClustering(options =>
+        else
         {
-            options.Invariant = Database.Invariant;
-            options.ConnectionString = Database.ForClustering(_settings.Database);
-        });
-    }
-
-    // Others reach this replica by its id alone, so the silo's port only informs operators.
-    private string Describe()
-    {
-        string clients = _settings.ClientAddress switch
-        {
-            "localhost" => "127.0.0.1",
-            "*" => "0.0.0.0",
-            string address => address.Contains(':', StringComparison.Ordinal) ? $"[{address}]" : address,
-        };
-        string silo = _settings.SiloAddress.Contains(':', StringComparison.Ordinal)
-            ? $"[{_settings.SiloAddress}]" : _settings.SiloAddress;
-        return string.Create(
-            CultureInfo.InvariantCulture,
-            $"server.{_settings.ReplicaId}={silo}:{_siloPort}:{_clientPort}:observer;{clients}:{_settings.ClientPort}");
+            _database.Configure(silo);
+        }
     }
 
     private void ConfigureEndpoints(EndpointOptions options)
     {
-        options.AdvertisedIPAddress = IPAddress.Parse(_settings.SiloAddress);
+        options.AdvertisedIPAddress = IPAddress.Parse(Settings.SiloAddress);
         options.SiloPort = _siloPort;
-        options.GatewayPort = _clientPort;
-        options.GatewayListeningEndpoint = new IPEndPoint(GrainClientAddress, _clientPort);
+        options.GatewayPort = _gatewayPort;
+        options.GatewayListeningEndpoint = new IPEndPoint(GrainClientAddress, _gatewayPort);
     }
 
     private void Stopped()
     {
         if (_host is not null)
         {
-            _failure.TrySetResult(new StorageException("Orleans has stopped this silo; its log says why."));
+            Fail(new StorageException("Orleans has stopped this silo; its log says why."));
         }
     }
 

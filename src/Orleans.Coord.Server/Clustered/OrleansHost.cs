@@ -1,0 +1,157 @@
+using System.Globalization;
+using System.Net;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Orleans.Coord.Gateway;
+using Orleans.Coord.Grains;
+using Orleans.Coord.Grains.Placement;
+using Orleans.Coord.Replication;
+using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Tcp;
+
+namespace Orleans.Coord.Server.Clustered;
+
+/// <summary>
+/// A replica in a silo of an Orleans cluster: its links to the other replicas, its place behind the grains, and the
+/// roster that makes the cluster's silos members. The two kinds differ in who starts whom. <see cref="ProgramSilo"/>
+/// starts Orleans, and starts it again if the cluster drops it. An application's Orleans starts
+/// <see cref="EmbeddedSilo"/>.
+/// </summary>
+/// <param name="settings">Checked settings.</param>
+/// <param name="security">How the members authenticate each other.</param>
+/// <param name="loggers">For links, storage and Orleans.</param>
+internal abstract class OrleansHost(CoordSettings settings, PeerSecurity security, ILoggerFactory loggers) : ISiloHost
+{
+    private readonly CancellationTokenSource _replicaEnds = new();
+    private readonly TaskCompletionSource<Exception> _failure = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile ReplicaHost? _replica;
+    private SiloLinks? _links;
+    private Roster? _roster;
+
+    public abstract string Description { get; }
+
+    public virtual string? Warning => Security.Warning;
+
+    public bool AddsMembers => true;
+
+    // A silo that is not among them waits until the leader adds it.
+    public IReadOnlyList<ReplicaId> Voters => Settings.VoterIds.Contains(Settings.Replica) ? Settings.VoterIds : [];
+
+    public PeerCounters? LinkCounters => _links?.Counters;
+
+    public virtual long? GrainLinkDrops => null;
+
+    public long GrainRefusals => Replicas.Refusals.Count;
+
+    public virtual bool? IsStorageAnswering => null;
+
+    public virtual bool? IsInCluster => null;
+
+    public virtual Task Started => Task.CompletedTask;
+
+    public Task<Exception> Failure => _failure.Task;
+
+    protected CoordSettings Settings { get; } = settings;
+
+    protected PeerSecurity Security { get; } = security;
+
+    protected ILoggerFactory Loggers { get; } = loggers;
+
+    protected ILogger Logger { get; } = loggers.CreateLogger("Orleans.Coord.Silo");
+
+    /// <summary>Where the grains find the replica.</summary>
+    protected abstract LocalReplicas Replicas { get; }
+
+    /// <summary>Orleans' address and its ports for silos and for clients.</summary>
+    protected abstract (IPAddress Address, int SiloPort, int GatewayPort) Endpoints { get; }
+
+    /// <summary>The port for ZooKeeper clients; 0 if there is none, or if it is not known yet.</summary>
+    protected abstract int ClientPort { get; }
+
+    /// <summary>The port for other replicas; 0 without one.</summary>
+    protected int LinkPort => _links?.Port ?? 0;
+
+    /// <summary>The group's feature level; 0 while there is no replica. Any thread may ask.</summary>
+    protected byte FeatureLevel => _replica?.Pump.FeatureLevel ?? 0;
+
+    /// <summary>The grains' view of this silo's replicas, still empty.</summary>
+    public static LocalReplicas NewReplicas(CoordSettings settings, int linkPort, GrainRefusals? refusals = null) =>
+        new(settings.Replica)
+        {
+            MaxFrameBytes = settings.MaxFrameBytes,
+            MaxUnreadBytes = settings.MaxUnsentBytes,
+            LinkPort = linkPort,
+            Refusals = refusals ?? new(),
+        };
+
+    public bool? IsLinkedTo(ReplicaId member) => _links?.IsLinkedTo(member);
+
+    public virtual Task<ReplicaStorage?> OpenStorageAsync() => Task.FromResult<ReplicaStorage?>(null);
+
+    public virtual IPeerTransport? OpenLinks(ReplicaHost replica, PeerMemory memory, Beginning beginning) =>
+        Settings.IsGrouped ? _links = SiloLinks.Listen(Settings, Security, replica, memory, beginning, Loggers) : null;
+
+    public virtual void Prepare()
+    {
+    }
+
+    public abstract Task StartAsync(ReplicaHost replica);
+
+    public virtual async ValueTask StopAsync()
+    {
+        await EndGrainCallsAsync();
+        await StopRosterAsync();
+    }
+
+    public virtual async ValueTask DisposeAsync()
+    {
+        await (Interlocked.Exchange(ref _links, null)?.DisposeAsync() ?? default);
+        GC.SuppressFinalize(this);
+    }
+
+    /// <summary>Lets the grains use the replica.</summary>
+    /// <param name="replica">This silo's replica.</param>
+    /// <param name="admission">Judges the members that call its grain; null if members use sockets.</param>
+    protected void Publish(ReplicaHost replica, PeerAdmission? admission = null)
+    {
+        _replica = replica;
+        LocalReplica local = admission?.Guard(Settings.Replica, replica.Pump)
+            ?? new LocalReplica(Settings.Replica, replica.Pump, replica.Pump, static (_, _) => false);
+        Replicas.Add(local with
+        {
+            LargeBuffers = LargeBuffers.Shared,
+            Describe = Describe,
+            Founders = Beginning.TextOf(replica.Founders),
+            ExpectedFounders = Settings.VoterIds,
+            Failed = _replicaEnds.Token,
+        });
+    }
+
+    /// <summary>Dials the replicas of the silos in Orleans' membership. The silo need not have joined yet.</summary>
+    protected void FollowMembership(IServiceProvider silo) => _links?.Follow(silo.GetRequiredService<ReplicaSilos>());
+
+    /// <summary>Begins to match the members to the silos of the cluster that this one has joined.</summary>
+    protected void StartRoster(IServiceProvider silo) =>
+        _roster ??= Roster.Start(silo, _replica!, Settings.VoterIds, Settings.LongestAbsence, Loggers);
+
+    protected ValueTask StopRosterAsync() => Interlocked.Exchange(ref _roster, null)?.DisposeAsync() ?? default;
+
+    /// <summary>Fails the running grain calls. Orleans would wait for them, and the replica answers no more.</summary>
+    protected Task EndGrainCallsAsync() => _replicaEnds.CancelAsync();
+
+    protected void Fail(Exception reason) => _failure.TrySetResult(reason);
+
+    // This member's line in /zookeeper/config. Replicas find each other by id, so Orleans' ports only inform operators.
+    // Clients such as Curator connect to the address after the semicolon, so it is never a wildcard.
+    private string Describe()
+    {
+        (IPAddress address, int siloPort, int gatewayPort) = Endpoints;
+        IPAddress listening = ListenAddress.Parse(Settings).Address;
+        IPAddress forClients = ListenAddress.IsWildcard(listening) ? address : listening;
+        string clients = ClientPort == 0 ? "" : ";" + new IPEndPoint(forClients, ClientPort);
+        var silo = new IPEndPoint(address, siloPort);
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $"server.{Settings.ReplicaId}={silo}:{Math.Max(1, gatewayPort)}:observer{clients}");
+    }
+}

@@ -1,0 +1,62 @@
+using System.Net.Security;
+using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.Extensions.Logging;
+using Orleans.Configuration;
+using Orleans.Connections.Security;
+using Orleans.Coord.Tcp;
+
+namespace Orleans.Coord.Server.Clustered;
+
+/// <summary>
+/// Mutual TLS at Orleans' two ports, with the certificates of the links between members. The port for silos refuses a
+/// certificate that is for clients only. New connections use the newest certificates.
+/// </summary>
+/// <param name="certificates">Those of <c>Coord:PeerTls</c>, or the one that follows from the ensemble's key.</param>
+/// <param name="serverName">What a dialling side sends as the server's name. Nobody checks it.</param>
+internal sealed class OrleansTls(PeerCertificates certificates, string serverName = EnsembleCertificate.HostName)
+{
+    /// <summary>Protects the connections between silos.</summary>
+    public void ProtectSilos(SiloConnectionOptions connections)
+    {
+        connections.ConfigureSiloInboundConnection(AcceptSilo);
+        connections.ConfigureSiloOutboundConnection(Dial);
+    }
+
+    /// <summary>Does the same in a cluster that may still have silos without TLS for a key.</summary>
+    public void ProtectSilos(SiloConnectionOptions connections, LegacyLinks legacy, ILogger logger)
+    {
+        connections.ConfigureSiloInboundConnection(port => legacy.Accept(port, AcceptSilo, logger));
+        connections.ConfigureSiloOutboundConnection(port => legacy.Dial(port, Dial, logger));
+    }
+
+    /// <summary>Protects the port for Orleans clients.</summary>
+    public void ProtectGateway(SiloConnectionOptions connections) => connections.ConfigureGatewayInboundConnection(
+        port => port.UseServerTls(Options((shown, chain) => certificates.Current.Trust.RefuseClient(shown, chain))));
+
+    /// <summary>Protects a connection that a silo or an Orleans client opens to a silo.</summary>
+    public void Dial(IConnectionBuilder connection) => connection.UseClientTls(Options(RefuseSilo));
+
+    private void AcceptSilo(IConnectionBuilder port) => port.UseServerTls(Options(RefuseSilo));
+
+    private string? RefuseSilo(X509Certificate2 shown, X509Chain? chain) =>
+        certificates.Current.Trust.Refuse(shown, chain);
+
+    private TlsOptions Options(Func<X509Certificate2, X509Chain?, string?> refuse) => new()
+    {
+        LocalCertificate = certificates.Current.Options.Certificate,
+        RemoteCertificateMode = RemoteCertificateMode.RequireCertificate,
+        ClientCertificateMode = RemoteCertificateMode.RequireCertificate,
+        // Orleans logs the exception, and so the reason.
+        RemoteCertificateValidation = (shown, chain, _) =>
+            refuse(shown, chain) is { } reason ? throw new AuthenticationException(reason) : true,
+        OnAuthenticateAsServer = (_, accepting) =>
+            certificates.Current.Apply((SslServerAuthenticationOptions)accepting.SslServerAuthenticationOptions),
+        OnAuthenticateAsClient = (_, dialling) =>
+        {
+            dialling.TargetHost = serverName;
+            certificates.Current.Apply((SslClientAuthenticationOptions)dialling.SslClientAuthenticationOptions);
+        },
+    };
+}

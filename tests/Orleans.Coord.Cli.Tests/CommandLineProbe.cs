@@ -12,6 +12,8 @@ internal sealed class CommandLineProbe
 
     public Dictionary<string, string> Environment { get; } = [];
 
+    public byte[] Input { get; set; } = [];
+
     /// <summary>An address where nobody listens.</summary>
     public static string DeadServer()
     {
@@ -22,6 +24,7 @@ internal sealed class CommandLineProbe
         return $"127.0.0.1:{port}";
     }
 
-    public Task<int> RunAsync(params string[] arguments) =>
-        new CommandRunner(new Terminal { Out = Out, Error = Error }, Environment.GetValueOrDefault).RunAsync(arguments);
+    public Task<int> RunAsync(params string[] arguments) => new CommandRunner(
+        new Terminal { Out = Out, Error = Error, OpenInput = () => new MemoryStream(Input) },
+        Environment.GetValueOrDefault).RunAsync(arguments);
 }

@@ -126,15 +126,27 @@ public sealed class FormattingTests
         table.Add(new Cell("x", Paint.Ansi.Bad), "y");
         var writer = new StringWriter { NewLine = "\n" };
 
-        table.Write(writer, Paint.Ansi, withHeadings: false);
+        table.Write(new TerminalWriter(writer), Paint.Ansi, withHeadings: false);
 
         Assert.Equal("\e[31mx\e[0m  y\n", writer.ToString());
     }
 
     [Fact]
-    public void Progress_shows_a_bar_once_the_total_is_known()
+    public void No_control_character_from_data_reaches_a_terminal()
     {
-        Assert.Equal("reading: 7", ProgressLine.Compose("reading", 7, 0));
-        Assert.Equal("copying [############............] 5 of 10", ProgressLine.Compose("copying", 5, 10));
+        var screen = new StringWriter();
+
+        new TerminalWriter(screen).Write(Paint.Ansi.Bad("a\rb\e[2J\u009b\u202e\t😀\r\n"));
+
+        Assert.Equal("\e[31ma\\x0db\\x1b[2J\\x9b\\u202e\t😀\r\n\e[0m", screen.ToString());
+    }
+
+    [Fact]
+    public void Lists_on_the_command_line_may_have_blanks_and_semicolons()
+    {
+        Assert.Equal("a:1,b:2181,c:3", string.Join(',', ServerAddress.ParseList("a:1 b; c:3,\r").Servers));
+        Assert.Equal(
+            ["world:anyone:r", "x509:CN=a b, O=c:rw", "auth::a"],
+            AclText.ParseAll(["world:anyone:r, x509:CN=a b, O=c:RW auth::a"]).Select(AclText.Format));
     }
 }

@@ -76,33 +76,13 @@ public sealed class PathTests
 
         Assert.All(znodes, znode =>
         {
-            DumpedZnode read = DumpedZnode.Parse(znode.ToLine(), 1);
+            DumpedZnode read = DumpedZnode.Parse(znode.ToLine());
             Assert.Equal(znode.Below, read.Below);
             Assert.Equal(znode.Mode, read.Mode);
             Assert.Equal(znode.Data.ToArray(), read.Data.ToArray());
             Assert.Equal(znode.Acl, read.Acl);
             Assert.Equal(znode.TimeToLive, read.TimeToLive);
         });
-    }
-
-    [Theory]
-    [InlineData("nonsense")]
-    [InlineData("{}")]
-    [InlineData("{\"path\":\"no/slash\"}")]
-    [InlineData("{\"path\":\"/a/../b\"}")]
-    public void A_line_of_no_dump_is_refused_with_its_number(string line) =>
-        Assert.Contains("Line 7 ", Assert.Throws<CliException>(() => DumpedZnode.Parse(line, 7)).Message,
-            StringComparison.Ordinal);
-
-    [Fact]
-    public async Task A_dump_that_is_cut_short_is_refused()
-    {
-        string dump = DumpFile.Heading("/a", 5, 2) + "\n" + Dumped("", "x").ToLine();
-
-        CliException refused = await Assert.ThrowsAsync<CliException>(
-            () => DumpFile.ReadAsync(new StringReader(dump), CancellationToken.None));
-
-        Assert.Contains("not complete", refused.Message, StringComparison.Ordinal);
     }
 
     [Fact]

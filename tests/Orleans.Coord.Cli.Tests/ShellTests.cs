@@ -1,6 +1,6 @@
 namespace Orleans.Coord.Cli.Tests;
 
-/// <summary>Typing: words, keys, history.</summary>
+/// <summary>Typing: words, completion, history.</summary>
 public sealed class ShellTests
 {
     [Theory]
@@ -16,47 +16,22 @@ public sealed class ShellTests
     [Fact]
     public void A_quote_that_is_not_closed_is_no_line() => Assert.Null(Words.Split("set /a 'b"));
 
-    [Fact]
-    public void Keys_edit_the_line()
-    {
-        LineBuffer line = Type("lss /a");
-        Press(line, ConsoleKey.Home);
-        Press(line, ConsoleKey.RightArrow);
-        Press(line, ConsoleKey.Delete);
-        Assert.Equal("ls /a", line.Text);
-        Press(line, ConsoleKey.E, ConsoleModifiers.Control);
-        Press(line, ConsoleKey.W, ConsoleModifiers.Control);
-        Assert.Equal("ls ", line.Text);
-        Press(line, ConsoleKey.Backspace);
-        Press(line, ConsoleKey.U, ConsoleModifiers.Control);
-        Assert.Equal("", line.Text);
-    }
-
-    [Fact]
-    public void History_keeps_what_was_being_typed()
-    {
-        LineBuffer line = Type("draft", "one", "two");
-        Press(line, ConsoleKey.UpArrow);
-        Press(line, ConsoleKey.UpArrow);
-        Press(line, ConsoleKey.UpArrow);
-        Assert.Equal("one", line.Text);
-        Press(line, ConsoleKey.DownArrow);
-        Press(line, ConsoleKey.DownArrow);
-        Assert.Equal("draft", line.Text);
-    }
-
-    [Fact]
-    public void A_completed_word_takes_the_place_of_the_one_before_the_cursor()
-    {
-        LineBuffer line = Type("get /se");
-        line.ReplaceWord("/services");
-        Assert.Equal("get /services", line.Text);
-        Assert.Equal("/services".Length + 4, line.Cursor);
-    }
-
-    [Fact]
-    public void Candidates_share_a_beginning() =>
-        Assert.Equal("/a/b", LineEditor.CommonStart(["/a/b1", "/a/b2", "/a/bc"]));
+    [Theory]
+    [InlineData("load ", true)]
+    [InlineData("load --overwrite /etc/du", true)]
+    [InlineData("dump / -o ", true)]
+    [InlineData("get /a --ca=cer", true)]
+    [InlineData("--ca ", true)]
+    [InlineData("snapshot inspect da", true)]
+    [InlineData("load dump.jsonl x", false)]
+    [InlineData("load --", false)]
+    [InlineData("dump -o file x", false)]
+    [InlineData("get --timeout=1", false)]
+    [InlineData("set /a \"b c", false)]
+    [InlineData("", false)]
+    public async Task The_users_shell_completes_the_names_of_files(string line, bool isFile) => Assert.Equal(
+        isFile ? CompletionScripts.WantsFile : ExitCode.Ok,
+        await new CommandLineProbe().RunAsync(CompletionScripts.Word, line));
 
     [Fact]
     public void Lines_with_credentials_are_not_kept()
@@ -77,18 +52,4 @@ public sealed class ShellTests
             Directory.Delete(folder, recursive: true);
         }
     }
-
-    private static LineBuffer Type(string text, params string[] history)
-    {
-        var line = new LineBuffer(history);
-        foreach (char c in text)
-        {
-            line.Apply(new ConsoleKeyInfo(c, ConsoleKey.None, false, false, false));
-        }
-
-        return line;
-    }
-
-    private static void Press(LineBuffer line, ConsoleKey key, ConsoleModifiers modifiers = ConsoleModifiers.None) =>
-        line.Apply(new ConsoleKeyInfo('\0', key, false, false, modifiers.HasFlag(ConsoleModifiers.Control)));
 }

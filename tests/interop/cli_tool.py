@@ -18,6 +18,7 @@ from pathlib import Path
 import servers
 import suite
 import zkwire
+from terminal import Terminal
 
 LIMIT = zkwire.DEADLINE
 UUID = "0123456789abcdef0123456789abcdef"
@@ -58,6 +59,9 @@ class Coord:
         assert got == code, (line, got, answer, said)
         for word in words:
             assert word in said, (line, said)
+
+    def on_terminal(self, *words, environment=None):
+        return Terminal([*self.program, *map(str, words), *self._options], self._environment | (environment or {}))
 
     def json(self, *words, **how):
         return json.loads(self(*words, "--json", **how))
@@ -325,7 +329,7 @@ def test_history(coord, server, folder):
     changes = [json.loads(line) for line in coord("history", "/h", "--since", since, "--json").splitlines()]
     assert [change["event"] for change in changes] == ["changed", "deleted"], changes
     assert abs(time.time() - datetime.datetime.fromisoformat(changes[0]["time"]).timestamp()) < 3600, changes
-    assert [line.split()[3] for line in coord("history", "/h").splitlines()] == ["created", "changed", "deleted"]
+    assert [line.split()[2] for line in coord("history", "/h").splitlines()] == ["created", "changed", "deleted"]
 
 
 def test_status(coord, server, folder):
@@ -358,6 +362,78 @@ def test_shell(coord, server, folder):
     # A completion gives up quickly and says nothing, so a busy machine needs several attempts.
     suite.eventually(lambda: coord("__complete", "get /sh").split() == ["/sh"], "only the harmless name")
     suite.eventually(lambda: coord("__complete", "ls /zookee") == "/zookeeper", "the completion")
+
+
+def test_keyboard(coord, server, folder):
+    """shell on a terminal: Tab, editing keys, the history of an earlier shell; data cannot move the cursor"""
+    coord("create", "/keys-only", "shown\rhidden")
+    state = {"XDG_STATE_HOME": str(folder)}
+    with coord.on_terminal("shell", environment=state) as shell:
+        shell.expect("/> ")
+        shell.type("wrong\x15et /keys-only extra\x17\x01g\r")
+        shell.expect("shown\\x0dhidden")
+        shell.expect("/> ")
+        shell.type("pw\t\r")
+        shell.expect("/> ")
+        shell.type("\x04")
+        assert shell.finish() == 0, shell.shown
+    with coord.on_terminal("shell", environment=state) as shell:
+        shell.expect("/> ")
+        shell.type("\x10\x10\r")
+        shell.expect("hidden")
+    assert (folder / "coord/history").read_text().splitlines()[:2] == ["get /keys-only ", "pwd "]
+
+
+def test_bash(coord, server, folder):
+    """bash completes names with : and =, and the names of files"""
+    coord("create", "/bash/host=db:5432", "-p")
+    (folder / "my dump.jsonl").touch()
+    (folder / "bin").mkdir()
+    (folder / "bin/coord").write_text(f'#!/bin/sh\nexec {" ".join(coord.program)} "$@"\n')
+    (folder / "bin/coord").chmod(0o755)
+    environment = {**os.environ, "COORD_SERVERS": server.address, "PATH": f"{folder}/bin:{os.environ['PATH']}",
+                   "HISTFILE": "", "INPUTRC": "/dev/null"}
+
+    def completed(line):
+        bash.type(line + "\t\x01printf '<%s>' \x05; echo E''ND\r")
+        bash.expect("END")
+        return bash.shown.rsplit("<", 1)[1].split(">")[0]
+
+    with Terminal(["bash", "--norc"], environment, cwd=folder) as bash:
+        bash.type("source <(coord completion bash)\r")
+        assert completed("coord load my") == "my dump.jsonl", bash.shown
+        # A completion gives up quickly and says nothing, so a busy machine needs several attempts.
+        suite.eventually(lambda: completed("coord get /bash/host=db:5") != "/bash/host=db:5", "a completion")
+        assert "</bash/host=db:5432>" in bash.shown, bash.shown
+
+
+@suite.long_only
+def test_million(coord, server, folder):
+    """load, dump and cp -r of 1,000,000 znodes work in a heap of 384 MiB, show progress, and can go on after Ctrl-C"""
+    count, heap, notes = 1_000_000, {"DOTNET_GCHeapHardLimit": f"{384 << 20:x}"}, []
+    given, dumped = folder / "million.jsonl", folder / "million-again.jsonl"
+    with open(given, "w") as lines:
+        lines.write(f'{{"coordDump":1,"root":"/big","zxid":"0x1","znodes":{count + 1}}}\n{{"path":""}}\n')
+        lines.writelines(f'{{"path":"/n{number:07}","data":"{number:x>100}"}}\n' for number in range(count))
+
+    def run(*words, result):
+        started = time.monotonic()
+        with large.on_terminal(*words, environment=heap) as screen:
+            assert screen.finish(20 * 60) == 0 and result in screen.shown, screen.shown[-1000:]
+            assert f"of {count + 1:,}" in screen.shown, screen.shown[-1000:]
+        notes.append(f"{words[0]} {time.monotonic() - started:.0f} s")
+
+    with servers.Server("coord", ["Coord:Host=standalone"]) as silo:
+        large = Coord(silo, "--timeout", "3m")
+        with large.on_terminal("load", given, environment=heap) as screen:
+            screen.expect("loading")
+            screen.type("\x03")
+            assert screen.finish() == 130 and "run the same command with --skip" in screen.shown, screen.shown[-1000:]
+        run("load", given, "--skip", result="left as they were")
+        run("cp", "-r", "/big", "/copy", result=f"{count + 1:,} znodes created")
+        run("dump", "/copy", "-o", dumped, result=f"{count + 1:,} znodes written")
+    assert dumped.read_bytes().split(b"\n", 1)[1] == given.read_bytes().split(b"\n", 1)[1]
+    return ", ".join(notes)
 
 
 def main():

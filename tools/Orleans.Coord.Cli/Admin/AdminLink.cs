@@ -151,11 +151,11 @@ internal sealed class AdminLink : IDisposable
     {
         try
         {
-            return File.ReadAllText(file).Trim();
+            return Wal.InputText.ReadAll(file).Trim();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw CliException.Usage($"--token-file {file} cannot be read: {e.Message}");
+            throw CliException.Usage($"--token-file cannot be read: {e.Message}");
         }
     }
 }

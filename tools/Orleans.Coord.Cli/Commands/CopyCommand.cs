@@ -56,19 +56,17 @@ internal sealed class CopyCommand : CliCommand
             throw CliException.Usage($"{to} is within {from}: a subtree cannot be copied into itself.");
         }
 
-        List<(TreeNode Node, DumpedZnode Dumped)> read = await TreeExport.ReadAsync(context, from, withAcl: true);
-        if (read.Count > 1 && !context.Get(_recursive))
+        if (!context.Get(_recursive)
+            && await context.AskAsync((client, limit) => client.ExistsAsync(from, limit)) is { NumChildren: > 0 })
         {
-            throw CliException.Usage(
-                $"{from} has {Units.Count(read.Count - 1, "znode")} below it. Use -r to copy them too.");
+            throw CliException.Usage($"{from} has znodes below it. Use -r to copy them too.");
         }
 
-        List<DumpedZnode> persistent =
-            [.. read.Where(static pair => !Znodes.IsEphemeral(pair.Node.Stat)).Select(static pair => pair.Dumped)];
-        if (persistent.Count < read.Count)
+        using var persistent = new Spool();
+        int leftOut = await TreeExport.SpoolAsync(context, from, withAcl: true, withEphemeral: false, persistent);
+        if (leftOut > 0)
         {
-            string left = Units.Count(read.Count - persistent.Count, "ephemeral znode");
-            context.Note($"{left} left out: sessions do not move");
+            context.Note($"{Units.Count(leftOut, "ephemeral znode")} left out: sessions do not move");
         }
 
         if (persistent.Count == 0)
@@ -80,7 +78,7 @@ internal sealed class CopyCommand : CliCommand
         try
         {
             var writer = new TreeWriter(other ?? context.Link, to, existing, context.Cancellation);
-            using ProgressLine progress = context.Progress("copying");
+            using ProgressLine progress = context.Progress("copying", persistent.Count);
             await writer.WriteAsync(persistent, progress);
             progress.Dispose();
             TreeExport.WarnOfCounters(context, to, persistent);

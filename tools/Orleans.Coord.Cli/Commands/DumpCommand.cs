@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.IO.Compression;
 
 namespace Orleans.Coord.Cli;
 
@@ -9,7 +10,8 @@ internal sealed class DumpCommand : CliCommand
         PathArgument("path", "The subtree (default /)", optional: true);
     private readonly Option<string?> _output = new("--output", "-o")
     {
-        Description = "The file (default standard output). A name that ends in .tar, .tar.gz or .tgz makes a tar file",
+        Description = "The file (default standard output). A name that ends in .tar, .tar.gz or .tgz makes a tar file, "
+            + "and .gz compresses",
         HelpName = "FILE",
     };
 
@@ -45,27 +47,32 @@ internal sealed class DumpCommand : CliCommand
     public override async Task<int> RunAsync(CommandContext context)
     {
         string root = context.Path(_path);
-        List<(TreeNode Node, DumpedZnode Dumped)> read =
-            await TreeExport.ReadAsync(context, root, withAcl: !context.Get(_noAcl));
-        int all = read.Count;
-        if (!context.Get(_ephemeral))
+        string? file = context.Get(_output);
+        if (file is not null)
         {
-            read.RemoveAll(static pair => Znodes.IsEphemeral(pair.Node.Stat));
+            PrivateFile.RequireFolder(file);
         }
 
+        // The first line has the number of znodes, so nothing can be written before all are read.
+        using var spool = new Spool();
+        int leftOut = await TreeExport.SpoolAsync(context, root, !context.Get(_noAcl), context.Get(_ephemeral), spool);
         long zxid = (await context.Link.OpenAsync(context.Cancellation)).LastZxid;
-        if (context.Get(_output) is { } file)
+        string heading = DumpFile.Heading(root, zxid, spool.Count);
+        using ProgressLine progress = context.Progress("writing", spool.Count, besideOutput: file is null);
+        IEnumerable<DumpedZnode> znodes = progress.Over(spool, context.Cancellation);
+        if (file is null)
         {
-            await PrivateFile.ReplaceAsync(file, output => WriteFileAsync(context, output, file, root, zxid, read));
+            DumpFile.Write(context.Out, heading, znodes);
         }
         else
         {
-            await WriteAsync(context.Out, root, zxid, read);
+            await WriteFileAsync(file, heading, znodes);
         }
 
-        int hidden = read.Count(static pair => TreeExport.IsHidden(pair.Dumped.Acl));
-        context.Note(Units.Count(read.Count, "znode") + " written"
-            + (all > read.Count ? $", {Units.Count(all - read.Count, "ephemeral znode")} left out" : ""));
+        int hidden = spool.Count(static znode => TreeExport.IsHidden(znode.Acl));
+        progress.Dispose();
+        context.Note(Units.Count(spool.Count, "znode") + " written"
+            + (leftOut > 0 ? $", {Units.Count(leftOut, "ephemeral znode")} left out" : ""));
         if (hidden > 0)
         {
             context.Note($"{Units.Count(hidden, "list")} with hidden password hashes cannot be loaded again. "
@@ -75,29 +82,30 @@ internal sealed class DumpCommand : CliCommand
         return ExitCode.Ok;
     }
 
-    private static async Task WriteFileAsync(
-        CommandContext context, Stream output, string file, string root, long zxid,
-        List<(TreeNode Node, DumpedZnode Dumped)> read)
+    private static async Task WriteFileAsync(string file, string heading, IEnumerable<DumpedZnode> znodes)
     {
-        if (TarDump.FormOf(file) is (true, var compress))
+        bool Ends(params string[] ends) => ends.Any(end => file.EndsWith(end, StringComparison.OrdinalIgnoreCase));
+
+        string stays = PrivateFile.IsReplacedWhole(file) ? "is as it was" : "is not complete, and cannot be loaded";
+        try
         {
-            await TarDump.WriteAsync(
-                output, compress, DumpFile.Heading(root, zxid, read.Count), read.ConvertAll(static pair => pair.Dumped),
-                context.Cancellation);
-            return;
+            await PrivateFile.ReplaceAsync(file, async output =>
+            {
+                await using Stream? zip =
+                    Ends(".gz", ".tgz") ? new GZipStream(output, CompressionLevel.Optimal, leaveOpen: true) : null;
+                if (Ends(".tar", ".tar.gz", ".tgz"))
+                {
+                    TarDump.Write(zip ?? output, heading, znodes);
+                    return;
+                }
+
+                await using var writer = new StreamWriter(zip ?? output, leaveOpen: true);
+                DumpFile.Write(writer, heading, znodes);
+            });
         }
-
-        await using var writer = new StreamWriter(output, leaveOpen: true);
-        await WriteAsync(writer, root, zxid, read);
-    }
-
-    private static async Task WriteAsync(
-        TextWriter writer, string root, long zxid, List<(TreeNode Node, DumpedZnode Dumped)> read)
-    {
-        await writer.WriteLineAsync(DumpFile.Heading(root, zxid, read.Count));
-        foreach ((TreeNode _, DumpedZnode dumped) in read)
+        catch (Exception e) when (File.Exists(file) && Interruption.Explain(e) is var (cause, code))
         {
-            await writer.WriteLineAsync(dumped.ToLine());
+            throw new CliException($"{cause.TrimEnd('.')}. {file} {stays}.", code);
         }
     }
 }

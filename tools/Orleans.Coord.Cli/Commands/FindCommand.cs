@@ -59,10 +59,11 @@ internal sealed class FindCommand : CliCommand
             : long.MinValue;
         using ProgressLine progress = context.Progress("reading znodes");
         var reader = new TreeReader(context.Link, context.Cancellation) { Progress = progress };
-        List<TreeNode> all = await reader.ReadAsync(context.Path(_path));
+        List<TreeNode> found = await reader.WalkAsync(context.Path(_path))
+            .Where(node => glob.Matches(node.Path)
+                && (kind is null || Znodes.Kind(node.Stat) == kind) && node.Stat.Mtime >= after)
+            .ToListAsync(context.Cancellation);
         progress.Dispose();
-        List<TreeNode> found = all.FindAll(node => glob.Matches(node.Path)
-            && (kind is null || Znodes.Kind(node.Stat) == kind) && node.Stat.Mtime >= after);
         if (context.Json)
         {
             context.WriteJson(json => TreeJson.Write(json, found, withData: false));

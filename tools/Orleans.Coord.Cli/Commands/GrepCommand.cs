@@ -42,15 +42,16 @@ internal sealed class GrepCommand : CliCommand
     public override async Task<int> RunAsync(CommandContext context)
     {
         Regex regex = Compile(context);
-        using ProgressLine progress = context.Progress("reading znodes");
-        List<TreeNode> all = await new TreeReader(context.Link, context.Cancellation)
+        using ProgressLine progress = context.Progress("reading znodes", besideOutput: true);
+        var reader = new TreeReader(context.Link, context.Cancellation) { WithData = true, Progress = progress };
+        (int found, int denied) = (0, 0);
+        await foreach (TreeNode node in reader.WalkAsync(context.Path(_path)))
         {
-            WithData = true,
-            Progress = progress,
-        }.ReadAsync(context.Path(_path));
+            found += Show(context, regex, node);
+            denied += node.IsDenied ? 1 : 0;
+        }
+
         progress.Dispose();
-        int found = all.Sum(node => Show(context, regex, node));
-        int denied = all.Count(static node => node.IsDenied);
         if (denied > 0)
         {
             context.Note($"{Units.Count(denied, "znode")} could not be read: permission denied");

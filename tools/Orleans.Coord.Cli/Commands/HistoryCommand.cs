@@ -175,6 +175,12 @@ internal sealed class HistoryCommand : CliCommand
         }
     }
 
+    // With zone and milliseconds, as `backup restore --to-time` takes it.
+    private static string TimeOf(WatchEvent change) => change.Time == 0
+        ? "-"
+        : DateTimeOffset.FromUnixTimeMilliseconds(change.Time)
+            .ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", System.Globalization.CultureInfo.InvariantCulture);
+
     private static void Show(CommandContext context, WatchEvent change)
     {
         if (context.Json)
@@ -196,7 +202,7 @@ internal sealed class HistoryCommand : CliCommand
         else
         {
             context.Out.WriteLine(
-                $"{context.Paint.Dim(Units.Time(change.Time))}  {Units.Hex(change.Zxid).PadLeft(10)}  "
+                $"{context.Paint.Dim(TimeOf(change))}  {Units.Hex(change.Zxid).PadLeft(10)}  "
                 + $"{WatchCommand.Coloured(context.Paint, change.Kind)}  {context.Paint.Name(change.Path)}");
         }
     }

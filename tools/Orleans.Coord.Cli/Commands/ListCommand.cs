@@ -52,12 +52,23 @@ internal sealed class ListCommand : CliCommand
             return ExitCode.Ok;
         }
 
-        using ProgressLine progress = context.Progress("reading znodes");
-        List<TreeNode> nodes = await new TreeReader(context.Link, context.Cancellation)
+        using ProgressLine progress = context.Progress("reading znodes", besideOutput: !withStats);
+        var reader = new TreeReader(context.Link, context.Cancellation)
         {
             Depth = context.Get(_recursive) ? int.MaxValue : 1,
             Progress = progress,
-        }.ReadAsync(path);
+        };
+        if (!withStats)
+        {
+            await foreach (TreeNode node in reader.WalkAsync(path))
+            {
+                context.Out.WriteLine(node.Path);
+            }
+
+            return ExitCode.Ok;
+        }
+
+        List<TreeNode> nodes = await reader.ReadAsync(path);
         progress.Dispose();
         // With -R the znode itself is part of the tree. Otherwise only its children are listed.
         IEnumerable<TreeNode> shown = context.Get(_recursive) ? nodes : nodes.Skip(1);
@@ -65,16 +76,9 @@ internal sealed class ListCommand : CliCommand
         {
             context.WriteJson(json => TreeJson.Write(json, shown, withData: false));
         }
-        else if (withStats)
-        {
-            WriteTable(context, path, shown);
-        }
         else
         {
-            foreach (TreeNode node in shown)
-            {
-                context.Out.WriteLine(node.Path);
-            }
+            WriteTable(context, path, shown);
         }
 
         return ExitCode.Ok;
@@ -90,10 +94,11 @@ internal sealed class ListCommand : CliCommand
             string line = "";
             for (int i = row; i < names.Count; i += rows)
             {
-                line += columns > 1 ? names[i].PadRight(column) : names[i];
+                // A name may end in blanks, so the last one is neither padded nor trimmed.
+                line += i + rows < names.Count ? names[i].PadRight(column) : names[i];
             }
 
-            context.Out.WriteLine(line.TrimEnd());
+            context.Out.WriteLine(line);
         }
     }
 
@@ -103,6 +108,13 @@ internal sealed class ListCommand : CliCommand
         bool whole = context.Get(_recursive);
         foreach (TreeNode node in nodes)
         {
+            var name = new Cell(whole ? node.Path : Znodes.Name(node.Path), context.Paint.Name);
+            if (node.IsHidden)
+            {
+                table.Add(new("denied", context.Paint.Warn), "?", "?", "?", "?", "", name);
+                continue;
+            }
+
             string owner = Znodes.IsEphemeral(node.Stat) ? Units.Hex(node.Stat.EphemeralOwner)
                 : Znodes.TimeToLive(node.Stat) is { } ttl ? "ttl " + Units.Duration(ttl) : "";
             table.Add(
@@ -112,7 +124,7 @@ internal sealed class ListCommand : CliCommand
                 $"{node.Stat.Version}",
                 Units.Time(node.Stat.Mtime),
                 owner,
-                new(whole ? node.Path : Znodes.Name(node.Path), context.Paint.Name));
+                name);
         }
 
         if (table.Count == 0)

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Cli;
 
@@ -54,13 +55,12 @@ internal sealed class LoadCommand : CliCommand
     public override async Task<int> RunAsync(CommandContext context)
     {
         Existing existing = CopyCommand.ExistingOf(context.Get(_overwrite), context.Get(_skip));
-        (string root, List<DumpedZnode> znodes) = await ReadAsync(context);
-        string target = context.Get(_path) is null ? root : context.Path(_path);
-        if (context.Get(_noAcl))
-        {
-            znodes = znodes.ConvertAll(static znode => znode with { Acl = null });
-        }
-
+        using var tree = new LoadedTree();
+        // Reading blocks, for instance on a pipe, and Ctrl-C must still end the command.
+        await Task.Run(() => Read(context, tree)).WaitAsync(context.Cancellation);
+        string target = context.Get(_path) is null ? tree.Root : context.Path(_path);
+        IEnumerable<DumpedZnode> znodes =
+            context.Get(_noAcl) ? tree.Select(static znode => znode with { Acl = null }) : tree;
         if (context.Get(_dryRun))
         {
             foreach (DumpedZnode znode in znodes)
@@ -68,12 +68,12 @@ internal sealed class LoadCommand : CliCommand
                 context.Out.WriteLine(Znodes.Under(target, znode.Below));
             }
 
-            context.Note($"{Units.Count(znodes.Count, "znode")} would be written");
+            context.Note($"{Units.Count(tree.Count, "znode")} would be written");
             return ExitCode.Ok;
         }
 
         var writer = new TreeWriter(context.Link, target, existing, context.Cancellation);
-        using ProgressLine progress = context.Progress("loading");
+        using ProgressLine progress = context.Progress("loading", tree.Count);
         await writer.WriteAsync(znodes, progress);
         progress.Dispose();
         TreeExport.WarnOfCounters(context, target, znodes);
@@ -81,17 +81,37 @@ internal sealed class LoadCommand : CliCommand
         return ExitCode.Ok;
     }
 
-    private async Task<(string Root, List<DumpedZnode> Znodes)> ReadAsync(CommandContext context)
+    private void Read(CommandContext context, LoadedTree tree)
     {
-        const byte StartOfGzip = 0x1f;
         string file = context.Get(_file)!;
-        await using Stream input = file == "-" ? context.Terminal.OpenInput() : File.OpenRead(file);
-        var whole = new MemoryStream();
-        await input.CopyToAsync(whole, context.Cancellation);
-        whole.Position = 0;
-        int first = whole.Length == 0 ? -1 : whole.GetBuffer()[0];
-        return first is '{' or -1
-            ? await DumpFile.ReadAsync(new StreamReader(whole), context.Cancellation)
-            : await TarDump.ReadAsync(whole, first == StartOfGzip, context.Cancellation);
+        string name = file == "-" ? "standard input" : file;
+        using ProgressLine progress = context.Progress("checking znodes");
+        void Step()
+        {
+            context.Cancellation.ThrowIfCancellationRequested();
+            progress.Show(tree.Count);
+        }
+
+        try
+        {
+            using Stream stored = file == "-" ? context.Terminal.OpenInput() : InputBytes.OpenFile(file);
+            using var input = InputBytes.Unpack(stored, name);
+            if (TarDump.IsTar(input))
+            {
+                TarDump.Read(input, name, tree, Step);
+                return;
+            }
+
+            using var text = new InputText(input, name);
+            tree.Root = DumpFile.Read(text, znode =>
+            {
+                Step();
+                return tree.Set(znode);
+            });
+        }
+        catch (InputException e)
+        {
+            throw new CliException($"{e.Message} Nothing was changed.");
+        }
     }
 }

@@ -25,9 +25,10 @@ internal static partial class AclText
     /// <exception cref="CliException">It cannot be read.</exception>
     public static Acl Parse(string text)
     {
+        text = text.Trim();
         int first = text.IndexOf(':', StringComparison.Ordinal);
         int last = text.LastIndexOf(':');
-        string letters = text[(last + 1)..];
+        string letters = text[(last + 1)..].ToLowerInvariant();
         if (first <= 0 || last == first || letters.Any(letter => !Letters.Contains(letter)))
         {
             throw CliException.Usage(
@@ -49,8 +50,8 @@ internal static partial class AclText
     public static void Write(Utf8JsonWriter json, string name, IEnumerable<Acl> entries) =>
         JsonText.Write(json, name, entries.Select(Format));
 
-    // A comma after a whole entry, and not one in a certificate's subject.
-    [GeneratedRegex("(?<=:.*:[a-z]*),+")]
+    // A separator after a whole entry, and not a comma or a blank in a certificate's subject.
+    [GeneratedRegex(@"(?<=:.*:[a-z]*)\s*,[,\s]*|(?<=:.*:[cdrwaCDRWA]+)[,;\s]+")]
     private static partial Regex Separator();
 
     private static Permissions Permission(char letter) => letter switch

@@ -35,7 +35,8 @@ internal static class DataText
     /// <summary>Indented JSON, or null if the data is not a JSON object or array.</summary>
     public static string? AsJson(ReadOnlyMemory<byte> data)
     {
-        if (data.IsEmpty || data.Span.TrimStart(" \t\r\n"u8) is not [(byte)'{' or (byte)'[', ..])
+        // The parser would replace bytes that are not UTF-8.
+        if (data.Span.TrimStart(" \t\r\n"u8) is not [(byte)'{' or (byte)'[', ..] || AsText(data.Span) is null)
         {
             return null;
         }
@@ -45,7 +46,7 @@ internal static class DataText
             using JsonDocument document = JsonDocument.Parse(data);
             return JsonText.Compose(document.RootElement.WriteTo, indented: true);
         }
-        catch (JsonException)
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
             return null;
         }

@@ -31,5 +31,6 @@ internal sealed class Paint
     /// <summary>For a znode's name or path.</summary>
     public string Name(string text) => Wrap(text, "36");
 
-    private string Wrap(string text, string code) => _ansi && text.Length > 0 ? $"\e[{code}m{text}\e[0m" : text;
+    private string Wrap(string text, string code) =>
+        _ansi && text.Length > 0 ? $"{TerminalWriter.Escape}{code}m{text}{TerminalWriter.Escape}0m" : text;
 }

@@ -1,16 +1,20 @@
+using Spectre.Console;
+
 namespace Orleans.Coord.Cli;
 
 /// <summary>
-/// Shows the progress of long work on one line, which disappears at the end. Quick work shows nothing.
+/// Shows the progress of long work as a bar, which disappears at the end. Quick work shows nothing.
 /// </summary>
-internal sealed class ProgressLine(TextWriter writer, bool visible, string what) : IDisposable
+/// <param name="console">Makes the console to draw on; null to show nothing.</param>
+/// <param name="what">The work, in a few words.</param>
+internal sealed class ProgressLine(Func<IAnsiConsole>? console, string what) : IDisposable
 {
-    private const int Width = 24;
-    private const long FirstAfterMs = 500;
-    private const long ShowEveryMs = 100;
+    private static readonly TimeSpan _firstAfter = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan _every = TimeSpan.FromMilliseconds(100);
 
-    private long _nextMs = Environment.TickCount64 + FirstAfterMs;
-    private int _shown;
+    private readonly TaskCompletionSource _ended = new();
+    private Thread? _drawing;
+    private long _done;
 
     /// <summary>The number of items to process; 0 while it is unknown.</summary>
     public long Total { get; set; }
@@ -18,37 +22,55 @@ internal sealed class ProgressLine(TextWriter writer, bool visible, string what)
     /// <summary>Shows how many items are done.</summary>
     public void Show(long done)
     {
-        long now = Environment.TickCount64;
-        if (!visible || now < _nextMs)
+        Volatile.Write(ref _done, done);
+        if (console is not null && _drawing is null)
         {
-            return;
+            // On its own thread, the bar also moves while the work waits for a server.
+            _drawing = new Thread(Draw) { IsBackground = true };
+            _drawing.Start();
         }
+    }
 
-        _nextMs = now + ShowEveryMs;
-        string line = Compose(what, done, Total);
-        writer.Write('\r' + line.PadRight(_shown));
-        _shown = line.Length;
+    /// <summary>Shows the progress while the caller goes through items, and stops it at Ctrl-C.</summary>
+    public IEnumerable<T> Over<T>(IEnumerable<T> items, CancellationToken cancellation)
+    {
+        long done = 0;
+        foreach (T item in items)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            Show(++done);
+            yield return item;
+        }
     }
 
     /// <summary>Clears the line.</summary>
     public void Dispose()
     {
-        if (_shown > 0)
-        {
-            writer.Write('\r' + new string(' ', _shown) + '\r');
-            _shown = 0;
-        }
+        _ended.TrySetResult();
+        _drawing?.Join();
     }
 
-    /// <summary>The line's text.</summary>
-    internal static string Compose(string what, long done, long total)
+    private void Draw()
     {
-        if (total <= 0)
+        if (_ended.Task.Wait(_firstAfter))
         {
-            return $"{what}: {done:N0}";
+            return;
         }
 
-        int filled = (int)(Math.Min(done, total) * Width / total);
-        return $"{what} [{new string('#', filled).PadRight(Width, '.')}] {done:N0} of {total:N0}";
+        Progress progress = console!().Progress().AutoClear(true).AutoRefresh(false)
+            .Columns(new ProgressBarColumn { Width = 24 }, new TaskDescriptionColumn(), new ElapsedTimeColumn());
+        progress.Start(screen =>
+        {
+            ProgressTask task = screen.AddTask(Markup.Escape(what));
+            do
+            {
+                (long done, long total) = (Volatile.Read(ref _done), Total);
+                (task.IsIndeterminate, task.MaxValue) = (total == 0, Math.Max(total, done + 1));
+                task.Value = done;
+                task.Description = Markup.Escape($"{what}: {done:N0}" + (total > 0 ? $" of {total:N0}" : ""));
+                screen.Refresh();
+            }
+            while (!_ended.Task.Wait(_every));
+        });
     }
 }

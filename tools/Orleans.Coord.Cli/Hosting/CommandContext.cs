@@ -74,8 +74,14 @@ internal sealed class CommandContext(
     }
 
     /// <summary>A progress line on standard error, if that is a terminal.</summary>
-    public ProgressLine Progress(string what, long total = 0) =>
-        new(terminal.Error, !Quiet && terminal.ErrorIsTerminal, what) { Total = total };
+    /// <param name="what">The work, in a few words.</param>
+    /// <param name="total">The number of items; 0 if it is unknown.</param>
+    /// <param name="besideOutput">Whether results are printed meanwhile. On a terminal, they are the progress.</param>
+    public ProgressLine Progress(string what, long total = 0, bool besideOutput = false)
+    {
+        bool isShown = !Quiet && terminal.ErrorIsTerminal && !(besideOutput && terminal.OutIsTerminal);
+        return new(isShown ? terminal.RichError : null, what) { Total = total };
+    }
 
     /// <summary>Asks before something that cannot be undone.</summary>
     /// <exception cref="CliException">The answer is no, or nobody can answer.</exception>

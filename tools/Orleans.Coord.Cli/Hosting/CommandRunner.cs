@@ -41,6 +41,11 @@ internal sealed class CommandRunner
     {
         if (arguments is [CompletionScripts.Word, var line])
         {
+            if (FileCompletion.IsWanted(_root, line, _parser))
+            {
+                return CompletionScripts.WantsFile;
+            }
+
             foreach (string candidate in Complete(line))
             {
                 _terminal.Out.WriteLine(candidate);
@@ -80,7 +85,14 @@ internal sealed class CommandRunner
     public IEnumerable<string> Complete(string line)
     {
         string word = Words.Last(line);
-        return _root.Parse(line, _parser).GetCompletions(line.Length)
+        ParseResult parsed = _root.Parse(line, _parser);
+        if (word.Length > 0 && !parsed.Tokens.Any(token => token.Value == word))
+        {
+            // The parser throws for a word that it has split or unquoted, such as --servers=a.
+            return [];
+        }
+
+        return parsed.GetCompletions(line.Length)
             .Select(static item => item.InsertText ?? item.Label)
             .Where(text => text.StartsWith(word, StringComparison.Ordinal))
             .Where(text => text.StartsWith('-') == word.StartsWith('-'))

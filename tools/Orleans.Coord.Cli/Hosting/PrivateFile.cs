@@ -6,22 +6,53 @@ namespace Orleans.Coord.Cli;
 internal static class PrivateFile
 {
     /// <summary>Opens an empty file for writing. If it is new, nobody else can read it at any moment.</summary>
-    public static FileStream Create(string path)
+    public static FileStream Create(string path) =>
+        Open(path, new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write });
+
+    /// <summary>Opens a temporary file, which is gone when it is closed, or when the process is killed.</summary>
+    public static FileStream Temporary()
     {
-        var options = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write };
+        string path = Path.Combine(Path.GetTempPath(), $"coord-{Guid.NewGuid():N}");
+        FileStream file = Open(path, new FileStreamOptions
+        {
+            Mode = FileMode.CreateNew,
+            Access = FileAccess.ReadWrite,
+            Options = OperatingSystem.IsWindows() ? FileOptions.DeleteOnClose : FileOptions.None,
+        });
         if (!OperatingSystem.IsWindows())
         {
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+            File.Delete(path);
         }
 
-        return new FileStream(path, options);
+        return file;
     }
+
+    /// <summary>Checks before long work that a file can be created at this path afterwards.</summary>
+    /// <exception cref="CliException">The path is a folder, or its folder does not exist.</exception>
+    public static void RequireFolder(string path)
+    {
+        if (path.Length == 0 || Directory.Exists(path))
+        {
+            throw CliException.Usage($"'{path}' is not the name of a file.");
+        }
+
+        if (Path.GetDirectoryName(Path.GetFullPath(path)) is var folder && !Directory.Exists(folder))
+        {
+            throw new CliException($"There is no folder {folder}.");
+        }
+    }
+
+    /// <summary>
+    /// Whether there is an older file that <see cref="ReplaceAsync"/> keeps until the new one is complete. Pipes and
+    /// devices have no length. They must not be replaced, and neither must a link such as /dev/stdout.
+    /// </summary>
+    public static bool IsReplacedWhole(string path) =>
+        new FileInfo(path) is { Exists: true, LinkTarget: null, Length: > 0 };
 
     /// <summary>Writes a file. An older file of that name stays until the new one is complete.</summary>
     public static async Task ReplaceAsync(string path, Func<Stream, Task> write)
     {
-        // Pipes and devices have no length. They must not be replaced, and neither must a link such as /dev/stdout.
-        if (new FileInfo(path) is not { Exists: true, LinkTarget: null, Length: > 0 } old)
+        if (!IsReplacedWhole(path))
         {
             await using FileStream direct = Create(path);
             await write(direct);
@@ -42,7 +73,7 @@ internal static class PrivateFile
 
             if (!OperatingSystem.IsWindows())
             {
-                File.SetUnixFileMode(partial, old.UnixFileMode);
+                File.SetUnixFileMode(partial, File.GetUnixFileMode(path));
             }
 
             File.Move(partial, path, overwrite: true);
@@ -52,5 +83,15 @@ internal static class PrivateFile
         {
             File.Delete(partial);
         }
+    }
+
+    private static FileStream Open(string path, FileStreamOptions options)
+    {
+        if (!OperatingSystem.IsWindows())
+        {
+            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+        }
+
+        return new FileStream(path, options);
     }
 }

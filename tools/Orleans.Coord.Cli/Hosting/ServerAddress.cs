@@ -1,4 +1,5 @@
 using System.Globalization;
+using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Cli;
 
@@ -14,13 +15,13 @@ internal readonly record struct ServerAddress(string Host, int Port)
     public static (IReadOnlyList<ServerAddress> Servers, string Root) ParseList(string text)
     {
         int slash = text.IndexOf('/', StringComparison.Ordinal);
-        string root = slash < 0 ? "" : text[slash..].TrimEnd('/');
-        ServerAddress[] servers =
-        [
-            .. (slash < 0 ? text : text[..slash])
-                .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
-                .Select(Parse),
-        ];
+        string root = slash < 0 ? "" : text[slash..].TrimEnd('\r', '\n').TrimEnd('/');
+        if (root.StartsWith("//", StringComparison.Ordinal))
+        {
+            throw CliException.Usage($"'{text}' is a URL. Write the servers as HOST:PORT,HOST:PORT.");
+        }
+
+        ServerAddress[] servers = [.. InputList.Split(slash < 0 ? text : text[..slash]).Select(Parse)];
         return servers.Length > 0
             ? (servers, root)
             : throw CliException.Usage("--servers is empty. Write HOST:PORT,HOST:PORT.");

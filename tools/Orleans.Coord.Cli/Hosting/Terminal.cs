@@ -38,17 +38,22 @@ internal sealed class Terminal
     /// <summary>The terminal's width in columns; unlimited if the output is not a terminal.</summary>
     public int Width { get; init; } = int.MaxValue;
 
+    /// <summary>Whether the terminal knows no escape sequences.</summary>
+    public static bool IsDumb => Environment.GetEnvironmentVariable("TERM") is "dumb";
+
     /// <summary>The process's own streams.</summary>
     public static Terminal OfProcess()
     {
         bool outIsTerminal = !Console.IsOutputRedirected;
         bool errorIsTerminal = !Console.IsErrorRedirected;
-        bool plain = Environment.GetEnvironmentVariable("NO_COLOR") is { Length: > 0 }
-            || Environment.GetEnvironmentVariable("TERM") is "dumb";
+        bool plain = Environment.GetEnvironmentVariable("NO_COLOR") is { Length: > 0 } || IsDumb;
         return new()
         {
-            Out = Console.Out,
-            Error = Console.Error,
+            // A file or a pipe gets UTF-8 in any locale. Another encoding would lose characters of a dump.
+            Out = outIsTerminal
+                ? new TerminalWriter(Console.Out)
+                : TextWriter.Synchronized(new StreamWriter(Console.OpenStandardOutput()) { AutoFlush = true }),
+            Error = errorIsTerminal ? new TerminalWriter(Console.Error) : Console.Error,
             OutIsTerminal = outIsTerminal,
             ErrorIsTerminal = errorIsTerminal,
             InputIsTerminal = !Console.IsInputRedirected,
@@ -59,16 +64,22 @@ internal sealed class Terminal
     }
 
     /// <summary>A Spectre.Console on <see cref="Out"/>, for live screens and trees.</summary>
-    public IAnsiConsole Rich()
+    public IAnsiConsole Rich() => Rich(Out, OutIsTerminal, Paint);
+
+    /// <summary>A Spectre.Console on <see cref="Error"/>, for progress bars.</summary>
+    public IAnsiConsole RichError() => Rich(Error, ErrorIsTerminal, ErrorPaint);
+
+    private static IAnsiConsole Rich(TextWriter writer, bool isTerminal, Paint paint)
     {
         IAnsiConsole console = AnsiConsole.Create(new AnsiConsoleSettings
         {
-            Out = new AnsiConsoleOutput(Out),
-            Ansi = OutIsTerminal ? AnsiSupport.Detect : AnsiSupport.No,
-            ColorSystem = Paint == Paint.None ? ColorSystemSupport.NoColors : ColorSystemSupport.Detect,
-            Interactive = OutIsTerminal ? InteractionSupport.Detect : InteractionSupport.No,
+            Out = new AnsiConsoleOutput(writer is TerminalWriter guarded ? guarded.Raw : writer),
+            // Spectre's own detection asks about standard output and input, also for a bar on standard error.
+            Ansi = isTerminal && !IsDumb ? AnsiSupport.Yes : AnsiSupport.No,
+            ColorSystem = paint == Paint.None ? ColorSystemSupport.NoColors : ColorSystemSupport.Detect,
+            Interactive = isTerminal ? InteractionSupport.Yes : InteractionSupport.No,
         });
-        if (!OutIsTerminal)
+        if (!isTerminal)
         {
             // Lines that a program reads are not wrapped.
             console.Profile.Width = 10_000;

@@ -9,30 +9,48 @@ internal static class CompletionScripts
     /// <summary>The hidden command that prints the candidates.</summary>
     public const string Word = "__complete";
 
+    /// <summary>The exit code of <see cref="Word"/> where a file's name belongs. The shell completes those.</summary>
+    public const int WantsFile = 7;
+
     /// <summary>All scripts, by the shell's name.</summary>
     public static IReadOnlyDictionary<string, string> All { get; } = new Dictionary<string, string>
     {
-        ["bash"] = """
+        ["bash"] = $$"""
             _coord() {
-                local line="${COMP_LINE:0:$COMP_POINT}" IFS=$'\n'
-                COMPREPLY=($("${COMP_WORDS[0]}" __complete "${line#* }" 2>/dev/null))
+                local line="${COMP_LINE:0:$COMP_POINT}" IFS=$'\n' found word
+                found=$("${COMP_WORDS[0]}" __complete "${line#* }" 2>/dev/null)
+                if [[ $? -eq {{WantsFile}} ]]; then
+                    compopt -o default
+                    return
+                fi
+                read -r -d '' -a COMPREPLY <<<"$found"
                 # A path may go on.
                 [[ ${#COMPREPLY[@]} -eq 1 && ${COMPREPLY[0]} == /* ]] && compopt -o nospace
+                # Bash replaces only the part of a word after its last : or =, which is $2.
+                word=${line##* }
+                COMPREPLY=("${COMPREPLY[@]#"${word%"$2"}"}")
             }
             complete -F _coord coord ./coord
             """,
-        ["zsh"] = """
+        ["zsh"] = $$"""
             _coord() {
+                local answer
+                answer=$("${words[1]}" __complete "${LBUFFER#* }" 2>/dev/null)
+                if [[ $? -eq {{WantsFile}} ]]; then
+                    _files
+                    return
+                fi
                 local -a found
-                found=("${(@f)$("${words[1]}" __complete "${LBUFFER#* }" 2>/dev/null)}")
+                found=("${(@f)answer}")
                 [[ ${found[1]} == /* ]] && compadd -S '' -- $found || compadd -- $found
             }
             compdef _coord coord
             """,
-        ["fish"] = """
+        ["fish"] = $$"""
             function __coord_complete
                 set -l line (string replace -r '^\S+\s' '' -- (commandline -cp))
                 coord __complete "$line" 2>/dev/null
+                test $status -eq {{WantsFile}}; and __fish_complete_path (commandline -ct)
             end
             complete -c coord -f -a '(__coord_complete)'
             """,

@@ -1,3 +1,5 @@
+using Orleans.Coord.Wal;
+
 namespace Orleans.Coord.Cli;
 
 /// <summary>Runs commands one after another, with one session and a current folder for relative paths.</summary>
@@ -39,10 +41,10 @@ internal sealed class InteractiveShell
     private async Task<int> RunInteractiveAsync()
     {
         var history = new ShellHistory(ShellHistory.DefaultFile());
-        var editor = new LineEditor(_context.Out, Complete, history.Lines);
+        var editor = new LineEditor(Complete, history.Lines);
         _context.Note("`help` lists the commands, Tab completes, Ctrl-D ends the shell");
         int code = ExitCode.Ok;
-        while (editor.Read($"{_context.Link.Settings.Servers[0]} {_runner.Folder}> ") is { } line)
+        while (await editor.ReadAsync($"{_context.Link.Settings.Servers[0]} {_runner.Folder}> ") is { } line)
         {
             if (line.Trim().Length > 0)
             {
@@ -63,24 +65,40 @@ internal sealed class InteractiveShell
     // From a file or a pipe, it ends at the first command that fails, like `sh -e`.
     private async Task<int> RunScriptAsync()
     {
-        int code = ExitCode.Ok;
-        while (code == ExitCode.Ok && _context.Terminal.ReadLine() is { } line)
+        await using Stream input = _context.Terminal.OpenInput();
+        using var text = new InputText(input, "standard input");
+        while (text.ReadLine() is { } line)
         {
-            if (await RunLineAsync(line) is not { } ended)
+            while (Words.GoesOn(line))
             {
-                return code;
+                line = line[..^1] + (text.ReadLine() ?? throw text.Error("the last line ends with a backslash."));
             }
 
-            code = ended;
+            switch (await RunLineAsync(line))
+            {
+                case null:
+                    return ExitCode.Ok;
+                case { } code and not ExitCode.Ok:
+                    _context.Note($"stopped at line {text.LineNumber}; the commands before it have run");
+                    return code;
+            }
         }
 
-        return code;
+        return ExitCode.Ok;
     }
 
     /// <summary>Runs a line; null if it ends the shell.</summary>
     private async Task<int?> RunLineAsync(string line)
     {
-        switch (Words.Split(line))
+        List<string>? typed = Words.Split(line);
+        // Lines that are copied from a terminal or from the manual begin with the program's name.
+        typed = typed is ["coord" or "./coord", _, ..] ? typed[1..] : typed;
+        if (typed is [not ['-', ..], ..])
+        {
+            typed[0] = typed[0].ToLowerInvariant();
+        }
+
+        switch (typed)
         {
             case null:
                 _context.Terminal.Error.WriteLine("coord: a quote is not closed");
@@ -90,7 +108,7 @@ internal sealed class InteractiveShell
             case ["exit" or "quit"]:
                 return null;
             case ["clear"]:
-                _context.Out.Write("\e[H\e[2J");
+                _context.Out.Write($"{TerminalWriter.Escape}H{TerminalWriter.Escape}2J");
                 return ExitCode.Ok;
             case ["help"]:
                 int helped = await _runner.RunAsync(["help"]);

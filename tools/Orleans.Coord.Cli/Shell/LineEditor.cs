@@ -1,47 +1,48 @@
+using PrettyPrompt;
+using PrettyPrompt.Completion;
+using PrettyPrompt.Consoles;
+using PrettyPrompt.Documents;
+
 namespace Orleans.Coord.Cli;
 
-/// <summary>Reads lines from a terminal, with history and completion.</summary>
-/// <param name="writer">The terminal.</param>
+/// <summary>
+/// Reads lines from a terminal with PrettyPrompt, and adds the keys that people know from their shell. The history is
+/// ours, because the library would also save lines with credentials.
+/// </summary>
 /// <param name="complete">Returns the candidates for the last word of a line, as whole words.</param>
 /// <param name="history">The earlier lines. The shell adds to them.</param>
-internal sealed class LineEditor(
-    TextWriter writer, Func<string, IReadOnlyList<string>> complete, IReadOnlyList<string> history)
+internal sealed class LineEditor(Func<string, IReadOnlyList<string>> complete, IReadOnlyList<string> history)
+    : PromptCallbacks
 {
-    private const int MaxShown = 200;
+    private const int MinColumns = 20;
+
+    private static readonly ConsoleKeyInfo _openMenu = new(' ', ConsoleKey.Spacebar, false, false, control: true);
+    private static readonly ConsoleKeyInfo _paste = new('\0', ConsoleKey.Insert, shift: true, false, false);
+
+    // A key that the library does not use. It stands for one whose effect is in _edit.
+    private static readonly ConsoleKeyInfo _ours = new('\0', ConsoleKey.F24, false, false, false);
+
+    private (string Text, int Caret)? _edit;
+    private bool _isMenuOpen;
+    private int _recalled;
+    private string _draft = "";
 
     /// <summary>Reads a line; null if Ctrl-D ended the input. Ctrl-C discards the line.</summary>
-    public string? Read(string prompt)
+    public async Task<string?> ReadAsync(string prompt)
     {
-        Console.TreatControlCAsInput = true;
+        // Some terminals of containers and editors have no size, or cannot move the cursor.
+        if (Console.WindowWidth < prompt.Length + MinColumns || Terminal.IsDumb)
+        {
+            Console.Write(prompt);
+            return Console.ReadLine();
+        }
+
+        (_recalled, _isMenuOpen) = (history.Count, false);
         try
         {
-            var line = new LineBuffer(history);
-            Draw(prompt, line);
-            while (true)
-            {
-                ConsoleKeyInfo key = Console.ReadKey(intercept: true);
-                bool isControl = key.Modifiers.HasFlag(ConsoleModifiers.Control);
-                if (key.Key == ConsoleKey.Enter || (isControl && key.Key is ConsoleKey.J or ConsoleKey.M))
-                {
-                    writer.WriteLine();
-                    return line.Text;
-                }
-
-                if (isControl && key.Key == ConsoleKey.D && line.Text.Length == 0)
-                {
-                    writer.WriteLine();
-                    return null;
-                }
-
-                if (isControl && key.Key == ConsoleKey.C)
-                {
-                    writer.WriteLine("^C");
-                    return "";
-                }
-
-                React(prompt, line, key, isControl);
-                Draw(prompt, line);
-            }
+            await using var editor = new Prompt(null, this, new KeyByKey(), new PromptConfiguration(prompt: prompt));
+            PromptResult result = await editor.ReadLineAsync();
+            return result is KeyPressCallbackResult ? null : result.IsSuccess ? result.Text : "";
         }
         finally
         {
@@ -49,82 +50,92 @@ internal sealed class LineEditor(
         }
     }
 
-    /// <summary>The longest prefix that all candidates share.</summary>
-    internal static string CommonStart(IReadOnlyList<string> candidates)
+    /// <inheritdoc/>
+    protected override IEnumerable<(KeyPressPattern, KeyPressCallbackAsync)> GetKeyPressCallbacks() =>
+    [
+        (new(ConsoleModifiers.Control, ConsoleKey.D), static (text, _, _) =>
+            Task.FromResult(text.Length == 0 ? new KeyPressCallbackResult("", null) : null)),
+    ];
+
+    /// <inheritdoc/>
+    protected override Task<KeyPress> TransformKeyPressAsync(
+        string text, int caret, KeyPress keyPress, CancellationToken cancellationToken)
     {
-        string common = candidates[0];
-        foreach (string candidate in candidates)
+        _edit = keyPress.ObjectPattern switch
         {
-            int same = 0;
-            while (same < common.Length && same < candidate.Length && common[same] == candidate[same])
-            {
-                same++;
-            }
-
-            common = common[..same];
-        }
-
-        return common;
+            ConsoleKey.UpArrow when !_isMenuOpen => Recall(text, -1),
+            ConsoleKey.DownArrow when !_isMenuOpen => Recall(text, 1),
+            (ConsoleModifiers.Control, ConsoleKey.P) => Recall(text, -1),
+            (ConsoleModifiers.Control, ConsoleKey.N) => Recall(text, 1),
+            (ConsoleModifiers.Control, ConsoleKey.U) => (text[caret..], 0),
+            (ConsoleModifiers.Control, ConsoleKey.K) => (text[..caret], caret),
+            (ConsoleModifiers.Control, ConsoleKey.W) when text[..caret].TrimEnd().LastIndexOf(' ') + 1 is var start =>
+                (text[..start] + text[caret..], start),
+            _ => null,
+        };
+        return Task.FromResult(keyPress.ObjectPattern switch
+        {
+            _ when _edit is not null => new KeyPress(_ours),
+            (ConsoleModifiers.Control, ConsoleKey.A) => new KeyPress(new('\0', ConsoleKey.Home, false, false, false)),
+            (ConsoleModifiers.Control, ConsoleKey.E) => new KeyPress(new('\0', ConsoleKey.End, false, false, false)),
+            ConsoleKey.Tab => Complete(text[..caret]),
+            _ => keyPress,
+        });
     }
 
-    private void React(string prompt, LineBuffer line, ConsoleKeyInfo key, bool isControl)
+    /// <inheritdoc/>
+    protected override Task<(string Text, int Caret)> FormatInput(
+        string text, int caret, KeyPress keyPress, CancellationToken cancellationToken) =>
+        Task.FromResult(keyPress.ConsoleKeyInfo == _ours && _edit is { } edit ? edit : (text, caret));
+
+    /// <inheritdoc/>
+    protected override Task<bool> ShouldOpenCompletionWindowAsync(
+        string text, int caret, KeyPress keyPress, CancellationToken cancellationToken) => Task.FromResult(false);
+
+    /// <inheritdoc/>
+    protected override Task<TextSpan> GetSpanToReplaceByCompletionAsync(
+        string text, int caret, CancellationToken cancellationToken) =>
+        Task.FromResult(TextSpan.FromBounds(caret - Words.Last(text[..caret]).Length, caret));
+
+    /// <inheritdoc/>
+    protected override Task<IReadOnlyList<CompletionItem>> GetCompletionItemsAsync(
+        string text, int caret, TextSpan spanToBeReplaced, CancellationToken cancellationToken) =>
+        Task.FromResult<IReadOnlyList<CompletionItem>>(
+            [.. complete(text[..caret]).Select(static one => new CompletionItem(one))]);
+
+    /// <inheritdoc/>
+    protected override Task CompletionWindowOpenedAsync(string text, int caret, CancellationToken cancellationToken) =>
+        Task.FromResult(_isMenuOpen = true);
+
+    /// <inheritdoc/>
+    protected override Task CompletionWindowClosedAsync(string text, int caret, CancellationToken cancellationToken) =>
+        Task.FromResult(_isMenuOpen = false);
+
+    // The unfinished line comes after the newest line of the history.
+    private (string Text, int Caret) Recall(string text, int step)
     {
-        if (key.Key == ConsoleKey.Tab)
-        {
-            Complete(line);
-        }
-        else if (isControl && key.Key == ConsoleKey.L)
-        {
-            writer.Write("\e[H\e[2J");
-            Draw(prompt, line);
-        }
-        else
-        {
-            line.Apply(key);
-        }
+        _draft = _recalled == history.Count ? text : _draft;
+        _recalled = Math.Clamp(_recalled + step, 0, history.Count);
+        string line = _recalled == history.Count ? _draft : history[_recalled];
+        return (line, line.Length);
     }
 
-    private void Complete(LineBuffer line)
+    // Tab inserts what all candidates share. If that is nothing, it opens the menu.
+    private KeyPress Complete(string before)
     {
-        IReadOnlyList<string> candidates = complete(line.Before);
-        if (candidates.Count == 0)
-        {
-            return;
-        }
-
-        string common = CommonStart(candidates);
-        bool isPath = common.Contains('/', StringComparison.Ordinal);
-        if (candidates.Count == 1)
-        {
-            // A path may continue. A command or an option is complete.
-            bool hasEnded = common.StartsWith('-')
-                || Words.Last(line.Before).Length == line.Before.TrimStart().Length;
-            line.ReplaceWord(hasEnded ? common + " " : common);
-        }
-        else if (common.Length > Words.Last(line.Before).Length)
-        {
-            line.ReplaceWord(common);
-        }
-        else
-        {
-            writer.WriteLine();
-            IEnumerable<string> shown = candidates.Take(MaxShown)
-                .Select(candidate => isPath ? candidate[(candidate.LastIndexOf('/') + 1)..] : candidate);
-            writer.WriteLine(string.Join("  ", shown));
-            if (candidates.Count > MaxShown)
-            {
-                writer.WriteLine($"... and {candidates.Count - MaxShown:N0} more");
-            }
-        }
+        string word = Words.Last(before);
+        IReadOnlyList<string> candidates = complete(before);
+        string common = candidates.DefaultIfEmpty(word)
+            .Aggregate(static (one, other) => one[..one.AsSpan().CommonPrefixLength(other)]);
+        // A path may continue. A command or an option is complete.
+        bool hasEnded = candidates.Count == 1 && (common.StartsWith('-') || word.Length == before.TrimStart().Length);
+        string rest = common[word.Length..] + (hasEnded ? " " : "");
+        return rest.Length > 0 ? new KeyPress(_paste, rest) : new KeyPress(candidates.Count > 1 ? _openMenu : _ours);
     }
 
-    // Uses one row of the terminal. If a line is too long, it shows the part around the cursor.
-    private void Draw(string prompt, LineBuffer line)
+    /// <summary>The library takes keys that come quickly for one pasted text, and would not run its lines.</summary>
+    private sealed class KeyByKey : SystemConsole, IConsole
     {
-        int room = Math.Max(8, Console.WindowWidth - prompt.Length - 1);
-        int start = Math.Max(0, line.Cursor - room);
-        string shown = line.Text.Substring(start, Math.Min(room, line.Text.Length - start));
-        writer.Write($"\r{prompt}{shown}\e[K\r\e[{prompt.Length + line.Cursor - start}C");
-        writer.Flush();
+        bool IConsole.KeyAvailable => false;
     }
 }

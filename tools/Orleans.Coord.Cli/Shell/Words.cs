@@ -15,7 +15,8 @@ internal static class Words
         for (int i = 0; i < line.Length; i++)
         {
             char c = line[i];
-            if (c == '\\' && quote != '\'' && i + 1 < line.Length)
+            // In double quotes, a backslash before anything else is text: "C:\temp".
+            if (c == '\\' && quote != '\'' && i + 1 < line.Length && (quote == '\0' || "\"\\$`".Contains(line[i + 1])))
             {
                 word.Append(line[++i]);
                 inWord = true;
@@ -61,6 +62,10 @@ internal static class Words
             }
         }
     }
+
+    /// <summary>Whether a line ends with a backslash that joins it with the next one.</summary>
+    public static bool GoesOn(string line) =>
+        (line.Length - line.TrimEnd('\\').Length) % 2 == 1 && Split(line) is [.., [.., '\\']];
 
     /// <summary>The last word of a line that is being typed; empty after a blank.</summary>
     public static string Last(string line) => line[(line.LastIndexOfAny([' ', '\t']) + 1)..];

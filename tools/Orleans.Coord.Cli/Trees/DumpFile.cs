@@ -1,4 +1,5 @@
-using System.Text.Json;
+using System.Text;
+using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Cli;
 
@@ -9,6 +10,9 @@ namespace Orleans.Coord.Cli;
 internal static class DumpFile
 {
     private const int Version = 1;
+    private const int ChunkChars = 1 << 15;
+
+    private static readonly string[] _keys = ["coordDump", "root", "zxid", "znodes"];
 
     /// <summary>The first line of a dump.</summary>
     public static string Heading(string root, long zxid, int znodes) => JsonText.Compose(json =>
@@ -21,46 +25,80 @@ internal static class DumpFile
         json.WriteEndObject();
     });
 
-    /// <summary>Reads a dump.</summary>
-    /// <returns>The root that it was taken from, and its znodes.</returns>
-    /// <exception cref="CliException">The text is not a dump, or is not complete.</exception>
-    public static async Task<(string Root, List<DumpedZnode> Znodes)> ReadAsync(
-        TextReader reader, CancellationToken cancellation)
+    /// <summary>Writes a dump, many lines at a time: standard output has no buffer of its own.</summary>
+    public static void Write(TextWriter writer, string heading, IEnumerable<DumpedZnode> znodes)
     {
-        (string root, int count) = ParseHeading(await reader.ReadLineAsync(cancellation) ?? "");
-        var znodes = new List<DumpedZnode>();
-        long number = 1;
-        while (await reader.ReadLineAsync(cancellation) is { } line)
+        StringBuilder chunk = new StringBuilder(heading).Append('\n');
+        foreach (DumpedZnode znode in znodes)
         {
-            number++;
-            if (line.Length > 0)
+            if (chunk.Append(znode.ToLine()).Append('\n').Length >= ChunkChars)
             {
-                znodes.Add(DumpedZnode.Parse(line, number));
+                writer.Write(chunk.ToString());
+                chunk.Clear();
             }
         }
 
-        return znodes.Count == count
-            ? (root, znodes)
-            : throw new CliException(
-                $"The dump is not complete: its first line says {count} znodes, but it contains {znodes.Count}. "
-                + "Nothing was changed.");
+        writer.Write(chunk.ToString());
+        writer.Flush();
     }
 
-    private static (string Root, int Count) ParseHeading(string line)
+    /// <summary>Reads a dump.</summary>
+    /// <param name="text">The dump.</param>
+    /// <param name="add">Takes a znode, and says whether its path is new.</param>
+    /// <returns>The root that the dump was taken from.</returns>
+    /// <exception cref="InputException">The text is not a dump, or is not complete.</exception>
+    public static string Read(InputText text, Func<DumpedZnode, bool> add)
     {
         try
         {
-            using JsonDocument document = JsonDocument.Parse(line);
-            int version = document.RootElement.GetProperty("coordDump").GetInt32();
-            return version == Version
-                ? (document.RootElement.GetProperty("root").GetString()!,
-                    document.RootElement.GetProperty("znodes").GetInt32())
-                : throw new CliException($"The dump has format {version}; this program reads only format {Version}.");
+            (string root, long promised) = ParseHeading(NextLine(text) ?? throw text.Error("the file is empty."));
+            long count = 0;
+            for (; NextLine(text) is { } line; count++)
+            {
+                DumpedZnode znode = DumpedZnode.Parse(line);
+                if (!add(znode))
+                {
+                    throw text.Error($"the path \"{znode.Below}\" is in the dump twice.");
+                }
+            }
+
+            return count == promised
+                ? root
+                : throw text.Error(
+                    $"the dump is {(count < promised ? "not complete" : "too long")}: its first line says {promised} "
+                    + $"znodes, but it contains {count}. If you have edited it, correct \"znodes\" there.");
         }
-        catch (Exception e) when (e is JsonException or InvalidOperationException or KeyNotFoundException
-            or FormatException)
+        catch (FormatException e)
         {
-            throw new CliException("This is not a dump: its first line is not one that `coord dump` writes.");
+            throw text.Error(e.Message);
         }
+    }
+
+    private static string? NextLine(InputText text)
+    {
+        string? line;
+        do
+        {
+            line = text.ReadLine();
+        }
+        while (line is not null && string.IsNullOrWhiteSpace(line));
+        return line;
+    }
+
+    private static (string Root, long Count) ParseHeading(string line)
+    {
+        if (!line.Contains(_keys[0], StringComparison.OrdinalIgnoreCase) && line.Trim() is not ("{" or "["))
+        {
+            throw new FormatException("this is neither a tar file nor a dump, which begins with {\"coordDump\":1, …}.");
+        }
+
+        var heading = new DumpLine(line, _keys);
+        return (heading.Number("coordDump"), heading.Path("root"), heading.Number("znodes")) switch
+        {
+            (Version, { } root, { } count) => (root, count),
+            (not (Version or null) and var other, _, _) => throw new FormatException(
+                $"the dump has format {other}; this program reads only format {Version}."),
+            _ => throw new FormatException("the first line needs the keys \"coordDump\", \"root\" and \"znodes\"."),
+        };
     }
 }

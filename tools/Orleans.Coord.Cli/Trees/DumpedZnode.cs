@@ -1,4 +1,4 @@
-using System.Text.Json;
+using System.Text;
 
 namespace Orleans.Coord.Cli;
 
@@ -11,6 +11,12 @@ namespace Orleans.Coord.Cli;
 internal sealed record DumpedZnode(
     string Below, string Kind, ReadOnlyMemory<byte> Data, IReadOnlyList<Acl>? Acl, TimeSpan? TimeToLive)
 {
+    // The owner field of a znode has 40 bits for it.
+    private const long MaxTtlMs = (1L << 40) - 1;
+
+    private static readonly string[] _keys = ["path", "data", "dataBase64", "kind", "acl", "ttlMs"];
+    private static readonly string[] _kinds = ["persistent", "ephemeral", "container", "ttl"];
+
     /// <summary>Whether it is only a folder of a plain tar. An existing znode then keeps its data.</summary>
     public bool IsMereFolder { get; init; }
 
@@ -51,37 +57,49 @@ internal sealed record DumpedZnode(
     });
 
     /// <summary>Reads a line of a dump.</summary>
-    /// <exception cref="CliException">The line cannot be read.</exception>
-    public static DumpedZnode Parse(string line, long number)
+    /// <exception cref="FormatException">The line cannot be read; the message says why.</exception>
+    public static DumpedZnode Parse(string text)
+    {
+        var line = new DumpLine(text, _keys);
+        string path = line.Path("path") ?? throw new FormatException("the key \"path\" is missing.");
+        string given = line.Text("kind") ?? _kinds[0];
+        string kind = Array.Find(_kinds, one => one.Equals(given.Trim(), StringComparison.OrdinalIgnoreCase))
+            ?? throw new FormatException($"\"kind\" is \"{given}\"; it must be one of {string.Join(", ", _kinds)}.");
+        TimeSpan? ttl = (kind, line.Number("ttlMs")) switch
+        {
+            ("ttl", > 0 and <= MaxTtlMs and var ms) => TimeSpan.FromMilliseconds(ms),
+            (not "ttl", null) => null,
+            _ => throw new FormatException($"the kind ttl needs \"ttlMs\" from 1 to {MaxTtlMs}, and no other has it."),
+        };
+        return new(path.TrimEnd('/'), kind, DataOf(line), AclOf(line), ttl);
+    }
+
+    private static byte[] DataOf(DumpLine line)
+    {
+        (string? text, string? base64) = (line.Text("data"), line.Text("dataBase64"));
+        if (base64 is null)
+        {
+            return Encoding.UTF8.GetBytes(text ?? "");
+        }
+
+        return text is not null ? throw new FormatException("there is both \"data\" and \"dataBase64\". Keep one.")
+            : System.Buffers.Text.Base64.IsValid(base64) ? Convert.FromBase64String(base64)
+            : throw new FormatException("\"dataBase64\" is not valid base64.");
+    }
+
+    private static Acl[]? AclOf(DumpLine line)
     {
         try
         {
-            using JsonDocument document = JsonDocument.Parse(line);
-            JsonElement json = document.RootElement;
-            string below = json.GetProperty("path").GetString()!;
-            if (below.Length > 0 && Znodes.Resolve("/", below) != below)
+            return line.Texts("acl") switch
             {
-                throw new FormatException("its path is not valid");
-            }
-
-            return new(
-                below,
-                json.TryGetProperty("kind", out JsonElement kind) ? kind.GetString()! : "persistent",
-                ReadData(json),
-                json.TryGetProperty("acl", out JsonElement acl)
-                    ? [.. acl.EnumerateArray().Select(static entry => AclText.Parse(entry.GetString()!))]
-                    : null,
-                json.TryGetProperty("ttlMs", out JsonElement ttl) ? TimeSpan.FromMilliseconds(ttl.GetInt64()) : null);
+                [] => throw new FormatException("\"acl\" is empty. Leave it out for a znode that is open to all."),
+                var entries => entries?.Select(AclText.Parse).ToArray(),
+            };
         }
-        catch (Exception e) when (e is JsonException or FormatException or InvalidOperationException
-            or KeyNotFoundException or CliException)
+        catch (CliException e)
         {
-            throw new CliException($"Line {number} is not from `coord dump`: {e.Message}");
+            throw new FormatException(e.Message, e);
         }
     }
-
-    private static byte[] ReadData(JsonElement json) =>
-        json.TryGetProperty("data", out JsonElement text) ? System.Text.Encoding.UTF8.GetBytes(text.GetString()!)
-        : json.TryGetProperty("dataBase64", out JsonElement bytes) ? bytes.GetBytesFromBase64()
-        : [];
 }

@@ -1,6 +1,5 @@
 using System.Formats.Tar;
-using System.IO.Compression;
-using System.Text;
+using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Cli;
 
@@ -14,154 +13,187 @@ internal static class TarDump
     // Holds the data of a znode with children, because a folder in a tar cannot have data.
     private const string DataOfFolder = ".znode";
     private const string Description = ".coord-dump.jsonl";
+    private const int HeaderBytes = 512;
+    private const int MaxFileBytes = 1 << 28;
 
-    /// <summary>Whether a file's name means a tar, and whether a compressed one.</summary>
-    public static (bool IsTar, bool IsCompressed) FormOf(string file)
-    {
-        bool compressed = file.EndsWith(".tar.gz", StringComparison.Ordinal)
-            || file.EndsWith(".tgz", StringComparison.Ordinal);
-        return (compressed || file.EndsWith(".tar", StringComparison.Ordinal), compressed);
-    }
+    /// <summary>Whether a file begins like a tar: with a header that has zero bytes, and an octal checksum.</summary>
+    public static bool IsTar(InputBytes input) => input.Peek(HeaderBytes) is { Length: HeaderBytes } header
+        && header.Contains((byte)0) && !header[151..154].ContainsAnyExceptInRange((byte)'0', (byte)'7');
 
     /// <summary>Writes a tar.</summary>
     /// <param name="output">Receives the tar.</param>
-    /// <param name="compress">Whether to compress it.</param>
     /// <param name="heading">See <see cref="DumpFile.Heading"/>.</param>
-    /// <param name="znodes">Parents before children.</param>
-    /// <param name="cancellation">Ctrl-C.</param>
+    /// <param name="znodes">Parents before children. They are read twice.</param>
     /// <exception cref="CliException">A znode's name is reserved for the tar's own files.</exception>
-    public static async Task WriteAsync(
-        Stream output, bool compress, string heading, IReadOnlyList<DumpedZnode> znodes, CancellationToken cancellation)
+    public static void Write(Stream output, string heading, IEnumerable<DumpedZnode> znodes)
     {
-        await using Stream? zip = compress ? new GZipStream(output, CompressionLevel.Optimal, leaveOpen: true) : null;
-        await using var tar = new TarWriter(zip ?? output, TarEntryFormat.Pax, leaveOpen: true);
-        IEnumerable<string> lines = znodes.Select(static znode => (znode with { Data = default }).ToLine());
-        await AddAsync(tar, Description, Encoding.UTF8.GetBytes(string.Join('\n', [heading, .. lines, ""])));
-        for (int i = 0; i < znodes.Count; i++)
+        using var tar = new TarWriter(output, TarEntryFormat.Pax, leaveOpen: true);
+        using (var description = new StreamWriter(PrivateFile.Temporary()))
         {
-            DumpedZnode znode = znodes[i];
-            // If it has children, the first one comes next.
-            string next = i + 1 < znodes.Count ? znodes[i + 1].Below : "";
-            bool isFolder = znode.Below.Length == 0 || next.StartsWith(znode.Below + "/", StringComparison.Ordinal);
-            string name = znode.Below.TrimStart('/');
-            if (Znodes.Name("/" + name) is DataOfFolder or Description)
-            {
-                throw new CliException(
-                    $"A tar cannot contain a znode with the name {name}. Dump the subtree as JSON lines.");
-            }
-
-            if (isFolder && name.Length > 0)
-            {
-                await tar.WriteEntryAsync(new PaxTarEntry(TarEntryType.Directory, name + "/"), cancellation);
-            }
-
-            if (!isFolder || !znode.Data.IsEmpty)
-            {
-                string file = !isFolder ? name : name.Length == 0 ? DataOfFolder : $"{name}/{DataOfFolder}";
-                await AddAsync(tar, file, znode.Data);
-            }
+            DumpFile.Write(description, heading, znodes.Select(static znode => znode with { Data = default }));
+            description.BaseStream.Position = 0;
+            Add(tar, Description, description.BaseStream);
         }
 
-        Task AddAsync(TarWriter to, string name, ReadOnlyMemory<byte> data) => to.WriteEntryAsync(
-            new PaxTarEntry(TarEntryType.RegularFile, name) { DataStream = new MemoryStream(data.ToArray()) },
-            cancellation);
+        DumpedZnode? last = null;
+        foreach (DumpedZnode? next in znodes.Append<DumpedZnode?>(null))
+        {
+            if (last is not null)
+            {
+                // If it has children, the first one comes next.
+                Add(tar, last, hasChildren: next?.Below.StartsWith(last.Below + "/", StringComparison.Ordinal) == true);
+            }
+
+            last = next;
+        }
     }
 
     /// <summary>Reads a tar.</summary>
-    /// <returns>
-    /// The root that the dump was taken from, or / if the tar does not say; and its znodes, parents first.
-    /// </returns>
-    /// <exception cref="CliException">The file is not a whole tar, or an entry cannot be a znode.</exception>
-    public static async Task<(string Root, List<DumpedZnode> Znodes)> ReadAsync(
-        Stream input, bool isCompressed, CancellationToken cancellation)
+    /// <param name="input">The tar, not compressed.</param>
+    /// <param name="name">Its name in messages.</param>
+    /// <param name="tree">Receives the znodes.</param>
+    /// <param name="step">Is called for each znode that is read.</param>
+    /// <exception cref="InputException">The file is not a whole tar, or an entry cannot be a znode.</exception>
+    public static void Read(Stream input, string name, LoadedTree tree, Action step)
     {
-        string root = "/";
-        var found = new Dictionary<string, DumpedZnode>(StringComparer.Ordinal) { [""] = Plain("") };
-        var data = new List<(string Below, byte[]? Data)>();
+        using var files = new TarFiles(tree);
         try
         {
-            await using Stream? zip = isCompressed ? new GZipStream(input, CompressionMode.Decompress) : null;
-            await using var tar = new TarReader(zip ?? input);
-            while (await tar.GetNextEntryAsync(copyData: false, cancellation) is { } entry)
+            using var tar = new TarReader(input, leaveOpen: true);
+            while (tar.GetNextEntry() is { } entry)
             {
-                string name = Below(entry.Name);
-                byte[] bytes = await BytesOfAsync(entry, cancellation);
-                if (name == "/" + Description)
+                string below = Znodes.Resolve("/", entry.Name).TrimEnd('/');
+                if (below == "/" + Description)
                 {
-                    (root, List<DumpedZnode> described) = await DumpFile.ReadAsync(
-                        new StreamReader(new MemoryStream(bytes)), cancellation);
-                    described.ForEach(znode => found[znode.Below] = znode);
+                    using var text = new InputText(entry.DataStream ?? Stream.Null, $"{Description} in {name}");
+                    tree.Root = DumpFile.Read(text, znode =>
+                    {
+                        step();
+                        return files.Describe(znode);
+                    });
                 }
-                else if (entry.EntryType is TarEntryType.Directory or TarEntryType.RegularFile
-                    or TarEntryType.V7RegularFile)
+                else if (entry.EntryType is TarEntryType.RegularFile or TarEntryType.V7RegularFile)
                 {
-                    bool isOfFolder = Znodes.Name(name.Length == 0 ? "/" : name) == DataOfFolder;
-                    byte[]? content = entry.EntryType == TarEntryType.Directory ? null : bytes;
-                    data.Add((isOfFolder ? name[..^(DataOfFolder.Length + 1)] : name, content));
+                    AddFile(files, below, BytesOf(entry));
+                }
+                else if (entry.EntryType == TarEntryType.Directory)
+                {
+                    files.AddFolder(below);
                 }
                 else if (entry.EntryType != TarEntryType.GlobalExtendedAttributes)
                 {
-                    throw new CliException(
-                        $"{name} in the tar is neither a file nor a folder. Nothing was changed. To store links as "
-                        + "files, use `tar --dereference --hard-dereference`.");
+                    throw new InputException(
+                        name, 0,
+                        $"{below} in the tar is neither a file nor a folder. To store links as files, use `tar "
+                        + "--dereference --hard-dereference`.");
                 }
+
+                step();
             }
-        }
-        catch (Exception e) when (e is InvalidDataException or FormatException or EndOfStreamException)
-        {
-            throw new CliException($"This is not a readable dump or tar file: {e.Message}");
-        }
 
-        RequireWhole(found.Keys, data.Select(static file => file.Below));
-        foreach ((string below, byte[]? bytes) in data)
+            // Only the end of a gzip stream has its checksum.
+            input.CopyTo(Stream.Null);
+        }
+        catch (Exception e) when (e is InvalidDataException or FormatException or EndOfStreamException
+            or OverflowException or NotSupportedException)
         {
-            AddParents(found, below);
-            DumpedZnode znode = found.GetValueOrDefault(below, Plain(below));
-            found[below] = bytes is null ? znode : znode with { Data = bytes, IsMereFolder = false };
+            throw new InputException(name, 0, $"this is not a readable tar file. {e.Message}");
         }
 
-        return (root, [.. found.Values.OrderBy(static znode => znode.Below, Comparer<string>.Create(Znodes.Compare))]);
-    }
-
-    // A dump that was cut short describes all znodes. Loading it would empty those whose files it lacks.
-    private static void RequireWhole(IEnumerable<string> described, IEnumerable<string> files)
-    {
-        var parents = new Dictionary<string, DumpedZnode>(StringComparer.Ordinal);
-        HashSet<string> present = ["", .. files];
-        foreach (string file in present)
+        if (files.FindMissing() is { } missing)
         {
-            AddParents(parents, file);
-        }
-
-        if (described.FirstOrDefault(below => !present.Contains(below) && !parents.ContainsKey(below)) is { } missing)
-        {
-            throw new CliException(
-                $"The dump is incomplete: it describes {missing}, but has no file for it. Dump the subtree again. To "
+            throw new InputException(
+                name, 0,
+                $"the dump is incomplete: it describes {missing}, but has no file for it. Dump the subtree again. To "
                 + $"load only the files that are there, remove {Description} from the tar.");
         }
     }
 
-    private static DumpedZnode Plain(string below) =>
-        new(below, "persistent", default, null, null) { IsMereFolder = true };
-
-    private static void AddParents(Dictionary<string, DumpedZnode> found, string below)
+    private static void Add(TarWriter tar, DumpedZnode znode, bool hasChildren)
     {
-        for (int slash = below.LastIndexOf('/'); slash > 0; slash = below.LastIndexOf('/', slash - 1))
+        string name = znode.Below.TrimStart('/');
+        if (Znodes.Name("/" + name) is DataOfFolder or Description)
         {
-            found.TryAdd(below[..slash], Plain(below[..slash]));
+            throw new CliException(
+                $"A tar cannot contain a znode with the name {name}. Dump the subtree as JSON lines.");
+        }
+
+        if (hasChildren && name.Length > 0)
+        {
+            tar.WriteEntry(new PaxTarEntry(TarEntryType.Directory, name + "/"));
+        }
+
+        bool isFolder = hasChildren || name.Length == 0;
+        if (!isFolder || !znode.Data.IsEmpty)
+        {
+            Add(tar, isFolder ? $"{name}/{DataOfFolder}".TrimStart('/') : name, new MemoryStream(znode.Data.ToArray()));
         }
     }
 
-    private static string Below(string name)
+    private static void Add(TarWriter tar, string name, Stream data) =>
+        tar.WriteEntry(new PaxTarEntry(TarEntryType.RegularFile, name) { DataStream = data });
+
+    private static void AddFile(TarFiles files, string below, byte[] data)
     {
-        string path = Znodes.Resolve("/", name);
-        return path.Length == 1 ? "" : path;
+        string name = below[(below.LastIndexOf('/') + 1)..];
+        // The tar of macOS adds such a file for the attributes of each real one.
+        bool isAppleDouble = name is ['.', '_', ..] && data is [0, 5, 0x16, 7, ..];
+        if (!isAppleDouble)
+        {
+            files.AddFile(name == DataOfFolder ? below[..^(name.Length + 1)] : below, data);
+        }
     }
 
-    private static async Task<byte[]> BytesOfAsync(TarEntry entry, CancellationToken cancellation)
+    private static byte[] BytesOf(TarEntry entry)
     {
-        using var bytes = new MemoryStream();
-        await (entry.DataStream?.CopyToAsync(bytes, cancellation) ?? Task.CompletedTask);
-        return bytes.Length < entry.Length ? throw new EndOfStreamException("It was cut short.") : bytes.ToArray();
+        byte[] bytes = entry.Length <= MaxFileBytes
+            ? new byte[entry.Length]
+            : throw new InvalidDataException($"{entry.Name} has {Units.Size(entry.Length)}, too much for a znode.");
+        return entry.DataStream?.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false) < bytes.Length
+            ? throw new EndOfStreamException("It was cut short.")
+            : bytes;
+    }
+
+    /// <summary>Joins the files and folders of a tar with its description, whichever comes first.</summary>
+    private sealed class TarFiles(LoadedTree tree) : IDisposable
+    {
+        private readonly LoadedTree _described = new();
+
+        public bool Describe(DumpedZnode znode)
+        {
+            if (tree.Find(znode.Below) is { } file)
+            {
+                tree.Set(znode with { Data = file.Data });
+            }
+
+            return _described.Set(znode);
+        }
+
+        public void AddFile(string below, byte[] data)
+        {
+            AddFolder(below[..Math.Max(0, below.LastIndexOf('/'))]);
+            tree.Set(Described(below) with { Data = data, IsMereFolder = false });
+        }
+
+        // A tar need not list the folders of its files.
+        public void AddFolder(string below)
+        {
+            for (; !tree.Contains(below); below = below[..Math.Max(0, below.LastIndexOf('/'))])
+            {
+                tree.Set(Described(below));
+            }
+        }
+
+        // A dump that was cut short describes all znodes. Loading it would empty those whose files it lacks.
+        public string? FindMissing()
+        {
+            AddFolder("");
+            return _described.FirstOrDefault(znode => !tree.Contains(znode.Below))?.Below;
+        }
+
+        public void Dispose() => _described.Dispose();
+
+        private DumpedZnode Described(string below) =>
+            _described.Find(below) ?? new DumpedZnode(below, "persistent", default, null, null) { IsMereFolder = true };
     }
 }

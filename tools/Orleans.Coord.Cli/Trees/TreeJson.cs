@@ -12,7 +12,20 @@ internal static class TreeJson
         foreach (TreeNode node in nodes)
         {
             json.WriteStartObject();
-            JsonText.Write(json, node.Path, node.Stat);
+            if (node.IsHidden)
+            {
+                json.WriteString("path", node.Path);
+            }
+            else
+            {
+                JsonText.Write(json, node.Path, node.Stat);
+            }
+
+            if (node.IsDenied)
+            {
+                json.WriteBoolean("denied", true);
+            }
+
             if (withData)
             {
                 DataText.Write(json, "data", node.Data.Span);

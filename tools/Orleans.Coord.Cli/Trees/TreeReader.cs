@@ -1,18 +1,21 @@
+using System.Runtime.CompilerServices;
+
 namespace Orleans.Coord.Cli;
 
 /// <summary>
-/// Reads a subtree, many znodes at a time. The result is not a snapshot: others may write meanwhile. Znodes that are
-/// deleted meanwhile are left out.
+/// Walks a subtree, many znodes at a time, and holds only those that it has read ahead. The result is not a snapshot:
+/// others may write meanwhile. Znodes that are deleted meanwhile are left out.
 /// </summary>
 internal sealed class TreeReader(Link link, CancellationToken cancellation)
 {
     /// <summary>The parent of the server's own znodes.</summary>
     public const string Reserved = "/zookeeper";
 
-    private const int Batch = 256;
-
     /// <summary>Whether to read data as well.</summary>
     public bool WithData { get; init; }
+
+    /// <summary>Whether to read access control lists as well.</summary>
+    public bool WithAcl { get; init; }
 
     /// <summary>How many levels to read below the root; by default all.</summary>
     public int Depth { get; init; } = int.MaxValue;
@@ -23,81 +26,171 @@ internal sealed class TreeReader(Link link, CancellationToken cancellation)
     /// <summary>Shows the progress.</summary>
     public ProgressLine? Progress { get; init; }
 
+    /// <summary>All that <see cref="WalkAsync"/> finds, for commands that need the whole subtree at once.</summary>
+    /// <exception cref="CliException">The root does not exist.</exception>
+    public async Task<List<TreeNode>> ReadAsync(string root) => await WalkAsync(root).ToListAsync(cancellation);
+
     /// <summary>The root and all below it, parents before children, siblings by name.</summary>
     /// <exception cref="CliException">The root does not exist.</exception>
-    public async Task<List<TreeNode>> ReadAsync(string root)
+    public async IAsyncEnumerable<TreeNode> WalkAsync(string root)
     {
-        var found = new List<TreeNode>();
-        var waiting = new Queue<string>([root]);
-        while (waiting.Count > 0)
+        long found = 0;
+        string? gone = null;
+        await foreach (List<TreeNode> batch in Batches.Of(ListAsync(root, cancellation), BytesToRead))
         {
-            List<string> paths = [];
-            while (paths.Count < Batch && waiting.TryDequeue(out string? path))
+            TreeNode?[] read = await Task.WhenAll(batch.Select(CompleteAsync));
+            foreach ((TreeNode listed, TreeNode? node) in batch.Zip(read))
             {
-                paths.Add(path);
-            }
-
-            (TreeNode? Node, IReadOnlyList<string> Names)[] read = await Task.WhenAll(paths.Select(ReadOneAsync));
-            foreach ((TreeNode? node, IReadOnlyList<string> names) in read)
-            {
-                if (node is null)
+                if (gone is not null && Znodes.IsWithin(listed.Path, gone))
                 {
                     continue;
                 }
 
-                found.Add(node);
-                if (Znodes.Depth(node.Path) - Znodes.Depth(root) < Depth)
+                if (node is null)
                 {
-                    Enqueue(waiting, node.Path, names);
+                    gone = listed.Path;
+                    continue;
                 }
+
+                found++;
+                yield return node;
             }
 
-            Progress?.Show(found.Count);
+            Progress?.Show(found);
         }
 
-        if (found.Count == 0)
+        if (found == 0)
         {
             throw new CliException($"There is no znode {root}.");
         }
-
-        found.Sort(static (a, b) => Znodes.Compare(a.Path, b.Path));
-        return found;
     }
 
-    private void Enqueue(Queue<string> waiting, string parent, IReadOnlyList<string> names)
+    private int BytesToRead(TreeNode node) => WithData ? node.Stat.DataLength : 0;
+
+    // The stack has what is still to come, in order. Each round lists the first znodes on it that are not listed yet,
+    // whatever their parents are, so a narrow tree keeps as many requests under way as a wide one.
+    private async IAsyncEnumerable<TreeNode> ListAsync(string root, [EnumeratorCancellation] CancellationToken stop)
     {
-        foreach (string name in names)
+        var coming = new Stack<Step>([new Step(null, new Siblings(null, [root]))]);
+        while (coming.Count > 0)
         {
-            string path = Znodes.Join(parent, name);
-            if (!SkipReserved || path != Reserved || link.Settings.Root.Length > 0)
+            stop.ThrowIfCancellationRequested();
+            List<Task<(TreeNode? Node, Siblings? Children)>> round = [];
+            for (int asked = 0; asked < Batches.MaxCount && coming.TryPeek(out Step step);)
             {
-                waiting.Enqueue(path);
+                if (step.Listed is not null)
+                {
+                    round.Add(Task.FromResult<(TreeNode?, Siblings?)>((coming.Pop().Listed, null)));
+                }
+                else if (step.Unlisted!.Next() is not { } path)
+                {
+                    coming.Pop();
+                }
+                else if (!SkipReserved || path != Reserved || path == root || link.Settings.Root.Length > 0)
+                {
+                    round.Add(ListOneAsync(path, Znodes.Depth(path) - Znodes.Depth(root) < Depth));
+                    asked++;
+                }
+            }
+
+            foreach ((TreeNode? node, Siblings? children) in Enumerable.Reverse(await Task.WhenAll(round)))
+            {
+                if (children is not null)
+                {
+                    coming.Push(new Step(null, children));
+                }
+
+                if (node is not null)
+                {
+                    coming.Push(new Step(node, null));
+                }
+            }
+
+            while (coming.TryPeek(out Step step) && step.Listed is { } next)
+            {
+                coming.Pop();
+                yield return next;
             }
         }
     }
 
-    private async Task<(TreeNode? Node, IReadOnlyList<string> Names)> ReadOneAsync(string path)
+    private async Task<(TreeNode? Node, Siblings? Children)> ListOneAsync(string path, bool descends)
     {
         try
         {
-            (ZnodeChildren? children, ZnodeData? data) = await link.AskAsync(
-                async (client, limit) =>
-                {
-                    Task<ZnodeData?> reading =
-                        WithData ? client.TryGetAsync(path, limit) : Task.FromResult<ZnodeData?>(null);
-                    Task<ZnodeChildren?> listing = client.TryGetChildrenAsync(path, limit);
-                    await Task.WhenAll(listing, reading);
-                    return (await listing, await reading);
-                },
-                cancellation);
-            return children is null || (WithData && data is null)
-                ? (null, [])
-                : (new TreeNode(path, data?.Stat ?? children.Stat, data?.Data ?? default), children.Names);
+            ZnodeChildren? children =
+                await link.AskAsync((client, limit) => client.TryGetChildrenAsync(path, limit), cancellation);
+            return children is null
+                ? (null, null)
+                : (new TreeNode(path, children.Stat, default),
+                    descends && children.Names.Count > 0 ? new Siblings(path, [.. children.Names]) : null);
         }
         catch (CoordException e) when (e.Code == CoordErrorCode.NoAuth)
         {
-            Stat? stat = await link.AskAsync((client, limit) => client.ExistsAsync(path, limit), cancellation);
-            return (stat is { } there ? new TreeNode(path, there, default, IsDenied: true) : null, []);
+            return (await StatOfDeniedAsync(path) is { } stat ? new(path, stat, default, IsDenied: true) : null, null);
+        }
+    }
+
+    private async Task<Stat?> StatOfDeniedAsync(string path)
+    {
+        try
+        {
+            return await link.AskAsync((client, limit) => client.ExistsAsync(path, limit), cancellation);
+        }
+        catch (CoordException e) when (e.Code == CoordErrorCode.NoAuth)
+        {
+            // Only older servers show the metadata of a znode that the caller may not read.
+            return default(Stat);
+        }
+    }
+
+    // Null if the znode is gone. Its copy must not exist without its list, because it would be open to everybody.
+    private async Task<TreeNode?> CompleteAsync(TreeNode node)
+    {
+        if (node.IsDenied || (BytesToRead(node) == 0 && !WithAcl))
+        {
+            return node;
+        }
+
+        try
+        {
+            return await link.AskAsync(
+                async (client, limit) =>
+                {
+                    Task<ZnodeData>? data = BytesToRead(node) > 0 ? client.GetAsync(node.Path, limit) : null;
+                    Task<ZnodeAcl>? acl = WithAcl ? client.GetAclAsync(node.Path, limit) : null;
+                    await Task.WhenAll(data ?? Task.CompletedTask, acl ?? Task.CompletedTask);
+                    return node with
+                    {
+                        Stat = data?.Result.Stat ?? node.Stat,
+                        Data = data?.Result.Data ?? default,
+                        Acl = acl?.Result.Entries,
+                    };
+                },
+                cancellation);
+        }
+        catch (CoordException e) when (e.Code is CoordErrorCode.NoNode or CoordErrorCode.NoAuth)
+        {
+            return e.Code == CoordErrorCode.NoNode ? null : node with { IsDenied = true };
+        }
+    }
+
+    /// <summary>What comes next in a walk: a znode that is listed already, or siblings that are not.</summary>
+    private readonly record struct Step(TreeNode? Listed, Siblings? Unlisted);
+
+    /// <summary>The children of one znode, by name. Without a parent, the names are whole paths.</summary>
+    private sealed class Siblings(string? parent, string[] names)
+    {
+        private int _next;
+
+        public string? Next()
+        {
+            if (_next == 0)
+            {
+                Array.Sort(names, StringComparer.Ordinal);
+            }
+
+            return _next == names.Length ? null : parent is null ? names[_next++] : Znodes.Join(parent, names[_next++]);
         }
     }
 }

@@ -16,7 +16,7 @@ internal enum Existing
 /// <summary>Writes a subtree, many znodes at a time, but not in one step.</summary>
 internal sealed class TreeWriter(Link link, string root, Existing existing, CancellationToken cancellation)
 {
-    private const int Batch = 256;
+    private int _unanswered;
 
     private enum Outcome
     {
@@ -47,12 +47,13 @@ internal sealed class TreeWriter(Link link, string root, Existing existing, Canc
     }
 
     /// <summary>Writes them.</summary>
-    /// <param name="znodes">Parents before children.</param>
+    /// <param name="znodes">Parents before children. They are read twice.</param>
     /// <param name="progress">Shows the progress.</param>
-    /// <exception cref="CliException">A znode already exists and must not, the server refuses one, or a list has a
-    /// hidden hash.</exception>
-    public async Task WriteAsync(IReadOnlyList<DumpedZnode> znodes, ProgressLine progress)
+    /// <exception cref="CliException">A znode already exists and must not, a list has a hidden hash, or the
+    /// work stops half-way.</exception>
+    public async Task WriteAsync(IEnumerable<DumpedZnode> znodes, ProgressLine progress)
     {
+        progress.Show(0);
         if (znodes.FirstOrDefault(static znode => TreeExport.IsHidden(znode.Acl)) is { } hidden)
         {
             throw new CliException(
@@ -71,39 +72,53 @@ internal sealed class TreeWriter(Link link, string root, Existing existing, Canc
             }, cancellation);
         }
 
-        progress.Total = znodes.Count;
-        // The root alone first. If it must not exist but does, nothing has been written yet.
-        int done = 0;
-        while (done < znodes.Count)
+        try
         {
-            int count = done == 0 ? 1 : Math.Min(Batch, znodes.Count - done);
-            // Requests of one session are served in order, so there is no need to wait for parents.
-            Written[] written = await Task.WhenAll(znodes.Skip(done).Take(count).Select(WriteOneAsync));
-            // Answers arrive on many threads, but only this one updates the counters.
-            Created += written.Count(static one => one.How == Outcome.Created);
-            Overwritten += written.Count(static one => one.How == Outcome.Overwritten);
-            Skipped += written.Count(static one => one.How == Outcome.Skipped);
-            ThrowIfRefused(written);
-            done += count;
-            progress.Show(done);
+            // The root alone first. If it must not exist but does, nothing has been written yet.
+            await WriteBatchAsync([.. znodes.Take(1)]);
+            await foreach (List<DumpedZnode> batch in Batches.Of(
+                znodes.Skip(1).ToAsyncEnumerable(), static znode => znode.Data.Length))
+            {
+                await WriteBatchAsync(batch);
+                progress.Show(Created + Overwritten + Skipped);
+            }
+        }
+        catch (Exception e) when (Created + Overwritten + _unanswered > 0
+            && Interruption.Explain(e) is var (cause, code))
+        {
+            string again = existing == Existing.Refuse ? " with --skip" : " again";
+            throw new CliException(
+                $"{cause} Stopped with {Summary}, and these stay in {root}."
+                + (_unanswered > 0 ? $" Up to {_unanswered} more may have been written." : "")
+                + $" To go on, run the same command{again}.",
+                code);
         }
     }
 
-    private void ThrowIfRefused(Written[] written)
+    private async Task WriteBatchAsync(List<DumpedZnode> batch)
     {
-        int refused = Array.FindIndex(written, static one => one.How == Outcome.Refused);
-        if (refused < 0)
+        // Requests of one session are served in order, so there is no need to wait for parents.
+        Task<Written>[] writes = [.. batch.Select(WriteOneAsync)];
+        Task all = Task.WhenAll(writes);
+        await all.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Written[] written =
+            [.. writes.Where(static one => one.IsCompletedSuccessfully).Select(static one => one.Result)];
+        // Answers arrive on many threads, but only this one updates the counters.
+        Created += written.Count(static one => one.How == Outcome.Created);
+        Overwritten += written.Count(static one => one.How == Outcome.Overwritten);
+        Skipped += written.Count(static one => one.How == Outcome.Skipped);
+        _unanswered = writes.Count(static one => !one.IsCompletedSuccessfully
+            && one.Exception?.InnerException is not (CoordException and not OutcomeUnknownException));
+        await all;
+        if (Array.Find(written, static one => one.How == Outcome.Refused) is ({ } path, _, var code))
         {
-            return;
+            throw new CliException(
+                code == CoordErrorCode.NodeExists
+                    ? $"The znode {path} already exists. Use --overwrite to replace its data, or --skip to leave it as "
+                        + "it is."
+                    : Failures.Explain(code, path),
+                Failures.CodeOf(code));
         }
-
-        (string path, _, CoordErrorCode code) = written[refused];
-        throw new CliException(
-            code == CoordErrorCode.NodeExists
-                ? $"The znode {path} already exists. Stopped with {Summary}. Use --overwrite to replace its data, "
-                    + "or --skip to leave it as it is."
-                : $"Stopped at {path} with {Summary}: {Failures.Explain(code, path)}",
-            Failures.CodeOf(code));
     }
 
     private async Task<Written> WriteOneAsync(DumpedZnode znode)

@@ -125,6 +125,22 @@ public sealed class ArchiveTests
     }
 
     [Fact]
+    public void A_plain_restore_takes_the_history_of_a_recovered_group_but_not_that_of_an_empty_one()
+    {
+        ArchiveFile old = new("a", 0, 500, _time, 1);
+        ArchiveFile recovered = new("b", 0, 500 + (1L << 32), _time.AddHours(1), 1);
+        ArchiveFile empty = new("c", 0, 5, _time.AddHours(2), 1);
+
+        Assert.Equal("b", Choose(old, recovered).Name);
+        Assert.Contains(
+            "Choose one with --line", Assert.Throws<StartupException>(() => Choose(old, empty)).Message,
+            StringComparison.Ordinal);
+
+        static ArchiveLine Choose(params ArchiveFile[] files) =>
+            BackupCommand.Choose(ArchiveLine.OfFiles(files), null, RestorePoint.Newest);
+    }
+
+    [Fact]
     public void A_state_that_no_history_or_more_than_one_contains_is_refused_with_the_reason()
     {
         ArchiveFile[] files =

@@ -8,92 +8,17 @@ import re
 import subprocess
 import sys
 import tempfile
-import threading
 import time
-import urllib.parse
 import urllib.request
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-from xml.sax.saxutils import escape
 
 import servers
 import suite
 import tools
 import zkwire
+from bucket import Bucket
 
 DEADLINE = zkwire.DEADLINE
-
-
-class Bucket:
-    """As much of S3 as a backup needs, in memory: put, get, delete and list, in pages. It keeps bodies as they come."""
-
-    PAGE = 20
-
-    def __init__(self):
-        self.files = {}
-        self.answers = threading.Event()
-        self.answers.set()
-        bucket = self
-
-        class Handler(BaseHTTPRequestHandler):
-            protocol_version = "HTTP/1.1"
-
-            def do_PUT(self):
-                body = self.rfile.read(int(self.headers["Content-Length"]))
-                self._answer(lambda: bucket.files.__setitem__(self._key(), body) or b"", {"ETag": '"0"'})
-
-            def do_GET(self):
-                query = urllib.parse.parse_qs(urllib.parse.urlsplit(self.path).query)
-                self._answer(lambda: bucket.listed(query) if "list-type" in query else bucket.files.get(self._key()))
-
-            def do_HEAD(self):
-                self._answer(lambda: bucket.files.get(self._key()))
-
-            def do_DELETE(self):
-                self._answer(lambda: bucket.files.pop(self._key(), None) and b"" or b"")
-
-            def log_message(self, *_):
-                pass
-
-            def _key(self):
-                return urllib.parse.unquote(urllib.parse.urlsplit(self.path).path).removeprefix("/backups/")
-
-            def _answer(self, work, headers=()):
-                bucket.answers.wait()
-                signed = "AWS4-HMAC-SHA256 Credential=interop/" in self.headers.get("Authorization", "")
-                body = work() if signed else None
-                try:
-                    self.send_response(403 if not signed else 404 if body is None else 200)
-                    for name, value in dict(headers).items():
-                        self.send_header(name, value)
-                    self.send_header("Content-Length", str(len(body or b"")))
-                    self.end_headers()
-                    if self.command != "HEAD":
-                        self.wfile.write(body or b"")
-                except OSError:
-                    self.close_connection = True  # who asked has not waited
-
-        self._server = ThreadingHTTPServer((servers.HOST, 0), Handler)
-        self._server.daemon_threads = True
-        self.address = f"http://{servers.HOST}:{self._server.server_port}"
-
-    def __enter__(self):
-        threading.Thread(target=self._server.serve_forever, daemon=True).start()
-        return self
-
-    def __exit__(self, *_):
-        self.answers.set()
-        self._server.shutdown()
-        self._server.server_close()
-
-    def listed(self, query):
-        after = query.get("continuation-token", [""])[0]
-        keys = sorted(key for key in list(self.files) if key.startswith(query["prefix"][0]) and key > after)
-        page, more = keys[:self.PAGE], len(keys) > self.PAGE
-        return ("<ListBucketResult>" + "".join(f"<Contents><Key>{escape(key)}</Key></Contents>" for key in page)
-                + f"<IsTruncated>{str(more).lower()}</IsTruncated>"
-                + (f"<NextContinuationToken>{escape(page[-1])}</NextContinuationToken>" if more else "")
-                + "</ListBucketResult>").encode()
 
 
 def backup(*words, code=0):
@@ -174,6 +99,8 @@ def test_the_whole_way():
             write()
             last = client.last_zxid
             suite.eventually(lambda: figure(silo, "coord_backup_zxid") >= last, "all to be in the backup", DEADLINE)
+            history = subprocess.check_output(
+                ["./coord", "history", "/", "-n", "1", "-s", silo.address], cwd=servers.REPOSITORY, text=True)
             client.abort()
             silo.kill()
 
@@ -194,6 +121,8 @@ def test_the_whole_way():
 
             patiently(compare)
 
+            # A time as `coord history` prints it.
+            assert f"as of zxid {hex(last)}" in backup("restore", *place, "--check", "--to-time", history.split()[0])
             assert f"as of zxid {hex(last)}" in backup("restore", *place, "--check")
             return f"{written} writes, {len(bucket.files)} files"
         except Exception:

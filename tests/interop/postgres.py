@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Silos of an Orleans cluster that find each other in a PostgreSQL database, as processes."""
 
+import concurrent.futures
 import os
 import shutil
 import subprocess
@@ -104,6 +105,16 @@ def test_initialize(database):
     for _ in range(2):
         code, text = coord("init-db", "--set", database.setting())
         assert code == 0 and "ready" in text, text
+
+
+def test_initialize_at_once(database):
+    """three init-db at once, as three pods start them, all succeed"""
+    for number in range(3):
+        database.query(f"CREATE DATABASE together{number}")
+        command = ["init-db", "--set", database.setting(f"together{number}")]
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            results = list(pool.map(lambda _: coord(*command), range(3)))
+        assert all(code == 0 for code, _ in results), results
 
 
 def test_old_statements(database):

@@ -72,6 +72,8 @@ def lose_two_and_recover(group):
         assert "The members 2, 3 are removed" in said and "nothing was written" in said, said
         assert re.search(r"last entry has term [1-9]", said), said
         assert not target.exists()
+        # A mounted disk is as good as an empty folder.
+        (target / "lost+found").mkdir(parents=True)
         said = recover(*words, "--yes")
         zxid = int(re.search(r"recovered: .* at zxid 0x([0-9a-f]+)", said)[1], 16)
         assert zxid > seen, said

@@ -47,6 +47,7 @@ SUITES = {
     "recovery": ("recovery.py", 10),
     "backup": ("backup.py", 10),
     "conformance": ("conformance", 10),
+    "clouds": ("clouds.py", 10),
     "cli-tool": ("cli_tool.py", 10),
     "wire": ("wire", 10),
     "cli": ("cli.py", 10),
@@ -91,6 +92,7 @@ ALONE = MEASURING | {"import", "released-programs", "packages", "shipping", "pro
 LONG_ONLY = {"released-programs",
              "others", "applications", "upgrade", "shipping", "kubernetes", "production", "site", "packages", "samples",
              "dashboard", "operating", "recovery", "backup", "chaos", "diskless", "dotnet-orleans", "kazoo-orleans",
+             "clouds",
              "zkcli-orleans", "cclient-orleans", "neighbours", "crowds", "floods", "bursts", "disks", "lagging",
              "mistakes", "conformance-orleans", "growth", "fulltrees", "herds", "prepared"}
 # What `--long` adds.
@@ -113,6 +115,7 @@ LONGER = {
     "postgres": ["--long"],
     "admin": ["--long"],
     "cli-tool": ["--long"],
+    "clouds": ["--long"],
 }
 LAST_LINE = re.compile(r"(\d+) passed, (\d+) failed, (\d+) skipped\n")
 

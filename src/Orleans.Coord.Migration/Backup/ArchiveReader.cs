@@ -54,10 +54,9 @@ internal sealed class ArchiveReader(IBackupStore store, ArchiveLine line, string
         {
             try
             {
-                await using (Stream content = await store.OpenAsync(snapshot.Name, cancellationToken))
                 await using (FileStream copy = Import.PrivateFiles.Open(scratch, FileMode.Create, 1 << 16))
                 {
-                    await content.CopyToAsync(copy, cancellationToken);
+                    await store.GetAsync(snapshot.Name, copy, cancellationToken);
                 }
 
                 _machine = SavedState.OfSnapshot(scratch);
@@ -94,7 +93,9 @@ internal sealed class ArchiveReader(IBackupStore store, ArchiveLine line, string
         LogPiece piece;
         try
         {
-            await using Stream content = await store.OpenAsync(file.Name, cancellationToken);
+            using var content = new MemoryStream();
+            await store.GetAsync(file.Name, content, cancellationToken);
+            content.Position = 0;
             piece = await LogPiece.DecodeAsync(content, cancellationToken);
             if (piece.First != file.First || piece.Entries.Count != file.Last - file.First + 1)
             {

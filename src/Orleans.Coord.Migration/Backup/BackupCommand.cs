@@ -180,12 +180,18 @@ internal static class BackupCommand
         ];
         return lines.Count == 1 ? lines[0]
             : having.Length == 1 ? having[0]
+            : point == RestorePoint.Newest && Newest(having) is { } newest ? newest
             : throw new StartupException(
                 (having.Length == 0
                     ? "The backup does not contain this state. It has these histories:\n"
                     : "The backup has several histories that contain this state. Choose one with --line:\n")
                 + string.Join('\n', lines.Select(Describe)));
     }
+
+    // A recovered or restored group continues above the old zxids. A line that is later only by its time belongs to a
+    // group that began empty, and one that is later only by its zxids may be a copy for a test.
+    private static ArchiveLine? Newest(ArchiveLine[] lines) => lines.FirstOrDefault(line => lines.All(
+        other => other == line || (other.Tip.Last < line.Tip.Last && other.Tip.Time <= line.Tip.Time)));
 
     private static bool Has(ArchiveLine line, RestorePoint point) =>
         line.Snapshots[0].Last <= point.Zxid && line.Snapshots[0].Time <= point.Time

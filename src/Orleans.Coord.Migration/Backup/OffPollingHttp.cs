@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using Amazon.Runtime;
+using Orleans.Coord.Server.Backup;
 
 namespace Orleans.Coord.Migration.Backup;
 
@@ -10,8 +11,10 @@ namespace Orleans.Coord.Migration.Backup;
 internal sealed class OffPollingHttp : HttpClientFactory
 {
     /// <inheritdoc/>
-    public override HttpClient CreateHttpClient(IClientConfig clientConfig) => new(new SocketsHttpHandler
+    public override HttpClient CreateHttpClient(IClientConfig clientConfig) => new(new Redirects(new SocketsHttpHandler
     {
+        // .NET would follow a redirect without the signature.
+        AllowAutoRedirect = false,
         ConnectCallback = static async (context, cancellationToken) =>
         {
             var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
@@ -27,11 +30,34 @@ internal sealed class OffPollingHttp : HttpClientFactory
                 throw;
             }
         },
-    })
+    }))
     {
         // The default, 100 s, is too short for a part of a snapshot on a slow link.
         Timeout = TimeSpan.FromMinutes(10),
     };
+
+    // Amazon's library signs a request again for another host of Amazon's. Whether any other host may have the backups
+    // and the credentials is for the operator to say.
+    private sealed class Redirects(HttpMessageHandler inner) : DelegatingHandler(inner)
+    {
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            HttpResponseMessage answer = await base.SendAsync(request, cancellationToken);
+            Uri? to = (int)answer.StatusCode is >= 300 and < 400 && answer.Headers.Location is { } location
+                ? new Uri(request.RequestUri!, location)
+                : null;
+            if (to is null || to.Host.EndsWith(".amazonaws.com", StringComparison.Ordinal))
+            {
+                return answer;
+            }
+
+            answer.Dispose();
+            throw new BackupException(
+                $"The store at {request.RequestUri!.Authority} redirects to {to.GetLeftPart(UriPartial.Authority)}. If "
+                + "the bucket is there, name that address in Coord:Backup:S3Endpoint or --s3-endpoint.");
+        }
+    }
 
     // Each operation ends on a thread of the pool.
     private sealed class Hopping(Socket socket) : NetworkStream(socket, ownsSocket: true)

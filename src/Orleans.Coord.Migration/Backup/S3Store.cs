@@ -1,4 +1,8 @@
+using System.Net;
+using System.Security.Cryptography;
+using Amazon;
 using Amazon.Runtime;
+using Amazon.Runtime.CredentialManagement;
 using Amazon.S3;
 using Amazon.S3.Model;
 using Orleans.Coord.Server.Backup;
@@ -13,6 +17,8 @@ internal sealed class S3Store : IBackupStore
     // A store takes 10,000 parts, so this is enough for 640 GiB.
     private const long PartBytes = 64 << 20;
 
+    private const int AttemptsToList = 3;
+
     private static readonly TimeSpan _patienceToAbort = TimeSpan.FromSeconds(5);
 
     private readonly AmazonS3Client _client;
@@ -24,19 +30,22 @@ internal sealed class S3Store : IBackupStore
         string[] parts = settings.To[Scheme.Length..].Split('/', 2);
         _bucket = parts[0];
         _prefix = parts.Length > 1 && parts[1].Trim('/').Length > 0 ? parts[1].Trim('/') + "/" : "";
+        // For all clients of the library, also those that it makes itself to assume a role.
+        AWSConfigs.HttpClientFactory = new OffPollingHttp();
         var config = new AmazonS3Config
         {
             // Stores other than Amazon's know neither the newest checksums nor a host name for each bucket. If a body
             // is signed in chunks, some stores keep the signatures as content. So bodies are signed whole.
             RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED,
             ResponseChecksumValidation = ResponseChecksumValidation.WHEN_REQUIRED,
-            HttpClientFactory = new OffPollingHttp(),
         };
         if (settings.S3Endpoint.Length > 0)
         {
             config.ServiceURL = settings.S3Endpoint;
             config.ForcePathStyle = true;
-            config.AuthenticationRegion = Environment.GetEnvironmentVariable("AWS_REGION") ?? "us-east-1";
+            // The library finds the region in a host name of Amazon's.
+            bool isAmazon = new Uri(settings.S3Endpoint).Host.EndsWith(".amazonaws.com", StringComparison.Ordinal);
+            config.AuthenticationRegion = ConfiguredRegion() ?? (isAmazon ? null : "us-east-1");
         }
 
         _client = new AmazonS3Client(config);
@@ -57,35 +66,133 @@ internal sealed class S3Store : IBackupStore
                 $"Backups cannot go to {settings.To}: name a folder, or s3://BUCKET/PREFIX (Coord:Backup:To).");
         }
 
+        if (settings.S3Endpoint.Length > 0
+            && !(Uri.TryCreate(settings.S3Endpoint, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https"))
+        {
+            throw new StartupException(
+                $"The store's address is '{settings.S3Endpoint}'; it must be https://HOST:PORT or http://HOST:PORT "
+                + "(Coord:Backup:S3Endpoint).");
+        }
+
         try
         {
             return new S3Store(settings);
         }
-        catch (AmazonClientException e)
+        catch (Exception e) when (e is not OutOfMemoryException)
         {
-            throw new StartupException(
-                $"{settings.To} cannot be opened: {e.Message} Set AWS_REGION, or Coord:Backup:S3Endpoint.", e);
+            // The library has many kinds of exception for a wrong profile.
+            string advice = e.Message.Contains("RegionEndpoint", StringComparison.Ordinal)
+                ? "Set AWS_REGION, or Coord:Backup:S3Endpoint."
+                : "Check the variables AWS_… and the profile.";
+            throw new StartupException($"{settings.To} cannot be opened: {Causes(e)}. {advice}", e);
         }
     }
 
     /// <inheritdoc/>
-    public Task ListAsync(Action<string> found, CancellationToken cancellationToken) => DoingAsync(async () =>
-    {
-        var request = new ListObjectsV2Request { BucketName = _bucket, Prefix = _prefix };
-        bool more = true;
-        while (more)
-        {
-            ListObjectsV2Response page = await _client.ListObjectsV2Async(request, cancellationToken);
-            page.S3Objects?.ForEach(one => found(one.Key[_prefix.Length..]));
-            request.ContinuationToken = page.NextContinuationToken;
-            more = page.IsTruncated == true;
-        }
-
-        return true;
-    });
+    public Task ListAsync(string? after, Action<string> found, CancellationToken cancellationToken) =>
+        DoingAsync(
+            async () =>
+            {
+                var request = new ListObjectsV2Request
+                {
+                    BucketName = _bucket, Prefix = _prefix, StartAfter = after is null ? null : _prefix + after,
+                };
+                for (bool more = true; more;)
+                {
+                    ListObjectsV2Response page = await ListPageAsync(request, cancellationToken);
+                    page.S3Objects?.ForEach(one => found(one.Key[_prefix.Length..]));
+                    request.ContinuationToken = page.NextContinuationToken;
+                    more = page.IsTruncated == true;
+                }
+            },
+            cancellationToken);
 
     /// <inheritdoc/>
-    public Task PutAsync(string name, Stream content, CancellationToken cancellationToken) => DoingAsync(async () =>
+    public Task PutAsync(string name, Stream content, CancellationToken cancellationToken) =>
+        DoingAsync(() => PutAndCheckAsync(name, content, cancellationToken), cancellationToken);
+
+    /// <inheritdoc/>
+    public Task GetAsync(string name, Stream target, CancellationToken cancellationToken) => DoingAsync(
+        () => new S3Download(_client, _bucket, _prefix + name, target).RunAsync(cancellationToken), cancellationToken);
+
+    /// <inheritdoc/>
+    public Task DeleteAsync(string name, CancellationToken cancellationToken) => DoingAsync(
+        () => _client.DeleteObjectAsync(_bucket, _prefix + name, cancellationToken), cancellationToken);
+
+    /// <inheritdoc/>
+    public void Dispose() => _client.Dispose();
+
+    // As Amazon's tools find it, but without asking the machine: this store may be anywhere.
+    private static string? ConfiguredRegion()
+    {
+        static string? Variable(string name) =>
+            Environment.GetEnvironmentVariable(name)?.Trim() is { Length: > 0 } value ? value : null;
+
+        return Variable("AWS_REGION") ?? Variable("AWS_DEFAULT_REGION")
+            ?? (new CredentialProfileStoreChain().TryGetProfile(Variable("AWS_PROFILE") ?? "default", out var profile)
+                ? profile.Region?.SystemName
+                : null);
+    }
+
+    // A bucket with Object Lock takes no upload without a checksum, and this is the one that every store knows.
+    private static async Task<string> Md5Async(Stream content, long start, long length, CancellationToken cancellation)
+    {
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.MD5);
+        byte[] buffer = new byte[1 << 16];
+        content.Position = start;
+        for (long left = length; left > 0; left -= buffer.Length)
+        {
+            Memory<byte> some = buffer.AsMemory(0, (int)Math.Min(left, buffer.Length));
+            await content.ReadExactlyAsync(some, cancellation);
+            hash.AppendData(some.Span);
+        }
+
+        content.Position = start;
+        return Convert.ToBase64String(hash.GetHashAndReset());
+    }
+
+    private static string Causes(Exception e) =>
+        e.InnerException is { } inner && !e.Message.Contains(inner.Message, StringComparison.Ordinal)
+            ? $"{e.Message.Trim().TrimEnd('.')}: {Causes(inner)}"
+            : e.Message.Trim().TrimEnd('.');
+
+    private static string AdviceFor(Exception e) => e switch
+    {
+        AmazonS3Exception { ErrorCode: "NoSuchKey" } => "The file was deleted meanwhile. Try again.",
+        AmazonS3Exception { StatusCode: HttpStatusCode.NotFound } => "Create the bucket.",
+        AmazonS3Exception { StatusCode: >= HttpStatusCode.Ambiguous and < HttpStatusCode.BadRequest }
+            or AmazonS3Exception { ErrorCode: "AuthorizationHeaderMalformed" } =>
+            "The bucket is elsewhere. Set AWS_REGION to its region, or name its address as the S3 endpoint.",
+        AmazonS3Exception { StatusCode: HttpStatusCode.Forbidden } =>
+            "Allow these credentials to list, read, write and delete there.",
+        AmazonS3Exception => "The store's log may say more.",
+        HttpRequestException or TimeoutException or OperationCanceledException or IOException
+            and not (FileNotFoundException or DirectoryNotFoundException) =>
+            "Check whether it can be reached from here.",
+        _ => "Check the credentials: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, a profile, or a role.",
+    };
+
+    private async Task<ListObjectsV2Response> ListPageAsync(
+        ListObjectsV2Request request, CancellationToken cancellation)
+    {
+        for (int attempt = 1; attempt <= AttemptsToList; attempt++)
+        {
+            using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+            limit.CancelAfter(attempt * S3Download.Patience);
+            try
+            {
+                return await _client.ListObjectsV2Async(request, limit.Token).WaitAsync(limit.Token);
+            }
+            catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+            {
+                // The library repeats a request that fails, but not one that stalls.
+            }
+        }
+
+        throw new TimeoutException($"The store has not answered {AttemptsToList} requests for its list");
+    }
+
+    private async Task PutAndCheckAsync(string name, Stream content, CancellationToken cancellationToken)
     {
         string key = _prefix + name;
         long length = content.Length;
@@ -94,33 +201,20 @@ internal sealed class S3Store : IBackupStore
                 new PutObjectRequest
                 {
                     BucketName = _bucket, Key = key, InputStream = content, AutoCloseStream = false,
-                    UseChunkEncoding = false,
+                    UseChunkEncoding = false, MD5Digest = await Md5Async(content, 0, length, cancellationToken),
                 },
                 cancellationToken)
             : PutInPartsAsync(key, content, cancellationToken));
         GetObjectMetadataResponse kept = await _client.GetObjectMetadataAsync(_bucket, key, cancellationToken);
-        if (kept.ContentLength == length)
+        if (kept.ContentLength != length)
         {
-            return true;
+            // Otherwise the next listing would count it as a backup.
+            await DeleteAsync(name, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            throw new BackupException(
+                $"{Scheme}{_bucket}/{key}: the store keeps {kept.ContentLength} bytes, but was sent {length}. It "
+                + "cannot keep backups. Use another store, or a newer version of it.");
         }
-
-        // Otherwise the next listing would count it as a backup.
-        await DeleteAsync(name, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        throw new BackupException(
-            $"{Scheme}{_bucket}/{key}: the store keeps {kept.ContentLength} bytes, but was sent {length}. It cannot "
-            + "keep backups. Use another store, or a newer version of it.");
-    });
-
-    /// <inheritdoc/>
-    public Task<Stream> OpenAsync(string name, CancellationToken cancellationToken) => DoingAsync(async () =>
-        (await _client.GetObjectAsync(_bucket, _prefix + name, cancellationToken)).ResponseStream);
-
-    /// <inheritdoc/>
-    public Task DeleteAsync(string name, CancellationToken cancellationToken) => DoingAsync(
-        () => _client.DeleteObjectAsync(_bucket, _prefix + name, cancellationToken));
-
-    /// <inheritdoc/>
-    public void Dispose() => _client.Dispose();
+    }
 
     private async Task PutInPartsAsync(string key, Stream content, CancellationToken cancellationToken)
     {
@@ -131,13 +225,13 @@ internal sealed class S3Store : IBackupStore
             List<PartETag> parts = [];
             for (long sent = 0; sent < content.Length; sent += PartBytes)
             {
-                content.Position = sent;
+                long size = Math.Min(PartBytes, content.Length - sent);
                 UploadPartResponse part = await _client.UploadPartAsync(
                     new UploadPartRequest
                     {
                         BucketName = _bucket, Key = key, UploadId = upload.UploadId, PartNumber = parts.Count + 1,
-                        InputStream = content, PartSize = Math.Min(PartBytes, content.Length - sent),
-                        UseChunkEncoding = false,
+                        InputStream = content, PartSize = size, UseChunkEncoding = false,
+                        MD5Digest = await Md5Async(content, sent, size, cancellationToken),
                     },
                     cancellationToken);
                 parts.Add(new PartETag(parts.Count + 1, part.ETag));
@@ -160,24 +254,20 @@ internal sealed class S3Store : IBackupStore
         }
     }
 
-    private async Task<T> DoingAsync<T>(Func<Task<T>> work)
+    private async Task DoingAsync(Func<Task> work, CancellationToken cancellationToken)
     {
         try
         {
-            return await work();
+            await work();
         }
-        catch (Exception e) when (e is AmazonClientException or AmazonServiceException or HttpRequestException
-            or IOException or TimeoutException)
+        catch (Exception e) when (e is not BackupException && !cancellationToken.IsCancellationRequested)
         {
-            string advice = e is AmazonS3Exception { StatusCode: System.Net.HttpStatusCode.NotFound }
-                ? "Create the bucket."
-                : e is AmazonServiceException { StatusCode: System.Net.HttpStatusCode.Forbidden }
-                ? "Allow these credentials to list, read, write and delete there."
-                : e is AmazonClientException
-                ? "If it asks for credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or give the machine a "
-                    + "role."
-                : "Check whether it can be reached from here.";
-            throw new BackupException($"{Scheme}{_bucket}/{_prefix}: {e.Message.TrimEnd('.')}. {advice}", e);
+            // Each source of credentials throws its own kinds of exception.
+            throw new BackupException($"{Scheme}{_bucket}/{_prefix}: {Causes(e)}. {AdviceFor(e)}", e);
+        }
+        catch (Exception) when (cancellationToken.IsCancellationRequested)
+        {
+            throw new OperationCanceledException(cancellationToken);
         }
     }
 }

@@ -23,7 +23,7 @@ internal sealed class ZooKeeperSnapshotFile
 
     private ZooKeeperSnapshotFile(Stream output) => _output = output;
 
-    /// <summary>Writes the file into a ZooKeeper's data directory, which must be empty.</summary>
+    /// <summary>Writes the file into a ZooKeeper's data directory, which must have no data yet.</summary>
     /// <param name="data">The directory (<c>dataDir</c>).</param>
     /// <param name="machine">The state, without ephemeral znodes.</param>
     /// <returns>The file.</returns>
@@ -31,13 +31,8 @@ internal sealed class ZooKeeperSnapshotFile
     public static string Write(string data, CoordStateMachine machine)
     {
         machine.Visit(RefuseQuotaOfRoot);
-        string folder = Path.Combine(data, "version-2");
+        string folder = Path.Combine(TargetFolder.ForZooKeeper(data), "version-2");
         Directory.CreateDirectory(folder);
-        if (Directory.EnumerateFileSystemEntries(folder).Any())
-        {
-            throw new StartupException($"{folder} is not empty; export into a new folder.");
-        }
-
         string file = Path.Combine(folder, $"snapshot.{machine.LastApplied:x}");
         string aside = file + ".tmp";
         using (FileStream output = PrivateFiles.Open(aside, FileMode.CreateNew, 1 << 16))

@@ -17,19 +17,6 @@ internal sealed class ImportTarget : ILogStoreObserver
     private bool _persisted;
     private StorageException? _failure;
 
-    /// <summary>Refuses a folder that holds a silo's data already.</summary>
-    /// <exception cref="StartupException">The folder holds a silo's data.</exception>
-    public static void CheckFree(string path)
-    {
-        // Does not open it. That would replace files, and their owner might no longer be the silo's user.
-        if (DataDirectory.Exists(path)
-            || (Directory.Exists(path) && Directory.EnumerateFiles(path, "snapshot-*").Any()))
-        {
-            throw new StartupException(
-                $"{path} holds a silo's data already, or those of an earlier attempt. Use an empty folder.");
-        }
-    }
-
     /// <summary>Writes the tree, then reads it back and compares digests.</summary>
     /// <param name="path">The data directory.</param>
     /// <param name="voters">The members of the group that starts from it.</param>
@@ -37,7 +24,7 @@ internal sealed class ImportTarget : ILogStoreObserver
     /// <exception cref="StorageException">It cannot be written, or does not read back.</exception>
     public static void Write(string path, IEnumerable<ReplicaId> voters, CoordStateMachine machine)
     {
-        CheckFree(path);
+        TargetFolder.ForSilo(path);
         var target = new ImportTarget();
         var metadata = new SnapshotMetadata(
             new LogIndex(machine.LastApplied), TermOf(machine.LastApplied), QuorumConfig.Create([.. voters]).Encode());

@@ -36,7 +36,7 @@ internal sealed record NewData(string[] Folders, ReplicaId[] Members)
     /// <exception cref="StartupException">An option is missing or not valid, or a folder is in use.</exception>
     public static NewData Of(ParseResult parsed, bool isCheck)
     {
-        string[] folders = isCheck ? [] : [.. (parsed.GetValue(Data) ?? []).Select(Path.GetFullPath)];
+        string[] folders = isCheck ? [] : [.. (parsed.GetValue(Data) ?? []).Select(TargetFolder.ForSilo)];
         if (folders.Length == 0 && !isCheck)
         {
             throw new StartupException("Pass the new data directory with --data FOLDER, or --check to only read.");
@@ -50,12 +50,17 @@ internal sealed record NewData(string[] Folders, ReplicaId[] Members)
                 + "members with --voters, for instance --voters 1,2,3.");
         }
 
-        Array.ForEach(folders, ImportTarget.CheckFree);
-        return new NewData(folders, voters);
+        return folders.Distinct().Count() == folders.Length
+            ? new NewData(folders, voters)
+            : throw new StartupException("--data names the same folder twice. Each member needs its own.");
     }
 
-    /// <summary>A path next to the first folder, for work in progress.</summary>
-    public string Beside(string suffix) => Folders[0].TrimEnd('/') + suffix;
+    /// <summary>
+    /// A path for work in progress, on the disk of the first folder. A folder that exists may be a mounted disk, beside
+    /// which nothing can be written.
+    /// </summary>
+    public string Beside(string suffix) =>
+        Directory.Exists(Folders[0]) ? Path.Combine(Folders[0], suffix) : Folders[0] + suffix;
 
     /// <summary>Writes a tree into each folder, and reads it back.</summary>
     /// <param name="machine">The tree.</param>
@@ -72,7 +77,7 @@ internal sealed record NewData(string[] Folders, ReplicaId[] Members)
     private static ReplicaId[] Parse(string list)
     {
         var voters = new List<ReplicaId>();
-        foreach (string part in list.Split(',', StringSplitOptions.TrimEntries))
+        foreach (string part in Wal.InputList.Split(list).DefaultIfEmpty(list))
         {
             voters.Add(byte.TryParse(part, out byte id) && id > 0
                 ? new ReplicaId(id)

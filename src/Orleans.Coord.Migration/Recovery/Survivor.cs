@@ -72,15 +72,11 @@ internal sealed class Survivor
     /// <param name="target">The new one.</param>
     /// <param name="acceptTailLoss">Whether to cut off a damaged last batch.</param>
     /// <exception cref="StartupException">It is in use, damaged, not a member's, or belongs to a group that needs no
-    /// recovery; or the new directory is not empty.</exception>
+    /// recovery; or the new directory cannot be used.</exception>
     public static Survivor Read(string path, string target, bool acceptTailLoss)
     {
         path = System.IO.Path.GetFullPath(path);
-        if (Directory.Exists(target) && Directory.EnumerateFileSystemEntries(target).Any())
-        {
-            throw new StartupException($"{target} is not empty; pass a new directory with --to.");
-        }
-
+        TargetFolder.ForSilo(target);
         SavedState.RequireData(path);
         (ReplicaId id, string ensemble) = DirectoryOwner.Find(path, new NativeDisk())
             ?? throw new StartupException(

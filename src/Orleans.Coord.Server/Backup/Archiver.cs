@@ -36,7 +36,8 @@ internal sealed class Archiver : IAsyncDisposable
     private readonly BackupProgress _progress = new();
     private readonly CancellationTokenSource _stop = new();
     private Task _running = Task.CompletedTask;
-    private string? _ownLine;
+    private ArchiveFile? _newestPiece;
+    private ArchiveFile? _removedBefore;
     private long _seen;
     private int _quietLooks;
     private bool _isFailing;
@@ -148,10 +149,12 @@ internal sealed class Archiver : IAsyncDisposable
         }
     }
 
-    private async Task LookAsync()
+    // Returns the lines with their snapshots and their newest pieces, and the oldest pieces of one line.
+    private async Task<IReadOnlyList<ArchiveLine>> ListAsync(string? after, string? withOldest)
     {
-        var outline = new ArchiveOutline(_ownLine);
+        var outline = new ArchiveOutline(withOldest);
         Task listing = WithinAsync(_patience, limit => _store.ListAsync(
+            after,
             name =>
             {
                 // A long listing may take its time, as long as it goes on.
@@ -161,8 +164,34 @@ internal sealed class Archiver : IAsyncDisposable
             limit.Token));
         // The listing may show that the archive has the backlog already. So the check comes late.
         await LimitLogDuringAsync(listing, _progress.Zxid, _patience);
-        IReadOnlyList<ArchiveLine> lines = outline.ToLines();
+        return outline.ToLines();
+    }
+
+    // After the name of the newest known piece come the newer pieces, the line's snapshots, and newer lines. That is
+    // one request, where the whole archive takes dozens. Only if the own line is not found there is everything listed.
+    private async Task<(Duty Duty, ArchiveLine? Own, long Applied)> FindOwnLineAsync()
+    {
+        IReadOnlyList<ArchiveLine> lines = await ListAsync(_newestPiece?.Name[..^1], withOldest: null);
+        if (_newestPiece is { } known && !lines.Any(line => line.Name == known.Line && line.Pieces.Count > 0))
+        {
+            _newestPiece = null;
+            return await FindOwnLineAsync();
+        }
+
         (Duty duty, ArchiveLine? own, long applied) = await AskAsync(replica => Judge(replica, lines));
+        if (duty == Duty.Begin && _newestPiece is not null)
+        {
+            _newestPiece = null;
+            return await FindOwnLineAsync();
+        }
+
+        _newestPiece = duty == Duty.Unknown ? _newestPiece : own?.Pieces is [.., var newest] ? newest : null;
+        return (duty, own, applied);
+    }
+
+    private async Task LookAsync()
+    {
+        (Duty duty, ArchiveLine? own, long applied) = await FindOwnLineAsync();
         if (duty == Duty.Unknown)
         {
             return;
@@ -184,7 +213,6 @@ internal sealed class Archiver : IAsyncDisposable
 
         // A store that can be listed may still refuse uploads. So a log that was let go is kept again only after one.
         await KeepLogFromAsync(_isLogLetGo && duty == Duty.Continue ? null : archived - Kept);
-        _ownLine = own.Name;
         _progress.Reached(archived);
         if (duty != Duty.None)
         {
@@ -363,14 +391,22 @@ internal sealed class Archiver : IAsyncDisposable
     {
         // The newest file must confirm the time, because this member may not have compared its clock yet.
         DateTimeOffset confirmed = now < own.Tip.Time ? now : own.Tip.Time;
-        IReadOnlyList<ArchiveFile> old = _settings.KeepDays == 0
-            ? []
-            : own.NotNeededSince(confirmed.AddDays(-_settings.KeepDays));
+        DateTimeOffset since = confirmed.AddDays(-_settings.KeepDays);
+        // Files become needless only when another snapshot is old enough to start from, so about once a day.
+        ArchiveFile? first = own.Snapshots.LastOrDefault(one => one.Time <= since);
+        if (_settings.KeepDays == 0 || first is null || first == _removedBefore)
+        {
+            return;
+        }
+
+        IReadOnlyList<ArchiveFile> old = (await ListAsync(null, own.Name))
+            .FirstOrDefault(line => line.Name == own.Name)?.NotNeededSince(since) ?? [];
         foreach (ArchiveFile file in old)
         {
             await WithinAsync(_patience, limit => _store.DeleteAsync(file.Name, limit.Token));
         }
 
+        _removedBefore = old.Count < ArchiveOutline.MostOld ? first : null;
         if (old.Count > 0)
         {
             BackupLog.Removed(_logger, old.Count, _settings.KeepDays);

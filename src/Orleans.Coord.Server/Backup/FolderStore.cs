@@ -13,7 +13,7 @@ internal sealed class FolderStore(string folder) : IBackupStore
     private volatile bool _isWriter;
 
     /// <inheritdoc/>
-    public Task ListAsync(Action<string> found, CancellationToken cancellationToken) => Doing(async () =>
+    public Task ListAsync(string? after, Action<string> found, CancellationToken cancellationToken) => Doing(async () =>
     {
         CheckThere();
         // A mounted disk has a folder that only root may read.
@@ -24,7 +24,11 @@ internal sealed class FolderStore(string folder) : IBackupStore
             cancellationToken.ThrowIfCancellationRequested();
             if (!file.EndsWith(Unfinished, StringComparison.Ordinal))
             {
-                found(Path.GetRelativePath(folder, file).Replace(Path.DirectorySeparatorChar, '/'));
+                string name = Path.GetRelativePath(folder, file).Replace(Path.DirectorySeparatorChar, '/');
+                if (string.CompareOrdinal(name, after) > 0)
+                {
+                    found(name);
+                }
             }
             else if (_isWriter && IsAbandoned(file))
             {
@@ -89,8 +93,12 @@ internal sealed class FolderStore(string folder) : IBackupStore
     });
 
     /// <inheritdoc/>
-    public Task<Stream> OpenAsync(string name, CancellationToken cancellationToken) =>
-        Doing(() => Task.FromResult<Stream>(File.OpenRead(Path.Combine(folder, name))));
+    public Task GetAsync(string name, Stream target, CancellationToken cancellationToken) => Doing(async () =>
+    {
+        await using FileStream file = File.OpenRead(Path.Combine(folder, name));
+        await file.CopyToAsync(target, cancellationToken);
+        return true;
+    });
 
     /// <inheritdoc/>
     public Task DeleteAsync(string name, CancellationToken cancellationToken) => Doing(() =>

@@ -4,16 +4,19 @@ namespace Orleans.Coord.Server.Backup;
 internal interface IBackupStore : IDisposable
 {
     /// <summary>Reports the name of each file, one after the other and in any order.</summary>
+    /// <param name="after">Leaves out the names up to this one, in ordinal order; null for none.</param>
+    /// <param name="found">Takes a name.</param>
+    /// <param name="cancellationToken">Ends the listing.</param>
     /// <exception cref="BackupException">The store does not answer, or refuses.</exception>
-    Task ListAsync(Action<string> found, CancellationToken cancellationToken);
+    Task ListAsync(string? after, Action<string> found, CancellationToken cancellationToken);
 
     /// <summary>Writes a file, whole or not at all. Replaces a file with the same name.</summary>
     /// <exception cref="BackupException">The store does not answer, or refuses.</exception>
     Task PutAsync(string name, Stream content, CancellationToken cancellationToken);
 
-    /// <summary>Opens a file for reading, from its beginning to its end.</summary>
+    /// <summary>Copies a whole file into an empty stream that can seek.</summary>
     /// <exception cref="BackupException">The store does not answer, refuses, or has no such file.</exception>
-    Task<Stream> OpenAsync(string name, CancellationToken cancellationToken);
+    Task GetAsync(string name, Stream target, CancellationToken cancellationToken);
 
     /// <summary>Deletes a file, if it exists.</summary>
     /// <exception cref="BackupException">The store does not answer, or refuses.</exception>
@@ -29,7 +32,7 @@ internal static class BackupStoreExtensions
         this IBackupStore store, CancellationToken cancellationToken)
     {
         List<string> names = [];
-        await store.ListAsync(names.Add, cancellationToken);
+        await store.ListAsync(null, names.Add, cancellationToken);
         return names;
     }
 }

@@ -4,8 +4,9 @@ namespace Orleans.Coord.Server;
 internal sealed class BackupSettings
 {
     [Setting(
-        "Where to store backups: an existing folder, or `s3://BUCKET/PREFIX`. Must be the same on all members, and "
-        + "different for each ensemble. By default there are no backups; see `docs/BACKUP.md`")]
+        "Where to store backups: an existing folder that all members share, or `s3://BUCKET/PREFIX`. Must be the same "
+        + "on all members, and different for each ensemble. By default there are no backups; see "
+        + "`docs/BACKUP.md`")]
     public string To { get; set; } = "";
 
     [Setting("How often the newest part of the log is added to the backup", Min = 100, Max = 86_400_000, Unit = "ms")]

@@ -413,6 +413,49 @@ public sealed class BackupTests : IDisposable
     }
 
     [Fact]
+    public async Task The_whole_archive_is_listed_only_to_remove_old_files_or_when_the_line_is_gone()
+    {
+        using var store = new SlowStore(_folder.FullName);
+        store.GoOn();
+        var clock = new ShiftedClock(TimeProvider.System) { Days = -3 };
+        await using var silo = new TestEnsemble(1, Settings(("KeepDays", "1"), ("SnapshotIntervalMs", "3600000")))
+        {
+            Environment = new SiloEnvironment { OpenBackups = _ => store, Time = clock },
+        };
+        await silo.StartAndServeAsync();
+        int writes = 0;
+        async Task WriteAsync()
+        {
+            using var client = Writer.Connect(silo, 1);
+            await BackedUpAsync(silo, 1, client.Create($"/n{writes++}"));
+        }
+
+        await WriteAsync();
+        await WriteAsync();
+        int whole = store.WholeListings;
+        await WriteAsync();
+        await WriteAsync();
+        Assert.Equal(whole, store.WholeListings);
+
+        ArchiveFile oldest = Assert.Single(await LinesAsync()).Snapshots[0];
+        for (int day = -2; day <= 2; day += 2)
+        {
+            await silo.StopAsync(1);
+            clock.Days = day;
+            await silo.StartAndServeAsync();
+            await WriteAsync();
+            await WriteAsync();
+        }
+
+        await Eventually.TrueAsync(async () => !(await LinesAsync())[^1].Files.Contains(oldest), "old files to go");
+        ArchiveLine line = Assert.Single(await LinesAsync());
+        Assert.Equal(writes, CountOf(await ReadAsync(line, RestorePoint.Newest)));
+
+        Directory.Move(Path.Combine(_folder.FullName, line.Name), Path.Combine(_folder.FullName, "lost+found"));
+        await Eventually.TrueAsync(async () => await LinesAsync() is [.., { Snapshots.Count: > 0 }], "a new line");
+    }
+
+    [Fact]
     public async Task Members_share_one_line_and_another_one_goes_on_when_a_member_stops()
     {
         await using var ensemble = new TestEnsemble(3, Settings());
@@ -473,16 +516,19 @@ public sealed class BackupTests : IDisposable
 
         public int Looks { get; private set; }
 
+        public int WholeListings { get; private set; }
+
         public Action? DuringUpload { get; set; }
 
         public Task HasSnapshot => _hasSnapshot.Task.Soon();
 
         public void GoOn() => _goOn.TrySetResult();
 
-        public Task ListAsync(Action<string> found, CancellationToken cancellationToken)
+        public Task ListAsync(string? after, Action<string> found, CancellationToken cancellationToken)
         {
             Looks++;
-            return _folder.ListAsync(found, cancellationToken);
+            WholeListings += after is null ? 1 : 0;
+            return _folder.ListAsync(after, found, cancellationToken);
         }
 
         public async Task PutAsync(string name, Stream content, CancellationToken cancellationToken)
@@ -497,8 +543,8 @@ public sealed class BackupTests : IDisposable
             await _folder.PutAsync(name, content, cancellationToken);
         }
 
-        public Task<Stream> OpenAsync(string name, CancellationToken cancellationToken) =>
-            _folder.OpenAsync(name, cancellationToken);
+        public Task GetAsync(string name, Stream target, CancellationToken cancellationToken) =>
+            _folder.GetAsync(name, target, cancellationToken);
 
         public Task DeleteAsync(string name, CancellationToken cancellationToken) =>
             _folder.DeleteAsync(name, cancellationToken);

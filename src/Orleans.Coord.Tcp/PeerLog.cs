@@ -90,11 +90,6 @@ internal static partial class PeerLog
     public static partial void Fault(ILogger logger, Exception exception, string other);
 
     [LoggerMessage(
-        223, LogLevel.Warning,
-        "{Count} more lines about closed connections on the port for members left out")]
-    public static partial void LeftOut(ILogger logger, long count);
-
-    [LoggerMessage(
         224, LogLevel.Error,
         "Closed the link from member {Peer}: {Reason}. That is impossible. That member's program or data is damaged, "
         + "or somebody impersonates it. This member ignores the message")]

@@ -4,7 +4,7 @@ using System.Net.Sockets;
 namespace Orleans.Coord.Tcp;
 
 /// <summary>Settings of a member's links to the others. The defaults suit a local network.</summary>
-public sealed record PeerTransportOptions
+public sealed partial record PeerTransportOptions
 {
     /// <summary>Who this member is.</summary>
     public required ReplicaId Self { get; init; }
@@ -137,12 +137,6 @@ public sealed record PeerTransportOptions
 
     /// <summary>How long a transport that stops waits until its last envelopes are taken.</summary>
     public TimeSpan StopTimeout { get; init; } = TimeSpan.FromMilliseconds(500);
-
-    /// <summary>
-    /// The most lines per second about closed connections. The rest is only counted, so nobody can flood the log.
-    /// A quarter of them is kept for reasons that are new in that second.
-    /// </summary>
-    public int MaxLogLinesPerSecond { get; init; } = 20;
 
     /// <summary>The most members that are linked before they are known here. Further ones are refused.</summary>
     public int MaxGuests { get; init; } = CoordLimits.MaxGuests;

@@ -250,7 +250,6 @@ public sealed partial class TcpPeerTransport : IPeerTransport, IAsyncDisposable
                 if (Environment.TickCount64 - second >= 1000)
                 {
                     second = Environment.TickCount64;
-                    incoming.NextSecond();
                     _context.Options.Tls?.Look();
                     DropGuests();
                 }

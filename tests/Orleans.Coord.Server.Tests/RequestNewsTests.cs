@@ -355,27 +355,6 @@ public sealed class RequestNewsTests : IDisposable
     }
 
     [Fact]
-    public void A_file_of_the_audit_log_has_what_was_appended_in_whatever_pieces()
-    {
-        byte[] expected = new byte[4_000_000];
-        new Random(1).NextBytes(expected);
-        int done = 0;
-        // The large ones go past the system's cache, except for their ends.
-        foreach (int[] sizes in (int[][])[[1, 500_000, 5000], [262_144, 4095, 1_500_001, 0, 300_000], [100, 900_000]])
-        {
-            using AuditFile file = AuditFile.Open(Audit);
-            Assert.Equal(done, file.Length);
-            foreach (int size in sizes)
-            {
-                file.Append(expected.AsSpan(done, size));
-                done += size;
-                Assert.Equal(done, file.Length);
-                Assert.True(expected.AsSpan(0, done).SequenceEqual(File.ReadAllBytes(Audit)), $"after {done} bytes");
-            }
-        }
-    }
-
-    [Fact]
     public async Task Many_lines_are_written_in_order()
     {
         const int Lines = 100_000;

@@ -33,7 +33,7 @@ public sealed class MalformedInputTests
     [Fact]
     public async Task A_damaged_greeting_is_never_welcome()
     {
-        await using Member member = new Member(Member.Configure(2)[0] with { MaxLogLinesPerSecond = 5 }).Start();
+        await using Member member = new Member(Member.Configure(2)[0]).Start();
         byte[] good = RawPeer.HelloOf(2, 1, Incarnation).Encode();
         for (int i = 0; i < good.Length; i++)
         {
@@ -45,8 +45,6 @@ public sealed class MalformedInputTests
         }
 
         await Eventually.TrueAsync(() => member.Counters.ConnectionsMalformed == good.Length, "all are refused");
-        await Eventually.TrueAsync(() => member.Log.Count(223) > 0, "the lines left out are counted");
-        Assert.InRange(member.Log.Count(221), 5, good.Length - 1);
         Assert.Equal(0, member.Registry.Calls);
         await AssertHealthyAsync(member);
     }

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using System.Threading.RateLimiting;
 using Microsoft.Extensions.Logging;
 
 namespace Orleans.Coord.Server.Figures;
@@ -6,7 +7,8 @@ namespace Orleans.Coord.Server.Figures;
 /// <summary>
 /// Leaves out repeated log lines. The same line, apart from ports, is written a few times at once, and then every ten
 /// seconds. Before it, another line says how many were left out. An event whose lines differ is limited too, at a
-/// higher rate. Critical lines and debug lines always pass.
+/// higher rate. Critical lines and debug lines always pass. Every line of a server comes through here, so no port
+/// needs a limit of its own.
 /// </summary>
 internal sealed partial class CalmLoggers(ILoggerFactory inner, TimeProvider time) : ILoggerFactory
 {
@@ -16,13 +18,14 @@ internal sealed partial class CalmLoggers(ILoggerFactory inner, TimeProvider tim
     private const int MostChars = 32_000;
     private const int MostComparedChars = 1000;
     private const int LinesOfEventAtOnce = 30;
-    private const long MsBetweenLines = 10_000;
-    private const long MsBetweenLinesOfEvent = 2_000;
+    private const int LinesOfEventPerPeriod = 5;
 
-    private readonly long _start = time.GetTimestamp();
     private readonly Lock _gate = new();
     private readonly Dictionary<(string Category, int Event, string Text), Allowance> _lines = [];
     private readonly Dictionary<(string Category, int Event), Allowance> _events = [];
+
+    /// <summary>The time after which a repeated line is written again.</summary>
+    public TimeSpan Period { get; init; } = TimeSpan.FromSeconds(10);
 
     public ILogger CreateLogger(string categoryName) =>
         new Calm(this, inner.CreateLogger(categoryName), categoryName);
@@ -35,7 +38,7 @@ internal sealed partial class CalmLoggers(ILoggerFactory inner, TimeProvider tim
     private long? Judge(string category, int id, string text, bool isNews, out long seconds)
     {
         string key = Port().Replace(text[..Math.Min(text.Length, MostComparedChars)], ":*");
-        long now = (long)time.GetElapsedTime(_start).TotalMilliseconds;
+        long now = time.GetTimestamp();
         lock (_gate)
         {
             if (_lines.Count >= MostKept)
@@ -45,10 +48,10 @@ internal sealed partial class CalmLoggers(ILoggerFactory inner, TimeProvider tim
             }
 
             int atOnce = isNews ? NewsAtOnce : WarningsAtOnce;
-            Allowance line = Find(_lines, (category, id, key), atOnce, MsBetweenLines, now);
-            Allowance ofEvent = Find(_events, (category, id), LinesOfEventAtOnce, MsBetweenLinesOfEvent, now);
-            seconds = (now - line.WrittenMs) / 1000;
-            if ((!line.Has(now) ? line : !ofEvent.Has(now) ? ofEvent : null) is { } spent)
+            Allowance line = Find(_lines, (category, id, key), atOnce, perPeriod: 1);
+            Allowance ofEvent = Find(_events, (category, id), LinesOfEventAtOnce, LinesOfEventPerPeriod);
+            seconds = (long)time.GetElapsedTime(line.WrittenAt, now).TotalSeconds;
+            if ((!line.HasToken() ? line : !ofEvent.HasToken() ? ofEvent : null) is { } spent)
             {
                 spent.Held++;
                 return null;
@@ -61,13 +64,18 @@ internal sealed partial class CalmLoggers(ILoggerFactory inner, TimeProvider tim
         }
     }
 
-    private static Allowance Find<TKey>(
-        Dictionary<TKey, Allowance> all, TKey key, int atOnce, long msBetween, long now)
+    private Allowance Find<TKey>(Dictionary<TKey, Allowance> all, TKey key, int atOnce, int perPeriod)
         where TKey : notnull
     {
         if (!all.TryGetValue(key, out Allowance? found))
         {
-            all[key] = found = new Allowance(atOnce, msBetween, now);
+            // Without a timer of its own, a bucket is refilled when it is asked, and needs no disposal.
+            var bucket = new TokenBucketRateLimiter(new()
+            {
+                TokenLimit = atOnce, TokensPerPeriod = perPeriod, ReplenishmentPeriod = Period,
+                AutoReplenishment = false,
+            });
+            all[key] = found = new Allowance(bucket) { WrittenAt = time.GetTimestamp() };
         }
 
         return found;
@@ -76,23 +84,18 @@ internal sealed partial class CalmLoggers(ILoggerFactory inner, TimeProvider tim
     [GeneratedRegex(@"(?<=[\d\]a-zA-Z]):\d+")]
     private static partial Regex Port();
 
-    // A few may pass at once. Each of them becomes available again after a while.
-    private sealed class Allowance(int atOnce, long msBetween, long nowMs)
+    private sealed class Allowance(TokenBucketRateLimiter bucket)
     {
-        // The time at which all would be available again.
-        private long _fullMs = nowMs;
-
         public long Held { get; set; }
 
-        public long WrittenMs { get; private set; } = nowMs;
+        public long WrittenAt { get; set; }
 
-        public bool Has(long now) => Math.Max(_fullMs, now) + msBetween <= now + (atOnce * msBetween);
+        public bool HasToken() => bucket.TryReplenish() && bucket.GetStatistics()!.CurrentAvailablePermits > 0;
 
         public void Take(long now)
         {
-            _fullMs = Math.Max(_fullMs, now) + msBetween;
-            WrittenMs = now;
-            Held = 0;
+            bucket.AttemptAcquire().Dispose();
+            (WrittenAt, Held) = (now, 0);
         }
     }
 

@@ -1,22 +1,10 @@
 using System.Collections.Concurrent;
-using System.Runtime.InteropServices;
-using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Server.Requests;
 
-/// <summary>
-/// A file of the audit log. Many lines are written past the system's cache. That takes a quarter of the processor time,
-/// and leaves the cache's memory to the data. One thread at a time may use it.
-/// </summary>
+/// <summary>A file of the audit log, which no other silo may write. One thread at a time may use it.</summary>
 internal sealed class AuditFile : IDisposable
 {
-    // Past the cache, a file system takes whole blocks, from memory that begins at a multiple of a block's size.
-    private const int BlockBytes = 4096;
-
-    // Writing fewer past the cache would take longer.
-    private const int ManyBytes = 256 << 10;
-    private const int MostAtOnce = 1 << 20;
-
     // Linux's EAGAIN.
     private const int LockIsHeld = 11;
 
@@ -25,8 +13,6 @@ internal sealed class AuditFile : IDisposable
 
     // No other silo can write the file while this is open.
     private readonly FileStream _file;
-    private IDiskFile? _pastCache;
-    private Memory<byte> _blocks;
 
     private AuditFile(FileStream file) => _file = file;
 
@@ -79,54 +65,14 @@ internal sealed class AuditFile : IDisposable
     }
 
     /// <summary>Writes lines at the end. Other processes can read them at once.</summary>
-    public void Append(ReadOnlySpan<byte> lines)
-    {
-        if (lines.Length >= ManyBytes && OperatingSystem.IsLinux())
-        {
-            int untilBlock = (int)(-Length & (BlockBytes - 1));
-            _file.Write(lines[..untilBlock]);
-            lines = lines[untilBlock..];
-            while (lines.Length >= BlockBytes && TryWriteBlocks(ref lines))
-            {
-            }
-        }
-
-        _file.Write(lines);
-    }
+    public void Append(ReadOnlySpan<byte> lines) => _file.Write(lines);
 
     /// <inheritdoc/>
-    public void Dispose()
-    {
-        _pastCache?.Dispose();
-        Close(_file);
-    }
+    public void Dispose() => Close(_file);
 
     private static void Close(FileStream file)
     {
         _open.TryRemove(new(file.Name, file));
         file.Dispose();
-    }
-
-    private bool TryWriteBlocks(ref ReadOnlySpan<byte> lines)
-    {
-        if (_pastCache is null)
-        {
-            // Not by its name, which an operator may have changed.
-            _pastCache = new NativeDisk().Open($"/proc/self/fd/{_file.SafeFileHandle.DangerousGetHandle()}");
-            byte[] array = GC.AllocateUninitializedArray<byte>(MostAtOnce + BlockBytes, pinned: true);
-            int start = (int)(-Marshal.UnsafeAddrOfPinnedArrayElement(array, 0) & (BlockBytes - 1));
-            _blocks = array.AsMemory(start, MostAtOnce);
-        }
-
-        int count = Math.Min(lines.Length, MostAtOnce) & -BlockBytes;
-        lines[..count].CopyTo(_blocks.Span);
-        if (!_pastCache.TryWritePastCache(Length, _blocks.Span[..count]))
-        {
-            return false;
-        }
-
-        _file.Position += count;
-        lines = lines[count..];
-        return true;
     }
 }

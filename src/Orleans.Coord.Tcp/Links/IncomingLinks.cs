@@ -13,7 +13,6 @@ namespace Orleans.Coord.Tcp;
 /// </summary>
 internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer, Action<Hello, EndPoint?> heardOf)
 {
-    private readonly StrangerLog _log = new(context.Logger, context.Options.MaxLogLinesPerSecond);
     private readonly ConcurrentDictionary<ReplicaId, NumberedLink> _links = new();
     private readonly ConcurrentDictionary<NetworkStream, Task> _serving = new();
     private readonly Lock _registering = new();
@@ -31,7 +30,8 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
         if (_strangers.Add(newcomer, newcomer.Remote) is { } evicted)
         {
             context.Counters.AddRefused();
-            _log.Refused(
+            PeerLog.Refused(
+                context.Logger,
                 newcomer.Remote,
                 $"{context.Options.MaxStrangers} connections have not identified themselves yet; the oldest is closed");
             evicted.Stream.Dispose();
@@ -92,9 +92,6 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
             link.Connection.Tick();
         }
     }
-
-    /// <summary>Called once a second.</summary>
-    public void NextSecond() => _log.NextSecond();
 
     /// <summary>
     /// Closes all connections and waits until the last one has ended. Nothing may be accepted afterwards.
@@ -160,7 +157,7 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
         catch (PeerRefusedException exception)
         {
             context.Counters.AddRefused();
-            _log.Refused(newcomer.Remote, exception.Message);
+            PeerLog.Refused(context.Logger, newcomer.Remote, exception.Message);
         }
         catch (Exception exception) when (
             exception is OperationCanceledException or AuthenticationException or InvalidDataException or IOException
@@ -169,7 +166,7 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
             if (!stopping.IsCancellationRequested && !newcomer.Eviction.IsCancellationRequested)
             {
                 context.Counters.AddMalformed();
-                _log.Malformed(newcomer.Remote, Describe(exception));
+                PeerLog.Malformed(context.Logger, newcomer.Remote, Describe(exception));
             }
         }
         finally
@@ -193,7 +190,7 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
         catch (InvalidDataException exception)
         {
             context.Counters.AddMalformed();
-            _log.Malformed(remote, exception.Message);
+            PeerLog.Malformed(context.Logger, remote, exception.Message);
         }
         finally
         {

@@ -3,13 +3,18 @@ using Orleans.Coord.Consensus;
 namespace Orleans.Coord.Wal.Tests;
 
 /// <summary>The whole store with its threads on the machine's own disk.</summary>
-public sealed class RealDiskTests : IDisposable
+public abstract class RealDiskTests(IDisk disk) : IDisposable
 {
     private static readonly WalOptions Options = Make.SmallOptions with { OwnThreads = true, LargeSnapshotBytes = 1 };
     private readonly TempFolder _folder = new();
-    private readonly Recorder _recorder = new();
 
-    public void Dispose() => _folder.Dispose();
+    private protected Recorder Recorder { get; } = new();
+
+    public void Dispose()
+    {
+        _folder.Dispose();
+        GC.SuppressFinalize(this);
+    }
 
     [Fact]
     public void Entries_and_hard_state_survive_a_restart()
@@ -22,7 +27,7 @@ public sealed class RealDiskTests : IDisposable
                 directory.Log.Append(entries.AsSpan(i, 10), i == 0 ? Make.HardState(3, 2) : null, i);
             }
 
-            _recorder.WaitFor(() => _recorder.Token == 1990);
+            Recorder.WaitFor(() => Recorder.Token == 1990);
             Make.AssertEqual(entries, Make.ReadAll(directory.Log));
         }
 
@@ -44,33 +49,15 @@ public sealed class RealDiskTests : IDisposable
             {
                 Assert.True(SpinWait.SpinUntil(directory.TryBorrowWriter, Eventually.Patience));
                 directory.Log.Append([Make.Entry(i)], null, i);
-                long before = _recorder.Token;
+                long before = Recorder.Token;
                 directory.ReturnWriter(writeFirst);
-                Assert.True(before < i && (!writeFirst || _recorder.Token == i));
-                _recorder.WaitFor(() => _recorder.Token == i);
+                Assert.True(before < i && (!writeFirst || Recorder.Token == i));
+                Recorder.WaitFor(() => Recorder.Token == i);
             }
         }
 
         using DataDirectory again = Open();
         Make.AssertEqual(Make.Entries(1, 100), Make.ReadAll(again.Log));
-    }
-
-    [Fact]
-    public void A_full_segment_keeps_only_one_descriptor()
-    {
-        using DataDirectory directory = Open();
-        for (int i = 1; Directory.GetFiles(directory.Path, "*.wal").Length < 3; i++)
-        {
-            directory.Log.Append([Make.Entry(i)], null, i);
-            _recorder.WaitFor(() => _recorder.Token == i);
-        }
-
-        // The check for lost files opens it too, for a moment.
-        string first = Path.Combine(Path.GetFileName(directory.Path), FileNames.Segment(1));
-        Assert.True(SpinWait.SpinUntil(
-            () => Directory.GetFiles("/proc/self/fd").Count(
-                link => new FileInfo(link).LinkTarget?.EndsWith(first, StringComparison.Ordinal) == true) == 1,
-            Eventually.Patience));
     }
 
     [Fact]
@@ -100,9 +87,9 @@ public sealed class RealDiskTests : IDisposable
             }
 
             writer.Commit();
-            _recorder.WaitFor(() => _recorder.Snapshots.Count == 1 && _recorder.Token == 1);
+            Recorder.WaitFor(() => Recorder.Snapshots.Count == 1 && Recorder.Token == 1);
             directory.Log.Append(Make.Entries(3001, 3100), null, 2);
-            _recorder.WaitFor(() => _recorder.Token == 2);
+            Recorder.WaitFor(() => Recorder.Token == 2);
             directory.Log.TrimTo(new LogIndex(2500), mayOverwrite: true);
         }
 
@@ -113,6 +100,38 @@ public sealed class RealDiskTests : IDisposable
         Assert.Equal(chunks, read);
         Assert.Equal(3100, again.Log.LastIndex.Value);
         Assert.True(again.Log.FirstIndex.Value <= 2501);
+    }
+
+    private protected DataDirectory Open()
+    {
+        DataDirectory directory = DataDirectory.Open(_folder.Path, Options, disk);
+        directory.Start(Recorder);
+        return directory;
+    }
+}
+
+/// <summary>The same with .NET's file API.</summary>
+public sealed class PortableStoreTests() : RealDiskTests(new PortableDisk());
+
+/// <summary>The same with the system calls of Linux, and what only they can do.</summary>
+public sealed class LinuxStoreTests() : RealDiskTests(new LinuxDisk())
+{
+    [Fact]
+    public void A_full_segment_keeps_only_one_descriptor()
+    {
+        using DataDirectory directory = Open();
+        for (int i = 1; Directory.GetFiles(directory.Path, "*.wal").Length < 3; i++)
+        {
+            directory.Log.Append([Make.Entry(i)], null, i);
+            Recorder.WaitFor(() => Recorder.Token == i);
+        }
+
+        // The check for lost files opens it too, for a moment.
+        string first = Path.Combine(Path.GetFileName(directory.Path), FileNames.Segment(1));
+        Assert.True(SpinWait.SpinUntil(
+            () => Directory.GetFiles("/proc/self/fd").Count(
+                link => new FileInfo(link).LinkTarget?.EndsWith(first, StringComparison.Ordinal) == true) == 1,
+            Eventually.Patience));
     }
 
     [Fact]
@@ -126,17 +145,10 @@ public sealed class RealDiskTests : IDisposable
             writer.Commit();
         }
 
-        _recorder.WaitFor(() => _recorder.Snapshots.Count == 2);
+        Recorder.WaitFor(() => Recorder.Snapshots.Count == 2);
         Assert.False(directory.Snapshots.TryPrepare(out _));
         Assert.True(SpinWait.SpinUntil(
             () => !File.Exists(directory.FileOf(Make.Metadata(1))), TimeSpan.FromMinutes(3)));
         Assert.True(File.Exists(directory.FileOf(Make.Metadata(2))));
-    }
-
-    private DataDirectory Open()
-    {
-        DataDirectory directory = DataDirectory.Open(_folder.Path, Options, new NativeDisk());
-        directory.Start(_recorder);
-        return directory;
     }
 }

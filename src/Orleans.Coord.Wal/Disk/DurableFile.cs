@@ -1,5 +1,3 @@
-using System.Runtime.InteropServices;
-
 namespace Orleans.Coord.Wal;
 
 /// <summary>
@@ -13,11 +11,14 @@ public static class DurableFile
     public static void Sync(FileStream file)
     {
         ArgumentNullException.ThrowIfNull(file);
-        file.Flush(flushToDisk: !OperatingSystem.IsLinux());
-        if (OperatingSystem.IsLinux() && Libc.Sync((int)file.SafeFileHandle.DangerousGetHandle()) != 0
-            && Marshal.GetLastPInvokeError() is not (Libc.Invalid or Libc.NotSupported))
+        file.Flush();
+        try
         {
-            throw NativeDisk.Failure("fsync", file.Name);
+            PortableCalls.Flush(file.SafeFileHandle, mayBePipe: true);
+        }
+        catch (IOException e)
+        {
+            throw new DiskException(PortableCalls.CauseOf(e), "fsync", file.Name, e.Message);
         }
     }
 
@@ -26,10 +27,7 @@ public static class DurableFile
     {
         try
         {
-            if (OperatingSystem.IsLinux())
-            {
-                new NativeDisk().SyncDirectory(Path.GetDirectoryName(Path.GetFullPath(path)) ?? "/");
-            }
+            new NativeDisk().SyncDirectory(Path.GetDirectoryName(Path.GetFullPath(path)) ?? "/");
         }
         catch (DiskException)
         {

@@ -28,7 +28,7 @@ internal sealed class NativeFile : IDiskFile
         get
         {
             long length = Libc.Seek(Descriptor, 0, 2);
-            return length >= 0 ? length : throw NativeDisk.Failure("lseek", _path);
+            return length >= 0 ? length : throw LinuxDisk.Failure("lseek", _path);
         }
     }
 
@@ -60,7 +60,7 @@ internal sealed class NativeFile : IDiskFile
             }
             else if (Marshal.GetLastPInvokeError() != Libc.Interrupted)
             {
-                throw NativeDisk.Failure("pread", _path);
+                throw LinuxDisk.Failure("pread", _path);
             }
         }
 
@@ -82,7 +82,7 @@ internal sealed class NativeFile : IDiskFile
             }
             else if (count == 0 || Marshal.GetLastPInvokeError() != Libc.Interrupted)
             {
-                throw NativeDisk.Failure("pwrite", _path);
+                throw LinuxDisk.Failure("pwrite", _path);
             }
         }
     }
@@ -93,7 +93,7 @@ internal sealed class NativeFile : IDiskFile
         // Not even EINTR is retried: after a failure the kernel may already have dropped the dirty pages.
         if (Libc.DataSync(Descriptor) != 0)
         {
-            throw NativeDisk.Failure("fdatasync", _path);
+            throw LinuxDisk.Failure("fdatasync", _path);
         }
 
         RequireName();
@@ -137,7 +137,7 @@ internal sealed class NativeFile : IDiskFile
         // Some disks have larger sectors than the caller thinks. After any other failure, nobody may try again.
         if (count < 0 && Marshal.GetLastPInvokeError() is not (Libc.Invalid or Libc.NotSupported))
         {
-            throw NativeDisk.Failure("pwrite", _path);
+            throw LinuxDisk.Failure("pwrite", _path);
         }
 
         Close(ref descriptor);
@@ -196,7 +196,7 @@ internal sealed class NativeFile : IDiskFile
     {
         if (Libc.Truncate(Descriptor, length) != 0)
         {
-            throw NativeDisk.Failure("ftruncate", _path);
+            throw LinuxDisk.Failure("ftruncate", _path);
         }
     }
 
@@ -210,7 +210,7 @@ internal sealed class NativeFile : IDiskFile
 
         if (Marshal.GetLastPInvokeError() != Libc.NotSupported)
         {
-            throw NativeDisk.Failure("fallocate", _path);
+            throw LinuxDisk.Failure("fallocate", _path);
         }
 
         Truncate(length);
@@ -235,7 +235,7 @@ internal sealed class NativeFile : IDiskFile
         int descriptor = Interlocked.Exchange(ref place, -1);
         if (descriptor >= 0 && Libc.Close(descriptor) != 0 && Marshal.GetLastPInvokeError() != Libc.Interrupted)
         {
-            throw NativeDisk.Failure("close", _path);
+            throw LinuxDisk.Failure("close", _path);
         }
     }
 }

@@ -4,10 +4,10 @@ using System.Runtime.InteropServices;
 namespace Orleans.Coord.Wal.Tests;
 
 /// <summary>The system calls do what the port promises, and their failures are told apart.</summary>
-public sealed class NativeDiskTests : IDisposable
+public sealed class LinuxDiskTests : IDisposable
 {
     private readonly TempFolder _folder = new();
-    private readonly NativeDisk _disk = new();
+    private readonly LinuxDisk _disk = new();
 
     public void Dispose() => _folder.Dispose();
 

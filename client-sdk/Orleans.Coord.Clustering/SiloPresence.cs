@@ -26,7 +26,10 @@ internal sealed partial class SiloPresence(
     // A busy listener may refuse one connection, but hardly several in a row.
     private const int Knocks = 3;
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(50);
-    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _retry = TimeSpan.FromSeconds(1);
+
+    // Windows tries a refused connection again for about two seconds, before it reports the refusal.
+    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan _startPatience = TimeSpan.FromSeconds(30);
 
     private readonly CancellationTokenSource _stop = new();
@@ -80,7 +83,7 @@ internal sealed partial class SiloPresence(
             catch (Exception e) when (!_stop.IsCancellationRequested)
             {
                 LogFailed(e, path);
-                await Task.Delay(_patience, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(_retry, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
             catch (Exception) when (_stop.IsCancellationRequested)
             {

@@ -1,11 +1,14 @@
 #!/usr/bin/env python3
 """A rolling upgrade from the release before: two versions in one ensemble, under load, and the way back."""
 
+import base64
 import os
 import shutil
+import socket
 import subprocess
 import sys
 import tempfile
+from pathlib import Path
 
 import membership
 import servers
@@ -13,9 +16,12 @@ import suite
 import zkwire
 
 # What users of the main branch had before this version. Another one: COORD_PREVIOUS=COMMIT.
-PREVIOUS = os.environ.get("COORD_PREVIOUS", "30029a9")
+PREVIOUS = os.environ.get("COORD_PREVIOUS", "339de3a0")
 # The last one of an older feature level, whose Orleans silos were linked in another way.
 OLD = "11e2f10"
+# The last one whose members protect their links with a cipher of their own, if they share a key.
+BEFORE_TLS = "339de3a0"
+TLS_LEVEL = 13
 
 
 class SiloOfCluster(membership.Silo):
@@ -32,8 +38,42 @@ class Cluster(membership.Group):
     silo = SiloOfCluster
 
 
+class KeyedMember(membership.Silo):
+    """A member of the standalone host."""
+
+    def keyed_ports(self):
+        return [self.peer_port]
+
+
+class KeyedSilo(SiloOfCluster):
+    """A silo of an Orleans cluster, whose ports are known."""
+
+    def __init__(self, group, number):
+        super().__init__(group, number)
+        self.silo_port = servers.free_port()
+
+    def identity(self):
+        return *super().identity(), f"Coord:LinkPort={self.peer_port}", f"Coord:SiloPort={self.silo_port}"
+
+    def keyed_ports(self):
+        return [self.peer_port, self.silo_port]
+
+
+class KeyedMembers(membership.Group):
+    silo = KeyedMember
+
+
+class KeyedCluster(membership.Group):
+    silo = KeyedSilo
+
+
 def program_of(commit):
-    """The command that runs an older version; it is built once, in artifacts/releases."""
+    """The command that runs an older version. It is built once, in artifacts/releases.
+
+    COORD_RELEASE_<COMMIT> may name a checkout of it that is already built in Release.
+    """
+    if checkout := os.environ.get(f"COORD_RELEASE_{commit}"):
+        return ["dotnet", str(Path(checkout) / "silo-host/bin/Release/net10.0/Orleans.Coord.SiloHost.dll")]
     folder = servers.REPOSITORY / "artifacts" / "releases" / commit
     program = folder / "Orleans.Coord.SiloHost.dll"
     if not program.exists():
@@ -109,6 +149,75 @@ def test_members():
 def test_cluster():
     """the same with the silos of an Orleans cluster"""
     return exchange_all(Cluster)
+
+
+class Holder:
+    """A session with an ephemeral znode, which moves from member to member."""
+
+    def __init__(self, silo):
+        self.path = f"/held-{silo.number}"
+        self.client = zkwire.Client(silo.port)
+        self.client.must(zkwire.create(self.path, flags=1))
+
+    def resume(self, group, silo):
+        """Takes the session to a silo, and writes with it. An expired session raises SessionRefused."""
+        def writes():
+            self.client.socket.close()
+            try:
+                self.client = zkwire.Client(silo.port, session=self.client.session, last_zxid=self.client.last_zxid)
+                self.client.must(zkwire.put(self.path, b"still here"))
+                return True
+            except (OSError, zkwire.Disconnected):
+                return False
+        group.wait(writes, f"the session of {self.path} to write through silo {silo.number}")
+
+
+def answers_legacy_cipher(port):
+    """Whether a port answers the opening with which a member of BEFORE_TLS begins."""
+    with socket.create_connection((servers.HOST, port), timeout=zkwire.DEADLINE) as link:
+        link.sendall(b"OCPK\0\1\0\x28" + os.urandom(32))
+        try:
+            return link.recv(4, socket.MSG_WAITALL) == b"OCPK"
+        except ConnectionResetError:
+            return False
+
+
+def exchange_with_key(kind):
+    old, new = program_of(BEFORE_TLS), membership.Silo.program
+    with kind() as group:
+        key = group.folder / "ensemble.key"
+        key.touch(0o600)
+        key.write_bytes(base64.b64encode(os.urandom(32)) + b"\n")
+        group.settings += (f"Coord:EnsembleKeyFile={key}",)
+        begin(group, old)
+        holders = [Holder(silo) for silo in group.silos.values()]
+        with membership.Load(group):
+            first, second, last = followers_first(group)
+            for silo, program in ((first, new), (first, old), (first, new), (second, new), (last, new)):
+                if silo is last:
+                    assert all(map(answers_legacy_cipher, first.keyed_ports())), "an old member would be refused"
+                exchange(group, silo, program)
+                for holder in holders:
+                    holder.resume(group, silo)
+            group.wait(lambda: all((level(silo) or 0) >= TLS_LEVEL for silo in group.silos.values()),
+                       "the feature level to rise")
+            ports = [port for silo in group.silos.values() for port in silo.keyed_ports()]
+            assert not any(map(answers_legacy_cipher, ports)), "the old cipher is still accepted"
+            # Links that can only be TLS carry a restart too.
+            exchange(group, first, new)
+            for holder in holders:
+                holder.resume(group, first)
+        return f"from {BEFORE_TLS}"
+
+
+def test_members_with_key():
+    """members with an ensemble key change to TLS one by one: no write and no session is lost, the old cipher ends"""
+    return exchange_with_key(KeyedMembers)
+
+
+def test_cluster_with_key():
+    """the same with an ensemble key on the silos of an Orleans cluster, at the ports for members and for silos"""
+    return exchange_with_key(KeyedCluster)
 
 
 def test_feature_level():

@@ -25,18 +25,20 @@ internal sealed class SiloConnections
 
     /// <summary>Whether nothing listens at a silo's address any more.</summary>
     /// <param name="silo">The address.</param>
-    /// <param name="patience">The silo counts as alive if it neither refuses nor closes within this time.</param>
+    /// <param name="patience">The silo counts as alive if it keeps the connection open for this time.</param>
     public static async Task<bool> IsGoneAsync(IPEndPoint silo, TimeSpan patience)
     {
         // The port of a process that is ending may still accept a connection, which then breaks. A live silo keeps it
         // open for longer.
         for (int attempt = 0; attempt < MaxAttempts; attempt++)
         {
-            using var timeout = new CancellationTokenSource(patience);
+            // Windows tries a refused connection again for about two seconds, before it reports the refusal.
+            using var timeout = new CancellationTokenSource(patience + TimeSpan.FromSeconds(4));
             try
             {
                 using var socket = new Socket(silo.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
                 await socket.ConnectAsync(silo, timeout.Token);
+                timeout.CancelAfter(patience);
                 await socket.ReceiveAsync(new byte[1], timeout.Token);
             }
             catch (OperationCanceledException)

@@ -3,6 +3,7 @@ using System.ComponentModel;
 namespace Orleans.Coord.Tcp;
 
 /// <summary>The cipher with which older releases protected their links.</summary>
+[Obsolete("Links with an ensemble key use TLS. For connections of your own, use SslStream.")]
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class KeyExchange
 {

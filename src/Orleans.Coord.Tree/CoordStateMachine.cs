@@ -278,6 +278,12 @@ public sealed partial class CoordStateMachine
     /// </summary>
     public void ForgetParts() => _parts.Forget();
 
+    /// <summary>
+    /// The term of the entry that is applied next. Clients read it as the version of <c>/zookeeper/coord</c>, to learn
+    /// whether one leader's clock has stamped two writes. It is no part of the replicated state.
+    /// </summary>
+    public void NoteTerm(long term) => _virtualNodes.NoteTerm(term);
+
     /// <summary>Skips an entry that holds no command.</summary>
     public void Advance(long index)
     {

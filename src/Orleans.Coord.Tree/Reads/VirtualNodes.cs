@@ -11,6 +11,7 @@ internal sealed class VirtualNodes
     private readonly KeeperNodes _keeper;
     private readonly ZnodeTree _tree;
     private readonly Znode _about;
+    private int _term;
 
     public VirtualNodes(TreeCore core)
     {
@@ -40,7 +41,17 @@ internal sealed class VirtualNodes
             $"orleans.coord 1\nfeature-level {(int)_core.FeatureLevel}\n{numbered}linearizable-reads 1\n"
             + "change-history 1\nleadership-transfer 1\ntrace-context 1\nsession-end 1\nlock-turns 1\n"
             + "paged-lists 1\n");
-        _tree.ImportData(_about, text, 0, default);
+        _tree.ImportData(_about, text, _term, default);
+    }
+
+    /// <inheritdoc cref="CoordStateMachine.NoteTerm"/>
+    public void NoteTerm(long term)
+    {
+        if (_term != (int)term)
+        {
+            _term = (int)term;
+            Update();
+        }
     }
 
     /// <summary>What reads see at a path: a znode, or a virtual one.</summary>

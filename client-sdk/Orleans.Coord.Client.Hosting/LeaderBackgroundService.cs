@@ -17,6 +17,9 @@ public abstract class LeaderBackgroundService(CoordDataSource source, string pat
     private readonly string _candidate = candidate ?? Environment.MachineName;
     private ILogger _log = NullLogger.Instance;
 
+    /// <summary>How the election names its znodes. Override it to share the election with another library.</summary>
+    protected virtual LockLayout Layout => LockLayout.Kazoo;
+
     /// <summary>Leads for one term. It is called again for each term, until the application stops.</summary>
     /// <param name="leadership">Pass its fencing token with every write to another store.</param>
     /// <param name="lost">Cancelled when the leadership is lost, before another candidate can have it, or when the
@@ -56,19 +59,21 @@ public abstract class LeaderBackgroundService(CoordDataSource source, string pat
     private async Task StandAsync(CancellationToken stoppingToken)
     {
         CoordClient client = source.Current;
+        // An error that leaves the term is the application's own, whatever its type.
+        Task term = Task.CompletedTask;
         try
         {
             await client.WaitForConnectedAsync(stoppingToken).ConfigureAwait(false);
-            var election = new CoordElection(client, path, _candidate);
+            var election = new CoordElection(client, path, _candidate, Layout);
             await election.RunAsync(
-                (leadership, lost) => LeadOneTermAsync(leadership, lost, stoppingToken), stoppingToken)
+                (leadership, lost) => term = LeadOneTermAsync(leadership, lost, stoppingToken), stoppingToken)
                 .ConfigureAwait(false);
         }
-        catch (Exception e) when (e is SessionLostException or ObjectDisposedException)
+        catch (Exception e) when (!term.IsFaulted && e is SessionLostException or ObjectDisposedException)
         {
             HostingLog.SessionLost(_log, _candidate, path);
         }
-        catch (CoordException e)
+        catch (CoordException e) when (!term.IsFaulted)
         {
             HostingLog.CannotStand(_log, _candidate, path, e);
         }

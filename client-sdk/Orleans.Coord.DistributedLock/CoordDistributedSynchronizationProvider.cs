@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+using System.Text;
 using Medallion.Threading;
 
 namespace Orleans.Coord.DistributedLock;
@@ -11,6 +13,8 @@ public sealed class CoordDistributedSynchronizationProvider
 {
     private readonly CoordDataSource _source;
     private readonly string _path;
+    private readonly CoordLockOptions _options = new();
+    private readonly LockLayout? _layout;
 
     /// <summary>Creates a provider. It sends nothing before the first acquire.</summary>
     /// <param name="source">The sessions to hold locks with.</param>
@@ -20,28 +24,67 @@ public sealed class CoordDistributedSynchronizationProvider
     {
         ArgumentNullException.ThrowIfNull(source);
         // The recipe checks the path.
-        _ = source.CreateLock(path + "/x");
+        _ = source.CreateLock(path is "" ? "/" : path);
         _source = source;
-        _path = path;
+        _path = path.TrimEnd('/');
+    }
+
+    /// <summary>
+    /// The library whose programs share these locks (<see cref="CoordLockOptions.Layout"/>). With
+    /// <see cref="LockLayout.DistributedLock"/>, each name has the same path as with its
+    /// <c>ZooKeeperDistributedSynchronizationProvider</c>, whose default directory is <c>/</c>.
+    /// </summary>
+    public LockLayout Layout
+    {
+        get => _options.Layout;
+        init => (_layout, _options) = (value, new() { Layout = value });
     }
 
     /// <inheritdoc/>
-    public IDistributedLock CreateLock(string name) => new LockAdapter(name, _source.CreateLock(PathOf(name)));
+    public IDistributedLock CreateLock(string name) =>
+        new LockAdapter(name, _source.CreateLock(PathOf(name), _options));
 
     /// <inheritdoc/>
     public IDistributedReaderWriterLock CreateReaderWriterLock(string name) =>
-        new ReaderWriterLockAdapter(name, _source.CreateReadWriteLock(PathOf(name)));
+        new ReaderWriterLockAdapter(name, _source.CreateReadWriteLock(PathOf(name), _options));
 
     /// <inheritdoc/>
-    public IDistributedSemaphore CreateSemaphore(string name, int maxCount) =>
-        new SemaphoreAdapter(name, _source.CreateSemaphore(PathOf(name), maxCount));
+    public IDistributedSemaphore CreateSemaphore(string name, int maxCount) => new SemaphoreAdapter(
+        name,
+        _layout is { } layout
+            ? new(_source, PathOf(name), maxCount) { Layout = layout }
+            : _source.CreateSemaphore(PathOf(name), maxCount));
 
     // A znode cannot be named only with dots, and a slash would begin another level.
     private string PathOf(string name)
     {
+        if (_layout == LockLayout.DistributedLock)
+        {
+            return $"{_path}/{SharedNameOf(name)}";
+        }
+
         ArgumentException.ThrowIfNullOrEmpty(name);
         string escaped = Uri.EscapeDataString(name);
         bool isDots = escaped.Trim('.').Length == 0;
         return $"{_path}/{(isDots ? escaped.Replace(".", "%2E", StringComparison.Ordinal) : escaped)}";
+    }
+
+    // DistributedLock.ZooKeeper uses a valid name as it is. Any other is made valid, and gets its hash appended.
+    private string SharedNameOf(string name)
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        string valid = name switch
+        {
+            "" => "EMPTY",
+            "." or ".." => name + "_",
+            "zookeeper" when _path.Length == 0 => name + "_",
+            _ => string.Concat(name.Select(static letter => IsForbidden(letter) ? '_' : letter)),
+        };
+        return valid == name
+            ? name
+            : valid + Convert.ToBase64String(SHA512.HashData(Encoding.UTF8.GetBytes(name))).Replace('/', '_');
+
+        static bool IsForbidden(char letter) =>
+            letter is '/' or (>= '\ud800' and <= '\uf8ff') or >= '\ufff0' || char.IsControl(letter);
     }
 }

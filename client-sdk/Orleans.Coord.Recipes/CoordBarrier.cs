@@ -38,7 +38,13 @@ public sealed class CoordBarrier : ICoordBarrier
     /// <param name="cancellationToken">Stops waiting. The barrier may still be set.</param>
     public Task SetAsync(CancellationToken cancellationToken = default) =>
         _sessions.RunAsync(
-            client => client.EnsurePathAsync(Path, cancellationToken: cancellationToken), cancellationToken);
+            Path,
+            async (client, token) =>
+            {
+                await client.EnsurePathAsync(Path, token).ConfigureAwait(false);
+                return true;
+            },
+            cancellationToken);
 
     /// <summary>Removes the barrier, so that everybody who waits continues.</summary>
     /// <param name="cancellationToken">Stops waiting. The barrier may still be removed.</param>
@@ -52,34 +58,37 @@ public sealed class CoordBarrier : ICoordBarrier
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="SessionLostException">The session has expired.</exception>
     public Task WaitAsync(CancellationToken cancellationToken = default) =>
-        _sessions.RunAsync(client => WaitAsync(client, cancellationToken), cancellationToken);
+        _sessions.WaitAsync(client => WaitAsync(client, cancellationToken), cancellationToken);
 
     /// <summary>Deletes the znode. After a lost answer, it tries again only if the same znode is still there.</summary>
     internal static Task RemoveAsync(Sessions sessions, string path, CancellationToken cancellationToken)
     {
         long? czxid = null;
-        return sessions.RepeatAsync(client => client.InsistAsync(() => TryAsync(client)), cancellationToken);
+        return sessions.RunAsync(
+            path, (client, token) => client.InsistAsync(() => TryAsync(client, token)), cancellationToken);
 
-        async Task<bool> TryAsync(ICoordClient client)
+        async Task<bool> TryAsync(ICoordClient client, CancellationToken token)
         {
-            await client.CatchUpAsync(path, cancellationToken).ConfigureAwait(false);
-            if (await client.ExistsAsync(path, cancellationToken).ConfigureAwait(false) is not { } stat
+            await client.CatchUpAsync(path, token).ConfigureAwait(false);
+            if (await client.ExistsAsync(path, token).ConfigureAwait(false) is not { } stat
                 || stat.Czxid != (czxid ??= stat.Czxid))
             {
                 return false;
             }
 
-            await client.TryDeleteAsync(path, CoordClient.AnyVersion, cancellationToken).ConfigureAwait(false);
+            await client.TryDeleteAsync(path, CoordClient.AnyVersion, token).ConfigureAwait(false);
             return true;
         }
     }
 
-    private async Task WaitAsync(ICoordClient client, CancellationToken cancellationToken)
+    private async Task<bool> WaitAsync(ICoordClient client, CancellationToken cancellationToken)
     {
         await client.CatchUpAsync(Path, cancellationToken).ConfigureAwait(false);
         while (await client.ReadAndWatchAsync(Path, cancellationToken).ConfigureAwait(false) is { } barrier)
         {
             await barrier.Changed.WaitAsync(cancellationToken).ConfigureAwait(false);
         }
+
+        return true;
     }
 }

@@ -48,7 +48,8 @@ public sealed class CoordCounter : ICoordCounter
     /// <exception cref="FormatException">The znode holds no number.</exception>
     /// <exception cref="OutcomeUnknownException">The connection was lost before the answer came.</exception>
     public async Task<long> AddAsync(long delta, CancellationToken cancellationToken = default) =>
-        Read(await _value.UpdateAsync(old => Write(checked(Read(old) + delta)), cancellationToken)
+        Read(await _value.ChangeAsync(
+            old => Write(checked(Read(old) + delta)), onCallersContext: false, cancellationToken)
             .ConfigureAwait(false));
 
     /// <summary>Sets the counter, whatever it was.</summary>

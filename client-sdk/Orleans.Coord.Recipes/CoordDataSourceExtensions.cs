@@ -40,6 +40,10 @@ public static class CoordDataSourceExtensions
     /// <inheritdoc cref="CoordQueue(CoordDataSource, string)"/>
     public static CoordQueue CreateQueue(this CoordDataSource source, string path) => new(source, path);
 
+    /// <inheritdoc cref="CoordQueue(CoordDataSource, string, CoordQueueOptions)"/>
+    public static CoordQueue CreateQueue(this CoordDataSource source, string path, CoordQueueOptions? options) =>
+        new(source, path, options);
+
     /// <inheritdoc cref="CoordCounter(CoordDataSource, string)"/>
     public static CoordCounter CreateCounter(this CoordDataSource source, string path) => new(source, path);
 

@@ -63,11 +63,8 @@ public sealed class CoordDoubleBarrier : ICoordDoubleBarrier
         }
 
         _own = await Steps.OrThrowAsync(
-            Steps.TryAsync(
-                timeout ?? Timeout.InfiniteTimeSpan,
-                limit => _sessions.RepeatAsync(client => JoinAsync(client, limit), limit),
-                cancellationToken),
-            Path).ConfigureAwait(false);
+            _sessions.WaitAsync(Path, timeout ?? Timeout.InfiniteTimeSpan, JoinAsync, cancellationToken), Path)
+            .ConfigureAwait(false);
     }
 
     /// <inheritdoc cref="EnterAsync(TimeSpan?, CancellationToken)"/>
@@ -83,7 +80,7 @@ public sealed class CoordDoubleBarrier : ICoordDoubleBarrier
         _own = null;
         try
         {
-            await _sessions.RepeatAsync(
+            await _sessions.WaitAsync(
                 client => WaitForOthersAsync(client, own.Znode, cancellationToken), cancellationToken)
                 .ConfigureAwait(false);
         }
@@ -125,8 +122,9 @@ public sealed class CoordDoubleBarrier : ICoordDoubleBarrier
         }
     }
 
-    private async Task<Place?> JoinAsync(ICoordClient client, CancellationToken cancellationToken)
+    private async Task<Place?> JoinAsync(ICoordClient client, WaitLimit wait)
     {
+        CancellationToken cancellationToken = wait.Token;
         if (_isLeavingForbidden && !_leaving.IsCompleted)
         {
             throw new CoordException(
@@ -141,11 +139,11 @@ public sealed class CoordDoubleBarrier : ICoordDoubleBarrier
             do
             {
                 own = await Steps.OrUndoAsync(
-                    OwnNode.TryCreateAsync(client, Paths.Join(Path, Paths.Unique()), default),
+                    OwnNode.TryCreateAsync(client, Paths.Join(Path, Paths.Unique()), default, CreateMode.Container),
                     late => UndoAsync(client, late), cancellationToken)
                     .ConfigureAwait(false);
             }
-            while (own is not null && !await WaitForReadyAsync(client, own, cancellationToken).ConfigureAwait(false));
+            while (own is not null && !await WaitForReadyAsync(client, own, wait).ConfigureAwait(false));
 
             return own is null ? null : new Place(client, own);
         }
@@ -165,9 +163,9 @@ public sealed class CoordDoubleBarrier : ICoordDoubleBarrier
     }
 
     // Returns false if somebody has deleted this participant's znode. The others would never count it then.
-    private async Task<bool> WaitForReadyAsync(
-        ICoordClient client, CreatedZnode own, CancellationToken cancellationToken)
+    private async Task<bool> WaitForReadyAsync(ICoordClient client, CreatedZnode own, WaitLimit wait)
     {
+        CancellationToken cancellationToken = wait.Token;
         bool announced = false;
         while (true)
         {
@@ -181,8 +179,14 @@ public sealed class CoordDoubleBarrier : ICoordDoubleBarrier
             if (_round.Count >= Participants)
             {
                 // Ephemeral, so that it does not let the next participants pass if all of these crash.
-                await OwnNode.TryCreateAsync(client, _ready, default).ConfigureAwait(false);
+                await OwnNode.TryCreateAsync(client, _ready, default, CreateMode.Container).WaitAsync(cancellationToken)
+                    .ConfigureAwait(false);
                 return true;
+            }
+
+            if (!wait.MayWait)
+            {
+                throw new TimeoutException($"Only {_round.Count} of {Participants} have entered in time: {Path}");
             }
 
             if (await client.ReadAndWatchAsync(own.Path, cancellationToken).ConfigureAwait(false) is not { } self)
@@ -191,9 +195,9 @@ public sealed class CoordDoubleBarrier : ICoordDoubleBarrier
             }
 
             // The znode may be gone again before this participant looks. It is enough that it existed.
-            WatchEvent what = await Task.WhenAny(ready.Changed, self.Changed).Unwrap().WaitAsync(cancellationToken)
-                .ConfigureAwait(false);
-            announced = what.Kind == WatchEventKind.Created;
+            Task<WatchEvent> change = Task.WhenAny(ready.Changed, self.Changed).Unwrap();
+            await wait.UntilAsync(change).ConfigureAwait(false);
+            announced = change.IsCompleted && (await change.ConfigureAwait(false)).Kind == WatchEventKind.Created;
         }
     }
 

@@ -40,7 +40,7 @@ public sealed class CoordElection : ICoordElection
         Path = Paths.Checked(path);
         ArgumentNullException.ThrowIfNull(candidate);
         _sessions = sessions;
-        _options = new() { Layout = layout, Identifier = candidate };
+        _options = CoordLockOptions.ForCandidate(candidate, layout);
     }
 
     /// <summary>The znode whose children are the candidates.</summary>
@@ -64,7 +64,7 @@ public sealed class CoordElection : ICoordElection
     /// <exception cref="SessionLostException">The session has expired.</exception>
     public Task<CoordHandle?> TryCampaignAsync(
         TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
-        WaitingLine.TryHoldAsync(_sessions, Path, _options, LockPart.Whole, timeout, cancellationToken);
+        WaitingLine.TryHoldAsync(_sessions, Path, _options, LockPart.Leader, timeout, cancellationToken);
 
     /// <summary>One attempt of <see cref="TryCampaignAsync(TimeSpan, CancellationToken)"/>.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
@@ -73,7 +73,8 @@ public sealed class CoordElection : ICoordElection
 
     /// <summary>Waits until elected, leads for one term and resigns.</summary>
     /// <param name="lead">
-    /// What to do as leader. Its token is cancelled when the leadership is lost or the caller gives up.
+    /// What to do as leader. Its token is cancelled when the leadership is lost or the caller gives up. It runs on the
+    /// caller's synchronization context or task scheduler.
     /// </param>
     /// <param name="cancellationToken">Cancels the call, before or during the term.</param>
     /// <exception cref="SessionLostException">The session has expired.</exception>
@@ -81,19 +82,14 @@ public sealed class CoordElection : ICoordElection
         Func<CoordHandle, CancellationToken, Task> lead, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(lead);
-        CoordHandle leadership = await CampaignAsync(null, cancellationToken).ConfigureAwait(false);
-        await using (leadership.ConfigureAwait(false))
-        {
-            ICoordClient client = ((HeldZnode)leadership).Client;
-            using var term = new LostLink(client, leadership.HandleLostToken, cancellationToken);
-            await lead(leadership, term.Token).ConfigureAwait(false);
-        }
+        var leadership = (HeldZnode)await CampaignAsync(null, cancellationToken).ConfigureAwait(true);
+        await leadership.ReleaseAfterAsync(leadership.WorkAsync(lead, cancellationToken)).ConfigureAwait(false);
     }
 
     /// <summary>Reads the leader's identifier; null if there is no leader.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
     public Task<LockContender?> GetLeaderAsync(CancellationToken cancellationToken = default) =>
-        _sessions.RunAsync(client => GetLeaderAsync(client, cancellationToken), cancellationToken);
+        _sessions.RunAsync(Path, GetLeaderAsync, cancellationToken);
 
     /// <summary>
     /// Streams the leader (null if there is none): first the current one, then each new one. A slow consumer may miss

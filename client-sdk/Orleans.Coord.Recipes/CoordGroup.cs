@@ -5,7 +5,7 @@ namespace Orleans.Coord.Recipes;
 /// <summary>A member of a group.</summary>
 /// <param name="Id">Its name, unique in the group.</param>
 /// <param name="Data">What it tells others about itself; empty if the caller may not read it.</param>
-/// <param name="FencingToken">Higher for members that joined later.</param>
+/// <param name="FencingToken">Higher for members that joined later; 0 if the server hides it from the caller.</param>
 public sealed record GroupMember(string Id, ReadOnlyMemory<byte> Data, long FencingToken);
 
 /// <summary>A group of members that know each other. Members have names, and disappear with their sessions.</summary>
@@ -42,6 +42,9 @@ public sealed class CoordGroup : ICoordGroup
 
     /// <summary>Whether a znode counts as a member only if a session owns it.</summary>
     internal bool NeedsOwners { get; init; }
+
+    /// <summary>The kind of znode to create if the group's path is missing.</summary>
+    internal CreateMode PathMode { get; init; } = CreateMode.Container;
 
     /// <summary>
     /// Joins the group. Disposing the handle leaves it. Waits while another member has the name. Most often that is
@@ -81,11 +84,8 @@ public sealed class CoordGroup : ICoordGroup
         CancellationToken cancellationToken = default)
     {
         Paths.CheckedName(id);
-        return Steps.TryAsync(
-            timeout,
-            limit => _sessions.RepeatAsync<CoordHandle?>(
-                client => EnterAsync(client, id, data, timeout != TimeSpan.Zero, limit), limit),
-            cancellationToken);
+        return _sessions.WaitAsync(
+            Path, timeout, (client, wait) => EnterAsync(client, id, data, wait), cancellationToken);
     }
 
     /// <summary>
@@ -105,13 +105,7 @@ public sealed class CoordGroup : ICoordGroup
     /// <summary>Reads all members, in the order of their names.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
     public Task<IReadOnlyList<GroupMember>> GetMembersAsync(CancellationToken cancellationToken = default) =>
-        _sessions.RunAsync(
-            async client =>
-            {
-                ZnodeChildren? children = await client.ListAsync(Path, cancellationToken).ConfigureAwait(false);
-                return await ReadAsync(client, children, cancellationToken).ConfigureAwait(false);
-            },
-            cancellationToken);
+        _sessions.RunAsync(Path, ReadAsync, cancellationToken);
 
     /// <summary>
     /// Streams the members: first the current list, then a new one whenever a member joins or leaves. A slow consumer
@@ -129,20 +123,25 @@ public sealed class CoordGroup : ICoordGroup
         await foreach (ZnodeChildren? children in
             client.WatchChildrenAsync(Path, cancellationToken).ConfigureAwait(false))
         {
-            yield return await ReadAsync(client, children, cancellationToken).ConfigureAwait(false);
+            // If the list is out of date already, its watch has fired.
+            if (await TryReadAsync(client, children, cancellationToken).ConfigureAwait(false) is { } members)
+            {
+                yield return members;
+            }
         }
     }
 
     private async Task<CoordHandle?> EnterAsync(
-        ICoordClient client, string id, ReadOnlyMemory<byte> data, bool wait, CancellationToken cancellationToken)
+        ICoordClient client, string id, ReadOnlyMemory<byte> data, WaitLimit wait)
     {
+        CancellationToken cancellationToken = wait.Token;
         string path = Paths.Join(Path, id);
         while (true)
         {
             CreatedZnode? node = await Steps.OrUndoAsync(
-                OwnNode.TryCreateAsync(client, path, data), late => UndoAsync(client, late), cancellationToken)
-                    .ConfigureAwait(false);
-            if (node is not null || !wait)
+                OwnNode.TryCreateAsync(client, path, data, PathMode), late => UndoAsync(client, late),
+                cancellationToken).ConfigureAwait(false);
+            if (node is not null || !wait.MayWait)
             {
                 return node is null ? null : new HeldZnode(client, node) { HasSharedName = true };
             }
@@ -150,7 +149,7 @@ public sealed class CoordGroup : ICoordGroup
             Watched<ZnodeData>? other = await client.ReadAndWatchAsync(path, cancellationToken).ConfigureAwait(false);
             if (other is { } present)
             {
-                await present.Changed.WaitAsync(cancellationToken).ConfigureAwait(false);
+                await wait.UntilAsync(present.Changed).ConfigureAwait(false);
             }
         }
     }
@@ -163,33 +162,57 @@ public sealed class CoordGroup : ICoordGroup
         }
     }
 
-    private async Task<IReadOnlyList<GroupMember>> ReadAsync(
+    private async Task<IReadOnlyList<GroupMember>> ReadAsync(ICoordClient client, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            ZnodeChildren? children = await client.ListAsync(Path, cancellationToken).ConfigureAwait(false);
+            if (await TryReadAsync(client, children, cancellationToken).ConfigureAwait(false) is { } members)
+            {
+                return members;
+            }
+        }
+    }
+
+    // Returns null if a member has left since the list was read. The rest would be a group that may never have existed,
+    // because another member may have joined before that.
+    private async Task<IReadOnlyList<GroupMember>?> TryReadAsync(
         ICoordClient client, ZnodeChildren? children, CancellationToken cancellationToken)
     {
         string[] names = [.. (children?.Names ?? []).Order(StringComparer.Ordinal)];
-        GroupMember?[] members = await Task.WhenAll(
+        ZnodeData?[] nodes = await Task.WhenAll(
             names.Select(name => ReadMemberAsync(client, name, cancellationToken))).ConfigureAwait(false);
-        return [.. members.OfType<GroupMember>()];
+        return Array.Exists(nodes, static node => node is null)
+            ? null
+            : [.. names.Zip(nodes).Where(member => !NeedsOwners || member.Second!.Stat.EphemeralOwner != 0)
+                .Select(static member => new GroupMember(member.First, member.Second!.Data, member.Second.Stat.Czxid))];
     }
 
-    private async Task<GroupMember?> ReadMemberAsync(
+    private async Task<ZnodeData?> ReadMemberAsync(
         ICoordClient client, string name, CancellationToken cancellationToken)
     {
         string path = Paths.Join(Path, name);
         try
         {
-            return await client.ReadAsync(path, cancellationToken).ConfigureAwait(false) is { } node
-                ? MemberOf(name, node.Data, node.Stat)
-                : null;
+            return await client.ReadAsync(path, cancellationToken).ConfigureAwait(false);
         }
         catch (CoordException e) when (e.Code == CoordErrorCode.NoAuth)
         {
             // One private znode must not hide the whole group.
-            Stat? stat = await client.ExistsAsync(path, cancellationToken: cancellationToken).ConfigureAwait(false);
-            return stat is { } found ? MemberOf(name, default, found) : null;
+            return new(default, await StatOfAsync().ConfigureAwait(false));
+        }
+
+        // Newer servers hide the stat too.
+        async Task<Stat> StatOfAsync()
+        {
+            try
+            {
+                return await client.ExistsAsync(path, cancellationToken).ConfigureAwait(false) ?? default;
+            }
+            catch (CoordException e) when (e.Code == CoordErrorCode.NoAuth)
+            {
+                return default;
+            }
         }
     }
-
-    private GroupMember? MemberOf(string name, ReadOnlyMemory<byte> data, Stat stat) =>
-        NeedsOwners && stat.EphemeralOwner == 0 ? null : new(name, data, stat.Czxid);
 }

@@ -33,16 +33,14 @@ public abstract class CoordHandle : IAsyncDisposable
 
     /// <summary>
     /// Cancelled when the lock or place is lost. If the session is lost, this happens before the server can grant it to
-    /// anybody else. Releasing it does not cancel the token. The client watches the znode itself from the first use of
-    /// this property on. While the server has no room for that watch, the client reads the znode once a second. It then
-    /// notices a delete by somebody else up to a second later.
+    /// anybody else. Releasing it does not cancel the token. The client watches the znode for a delete by somebody
+    /// else. While the server has no room for that watch, the client reads the znode once a second.
     /// </summary>
     public abstract CancellationToken HandleLostToken { get; }
 
     /// <summary>
     /// Cancelled when somebody asks the holder to release the lock (<see cref="CoordLock.RequestRevocationAsync"/>,
-    /// Curator's <c>Revoker</c>). The holder decides. Only locks use this token. The client watches the znode itself
-    /// from the first use of this property on.
+    /// Curator's <c>Revoker</c>). The holder decides. Only locks use this token.
     /// </summary>
     public virtual CancellationToken RevocationRequested => CancellationToken.None;
 
@@ -62,5 +60,7 @@ public abstract class CoordHandle : IAsyncDisposable
     /// Releases it. Afterwards the znode is gone, or the session is lost and the server deletes it. With
     /// <see cref="CoordLockOptions.ReleaseInBackground"/> the delete has only been sent.
     /// </summary>
+    /// <exception cref="CoordException">The server refused the release, or did not answer in time. The release goes on
+    /// in the background.</exception>
     public abstract ValueTask DisposeAsync();
 }

@@ -10,29 +10,32 @@ public sealed class CoordLeaderLatch : ICoordLeaderLatch
     private readonly CoordLockOptions _options;
     private readonly Refusals _refusals;
     private readonly CancellationTokenSource _stop = new();
+    private readonly CallerContext _caller = new();
     private readonly Task _run;
     private int _disposed;
     private volatile TaskCompletionSource<CoordHandle> _leads = NewSource();
 
     private CoordLeaderLatch(
-        CoordDataSource source, string path, string candidate, EventHandler? elected, EventHandler? lost)
+        CoordDataSource source, string path, string candidate, LockLayout layout, EventHandler? elected,
+        EventHandler? lost)
     {
         Path = path;
         _sessions = new Sessions(source);
         _refusals = new Refusals(source, path);
-        _options = new() { Identifier = candidate, HasPlace = _refusals.Accepted };
+        _options = CoordLockOptions.ForCandidate(candidate, layout) with { HasPlace = _refusals.Accepted };
         // Set before the latch runs, so that they miss no event.
         (Elected, Lost) = (elected, lost);
         _run = Task.Run(RunAsync);
     }
 
     /// <summary>
-    /// Raised when it becomes the leader, on a thread of the pool. If a listener throws, the latch resigns and ends.
+    /// Raised when it becomes the leader, on the synchronization context or task scheduler that started the latch. If a
+    /// listener throws, the latch resigns and ends.
     /// </summary>
     public event EventHandler? Elected;
 
     /// <summary>
-    /// Raised when it no longer leads, on a thread of the pool. The session or the znode was lost, or the latch was
+    /// Raised when it no longer leads, on the same context. The session or the znode was lost, or the latch was
     /// disposed. The event follows each <see cref="Elected"/>. If you must stop in time, use
     /// <see cref="CoordHandle.HandleLostToken"/>.
     /// </summary>
@@ -65,11 +68,23 @@ public sealed class CoordLeaderLatch : ICoordLeaderLatch
     /// <exception cref="ArgumentException">The path is not valid.</exception>
     public static CoordLeaderLatch Start(
         CoordDataSource source, string path, string candidate, EventHandler? elected = null,
+        EventHandler? lost = null) => StartWithLayout(source, path, candidate, LockLayout.Kazoo, elected, lost);
+
+    /// <summary>Starts to stand for an election that is shared with programs that use another library.</summary>
+    /// <param name="source">The sessions to use, one after the other.</param>
+    /// <param name="path">The znode whose children are the candidates; created if it is missing.</param>
+    /// <param name="candidate">This candidate's name, which others can read.</param>
+    /// <param name="layout">How the election names its znodes.</param>
+    /// <param name="elected">The first listener of <see cref="Elected"/>; null for none.</param>
+    /// <param name="lost">The first listener of <see cref="Lost"/>; null for none.</param>
+    /// <exception cref="ArgumentException">The path is not valid.</exception>
+    public static CoordLeaderLatch StartWithLayout(
+        CoordDataSource source, string path, string candidate, LockLayout layout, EventHandler? elected = null,
         EventHandler? lost = null)
     {
         ArgumentNullException.ThrowIfNull(source);
         ArgumentNullException.ThrowIfNull(candidate);
-        return new(source, Paths.Checked(path), candidate, elected, lost);
+        return new(source, Paths.Checked(path), candidate, layout, elected, lost);
     }
 
     /// <summary>Waits until it leads.</summary>
@@ -118,7 +133,8 @@ public sealed class CoordLeaderLatch : ICoordLeaderLatch
         try
         {
             return await WaitingLine.TryHoldAsync(
-                _sessions, Path, _options, LockPart.Whole, Timeout.InfiniteTimeSpan, _stop.Token).ConfigureAwait(false);
+                _sessions, Path, _options, LockPart.Leader, Timeout.InfiniteTimeSpan, _stop.Token)
+                .ConfigureAwait(false);
         }
         catch (CoordException e) when (_refusals.MayPass(e))
         {
@@ -140,14 +156,14 @@ public sealed class CoordLeaderLatch : ICoordLeaderLatch
             _leads.TrySetResult(leadership);
             try
             {
-                Elected?.Invoke(this, EventArgs.Empty);
+                await _caller.InvokeAsync(() => Elected?.Invoke(this, EventArgs.Empty)).ConfigureAwait(false);
                 await Task.Delay(Timeout.Infinite, lost).WaitAsync(_stop.Token)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
             finally
             {
                 _leads = NewSource();
-                Lost?.Invoke(this, EventArgs.Empty);
+                await _caller.InvokeAsync(() => Lost?.Invoke(this, EventArgs.Empty)).ConfigureAwait(false);
             }
         }
         finally

@@ -50,9 +50,10 @@ public sealed class CoordLock : ICoordLock
     /// <inheritdoc cref="AcquireAsync(TimeSpan?, CancellationToken)"/>
     public Task<CoordHandle> AcquireAsync(CancellationToken cancellationToken) => AcquireAsync(null, cancellationToken);
 
-    /// <summary>Takes the lock. Returns null if it is not granted in time.</summary>
-    /// <param name="timeout">How long to wait; zero for one attempt, which takes a round trip or two.</param>
+    /// <summary>Takes the lock. Returns null if somebody else still comes first when the time is over.</summary>
+    /// <param name="timeout">How long to wait for others. One whole attempt is made even with zero.</param>
     /// <param name="cancellationToken">Cancels the call, and leaves the line.</param>
+    /// <exception cref="CoordTimeoutException">No server is available, or it does not answer.</exception>
     /// <exception cref="SessionLostException">The session has expired.</exception>
     public Task<CoordHandle?> TryAcquireAsync(
         TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
@@ -67,7 +68,7 @@ public sealed class CoordLock : ICoordLock
     /// <param name="cancellationToken">Cancels the call.</param>
     public async Task<IReadOnlyList<LockContender>> GetContendersAsync(CancellationToken cancellationToken = default) =>
         await _sessions.RunAsync(
-            client => new WaitingLine(client, Path, _options).ListAsync(cancellationToken), cancellationToken)
+            Path, (client, token) => new WaitingLine(client, Path, _options).ListAsync(token), cancellationToken)
             .ConfigureAwait(false);
 
     /// <summary>
@@ -81,22 +82,23 @@ public sealed class CoordLock : ICoordLock
     public Task<bool> RequestRevocationAsync(CancellationToken cancellationToken = default)
     {
         string? asked = null;
-        return _sessions.RepeatAsync(
-            client => client.InsistAsync(() => AskAsync(new WaitingLine(client, Path, _options))), cancellationToken);
+        return _sessions.RunAsync(
+            Path, (client, token) => client.InsistAsync(() => AskAsync(new(client, Path, _options), token)),
+            cancellationToken);
 
-        async Task<bool> AskAsync(WaitingLine line)
+        async Task<bool> AskAsync(WaitingLine line, CancellationToken token)
         {
             if (asked is not null)
             {
                 // The answer was lost. If that holder has obeyed, the request must not reach the next one.
-                await line.TryRevokeAsync(asked, cancellationToken).ConfigureAwait(false);
+                await line.TryRevokeAsync(asked, token).ConfigureAwait(false);
                 return true;
             }
 
-            while (await line.ListNamesAsync(cancellationToken).ConfigureAwait(false) is [string holder, ..])
+            while (await line.ListNamesAsync(token).ConfigureAwait(false) is [string holder, ..])
             {
                 asked = holder;
-                if (await line.TryRevokeAsync(holder, cancellationToken).ConfigureAwait(false))
+                if (await line.TryRevokeAsync(holder, token).ConfigureAwait(false))
                 {
                     return true;
                 }

@@ -13,16 +13,37 @@ public enum LockLayout
     /// <c>__WRIT__</c>. kazoo waits for these only with <c>extra_lock_patterns=["-lock-"]</c>.
     /// </summary>
     Curator = 1,
+
+    /// <summary>
+    /// As ZooKeeperNetEx.Recipes does. A lock shares its path with a <c>WriteLock</c> (<c>x-…-0000000000</c>), and an
+    /// election with a <c>LeaderElectionSupport</c> (<c>n_0000000000</c>).
+    /// </summary>
+    ZooKeeperNetEx = 2,
+
+    /// <summary>
+    /// As DistributedLock.ZooKeeper does: <c>lock-0000000000</c>, readers <c>read-</c>, writers <c>write-</c>, and a
+    /// semaphore's holders <c>semaphore-</c>. These names can be used again, so a guarded write is refused only as long
+    /// as no other holder has the same name. Fencing tokens still rise.
+    /// </summary>
+    DistributedLock = 3,
 }
 
 /// <summary>How a lock or an election behaves.</summary>
 public sealed record CoordLockOptions
 {
+    private readonly LockLayout? _layout;
+
     /// <summary>
-    /// How the lock names its znodes. It waits for znodes of both layouts, whatever this says. If it is shared with
-    /// programs that use another library, all of them must use that library's layout.
+    /// How the lock names its znodes. If it is shared with programs that use another library, all of them must use that
+    /// library's layout. By default the names are kazoo's, and a missing path is created as a container, which the
+    /// server deletes when nobody uses it. kazoo and ZooKeeperNetEx.Recipes do not expect that. So if you name one of
+    /// these two layouts, the path stays.
     /// </summary>
-    public LockLayout Layout { get; init; }
+    public LockLayout Layout
+    {
+        get => _layout ?? LockLayout.Kazoo;
+        init => _layout = value;
+    }
 
     /// <summary>This holder's name, for people and tools to read. It is the znode's data.</summary>
     public string Identifier { get; init; } = "";
@@ -39,6 +60,15 @@ public sealed record CoordLockOptions
     internal Action? HasPlace { get; init; }
 
     internal ReadOnlyMemory<byte> Data => Encoding.UTF8.GetBytes(Identifier);
+
+    /// <summary>The kind of znode to create if the lock's path is missing.</summary>
+    internal CreateMode PathMode =>
+        _layout is LockLayout.Kazoo or LockLayout.ZooKeeperNetEx ? CreateMode.Persistent : CreateMode.Container;
+
+    /// <summary>The options of a candidate. An argument cannot tell the default layout from a named one.</summary>
+    internal static CoordLockOptions ForCandidate(string candidate, LockLayout layout) => layout == LockLayout.Kazoo
+        ? new() { Identifier = candidate }
+        : new() { Identifier = candidate, Layout = layout };
 }
 
 /// <summary>A contender, which holds a lock or waits for it.</summary>

@@ -73,19 +73,14 @@ public sealed class CoordMultiLock : ICoordMultiLock
     /// <exception cref="SessionLostException">The session has expired.</exception>
     public Task<CoordMultiHandle?> TryAcquireAsync(
         TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
-        Steps.TryAsync(
-            timeout,
-            limit => _sessions.RepeatAsync<CoordMultiHandle?>(
-                client => TakeAllAsync(client, timeout != TimeSpan.Zero, limit), limit),
-            cancellationToken);
+        _sessions.WaitAsync(Paths[0], timeout, TakeAllAsync, cancellationToken);
 
     /// <summary>One attempt of <see cref="TryAcquireAsync(TimeSpan, CancellationToken)"/>.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
     public Task<CoordMultiHandle?> TryAcquireAsync(CancellationToken cancellationToken) =>
         TryAcquireAsync(TimeSpan.Zero, cancellationToken);
 
-    private async Task<CoordMultiHandle?> TakeAllAsync(
-        ICoordClient client, bool wait, CancellationToken cancellationToken)
+    private async Task<CoordMultiHandle?> TakeAllAsync(ICoordClient client, WaitLimit wait)
     {
         var taken = new List<CoordHandle>(Paths.Count);
         bool all = false;
@@ -93,17 +88,17 @@ public sealed class CoordMultiLock : ICoordMultiLock
         {
             foreach (string path in Paths)
             {
-                CreatedZnode? place = await new WaitingLine(client, path, _options)
-                    .EnterAsync(LockPart.Whole, wait, cancellationToken).ConfigureAwait(false);
-                if (place is null)
+                CoordHandle? handle =
+                    await new WaitingLine(client, path, _options).HoldAsync(LockPart.Whole, wait).ConfigureAwait(false);
+                if (handle is null)
                 {
                     return null;
                 }
 
-                taken.Add(new HeldZnode(client, place, _options.ReleaseInBackground));
+                taken.Add(handle);
             }
 
-            long token = await StampAsync(client, taken, cancellationToken).ConfigureAwait(false);
+            long token = await StampAsync(client, taken, wait.Token).ConfigureAwait(false);
             all = true;
             return new HeldLocks(client, taken, token);
         }

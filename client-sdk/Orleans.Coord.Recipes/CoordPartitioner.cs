@@ -53,7 +53,7 @@ public sealed class CoordPartitioner : ICoordPartitioner
     /// <param name="work">
     /// Works on one partition, under its lock. The token is cancelled when the lock is lost, or when the partition goes
     /// to another worker, which waits until this call has ended. If the call ends and its lock was not lost, it is
-    /// repeated only after the workers have changed.
+    /// repeated only after the workers have changed. It runs on the caller's synchronization context or task scheduler.
     /// </param>
     /// <param name="cancellationToken">Ends the work. This worker then leaves.</param>
     /// <exception cref="SessionLostException">The session has expired.</exception>
@@ -63,8 +63,12 @@ public sealed class CoordPartitioner : ICoordPartitioner
         string worker, Func<int, CoordHandle, CancellationToken, Task> work, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(work);
-        await _sessions.RepeatAsync(client => RunAsync(client, worker, work, cancellationToken), cancellationToken)
+        var caller = new CallerContext();
+        await _sessions.WaitAsync(client => RunAsync(client, worker, WorkAsync, cancellationToken), cancellationToken)
             .ConfigureAwait(false);
+
+        Task WorkAsync(int partition, CoordHandle handle, CancellationToken lost) =>
+            caller.RunAsync(() => work(partition, handle, lost));
     }
 
     /// <summary>

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
 
@@ -5,25 +6,40 @@ namespace Orleans.Coord.Recipes;
 
 /// <summary>
 /// A queue of small entries. One consumer at a time works on an entry, and removes it when done. The order is by
-/// priority, then by age. The layout is that of kazoo's <c>LockingQueue</c>. For thousands of entries, not for
-/// millions.
+/// priority, then by age. The layout is that of kazoo's <c>LockingQueue</c>. Keep one object for each queue: it
+/// remembers the entries' names between calls. Safe for concurrent use.
 /// </summary>
 public sealed class CoordQueue : ICoordQueue
 {
     /// <summary>The default priority of entries.</summary>
     public const int DefaultPriority = 100;
 
+    private const int PrefixLength = 10;
+
     private readonly Sessions _sessions;
     private readonly string _entries;
     private readonly string _taken;
     private readonly string _delayed;
     private readonly TimeProvider _clock;
+    private readonly CoordQueueOptions _options;
+    private readonly SortedChildren _entryNames;
+    private readonly SortedChildren _takenNames;
+    private readonly SortedChildren _delayedNames;
 
     /// <summary>Prepares a queue. Sends nothing yet.</summary>
     /// <param name="client">The session to use.</param>
     /// <param name="path">The parent of the queue's znodes; created if it is missing.</param>
     public CoordQueue(ICoordClient client, string path)
-        : this(new Sessions(client), TimeProvider.System, path)
+        : this(client, path, null)
+    {
+    }
+
+    /// <summary>Prepares a queue. Sends nothing yet.</summary>
+    /// <param name="client">The session to use.</param>
+    /// <param name="path">The parent of the queue's znodes; created if it is missing.</param>
+    /// <param name="options">What to do with entries that fail; null for the defaults.</param>
+    public CoordQueue(ICoordClient client, string path, CoordQueueOptions? options)
+        : this(new Sessions(client), TimeProvider.System, path, options)
     {
     }
 
@@ -33,18 +49,34 @@ public sealed class CoordQueue : ICoordQueue
     /// <param name="source">The sessions to use, one after the other.</param>
     /// <param name="path">The parent of the queue's znodes; created if it is missing.</param>
     public CoordQueue(CoordDataSource source, string path)
-        : this(new Sessions(source), source.TimeProvider, path)
+        : this(source, path, null)
     {
     }
 
-    private CoordQueue(Sessions sessions, TimeProvider clock, string path)
+    /// <summary>
+    /// Like the other constructor, but uses the sessions of a data source. If one is lost, it uses the next.
+    /// </summary>
+    /// <param name="source">The sessions to use, one after the other.</param>
+    /// <param name="path">The parent of the queue's znodes; created if it is missing.</param>
+    /// <param name="options">What to do with entries that fail; null for the defaults.</param>
+    public CoordQueue(CoordDataSource source, string path, CoordQueueOptions? options)
+        : this(new Sessions(source), source.TimeProvider, path, options)
+    {
+    }
+
+    private CoordQueue(Sessions sessions, TimeProvider clock, string path, CoordQueueOptions? options)
     {
         Path = Paths.Checked(path);
+        _options = options ?? new();
+        _options.Validate(path);
         _sessions = sessions;
-        _entries = Paths.Join(path, "entries");
+        _entries = EntriesOf(path);
         _taken = Paths.Join(path, "taken");
         _delayed = Paths.Join(path, "delayed");
         _clock = clock;
+        _entryNames = new(_entries, Comparer<string>.Create(CompareEntries));
+        _takenNames = new(_taken, StringComparer.Ordinal);
+        _delayedNames = new(_delayed, StringComparer.Ordinal);
     }
 
     /// <summary>The parent of the queue's znodes.</summary>
@@ -96,7 +128,7 @@ public sealed class CoordQueue : ICoordQueue
     public async Task<int> CountAsync(CancellationToken cancellationToken = default)
     {
         Stat? entries = await _sessions.RunAsync(
-            client => client.ExistsAsync(_entries, cancellationToken), cancellationToken).ConfigureAwait(false);
+            Path, (client, token) => client.ExistsAsync(_entries, token), cancellationToken).ConfigureAwait(false);
         return entries?.NumChildren ?? 0;
     }
 
@@ -118,18 +150,19 @@ public sealed class CoordQueue : ICoordQueue
     /// <exception cref="CoordException">Only entries that cannot be used are left. The error names one.</exception>
     /// <exception cref="SessionLostException">The session has expired.</exception>
     public Task<QueueItem?> TryTakeAsync(TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
-        Steps.TryAsync(
+        _sessions.WaitAsync(
+            Path,
             timeout,
-            limit => _sessions.RepeatAsync(
-                async client => await TakeFirstAsync(client, limit).ConfigureAwait(false)
-                    ?? (timeout == TimeSpan.Zero ? null : await WaitAsync(client, limit).ConfigureAwait(false)),
-                limit),
+            async (client, wait) => await TakeFirstAsync(client, wait.Token).ConfigureAwait(false)
+                ?? (wait.MayWait ? await WaitAsync(client, wait).ConfigureAwait(false) : null),
             cancellationToken);
 
     /// <summary>One attempt of <see cref="TryTakeAsync(TimeSpan, CancellationToken)"/>.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
     public Task<QueueItem?> TryTakeAsync(CancellationToken cancellationToken) =>
         TryTakeAsync(TimeSpan.Zero, cancellationToken);
+
+    internal static string EntriesOf(string queue) => Paths.Join(queue, "entries");
 
     /// <summary>The beginning of an entry's name.</summary>
     internal static string PrefixOf(int priority) =>
@@ -145,11 +178,11 @@ public sealed class CoordQueue : ICoordQueue
         ArgumentOutOfRangeException.ThrowIfGreaterThan(priority, 999);
     }
 
-    private Task PutAsync(
+    private Task<bool> PutAsync(
         string parent, string prefix, ReadOnlyMemory<byte> data, CancellationToken cancellationToken) =>
-        _sessions.RunAsync(client => PutAsync(client, parent, prefix, data, cancellationToken), cancellationToken);
+        _sessions.WriteAsync(Path, (client, token) => PutAsync(client, parent, prefix, data, token), cancellationToken);
 
-    private static async Task PutAsync(
+    private static async Task<bool> PutAsync(
         ICoordClient client, string parent, string prefix, ReadOnlyMemory<byte> data,
         CancellationToken cancellationToken)
     {
@@ -160,7 +193,7 @@ public sealed class CoordQueue : ICoordQueue
                     .ConfigureAwait(false);
             if (made.Succeeded)
             {
-                return;
+                return true;
             }
 
             await client.EnsureAsync(parent, cancellationToken).ConfigureAwait(false);
@@ -172,11 +205,16 @@ public sealed class CoordQueue : ICoordQueue
     /// <summary>
     /// Of all consumers that find the queue empty, only one watches it. The others stand in line behind it.
     /// </summary>
-    private async Task<QueueItem?> WaitAsync(ICoordClient client, CancellationToken cancellationToken)
+    private async Task<QueueItem?> WaitAsync(ICoordClient client, WaitLimit wait)
     {
+        CancellationToken cancellationToken = wait.Token;
         var line = new WaitingLine(client, Paths.Join(Path, "waiting"), new());
-        CreatedZnode? turn =
-            await line.EnterAsync(LockPart.Whole, wait: true, cancellationToken).ConfigureAwait(false);
+        if (await line.EnterAsync(LockPart.Whole, wait).ConfigureAwait(false) is not { } turn)
+        {
+            // The first in the line may be frozen.
+            return await TakeFirstAsync(client, cancellationToken).ConfigureAwait(false);
+        }
+
         try
         {
             while (true)
@@ -187,53 +225,54 @@ public sealed class CoordQueue : ICoordQueue
                     await client.ListAndWatchAsync(_taken, cancellationToken).ConfigureAwait(false);
                 Watched<ZnodeChildren?> delayed =
                     await client.ListAndWatchAsync(_delayed, cancellationToken).ConfigureAwait(false);
-                if (await TakeFirstAsync(client, cancellationToken).ConfigureAwait(false) is { } item)
+                QueueItem? item = await TakeFirstAsync(client, cancellationToken).ConfigureAwait(false);
+                if (item is not null || !wait.MayWait)
                 {
                     return item;
                 }
 
                 using var done = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
                 Task due = Delayed(client).WaitForNextAsync(delayed.Value?.Names ?? [], done.Token);
-                await Task.WhenAny(entries.Changed, taken.Changed, delayed.Changed, due)
-                    .WaitAsync(cancellationToken).ConfigureAwait(false);
+                await wait.UntilAsync(Task.WhenAny(entries.Changed, taken.Changed, delayed.Changed, due))
+                    .ConfigureAwait(false);
                 await done.CancelAsync().ConfigureAwait(false);
             }
         }
         finally
         {
-            line.LeaveAsync(turn!).Forget();
+            line.LeaveAsync(turn).Forget();
         }
     }
 
     private async Task<QueueItem?> TakeFirstAsync(ICoordClient client, CancellationToken cancellationToken)
     {
-        Task<ZnodeChildren?> waiting = client.ListAsync(_delayed, cancellationToken);
+        Task<ImmutableSortedSet<string>?> waiting = _delayedNames.ReadAsync(client, cancellationToken);
         waiting.Forget();
-        Task<ZnodeChildren?> listing = client.ListAsync(_entries, cancellationToken);
+        Task<ImmutableSortedSet<string>?> listing = _entryNames.ReadAsync(client, cancellationToken);
         listing.Forget();
-        ZnodeChildren? taken = await client.ListAsync(_taken, cancellationToken).ConfigureAwait(false);
+        ImmutableSortedSet<string>? taken =
+            await _takenNames.ReadAsync(client, cancellationToken).ConfigureAwait(false);
         if (taken is null)
         {
             await client.EnsureAsync(_taken, cancellationToken).ConfigureAwait(false);
         }
 
-        ZnodeChildren? delayed = await waiting.ConfigureAwait(false);
-        ZnodeChildren? entries = await listing.ConfigureAwait(false);
-        bool hasOthers = (entries?.Names.Count ?? 0) > (taken?.Names.Count ?? 0);
+        ImmutableSortedSet<string>? delayed = await waiting.ConfigureAwait(false);
+        ImmutableSortedSet<string>? entries = await listing.ConfigureAwait(false);
+        bool hasOthers = (entries?.Count ?? 0) > (taken?.Count ?? 0);
         (bool hasMoved, CoordException? refusal) = await Delayed(client)
-            .MoveDueAsync(delayed?.Names ?? [], hasOthers, cancellationToken).ConfigureAwait(false);
+            .MoveDueAsync(delayed ?? [], hasOthers, cancellationToken).ConfigureAwait(false);
         if (hasMoved)
         {
-            entries = await client.ListAsync(_entries, cancellationToken).ConfigureAwait(false);
+            entries = await _entryNames.ReadAsync(client, cancellationToken).ConfigureAwait(false);
         }
 
-        foreach (string name in InTurn([.. (entries?.Names ?? []).Except(taken?.Names ?? [])]))
+        foreach (string name in (entries ?? []).Where(name => taken?.Contains(name) != true))
         {
             try
             {
-                QueueItem? item = await Steps.OrUndoAsync(
-                    ClaimAsync(client, name),
-                    late => late?.DisposeAsync().AsTask() ?? Task.CompletedTask, cancellationToken)
+                ClaimedItem? item = await Steps.OrUndoAsync(
+                    ClaimAsync(client, name), late => late?.UndoAsync() ?? Task.CompletedTask, cancellationToken)
                     .ConfigureAwait(false);
                 if (item is not null)
                 {
@@ -246,60 +285,73 @@ public sealed class CoordQueue : ICoordQueue
             }
         }
 
+        _entryNames.Forget();
         // A bad entry must not block the others, but it must not stay unnoticed either.
         return refusal is null ? null : throw refusal;
     }
 
     // By priority, then by age. After 2^31 entries the server's number overflows, and the names no longer show the age.
-    private static IOrderedEnumerable<string> InTurn(string[] names)
+    private static int CompareEntries(string one, string other)
     {
-        int start = PrefixOf(0).Length;
-        int negative = names.Select(NumberOf).FirstOrDefault(static number => number < 0);
-        return negative == 0
-            ? names.Order(StringComparer.Ordinal)
-            : names.OrderBy(name => name[..Math.Min(start, name.Length)], StringComparer.Ordinal)
-                .ThenBy(name => unchecked(NumberOf(name) - negative));
+        int order = string.CompareOrdinal(one, 0, other, 0, PrefixLength);
+        order = order != 0 ? order : unchecked(NumberOf(one) - NumberOf(other));
+        return order != 0 ? order : string.CompareOrdinal(one, other);
 
-        int NumberOf(string name) =>
-            name.Length > start && int.TryParse(name.AsSpan(start), CultureInfo.InvariantCulture, out int number)
-                ? number
-                : 0;
+        static int NumberOf(string name) => name.Length > PrefixLength
+            && int.TryParse(name.AsSpan(PrefixLength), CultureInfo.InvariantCulture, out int number) ? number : 0;
     }
 
-    private async Task<QueueItem?> ClaimAsync(ICoordClient client, string name)
+    // The claim writes the entry's data again, so that the entry's version counts the attempts, also those that crash.
+    private async Task<ClaimedItem?> ClaimAsync(ICoordClient client, string name)
     {
         string entry = Paths.Join(_entries, name);
         string claim = Paths.Join(_taken, name);
         ReadOnlyMemory<byte> id = Encoding.UTF8.GetBytes(Paths.Unique());
-        CreatedZnode? node = await OwnNode.TryCommitAsync(client, claim, id, () => client.CreateTransaction()
-            .Check(entry)
-            .Create(claim, id, CreateMode.Ephemeral)).ConfigureAwait(false);
-        if (node is null)
+        bool counts = true;
+        while (await client.ReadAsync(entry, CancellationToken.None).ConfigureAwait(false) is { } read)
         {
-            return null;
-        }
-
-        var handle = new HeldZnode(client, node) { HasSharedName = true };
-        QueueItem? item = null;
-        try
-        {
-            // Null if another program has removed the entry that this one claimed.
-            ZnodeData? read = await client.ReadAsync(entry, CancellationToken.None).ConfigureAwait(false);
-            if (read?.Stat.NumChildren > 0)
+            if (read.Stat.NumChildren > 0)
             {
                 throw new CoordException(
                     CoordErrorCode.NotEmpty, entry, $"{entry} has children, so nobody could complete it. Delete them");
             }
 
-            item = read is null ? null : new ClaimedItem(client, handle, entry, read.Data);
+            CreatedZnode? node;
+            try
+            {
+                node = await OwnNode.TryCommitAsync(client, claim, id, () =>
+                {
+                    CoordTransaction claiming = client.CreateTransaction().Create(claim, id, CreateMode.Ephemeral);
+                    return counts ? claiming.Set(entry, read.Data, read.Stat.Version) : claiming.Check(entry);
+                }).ConfigureAwait(false);
+            }
+            catch (TransactionFailedException e) when (e.Code == CoordErrorCode.BadVersion)
+            {
+                continue;
+            }
+            catch (CoordException e) when (counts && (ConcernsOneEntry(e) || e.Code == CoordErrorCode.QuotaExceeded))
+            {
+                // This consumer may not write the entry, or it is too large. It can still work on it.
+                counts = false;
+                continue;
+            }
+
+            return node is null ? null : await OfferAsync(client, node, entry, read).ConfigureAwait(false);
+        }
+
+        return null;
+    }
+
+    private async Task<ClaimedItem?> OfferAsync(ICoordClient client, CreatedZnode claim, string entry, ZnodeData read)
+    {
+        var item = new ClaimedItem(new(client, claim) { HasSharedName = true }, entry, read, _options);
+        if (!_options.IsLast(item.Attempt - 1))
+        {
             return item;
         }
-        finally
-        {
-            if (item is null)
-            {
-                await handle.DisposeAsync().ConfigureAwait(false);
-            }
-        }
+
+        // The consumer of its last attempt has crashed, or could not move it.
+        await item.BuryAsync().ConfigureAwait(false);
+        return null;
     }
 }

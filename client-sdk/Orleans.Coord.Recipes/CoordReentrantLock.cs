@@ -6,13 +6,14 @@ namespace Orleans.Coord.Recipes;
 /// </summary>
 /// <remarks>
 /// The holder is a flow of control, not a thread: whatever the work awaits or starts belongs to it. The lock does not
-/// separate tasks that run in parallel under it. A task that still runs after the work has ended no longer holds the
-/// lock. It waits for it like anybody else.
+/// separate tasks that run in parallel under it. The lock is held until the last call under it has ended, which need
+/// not be the outermost one. A call that begins after that waits like anybody else. Work runs on its caller's
+/// synchronization context or task scheduler.
 /// </remarks>
 public sealed class CoordReentrantLock : ICoordReentrantLock
 {
     private readonly CoordLock _lock;
-    private readonly AsyncLocal<CoordHandle?> _held = new();
+    private readonly AsyncLocal<Hold?> _held = new();
 
     /// <summary>Prepares a lock. Sends nothing yet.</summary>
     /// <param name="client">The session to use.</param>
@@ -34,12 +35,12 @@ public sealed class CoordReentrantLock : ICoordReentrantLock
     public string Path => _lock.Path;
 
     /// <summary>Whether the caller runs under the lock.</summary>
-    public bool IsHeld => _held.Value?.IsHeld == true;
+    public bool IsHeld => _held.Value?.Handle.IsHeld == true;
 
     /// <summary>Runs work under the lock. Waits for the lock, unless the caller already holds it.</summary>
     /// <param name="work">
     /// What to do. Its token is cancelled when the lock is lost or the caller gives up. The handle is that of the
-    /// outermost call, which releases the lock.
+    /// outermost call.
     /// </param>
     /// <param name="cancellationToken">Cancels the call, before or during the work.</param>
     /// <exception cref="SessionLostException">The session has expired.</exception>
@@ -60,25 +61,22 @@ public sealed class CoordReentrantLock : ICoordReentrantLock
         CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(work);
-        if (_held.Value is { IsHeld: true } held)
+        if (_held.Value is not { } hold || !hold.TryEnter())
         {
-            await WorkAsync(work, held, cancellationToken).ConfigureAwait(false);
-            return true;
+            // Continues on the caller's context, where the work belongs.
+            if (await _lock.TryAcquireAsync(timeout, cancellationToken).ConfigureAwait(true) is not HeldZnode handle)
+            {
+                return false;
+            }
+
+            // Code that is called from here on sees the hold. The caller does not.
+            _held.Value = hold = new(handle);
         }
 
-        CoordHandle? handle = await _lock.TryAcquireAsync(timeout, cancellationToken).ConfigureAwait(false);
-        if (handle is null)
-        {
-            return false;
-        }
-
-        await using (handle.ConfigureAwait(false))
-        {
-            // Code that is called from here on sees the handle. The caller does not.
-            _held.Value = handle;
-            await WorkAsync(work, handle, cancellationToken).ConfigureAwait(false);
-            return true;
-        }
+        Task working = hold.Handle.WorkAsync(work, cancellationToken);
+        await working.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await (hold.Leave() ? hold.Handle.ReleaseAfterAsync(working) : working).ConfigureAwait(false);
+        return true;
     }
 
     /// <summary>One attempt of the other overload.</summary>
@@ -89,10 +87,31 @@ public sealed class CoordReentrantLock : ICoordReentrantLock
         Func<CoordHandle, CancellationToken, Task> work, CancellationToken cancellationToken) =>
         TryRunAsync(work, TimeSpan.Zero, cancellationToken);
 
-    private static async Task WorkAsync(
-        Func<CoordHandle, CancellationToken, Task> work, CoordHandle handle, CancellationToken cancellationToken)
+    /// <summary>One grant of the lock, and how many calls run under it.</summary>
+    private sealed class Hold(HeldZnode handle)
     {
-        using var lost = new LostLink(((HeldZnode)handle).Client, handle.HandleLostToken, cancellationToken);
-        await work(handle, lost.Token).ConfigureAwait(false);
+        private readonly Lock _gate = new();
+        private int _calls = 1;
+
+        public HeldZnode Handle => handle;
+
+        public bool TryEnter()
+        {
+            lock (_gate)
+            {
+                bool enters = _calls > 0 && handle.IsHeld;
+                _calls += enters ? 1 : 0;
+                return enters;
+            }
+        }
+
+        /// <summary>Returns true for the last call.</summary>
+        public bool Leave()
+        {
+            lock (_gate)
+            {
+                return --_calls == 0;
+            }
+        }
     }
 }

@@ -63,7 +63,7 @@ public sealed class CoordRegistration : ICoordRegistration
     /// <summary>Replaces the data, now and whenever the znode is created again.</summary>
     /// <param name="data">The new data.</param>
     /// <param name="cancellationToken">Stops waiting. The data is still written later.</param>
-    /// <exception cref="CoordException">The server refuses it.</exception>
+    /// <exception cref="CoordException">The server refuses it, or does not answer in time.</exception>
     /// <exception cref="ObjectDisposedException">It was disposed.</exception>
     public async Task SetAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default)
     {
@@ -74,8 +74,7 @@ public sealed class CoordRegistration : ICoordRegistration
             written = _lastWrite = _waitingWrite ??= WriteAfterAsync(_lastWrite);
         }
 
-        written.Forget();
-        await written.WaitAsync(cancellationToken).ConfigureAwait(false);
+        await Steps.InTimeAsync(written, _source.Current, Path, writes: true, cancellationToken).ConfigureAwait(false);
     }
 
     // One write runs and one waits, however many callers have given up. The waiting one takes the newest data.
@@ -177,7 +176,7 @@ public sealed class CoordRegistration : ICoordRegistration
 
     private async Task KeepAsync(ICoordClient client)
     {
-        var group = new CoordGroup(client, _parent);
+        var group = new CoordGroup(client, _parent) { PathMode = CreateMode.Persistent };
         while (true)
         {
             CoordHandle handle = await group.JoinAsync(_name, _data, null, _stop.Token).ConfigureAwait(false);

@@ -10,8 +10,7 @@ namespace Orleans.Coord.Recipes;
 public sealed class CoordSemaphore : ICoordSemaphore
 {
     private readonly Sessions _sessions;
-    private readonly string _identifierText;
-    private readonly ReadOnlyMemory<byte> _identifier;
+    private readonly CoordLockOptions _options;
 
     /// <summary>Prepares a semaphore. Sends nothing yet.</summary>
     /// <param name="client">The session to use.</param>
@@ -39,9 +38,9 @@ public sealed class CoordSemaphore : ICoordSemaphore
     {
         Path = Paths.Checked(path);
         ArgumentOutOfRangeException.ThrowIfLessThan(places, 1);
+        ArgumentNullException.ThrowIfNull(identifier);
         _sessions = sessions;
-        _identifierText = identifier;
-        _identifier = Encoding.UTF8.GetBytes(identifier);
+        _options = new() { Identifier = identifier };
         Places = places;
     }
 
@@ -50,6 +49,21 @@ public sealed class CoordSemaphore : ICoordSemaphore
 
     /// <summary>How many may hold it at a time.</summary>
     public int Places { get; }
+
+    /// <summary>
+    /// The library whose semaphore this one shares its path with: <see cref="LockLayout.Kazoo"/> or
+    /// <see cref="LockLayout.DistributedLock"/>. See <see cref="CoordLockOptions.Layout"/>.
+    /// </summary>
+    /// <exception cref="ArgumentException">There is no semaphore in that layout.</exception>
+    public LockLayout Layout
+    {
+        get => _options.Layout;
+        init => _options = value is LockLayout.Kazoo or LockLayout.DistributedLock
+            ? _options with { Layout = value }
+            : throw new ArgumentException($"There is no semaphore in the layout {value}", nameof(Layout));
+    }
+
+    private string LinePath => Path + "-__lock__";
 
     /// <summary>Waits for a place.</summary>
     /// <param name="timeout">How long to wait; null for no limit.</param>
@@ -64,31 +78,33 @@ public sealed class CoordSemaphore : ICoordSemaphore
     public Task<CoordHandle> AcquireAsync(CancellationToken cancellationToken) => AcquireAsync(null, cancellationToken);
 
     /// <summary>Takes a place. Returns null if none is free in time.</summary>
-    /// <param name="timeout">How long to wait; zero for one attempt. It also fails while another contender is just
-    /// taking a place.</param>
+    /// <param name="timeout">How long to wait for a place to become free; zero for one attempt.</param>
     /// <param name="cancellationToken">Cancels the call, which then leaves nothing behind.</param>
     /// <exception cref="InvalidOperationException">The semaphore was created with another number of places.</exception>
     /// <exception cref="SessionLostException">The session has expired.</exception>
     public Task<CoordHandle?> TryAcquireAsync(
         TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
-        Steps.TryAsync(
-            timeout,
-            limit => _sessions.RepeatAsync<CoordHandle?>(
-                client => EnterAsync(client, timeout != TimeSpan.Zero, limit), limit),
-            cancellationToken);
+        _sessions.WaitAsync(Path, timeout, EnterAsync, cancellationToken);
 
     /// <summary>One attempt of <see cref="TryAcquireAsync(TimeSpan, CancellationToken)"/>.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
     public Task<CoordHandle?> TryAcquireAsync(CancellationToken cancellationToken) =>
         TryAcquireAsync(TimeSpan.Zero, cancellationToken);
 
-    private async Task<CoordHandle?> EnterAsync(ICoordClient client, bool wait, CancellationToken cancellationToken)
+    private async Task<CoordHandle?> EnterAsync(ICoordClient client, WaitLimit wait)
     {
-        var line = new WaitingLine(client, Path + "-__lock__", new() { Identifier = _identifierText });
+        if (Layout == LockLayout.DistributedLock)
+        {
+            return await new NumberedPlaces(client, Path, Places).EnterAsync(_options.Data, wait).ConfigureAwait(false);
+        }
+
+        CancellationToken cancellationToken = wait.Token;
+        var line = new WaitingLine(client, LinePath, _options);
         while (true)
         {
             await EnsureAsync(client, cancellationToken).ConfigureAwait(false);
-            if (await line.EnterAsync(LockPart.Whole, wait, cancellationToken).ConfigureAwait(false) is not { } turn)
+            if (await line.EnterAsync(LockPart.Whole, wait, own => HasRoomAsync(client, own, cancellationToken))
+                .ConfigureAwait(false) is not { } turn)
             {
                 return null;
             }
@@ -96,7 +112,7 @@ public sealed class CoordSemaphore : ICoordSemaphore
             CreatedZnode? lease = null;
             try
             {
-                if (!await WaitForPlaceAsync(client, wait, cancellationToken).ConfigureAwait(false))
+                if (!await WaitForPlaceAsync(client, wait).ConfigureAwait(false))
                 {
                     return null;
                 }
@@ -119,13 +135,28 @@ public sealed class CoordSemaphore : ICoordSemaphore
         }
     }
 
-    /// <summary>Only the first waiter runs this, so that each change wakes one waiter.</summary>
-    private async Task<bool> WaitForPlaceAsync(ICoordClient client, bool wait, CancellationToken cancellationToken)
+    /// <summary>
+    /// Whether a place is left after all who come first have taken theirs. One read lists both, so that nobody who
+    /// moves from the line to a place is counted twice.
+    /// </summary>
+    private async Task<bool> HasRoomAsync(ICoordClient client, CreatedZnode own, CancellationToken cancellationToken)
     {
+        IReadOnlyList<ReadResult> lists = await client.InsistAsync(
+            () => client.CreateMultiRead().GetChildren(Path).GetChildren(LinePath).ExecuteAsync(cancellationToken))
+            .ConfigureAwait(false);
+        int holders = (lists[0] as ChildrenResult)?.Names.Count ?? 0;
+        int ahead = Contender.Order((lists[1] as ChildrenResult)?.Names ?? []).IndexOf(Paths.NameOf(own.Path));
+        return holders + ahead < Places;
+    }
+
+    /// <summary>Only the first waiter runs this, so that each change wakes one waiter.</summary>
+    private async Task<bool> WaitForPlaceAsync(ICoordClient client, WaitLimit wait)
+    {
+        CancellationToken cancellationToken = wait.Token;
         ZnodeChildren? leases = await client.ListAsync(Path, cancellationToken).ConfigureAwait(false);
         while (leases?.Names.Count >= Places)
         {
-            if (!wait)
+            if (!wait.MayWait)
             {
                 return false;
             }
@@ -135,7 +166,7 @@ public sealed class CoordSemaphore : ICoordSemaphore
             leases = now.Value;
             if (leases?.Names.Count >= Places)
             {
-                await now.Changed.WaitAsync(cancellationToken).ConfigureAwait(false);
+                await wait.UntilAsync(now.Changed).ConfigureAwait(false);
                 leases = await client.ListAsync(Path, cancellationToken).ConfigureAwait(false);
             }
         }
@@ -146,9 +177,9 @@ public sealed class CoordSemaphore : ICoordSemaphore
     private Task<CreatedZnode?> TakeAsync(ICoordClient client, CreatedZnode turn)
     {
         string lease = Paths.Join(Path, Paths.Unique());
-        return OwnNode.TryCommitAsync(client, lease, _identifier, () => client.CreateTransaction()
+        return OwnNode.TryCommitAsync(client, lease, _options.Data, () => client.CreateTransaction()
             .Check(turn.Path)
-            .Create(lease, _identifier, CreateMode.Ephemeral)
+            .Create(lease, _options.Data, CreateMode.Ephemeral)
             .Delete(turn.Path));
     }
 
@@ -168,9 +199,10 @@ public sealed class CoordSemaphore : ICoordSemaphore
         {
             try
             {
-                await CoordValue.TryCreateAsync(client, Path, written, cancellationToken).ConfigureAwait(false);
+                await OwnNode.EnsureAsync(client, Path, _options.PathMode, written).WaitAsync(cancellationToken)
+                    .ConfigureAwait(false);
             }
-            catch (OutcomeUnknownException)
+            catch (CoordException e) when (client.ShouldRetry(e))
             {
                 // The next read shows what happened.
             }

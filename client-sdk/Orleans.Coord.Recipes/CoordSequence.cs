@@ -39,7 +39,7 @@ public sealed class CoordSequence : ICoordSequence
     /// <param name="cancellationToken">Cancels the call. Nobody ever gets the number.</param>
     /// <exception cref="SessionLostException">The session has expired.</exception>
     public Task<long> NextAsync(CancellationToken cancellationToken = default) =>
-        _sessions.RepeatAsync(client => NextAsync(client, cancellationToken), cancellationToken);
+        _sessions.RunAsync(Path, NextAsync, cancellationToken);
 
     private async Task<long> NextAsync(ICoordClient client, CancellationToken cancellationToken)
     {

@@ -10,8 +10,6 @@ public sealed class CoordTreeCache : ICoordTreeCache
 {
     internal const int DefaultMaxZnodes = 100_000;
 
-    private const int Together = 256;
-
     private readonly Sessions _sessions;
     private readonly Refusals? _refusals;
     private readonly int _maxZnodes;
@@ -38,8 +36,9 @@ public sealed class CoordTreeCache : ICoordTreeCache
     public string Path { get; }
 
     /// <summary>
-    /// The znodes by path, including the root, as of one moment. Empty while the root does not exist. The dictionary
-    /// never changes, so read this property once for answers that belong together.
+    /// The znodes by path, including the root, as of one moment: a transaction shows whole or not at all. Empty while
+    /// the root does not exist. The dictionary never changes, so read this property once for answers that belong
+    /// together.
     /// </summary>
     public IReadOnlyDictionary<string, ZnodeData> Znodes => Volatile.Read(ref _znodes);
 
@@ -143,9 +142,8 @@ public sealed class CoordTreeCache : ICoordTreeCache
         var cache = new CoordTreeCache(sessions, refusals, path, maxZnodes);
         try
         {
-            Task first = await Task.WhenAny(cache._filled.Task, cache._run).WaitAsync(cancellationToken)
-                .ConfigureAwait(false);
-            await first.ConfigureAwait(false);
+            Task filled = Task.WhenAny(cache._filled.Task, cache._run).Unwrap();
+            await sessions.InTimeAsync(path, filled, cancellationToken).ConfigureAwait(false);
             return cache;
         }
         catch
@@ -176,27 +174,12 @@ public sealed class CoordTreeCache : ICoordTreeCache
 
     private async Task FollowAsync()
     {
-        await foreach (ImmutableSortedDictionary<string, ZnodeData> next in
-            _sessions.StreamAsync(TreesAsync, _stop.Token).ConfigureAwait(false))
+        await foreach (ImmutableSortedDictionary<string, ZnodeData> next in _sessions.StreamAsync(
+            client => new SubtreeStates(client, Path, _maxZnodes).ReadAsync(_stop.Token), _stop.Token)
+            .ConfigureAwait(false))
         {
-            if (next.Count > _maxZnodes)
-            {
-                throw new InvalidOperationException($"There are more than {_maxZnodes} znodes below {Path}");
-            }
-
             _refusals?.Accepted();
             Publish(next);
-        }
-    }
-
-    private async IAsyncEnumerable<ImmutableSortedDictionary<string, ZnodeData>> TreesAsync(ICoordClient client)
-    {
-        await foreach (WatchEvent what in
-            client.WatchAsync(Path, WatchScope.Subtree, _stop.Token).ConfigureAwait(false))
-        {
-            yield return what.Kind == WatchEventKind.Resync
-                ? await ReadAllAsync(client).ConfigureAwait(false)
-                : await ReadOneAsync(client, what.Path).ConfigureAwait(false);
         }
     }
 
@@ -212,40 +195,5 @@ public sealed class CoordTreeCache : ICoordTreeCache
 
         changed.SetResult();
         _filled.TrySetResult();
-    }
-
-    // Whatever the event was, a read now finds something at least as new, and later events bring the rest.
-    private async Task<ImmutableSortedDictionary<string, ZnodeData>> ReadOneAsync(ICoordClient client, string path)
-    {
-        ZnodeData? node = await client.ReadAsync(path, _stop.Token).ConfigureAwait(false);
-        return node is null ? _znodes.Remove(path) : _znodes.SetItem(path, node);
-    }
-
-    private async Task<ImmutableSortedDictionary<string, ZnodeData>> ReadAllAsync(ICoordClient client)
-    {
-        ImmutableSortedDictionary<string, ZnodeData>.Builder found = _znodes.Clear().ToBuilder();
-        var waiting = new Queue<string>([Path]);
-        while (waiting.Count > 0 && found.Count <= _maxZnodes)
-        {
-            string[] paths = [.. Enumerable.Range(0, Math.Min(Together, waiting.Count)).Select(_ => waiting.Dequeue())];
-            Task<ZnodeData?>[] reads = [.. paths.Select(path => client.ReadAsync(path, _stop.Token))];
-            Task<ZnodeChildren?>[] lists = [.. paths.Select(path => client.ListAsync(path, _stop.Token))];
-            ZnodeData?[] nodes = await Task.WhenAll(reads).ConfigureAwait(false);
-            ZnodeChildren?[] children = await Task.WhenAll(lists).ConfigureAwait(false);
-            for (int i = 0; i < paths.Length; i++)
-            {
-                if (nodes[i] is { } node)
-                {
-                    found[paths[i]] = node;
-                }
-
-                foreach (string name in children[i]?.Names ?? [])
-                {
-                    waiting.Enqueue(Paths.Join(paths[i], name));
-                }
-            }
-        }
-
-        return found.ToImmutable();
     }
 }

@@ -131,7 +131,7 @@ public sealed class CoordTtlNode : ICoordTtlNode
     }
 
     private Task<bool> WriteAsync(CancellationToken cancellationToken) =>
-        _sessions.RepeatAsync(client => WriteAsync(client, cancellationToken), cancellationToken);
+        _sessions.RunAsync(Path, WriteAsync, cancellationToken);
 
     private async Task<bool> WriteAsync(ICoordClient client, CancellationToken cancellationToken)
     {

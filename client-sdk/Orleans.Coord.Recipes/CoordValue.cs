@@ -42,7 +42,7 @@ public sealed class CoordValue : ICoordValue
     /// <summary>Reads the value; null if there is none yet.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
     public Task<ZnodeData?> GetAsync(CancellationToken cancellationToken = default) =>
-        _sessions.RunAsync(client => client.TryGetAsync(Path, cancellationToken), cancellationToken);
+        _sessions.RunAsync(Path, (client, token) => client.TryGetAsync(Path, token), cancellationToken);
 
     /// <summary>Writes the value, whatever it was.</summary>
     /// <param name="data">The new value.</param>
@@ -80,24 +80,14 @@ public sealed class CoordValue : ICoordValue
     }
 
     /// <summary>Changes the value. Tries again whenever somebody else was faster.</summary>
-    /// <param name="change">Makes the new value from the old one (null for none). It may run several times.</param>
+    /// <param name="change">Makes the new value from the old one (null for none). It may run several times, on the
+    /// caller's synchronization context or task scheduler.</param>
     /// <param name="cancellationToken">Stops waiting. The write may still happen.</param>
     /// <returns>The value written.</returns>
     /// <exception cref="OutcomeUnknownException">The connection was lost before the answer came.</exception>
-    public async Task<ReadOnlyMemory<byte>> UpdateAsync(
-        Func<ReadOnlyMemory<byte>?, ReadOnlyMemory<byte>> change, CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(change);
-        while (true)
-        {
-            ZnodeData? old = await GetAsync(cancellationToken).ConfigureAwait(false);
-            ReadOnlyMemory<byte> data = change(old?.Data);
-            if (await TrySetAsync(data, old, cancellationToken).ConfigureAwait(false))
-            {
-                return data;
-            }
-        }
-    }
+    public Task<ReadOnlyMemory<byte>> UpdateAsync(
+        Func<ReadOnlyMemory<byte>?, ReadOnlyMemory<byte>> change, CancellationToken cancellationToken = default) =>
+        ChangeAsync(change, onCallersContext: true, cancellationToken);
 
     /// <summary>
     /// Streams the value (null if there is none): first the current one, then each new one. A slow consumer may miss
@@ -107,6 +97,22 @@ public sealed class CoordValue : ICoordValue
     /// <exception cref="SessionLostException">The session has expired.</exception>
     public IAsyncEnumerable<ZnodeData?> WatchAsync(CancellationToken cancellationToken = default) =>
         _sessions.StreamAsync(client => client.WatchDataAsync(Path, cancellationToken), cancellationToken);
+
+    internal async Task<ReadOnlyMemory<byte>> ChangeAsync(
+        Func<ReadOnlyMemory<byte>?, ReadOnlyMemory<byte>> change, bool onCallersContext,
+        CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(change);
+        while (true)
+        {
+            ZnodeData? old = await GetAsync(cancellationToken).ConfigureAwait(onCallersContext);
+            ReadOnlyMemory<byte> data = change(old?.Data);
+            if (await TrySetAsync(data, old, cancellationToken).ConfigureAwait(onCallersContext))
+            {
+                return data;
+            }
+        }
+    }
 
     /// <summary>Creates the znode, and its parents if they are missing. Returns false if it exists.</summary>
     internal static async Task<bool> TryCreateAsync(
@@ -126,10 +132,10 @@ public sealed class CoordValue : ICoordValue
     }
 
     private Task<bool> TryCreateAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken) =>
-        _sessions.RunAsync(client => TryCreateAsync(client, Path, data, cancellationToken), cancellationToken);
+        _sessions.WriteAsync(Path, (client, token) => TryCreateAsync(client, Path, data, token), cancellationToken);
 
     private Task<CoordResult<Stat>> WriteAsync(
         ReadOnlyMemory<byte> data, int version, CancellationToken cancellationToken) =>
-        _sessions.RunAsync(
-            client => client.TrySetAsync(Path, data, version, cancellationToken), cancellationToken);
+        _sessions.WriteAsync(
+            Path, (client, token) => client.TrySetAsync(Path, data, version, token), cancellationToken);
 }

@@ -14,6 +14,9 @@ public abstract class QueueItem : IAsyncDisposable
     /// <summary>The entry's data.</summary>
     public abstract ReadOnlyMemory<byte> Data { get; }
 
+    /// <summary>How often the entry has been taken, including this time. kazoo's consumers do not count.</summary>
+    public virtual int Attempt => 1;
+
     /// <summary>
     /// Rises each time an entry is taken, even if it is the same entry. Other stores can use it to refuse a late write.
     /// </summary>
@@ -44,6 +47,10 @@ public abstract class QueueItem : IAsyncDisposable
     /// <param name="cancellationToken">Stops waiting. The entry may still be removed.</param>
     public Task CompleteAsync(CancellationToken cancellationToken) => CompleteAsync(null, cancellationToken);
 
-    /// <summary>Returns the entry to the queue, unless it was completed. It is then the next one to be taken.</summary>
+    /// <summary>
+    /// Returns the entry to the queue, unless it was completed. It keeps its place there, and can be taken again after
+    /// <see cref="CoordQueueOptions.RetryDelay"/>. After its last attempt it moves to
+    /// <see cref="CoordQueueOptions.DeadLetterPath"/> instead.
+    /// </summary>
     public abstract ValueTask DisposeAsync();
 }

@@ -100,6 +100,17 @@ internal abstract class RecipeBook
         await seat.SetAsync("ann, back at noon"u8.ToArray());
     }
 
+    public CoordQueue QueueWithRetries(CoordClient client)
+    {
+        var orders = new CoordQueue(client, "/queues/orders", new CoordQueueOptions
+        {
+            RetryDelay = TimeSpan.FromSeconds(30),
+            MaxAttempts = 5,
+            DeadLetterPath = "/queues/orders-dead",          // an ordinary queue
+        });
+        return orders;
+    }
+
     public async Task QueueAsync(CoordClient client, CancellationToken stoppingToken)
     {
         var queue = new CoordQueue(client, "/queues/mail");

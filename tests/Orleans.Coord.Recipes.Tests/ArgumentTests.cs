@@ -43,11 +43,10 @@ public sealed class ArgumentTests : IDisposable
     }
 
     [Fact]
-    public async Task The_longest_time_is_a_time()
+    public void The_longest_time_is_a_time()
     {
-        string? done = await Steps.TryAsync(
-            TimeSpan.MaxValue, static _ => Task.FromResult<string?>("done"), CancellationToken.None);
-        Assert.Equal("done", done);
+        using var wait = new WaitLimit(TimeSpan.MaxValue, new(), CancellationToken.None);
+        Assert.True(wait.MayWait);
     }
 
     [Fact]

@@ -11,6 +11,12 @@ public sealed class ContenderTests
     [InlineData("_c_6f2d-__READ__0000000007", true, 7)]
     [InlineData("6f2d__lock__-2147483648", false, int.MinValue)]
     [InlineData("6f2d__lock__-000000005", false, -5)]
+    [InlineData("x-72057594037927936-0000000007", false, 7)]
+    [InlineData("x-72057594037927936--2147483648", false, int.MinValue)]
+    [InlineData("x-6f2d-read-0000000007", true, 7)]
+    [InlineData("n_0000000007", false, 7)]
+    [InlineData("read-0000000007", true, 7)]
+    [InlineData("write-0000000007", false, 7)]
     public void Reads_the_names_of_all_layouts(string name, bool isShared, int sequence)
     {
         Assert.True(Contender.TryParse(name, out Contender contender));

@@ -198,6 +198,11 @@ public sealed class Cookbook : IAsyncLifetime
         await using IDistributedSynchronizationHandle held =
             await provider.GetRequiredService<IDistributedLockProvider>().AcquireLockAsync("report");
         Assert.NotNull(held);
+
+        var shared = new CoordDistributedSynchronizationProvider(coord, "/") { Layout = LockLayout.DistributedLock };
+
+        await using IDistributedSynchronizationHandle beside = await shared.AcquireLockAsync("report");
+        Assert.NotNull(await coord.Current.ExistsAsync("/report/lock-0000000000"));
     }
 
     [Fact]

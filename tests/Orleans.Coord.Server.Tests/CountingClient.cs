@@ -7,6 +7,7 @@ public class CountingClient : DispatchProxy
 {
     private readonly Dictionary<string, int> _answered = [];
     private ICoordClient? _client;
+    private long _listed;
 
     public static (ICoordClient Client, CountingClient Counts) Of(ICoordClient client)
     {
@@ -21,6 +22,9 @@ public class CountingClient : DispatchProxy
 
     /// <summary>The method whose next answer is lost, and what happens before the caller learns that.</summary>
     public (string? Method, Func<Task> Meanwhile) Lost { get; set; }
+
+    /// <summary>How many names all lists of children have had.</summary>
+    public long Listed => Interlocked.Read(ref _listed);
 
     public int this[string method]
     {
@@ -51,7 +55,14 @@ public class CountingClient : DispatchProxy
         if (result is Task task)
         {
             _ = task.ContinueWith(
-                _ => Count(targetMethod.Name),
+                _ =>
+                {
+                    Count(targetMethod.Name);
+                    if (task is Task<ZnodeChildren?> { IsCompletedSuccessfully: true } list)
+                    {
+                        Interlocked.Add(ref _listed, list.Result?.Names.Count ?? 0);
+                    }
+                },
                 CancellationToken.None,
                 TaskContinuationOptions.ExecuteSynchronously,
                 TaskScheduler.Default);

@@ -35,7 +35,7 @@ public sealed class LockHandOverTests : IAsyncLifetime
         for (int i = 1; i <= Waiters; i++)
         {
             waiting.Add(mutex.AcquireAsync());
-            await Eventually.TrueAsync(() => counts[Watch] == 2 * i, "the waiter has set its watches");
+            await Eventually.TrueAsync(() => counts[Watch] == 1 + (2 * i), "the waiter has set its watches");
         }
 
         int lists = counts[List];
@@ -49,7 +49,8 @@ public sealed class LockHandOverTests : IAsyncLifetime
 
         Assert.Equal(lists, counts[List]);
         await holder.DisposeAsync();
-        Assert.Equal(2 * Waiters, counts[Watch]);
+        // Two for each waiter, and one for each holder.
+        await Eventually.TrueAsync(() => counts[Watch] == 1 + (3 * Waiters), "no other watch was set");
     }
 
     [Fact]
@@ -84,7 +85,7 @@ public sealed class LockHandOverTests : IAsyncLifetime
         Task<CoordHandle> robbed = new CoordLock(other, Path).AcquireAsync();
         await Eventually.TrueAsync(() => others[Watch] == 2, "the waiter has set its watches");
         Task<CoordHandle> behind = new CoordLock(client, Path).AcquireAsync();
-        await Eventually.TrueAsync(() => counts[Watch] == 3, "the waiter has set its watches");
+        await Eventually.TrueAsync(() => counts[Watch] == 4, "the waiter has set its watches");
         IReadOnlyList<string> names = (await client.GetChildrenAsync(Path)).Names;
         string place = WaitersOf(names)[1];
         CoordTransaction both = client.CreateTransaction().Delete($"{Path}/{place}").Delete(holder.Path);

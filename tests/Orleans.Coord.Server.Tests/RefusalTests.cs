@@ -71,11 +71,16 @@ public sealed class RefusalTests : IAsyncLifetime, IDisposable
     public async Task A_lock_counts_as_lost_if_its_znode_cannot_be_watched_and_can_still_be_released()
     {
         CoordHandle held = await new CoordLock(_owner, "/lock").AcquireAsync();
-        string znode = "/lock/" + Assert.Single((await _owner.GetChildrenAsync("/lock")).Names);
-        await _owner.SetAclAsync(znode, [new Acl(Permissions.Admin, "world", "anyone")]);
+        // The first write fires the watch. The read that sets the next one comes after the second write.
+        _server.Freeze();
+        Task both = Task.WhenAll(
+            _owner.SetAsync(held.Path, default),
+            _owner.SetAclAsync(held.Path, [new Acl(Permissions.Admin, "world", "anyone")]));
+        _server.Thaw();
+        await both;
         await Eventually.TrueAsync(() => held.HandleLostToken.IsCancellationRequested, "the loss to be told");
         await held.DisposeAsync();
-        Assert.Null(await _owner.ExistsAsync(znode));
+        Assert.Empty((await _owner.GetChildrenAsync("/lock")).Names);
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using Orleans.Coord.Jute;
 
@@ -9,6 +10,8 @@ namespace Orleans.Coord.Recipes;
 /// <param name="Sequence">The server's number, which overflows.</param>
 internal readonly record struct Contender(string Name, bool IsShared, int Sequence)
 {
+    private const int Digits = 10;
+
     private ContenderName Rule => new(IsShared, Sequence);
 
     public static bool TryParse(string name, out Contender contender)
@@ -18,7 +21,27 @@ internal readonly record struct Contender(string Name, bool IsShared, int Sequen
         int length = Encoding.Latin1.GetBytes(name.AsSpan(Math.Max(0, name.Length - end.Length)), end);
         bool isOne = ContenderName.TryParse(end[..length], out ContenderName found);
         contender = isOne ? new(name, found.IsShared, found.Sequence) : default;
-        return isOne;
+        return isOne || TryParse(name, IsOfDotNetLibrary, out contender);
+    }
+
+    /// <summary>Reads a name that consists of a marker and the server's number.</summary>
+    public static bool TryParse(string name, Func<string, bool> isMarker, out Contender contender)
+    {
+        // The lowest numbers have a sign before their ten digits.
+        for (int length = Digits; length <= Digits + 1 && length < name.Length; length++)
+        {
+            string marker = name[..^length];
+            if (isMarker(marker) && (length == Digits || name[^length] == '-') && int.TryParse(
+                name.AsSpan(marker.Length), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture,
+                out int number))
+            {
+                contender = new(name, marker.EndsWith("read-", StringComparison.Ordinal), number);
+                return true;
+            }
+        }
+
+        contender = default;
+        return false;
     }
 
     public static Contender Parse(string name) =>
@@ -73,4 +96,8 @@ internal readonly record struct Contender(string Name, bool IsShared, int Sequen
         (last, lastButOne) = (nearest?.Name, next?.Name);
         return present;
     }
+
+    // The names of ZooKeeperNetEx.Recipes and DistributedLock.ZooKeeper that the server's rule does not know.
+    private static bool IsOfDotNetLibrary(string marker) =>
+        marker is "n_" or "read-" or "write-" or ['x', '-', .., '-'];
 }

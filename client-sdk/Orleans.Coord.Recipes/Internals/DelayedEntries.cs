@@ -17,7 +17,7 @@ internal sealed class DelayedEntries(ICoordClient client, string path, string en
         CultureInfo.InvariantCulture, $"at-{clock.GetUtcNow().Add(delay).ToUnixTimeMilliseconds():x16}-{priority:D3}-");
 
     /// <summary>Moves entries that are due into the queue.</summary>
-    /// <param name="names">The delayed entries.</param>
+    /// <param name="names">The delayed entries, in the order of their names.</param>
     /// <param name="hasOthers">Whether the queue has other entries to take.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>Whether there were any, and why the first one that stays cannot be moved.</returns>
@@ -27,16 +27,23 @@ internal sealed class DelayedEntries(ICoordClient client, string path, string en
         long now = clock.GetUtcNow().ToUnixTimeMilliseconds();
         bool any = false;
         CoordException? refusal = null;
-        foreach (string name in names.Order(StringComparer.Ordinal))
+        foreach (string name in names)
         {
+            if (!TryParse(name, out long dueMs, out int priority))
+            {
+                continue;
+            }
+
+            if (dueMs > now)
+            {
+                break;
+            }
+
             try
             {
-                if (TryParse(name, out long dueMs, out int priority) && dueMs <= now)
-                {
-                    any = true;
-                    await MoveAsync(name, priority, cancellationToken).ConfigureAwait(false);
-                    hasOthers = true;
-                }
+                any = true;
+                await MoveAsync(name, priority, cancellationToken).ConfigureAwait(false);
+                hasOthers = true;
             }
             catch (CoordException e) when (e.Code == CoordErrorCode.QuotaExceeded)
             {

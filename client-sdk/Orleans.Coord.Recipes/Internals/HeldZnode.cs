@@ -1,12 +1,15 @@
 namespace Orleans.Coord.Recipes;
 
-/// <summary>An ephemeral znode that represents a held lock, lease or leadership.</summary>
+/// <summary>
+/// An ephemeral znode that represents a held lock, lease or leadership. It is watched until it is released.
+/// </summary>
 internal sealed class HeldZnode : CoordHandle
 {
     private readonly ICoordClient _client;
     private readonly bool _inBackground;
     private readonly Lock _gate = new();
-    private Signals? _signals;
+    private readonly CancellationTokenSource _lost;
+    private readonly CancellationTokenSource _revoked = new();
     private volatile CoordException? _refusal;
     private Task? _release;
 
@@ -19,6 +22,10 @@ internal sealed class HeldZnode : CoordHandle
         _inBackground = inBackground;
         Path = node.Path;
         FencingToken = node.Stat.Czxid;
+        _lost = client.LinkSessionLost();
+        // A disposed source no longer returns its token.
+        (HandleLostToken, RevocationRequested) = (_lost.Token, _revoked.Token);
+        WatchAsync().Forget();
     }
 
     /// <summary>The session that holds it.</summary>
@@ -34,14 +41,14 @@ internal sealed class HeldZnode : CoordHandle
 
     public override long FencingToken { get; }
 
-    public override CancellationToken HandleLostToken => Watched()?.LostToken ?? CancellationToken.None;
+    public override CancellationToken HandleLostToken { get; }
 
-    public override CancellationToken RevocationRequested => Watched()?.RevokedToken ?? CancellationToken.None;
+    public override CancellationToken RevocationRequested { get; }
 
     public override bool IsHeld => Volatile.Read(ref _release) is null
         && _client.State is not (SessionState.Expired or SessionState.Closed)
         && !_client.SessionLost.IsCancellationRequested
-        && Volatile.Read(ref _signals)?.LostToken.IsCancellationRequested != true;
+        && !HandleLostToken.IsCancellationRequested;
 
     public override CoordTransaction CreateGuardedTransaction() => _client.CreateTransaction().Check(Path);
 
@@ -58,12 +65,30 @@ internal sealed class HeldZnode : CoordHandle
 
         try
         {
-            await release.ConfigureAwait(false);
+            await Steps.InTimeAsync(release, _client, Path, writes: true).ConfigureAwait(false);
         }
         catch (Exception e) when (e is SessionLostException or ObjectDisposedException)
         {
             // The server deletes the znode with the session.
         }
+    }
+
+    /// <summary>
+    /// Runs work on the caller's context, with a token that is cancelled when this is lost or the caller gives up.
+    /// </summary>
+    public async Task WorkAsync(Func<CoordHandle, CancellationToken, Task> work, CancellationToken cancellationToken)
+    {
+        using var lost = new LostLink(_client, HandleLostToken, cancellationToken);
+        await work(this, lost.Token).ConfigureAwait(false);
+    }
+
+    /// <summary>Releases it after some work. If the work has failed, a failed release does not hide that.</summary>
+    public async Task ReleaseAfterAsync(Task work)
+    {
+        await work.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await DisposeAsync().AsTask()
+            .ConfigureAwait(work.IsCompletedSuccessfully ? default : ConfigureAwaitOptions.SuppressThrowing);
+        await work.ConfigureAwait(false);
     }
 
     /// <summary>Releases it in the given way. If it was released before, returns the task of that release.</summary>
@@ -83,34 +108,18 @@ internal sealed class HeldZnode : CoordHandle
         }
         finally
         {
-            _signals?.Dispose();
+            _lost.Dispose();
+            _revoked.Dispose();
         }
     }
 
-    /// <summary>The tokens, which are created at their first use; null if that is after the release.</summary>
-    private Signals? Watched()
-    {
-        lock (_gate)
-        {
-            if (_signals is not null || _release is not null)
-            {
-                return _signals;
-            }
-
-            _signals = new Signals(_client.LinkSessionLost());
-        }
-
-        WatchAsync(_signals).Forget();
-        return _signals;
-    }
-
-    private async Task WatchAsync(Signals signals)
+    private async Task WatchAsync()
     {
         try
         {
             while (Volatile.Read(ref _release) is null)
             {
-                (ZnodeData? node, Task? changed) = await ReadAsync(signals.LostToken).ConfigureAwait(false);
+                (ZnodeData? node, Task? changed) = await ReadAsync(HandleLostToken).ConfigureAwait(false);
                 // Another member may have taken over the name before the watch was set.
                 if (node?.Stat.Czxid != FencingToken)
                 {
@@ -119,10 +128,10 @@ internal sealed class HeldZnode : CoordHandle
 
                 if (WaitingLine.IsRevoked(node))
                 {
-                    Cancel(signals.Revoked);
+                    Cancel(_revoked);
                 }
 
-                await (changed ?? Task.Delay(Refusals.Pause)).WaitAsync(signals.LostToken).ConfigureAwait(false);
+                await (changed ?? Task.Delay(Refusals.Pause)).WaitAsync(HandleLostToken).ConfigureAwait(false);
             }
         }
         catch (Exception e) when (e is not OperationCanceledException)
@@ -132,7 +141,7 @@ internal sealed class HeldZnode : CoordHandle
             _refusal = e is SessionLostException ? null : e as CoordException;
         }
 
-        Cancel(signals.Lost);
+        Cancel(_lost);
     }
 
     // Sets a watch if the server has room for one. A lack of room says nothing about the znode.
@@ -157,31 +166,6 @@ internal sealed class HeldZnode : CoordHandle
             {
                 _ = source.CancelAsync();
             }
-        }
-    }
-
-    /// <summary>The sources of the tokens, which most holders never use.</summary>
-    private sealed class Signals : IDisposable
-    {
-        public Signals(CancellationTokenSource lost)
-        {
-            (Lost, Revoked) = (lost, new());
-            // A disposed source no longer returns its token.
-            (LostToken, RevokedToken) = (lost.Token, Revoked.Token);
-        }
-
-        public CancellationTokenSource Lost { get; }
-
-        public CancellationTokenSource Revoked { get; }
-
-        public CancellationToken LostToken { get; }
-
-        public CancellationToken RevokedToken { get; }
-
-        public void Dispose()
-        {
-            Lost.Dispose();
-            Revoked.Dispose();
         }
     }
 }

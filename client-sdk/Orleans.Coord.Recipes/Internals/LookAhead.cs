@@ -4,18 +4,18 @@ namespace Orleans.Coord.Recipes;
 /// Finds out who is before a contender, and watches them. Orleans.Coord does both in one request. With ZooKeeper, the
 /// client lists the whole line, and then reads each znode that it wants to watch.
 /// </summary>
-internal static class LookAhead
+/// <param name="client">The contender's session.</param>
+/// <param name="path">The lock's znode.</param>
+/// <param name="serverKnowsNames">Whether the server's rule knows all names of the lock's layout.</param>
+internal sealed class LookAhead(ICoordClient client, string path, bool serverKnowsNames)
 {
     /// <summary>Returns null if the contender is not in the line.</summary>
-    /// <param name="client">The contender's session.</param>
-    /// <param name="path">The lock's znode.</param>
     /// <param name="name">The contender's name, or a beginning that no other has.</param>
     /// <param name="wait">Whether to watch. If not, only <see cref="PlaceInLine.Ahead"/> is set.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
-    public static async Task<PlaceInLine?> AskAsync(
-        ICoordClient client, string path, string name, bool wait, CancellationToken cancellationToken)
+    public async Task<PlaceInLine?> AskAsync(string name, bool wait, CancellationToken cancellationToken)
     {
-        if (client is CoordClient { HasLockTurns: true } own)
+        if (serverKnowsNames && client is CoordClient { HasLockTurns: true } own)
         {
             CoordResult<PlaceInLine> turn = await client.InsistAsync(
                 () => own.TryGetTurnAsync(path, name, wait, cancellationToken)).ConfigureAwait(false);
@@ -45,8 +45,7 @@ internal static class LookAhead
                 return new(last is null ? 0 : 1, default);
             }
 
-            if (await WatchAsync(client, path, (found, last, lastButOne), cancellationToken).ConfigureAwait(false)
-                is { } place)
+            if (await WatchAsync((found, last, lastButOne), cancellationToken).ConfigureAwait(false) is { } place)
             {
                 return place;
             }
@@ -54,11 +53,10 @@ internal static class LookAhead
     }
 
     // Returns null if one of them is gone by now.
-    private static async Task<PlaceInLine?> WatchAsync(
-        ICoordClient client, string path, (string Own, string Last, string? LastButOne) names,
-        CancellationToken cancellationToken)
+    private async Task<PlaceInLine?> WatchAsync(
+        (string Own, string Last, string? LastButOne) names, CancellationToken cancellationToken)
     {
-        // A read sets a watch only if the znode exists. That is enough, because names are never used again.
+        // A read sets a watch only if the znode exists. That is enough, because a line uses no name twice.
         Task<Watched<Stat>?> mine = WatchAsync(names.Own);
         Task<Watched<Stat>?> nearest = WatchAsync(names.Last);
         await Task.WhenAll(mine, nearest).ConfigureAwait(false);

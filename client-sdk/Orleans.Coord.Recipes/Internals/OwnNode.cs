@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Orleans.Coord.Recipes;
 
 /// <summary>
@@ -7,6 +9,9 @@ namespace Orleans.Coord.Recipes;
 internal static class OwnNode
 {
     private const int MostPauses = 32;
+    private const int GatesPerSession = 64;
+
+    private static readonly ConditionalWeakTable<object, SemaphoreSlim[]> Gates = new();
 
     /// <summary>Creates a sequential ephemeral znode once, and its parents if they are missing.</summary>
     /// <param name="client">The session that owns it.</param>
@@ -14,16 +19,66 @@ internal static class OwnNode
     /// <param name="prefix">The beginning of its name. No other call uses the same, so the znode can be found
     /// again.</param>
     /// <param name="data">Its data.</param>
-    public static async Task<CreatedZnode> CreateSequentialAsync(
-        ICoordClient client, string parent, string prefix, ReadOnlyMemory<byte> data)
+    /// <param name="parentMode">The kind of parent to create if there is none.</param>
+    public static Task<CreatedZnode> CreateSequentialAsync(
+        ICoordClient client, string parent, string prefix, ReadOnlyMemory<byte> data, CreateMode parentMode) =>
+        CreateAfterAsync(client, parent, prefix, data, parentMode, afterZxid: 0);
+
+    /// <summary>
+    /// Like <see cref="CreateSequentialAsync"/>, for a prefix that all contenders share. After a lost answer, the znode
+    /// is the only one of this session that is newer than the call. For that, the session's calls at one parent take
+    /// turns.
+    /// </summary>
+    public static async Task<CreatedZnode> CreateNumberedAsync(
+        ICoordClient client, string parent, string prefix, ReadOnlyMemory<byte> data, CreateMode parentMode)
+    {
+        // By the session and the parent's name, because clients with different roots can mean the same znode.
+        SemaphoreSlim gate = Gates.GetValue(
+            client is CoordClient own ? own.Session : client,
+            static _ => [.. Enumerable.Range(0, GatesPerSession).Select(static _ => new SemaphoreSlim(1))])
+            [(uint)StringComparer.Ordinal.GetHashCode(Paths.NameOf(parent)) % GatesPerSession];
+        await gate.WaitAsync().ConfigureAwait(false);
+        try
+        {
+            return await CreateAfterAsync(client, parent, prefix, data, parentMode, client.LastZxid)
+                .ConfigureAwait(false);
+        }
+        finally
+        {
+            gate.Release();
+        }
+    }
+
+    /// <summary>
+    /// Creates a recipe's own znode if it is missing. Its parents are persistent in any case: an application may keep
+    /// data in them, which would go with a container.
+    /// </summary>
+    public static async Task EnsureAsync(
+        ICoordClient client, string path, CreateMode mode, ReadOnlyMemory<byte> data = default)
+    {
+        if (path == "/" || (mode == CreateMode.Persistent && data.IsEmpty))
+        {
+            await client.EnsurePathAsync(path).ConfigureAwait(false);
+            return;
+        }
+
+        while ((await client.TryCreateAsync(path, data, mode).ConfigureAwait(false)).Code == CoordErrorCode.NoNode)
+        {
+            await client.EnsurePathAsync(Paths.ParentOf(path)).ConfigureAwait(false);
+        }
+    }
+
+    private static async Task<CreatedZnode> CreateAfterAsync(
+        ICoordClient client, string parent, string prefix, ReadOnlyMemory<byte> data, CreateMode parentMode,
+        long afterZxid)
     {
         bool unsure = false;
         while (true)
         {
             try
             {
-                if (unsure && await InsistAsync(client, () => FindAsync(client, parent, prefix)).ConfigureAwait(false)
-                    is { } found)
+                if (unsure && await InsistAsync(client, () => FindAsync(client, parent, prefix, afterZxid))
+                    .ConfigureAwait(false) is { } found)
                 {
                     return found;
                 }
@@ -36,7 +91,7 @@ internal static class OwnNode
                 }
 
                 unsure = false;
-                await client.EnsurePathAsync(parent).ConfigureAwait(false);
+                await EnsureAsync(client, parent, parentMode).ConfigureAwait(false);
             }
             catch (CoordException e) when (client.ShouldRetry(e))
             {
@@ -48,7 +103,8 @@ internal static class OwnNode
     /// <summary>
     /// Creates an ephemeral znode once, and its parents if they are missing. Returns null if one of that name exists.
     /// </summary>
-    public static async Task<CreatedZnode?> TryCreateAsync(ICoordClient client, string path, ReadOnlyMemory<byte> data)
+    public static async Task<CreatedZnode?> TryCreateAsync(
+        ICoordClient client, string path, ReadOnlyMemory<byte> data, CreateMode parentMode)
     {
         bool unsure = false;
         while (true)
@@ -69,7 +125,7 @@ internal static class OwnNode
                 }
 
                 unsure = false;
-                await client.EnsurePathAsync(Paths.ParentOf(path)).ConfigureAwait(false);
+                await EnsureAsync(client, Paths.ParentOf(path), parentMode).ConfigureAwait(false);
             }
             catch (CoordException e) when (client.ShouldRetry(e))
             {
@@ -89,9 +145,18 @@ internal static class OwnNode
         await client.SyncAsync(path).ConfigureAwait(false);
         if (data is not { } expected)
         {
-            // This needs no right to read. So a lock can be released even if its znode has lost that right.
-            return await client.ExistsAsync(path).ConfigureAwait(false) is { } stat
-                && stat.EphemeralOwner == client.SessionId ? new CreatedZnode(path, stat) : null;
+            try
+            {
+                return await client.ExistsAsync(path).ConfigureAwait(false) is { } stat
+                    && stat.EphemeralOwner == client.SessionId ? new CreatedZnode(path, stat) : null;
+            }
+            catch (CoordException e) when (e.Code == CoordErrorCode.NoAuth)
+            {
+                // A lock must be released even if its znode may no longer be read. Its czxid is then 0.
+                return (await client.GetEphemeralsAsync(path).ConfigureAwait(false)).Contains(path)
+                    ? new CreatedZnode(path, default)
+                    : null;
+            }
         }
 
         ZnodeData? node = await client.TryGetAsync(path).ConfigureAwait(false);
@@ -155,7 +220,7 @@ internal static class OwnNode
             {
                 // It may be gone already, and another session's znode may have the same name.
                 if (!unsure || (await ReadOwnAsync(client, path).ConfigureAwait(false) is { } node
-                    && (czxid is null || node.Stat.Czxid == czxid)))
+                    && (czxid is null || node.Stat.Czxid == czxid || node.Stat.Czxid == 0)))
                 {
                     await client.TryDeleteAsync(path).ConfigureAwait(false);
                 }
@@ -201,7 +266,7 @@ internal static class OwnNode
         {
             // This session may create another znode of the same name meanwhile.
             if (await ReadOwnAsync(client, path).ConfigureAwait(false) is { } node
-                && node.Stat.Czxid == (czxid ??= node.Stat.Czxid))
+                && (node.Stat.Czxid == 0 || node.Stat.Czxid == (czxid ??= node.Stat.Czxid)))
             {
                 await client.TryDeleteAsync(path).ConfigureAwait(false);
             }
@@ -231,17 +296,22 @@ internal static class OwnNode
         }
     }
 
-    private static async Task<CreatedZnode?> FindAsync(ICoordClient client, string parent, string prefix)
+    private static async Task<CreatedZnode?> FindAsync(
+        ICoordClient client, string parent, string prefix, long afterZxid)
     {
         await client.SyncAsync(parent).ConfigureAwait(false);
         ZnodeChildren? children = await client.TryGetChildrenAsync(parent).ConfigureAwait(false);
-        string? name = children?.Names.FirstOrDefault(child => child.StartsWith(prefix, StringComparison.Ordinal));
-        if (name is null)
+        foreach (string name in (children?.Names ?? [])
+            .Where(child => child.StartsWith(prefix, StringComparison.Ordinal)).OrderDescending(StringComparer.Ordinal))
         {
-            return null;
+            string path = Paths.Join(parent, name);
+            if (await client.ExistsAsync(path).ConfigureAwait(false) is { } stat
+                && stat.EphemeralOwner == client.SessionId && stat.Czxid > afterZxid)
+            {
+                return new(path, stat);
+            }
         }
 
-        string path = Paths.Join(parent, name);
-        return await client.ExistsAsync(path).ConfigureAwait(false) is { } stat ? new CreatedZnode(path, stat) : null;
+        return null;
     }
 }

@@ -24,27 +24,34 @@ internal sealed class Sessions
     }
 
     /// <summary>
-    /// Runs a step with the current session, and again with the next one if the session is lost. It does not repeat the
-    /// step if the outcome of a write is unknown.
+    /// Runs a step that waits for nobody, within <see cref="CoordClientOptions.OperationTimeout"/>. If the session is
+    /// lost, the step runs again with the next one. So it only reads, or its writes may happen twice.
     /// </summary>
-    public Task<T> RunAsync<T>(Func<ICoordClient, Task<T>> step, CancellationToken cancellationToken) =>
-        RunAsync(step, static lost => !lost.OutcomeUnknown, cancellationToken);
+    public Task<T> RunAsync<T>(
+        string path, Func<ICoordClient, CancellationToken, Task<T>> step, CancellationToken cancellationToken) =>
+        LimitAsync(path, TimeSpan.Zero, (client, wait) => step(client, wait.Token), once: false, cancellationToken);
 
-    /// <inheritdoc cref="RunAsync{T}(Func{ICoordClient, Task{T}}, CancellationToken)"/>
-    public Task RunAsync(Func<ICoordClient, Task> step, CancellationToken cancellationToken) => RunAsync(
-        async client =>
-        {
-            await step(client).ConfigureAwait(false);
-            return true;
-        },
-        cancellationToken);
+    /// <summary>Like <see cref="RunAsync"/>, for a write that is not repeated if its outcome is unknown.</summary>
+    public Task<T> WriteAsync<T>(
+        string path, Func<ICoordClient, CancellationToken, Task<T>> step, CancellationToken cancellationToken) =>
+        LimitAsync(path, TimeSpan.Zero, (client, wait) => step(client, wait.Token), once: true, cancellationToken);
 
     /// <summary>
-    /// Like <see cref="RunAsync{T}(Func{ICoordClient, Task{T}}, CancellationToken)"/>, for a step that only writes
-    /// znodes that end with the session, or whose writes may happen twice. It always repeats the step.
+    /// Runs a step that waits for others (<see cref="WaitLimit"/>), and again with the next session if the session is
+    /// lost. So it writes only znodes that end with the session.
     /// </summary>
-    public Task<T> RepeatAsync<T>(Func<ICoordClient, Task<T>> step, CancellationToken cancellationToken) =>
-        RunAsync(step, static _ => true, cancellationToken);
+    public Task<T> WaitAsync<T>(
+        string path, TimeSpan timeout, Func<ICoordClient, WaitLimit, Task<T>> step,
+        CancellationToken cancellationToken) =>
+        LimitAsync(path, timeout, step, once: false, cancellationToken);
+
+    /// <summary>Like the other overload, without any time limit.</summary>
+    public Task<T> WaitAsync<T>(Func<ICoordClient, Task<T>> step, CancellationToken cancellationToken) =>
+        _client is { } client ? step(client) : FollowAsync(step, once: false, cancellationToken);
+
+    /// <inheritdoc cref="Steps.InTimeAsync"/>
+    public Task InTimeAsync(string path, Task reads, CancellationToken cancellationToken) =>
+        Steps.InTimeAsync(reads, _client ?? _source!.Current, path, writes: false, cancellationToken);
 
     /// <summary>
     /// Streams the items of one session after the other. The first item of each session is the current state, so the
@@ -76,17 +83,35 @@ internal sealed class Sessions
         }
     }
 
-    private Task<T> RunAsync<T>(
-        Func<ICoordClient, Task<T>> step, Func<SessionLostException, bool> again,
-        CancellationToken cancellationToken) =>
-        _client is { } client ? step(client) : FollowAsync(step, again, cancellationToken);
-
-    private async Task<T> FollowAsync<T>(
-        Func<ICoordClient, Task<T>> step, Func<SessionLostException, bool> again,
+    private async Task<T> LimitAsync<T>(
+        string path, TimeSpan timeout, Func<ICoordClient, WaitLimit, Task<T>> step, bool once,
         CancellationToken cancellationToken)
     {
-        // If no server is available at first, the caller gets the error. Later it waits for the next session, however
-        // long that takes.
+        using var wait = new WaitLimit(timeout, _source?.Options ?? Steps.OptionsOf(_client!), cancellationToken);
+        bool hasBegun = false;
+        try
+        {
+            return await (_client is { } client ? BeginAsync(client) : FollowAsync(BeginAsync, once, wait.Token))
+                .ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (wait.Token.IsCancellationRequested)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            throw Steps.Unanswered(_client ?? _source!.Current, path, outcomeUnknown: once && hasBegun);
+        }
+
+        Task<T> BeginAsync(ICoordClient client)
+        {
+            hasBegun = true;
+            return step(client, wait);
+        }
+    }
+
+    private async Task<T> FollowAsync<T>(
+        Func<ICoordClient, Task<T>> step, bool once, CancellationToken cancellationToken)
+    {
+        // If no server is available at first, the caller gets the error. Later it waits for the next session, for as
+        // long as its token allows.
         await _source!.GetAsync(cancellationToken).ConfigureAwait(false);
         await foreach (CoordClient client in _source.WatchAsync(cancellationToken).ConfigureAwait(false))
         {
@@ -94,7 +119,7 @@ internal sealed class Sessions
             {
                 return await step(client).ConfigureAwait(false);
             }
-            catch (SessionLostException e) when (again(e))
+            catch (SessionLostException e) when (!(once && e.OutcomeUnknown))
             {
                 // The caller's own code may have used another session. Then no next one would come.
                 if (await IsAliveAsync(client, cancellationToken).ConfigureAwait(false))
@@ -114,9 +139,8 @@ internal sealed class Sessions
             await client.CatchUpAsync("/", cancellationToken).ConfigureAwait(false);
             return true;
         }
-        catch (Exception e) when (e is SessionLostException or ObjectDisposedException)
+        catch (SessionLostException)
         {
-            // The source disposes a client when it makes the next one.
             return false;
         }
     }

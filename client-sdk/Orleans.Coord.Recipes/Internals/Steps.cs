@@ -3,40 +3,37 @@ namespace Orleans.Coord.Recipes;
 /// <summary>Waits with limits, for steps that must not be cut short.</summary>
 internal static class Steps
 {
-    // A limit above 24 days counts as no limit.
-    private static readonly TimeSpan LongestTimer = TimeSpan.FromMilliseconds(int.MaxValue);
+    private static readonly CoordClientOptions Defaults = new();
+
+    /// <summary>A client's options; the defaults if it is a test's replacement.</summary>
+    public static CoordClientOptions OptionsOf(ICoordClient client) =>
+        client is CoordClient own ? own.Session.Options : Defaults;
+
+    /// <summary>The error of a call that the servers did not answer in time.</summary>
+    public static CoordTimeoutException Unanswered(ICoordClient client, string path, bool outcomeUnknown) => new(
+        path,
+        $"The call at {path} was not answered within {OptionsOf(client).OperationTimeout.TotalSeconds:0.###} s"
+        + (client is CoordClient own ? $": {own.Session.Whereabouts}." : ".")
+        + (outcomeUnknown ? " The write may have happened, or may still happen." : ""),
+        outcomeUnknown);
 
     /// <summary>
-    /// Runs the body with a time limit. Returns null if the time ran out. With a zero limit, the body itself decides
-    /// when to give up.
+    /// Waits for a step, at most <see cref="CoordClientOptions.OperationTimeout"/>. After that it goes on by itself.
     /// </summary>
-    public static async Task<T?> TryAsync<T>(
-        TimeSpan timeout, Func<CancellationToken, Task<T?>> body, CancellationToken cancellationToken)
-        where T : class
+    public static async Task InTimeAsync(
+        Task step, ICoordClient client, string path, bool writes, CancellationToken cancellationToken = default)
     {
-        if (timeout < TimeSpan.Zero && timeout != Timeout.InfiniteTimeSpan)
+        CoordClientOptions options = OptionsOf(client);
+        await step.WaitAsync(options.OperationTimeout, options.TimeProvider, cancellationToken)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!step.IsCompleted)
         {
-            throw new ArgumentOutOfRangeException(nameof(timeout), timeout, "It must be infinite, or not negative");
-        }
-
-        cancellationToken.ThrowIfCancellationRequested();
-        if (timeout <= TimeSpan.Zero || timeout > LongestTimer)
-        {
-            return await body(cancellationToken).ConfigureAwait(false);
-        }
-
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(timeout);
-
-        try
-        {
-            return await body(limit.Token).ConfigureAwait(false);
-        }
-        catch (OperationCanceledException) when (limit.IsCancellationRequested)
-        {
+            step.Forget();
             cancellationToken.ThrowIfCancellationRequested();
-            return null;
+            throw Unanswered(client, path, outcomeUnknown: writes);
         }
+
+        await step.ConfigureAwait(false);
     }
 
     /// <summary>Turns a wait that ran out of time into an exception.</summary>

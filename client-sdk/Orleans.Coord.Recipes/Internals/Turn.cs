@@ -7,43 +7,43 @@ namespace Orleans.Coord.Recipes;
 /// lock after them (<see cref="LineFront"/>). If the waiter does not know, it asks again. It does so as soon as the
 /// last but one is deleted, while the last one still holds the lock, so that it knows in time.
 /// </summary>
-internal sealed class Turn(ICoordClient client, string path, CreatedZnode own, LineFront front)
+internal sealed class Turn(LookAhead ahead, CreatedZnode own, LineFront front)
 {
     private readonly string _name = Paths.NameOf(own.Path);
 
     /// <summary>
     /// Returns true if the lock is granted, false if others come first, and null if somebody else deleted the place.
     /// </summary>
-    /// <param name="looking">The first question, sent together with the create. The answer may not know the place
-    /// yet.</param>
-    /// <param name="wait">Whether to wait for others at all.</param>
-    /// <param name="cancellationToken">Stops waiting.</param>
-    public async Task<bool?> WaitAsync(Task<PlaceInLine?> looking, bool wait, CancellationToken cancellationToken)
+    /// <param name="asked">The first question, if it was sent together with the create. The answer may not know the
+    /// place yet.</param>
+    /// <param name="wait">How long to wait for others.</param>
+    public async Task<bool?> WaitAsync(Task<PlaceInLine?>? asked, WaitLimit wait)
     {
-        for (bool early = true; ; early = false)
+        PlaceInLine? place = asked is null ? null : await asked.ConfigureAwait(false);
+        while (true)
         {
-            PlaceInLine? place = await looking.ConfigureAwait(false);
-            if (place is null && !early)
+            place ??= await ahead.AskAsync(_name, wait.MayWait, wait.Token).ConfigureAwait(false);
+            if (place is null)
             {
                 return null;
             }
 
-            if (place?.Ahead == 0)
+            if (place.Ahead == 0)
             {
                 return Granted();
             }
 
-            if (place is not null && !wait)
+            if (!wait.MayWait)
             {
                 return false;
             }
 
-            if (place?.Last is { } last && await IsFreeAfterAsync(place, last, cancellationToken).ConfigureAwait(false))
+            if (place.Last is { } last && await IsFreeAfterAsync(place, last, wait).ConfigureAwait(false))
             {
                 return Granted();
             }
 
-            looking = LookAhead.AskAsync(client, path, _name, wait, cancellationToken);
+            place = null;
         }
     }
 
@@ -59,11 +59,10 @@ internal sealed class Turn(ICoordClient client, string path, CreatedZnode own, L
     }
 
     /// <summary>Waits for a change. Returns true if it grants the lock, and false if it must ask again.</summary>
-    private async Task<bool> IsFreeAfterAsync(
-        PlaceInLine place, Watched<Stat> last, CancellationToken cancellationToken)
+    private async Task<bool> IsFreeAfterAsync(PlaceInLine place, Watched<Stat> last, WaitLimit wait)
     {
-        await Task.WhenAny(place.Own.Changed, last.Changed, place.LastButOne?.Changed ?? last.Changed)
-            .WaitAsync(cancellationToken).ConfigureAwait(false);
+        await wait.UntilAsync(Task.WhenAny(place.Own.Changed, last.Changed, place.LastButOne?.Changed ?? last.Changed))
+            .ConfigureAwait(false);
         if (!last.Changed.IsCompleted)
         {
             return false;

@@ -8,6 +8,9 @@ internal enum LockPart
     /// <summary>A plain lock, which excludes everybody.</summary>
     Whole,
 
+    /// <summary>The leadership of an election, which excludes everybody.</summary>
+    Leader,
+
     /// <summary>The writer's side, which excludes everybody.</summary>
     Write,
 
@@ -25,37 +28,53 @@ internal sealed class WaitingLine(ICoordClient client, string path, CoordLockOpt
     /// <summary>What Curator writes into a holder's znode to ask for the lock back.</summary>
     private static readonly byte[] Revoke = "__REVOKE__"u8.ToArray();
 
+    // That library deletes an empty line's znode, and the numbers start again.
+    private bool ReusesNames => options.Layout == LockLayout.DistributedLock;
+
     /// <summary>
-    /// Takes a place and waits for the caller's turn. Returns null if the caller would have to wait but
-    /// <paramref name="wait"/> is false. The caller leaves by deleting the znode.
+    /// Takes a place and waits for the caller's turn. Returns null if others still come first when the time is over.
+    /// The caller leaves by deleting the znode.
     /// </summary>
-    public async Task<CreatedZnode?> EnterAsync(LockPart part, bool wait, CancellationToken cancellationToken)
+    /// <param name="part">What the caller asks for.</param>
+    /// <param name="wait">How long to wait for others.</param>
+    /// <param name="movesOn">Asked when the time is over: whether all who come first will leave without waiting for
+    /// anybody. The caller then stays in the line.</param>
+    public async Task<CreatedZnode?> EnterAsync(
+        LockPart part, WaitLimit wait, Func<CreatedZnode, Task<bool>>? movesOn = null)
     {
         using LineFront front = LineFront.Join(client, path);
+        var ahead = new LookAhead(client, path, options.Layout is LockLayout.Kazoo or LockLayout.Curator);
         while (true)
         {
             string prefix = Prefix(part);
-            Task<CreatedZnode> creating = OwnNode.CreateSequentialAsync(client, path, prefix, options.Data);
+            bool isUnique = HasUniqueNames(part);
+            Task<CreatedZnode> creating = isUnique
+                ? OwnNode.CreateSequentialAsync(client, path, prefix, options.Data, options.PathMode)
+                : OwnNode.CreateNumberedAsync(client, path, prefix, options.Data, options.PathMode);
             // Sent along with the create and answered after it, so it usually knows the new znode.
-            Task<PlaceInLine?> looking = LookAhead.AskAsync(client, path, prefix, wait, cancellationToken);
-            looking.Forget();
-            CreatedZnode own =
-                await Steps.OrUndoAsync(creating, node => LeaveAsync(node), cancellationToken).ConfigureAwait(false);
+            Task<PlaceInLine?>? asked = isUnique ? ahead.AskAsync(prefix, wait.MayWait, wait.Token) : null;
+            asked?.Forget();
+            CreatedZnode own = await Steps.OrUndoAsync(creating, LeaveAsync, wait.Token).ConfigureAwait(false);
             options.HasPlace?.Invoke();
-            bool granted = false;
+            bool? granted = null;
             try
             {
-                bool? turn = await new Turn(client, path, own, front).WaitAsync(looking, wait, cancellationToken)
-                    .ConfigureAwait(false);
-                granted = turn == true;
-                if (turn is not null)
+                var turn = new Turn(ahead, own, front);
+                granted = await turn.WaitAsync(asked, wait).ConfigureAwait(false);
+                if (granted == false && movesOn is not null && await movesOn(own).ConfigureAwait(false))
                 {
-                    return granted ? own : null;
+                    using var patient = new WaitLimit(wait.Token);
+                    granted = await turn.WaitAsync(null, patient).ConfigureAwait(false);
+                }
+
+                if (granted is not null)
+                {
+                    return granted == true ? own : null;
                 }
             }
             finally
             {
-                if (!granted)
+                if (granted != true)
                 {
                     LeaveAsync(own).Forget();
                 }
@@ -63,18 +82,22 @@ internal sealed class WaitingLine(ICoordClient client, string path, CoordLockOpt
         }
     }
 
-    /// <summary>Like <see cref="EnterAsync"/>, with a time limit and a handle, and with any session.</summary>
+    /// <summary>Like <see cref="EnterAsync"/>, with a handle.</summary>
+    public async Task<CoordHandle?> HoldAsync(LockPart part, WaitLimit wait) =>
+        await EnterAsync(part, wait).ConfigureAwait(false) is { } place
+            ? new HeldZnode(client, place, options.ReleaseInBackground) { HasSharedName = ReusesNames }
+            : null;
+
+    /// <summary>Like <see cref="HoldAsync"/>, with any session.</summary>
     public static Task<CoordHandle?> TryHoldAsync(
         Sessions sessions, string path, CoordLockOptions options, LockPart part, TimeSpan timeout,
-        CancellationToken cancellationToken) => Steps.TryAsync(
-            timeout,
-            limit => sessions.RepeatAsync(
-                client => new WaitingLine(client, path, options).HoldAsync(part, timeout != TimeSpan.Zero, limit),
-                limit),
+        CancellationToken cancellationToken) => sessions.WaitAsync(
+            path, timeout, (client, wait) => new WaitingLine(client, path, options).HoldAsync(part, wait),
             cancellationToken);
 
     /// <summary>Gives up a place.</summary>
-    public Task LeaveAsync(CreatedZnode place) => OwnNode.DeleteAsync(client, place.Path);
+    public Task LeaveAsync(CreatedZnode place) =>
+        OwnNode.DeleteAsync(client, place.Path, ReusesNames ? place.Stat.Czxid : null);
 
     /// <summary>Lists the holder and all waiters, in order.</summary>
     public async Task<List<LockContender>> ListAsync(CancellationToken cancellationToken)
@@ -110,16 +133,20 @@ internal sealed class WaitingLine(ICoordClient client, string path, CoordLockOpt
     /// <summary>Whether somebody has asked the holder to release the lock.</summary>
     public static bool IsRevoked(ZnodeData node) => node.Data.Span.SequenceEqual(Revoke);
 
-    private async Task<CoordHandle?> HoldAsync(LockPart part, bool wait, CancellationToken cancellationToken) =>
-        await EnterAsync(part, wait, cancellationToken).ConfigureAwait(false) is { } place
-            ? new HeldZnode(client, place, options.ReleaseInBackground)
-            : null;
+    private bool HasUniqueNames(LockPart part) =>
+        (options.Layout, part) is not ((LockLayout.DistributedLock, _) or (LockLayout.ZooKeeperNetEx, LockPart.Leader));
 
     private string Prefix(LockPart part) => (options.Layout, part) switch
     {
         (LockLayout.Kazoo, LockPart.Read) => Paths.Unique() + "__rlock__",
         (LockLayout.Kazoo, _) => Paths.Unique() + "__lock__",
-        (_, LockPart.Whole) => $"_c_{Guid.NewGuid():D}-lock-",
+        (LockLayout.ZooKeeperNetEx, LockPart.Leader) => "n_",
+        (LockLayout.ZooKeeperNetEx, LockPart.Read) => $"x-{Paths.Unique()}-read-",
+        (LockLayout.ZooKeeperNetEx, _) => $"x-{Paths.Unique()}-lock-",
+        (LockLayout.DistributedLock, LockPart.Read) => "read-",
+        (LockLayout.DistributedLock, LockPart.Write) => "write-",
+        (LockLayout.DistributedLock, _) => "lock-",
+        (_, LockPart.Whole or LockPart.Leader) => $"_c_{Guid.NewGuid():D}-lock-",
         (_, LockPart.Write) => $"_c_{Guid.NewGuid():D}-__WRIT__",
         _ => $"_c_{Guid.NewGuid():D}-__READ__",
     };

@@ -134,7 +134,7 @@ public sealed class QueueTests : RecipeTest
     [ServerFact]
     public async Task An_entry_returns_to_the_queue_whatever_keeps_it_from_being_completed()
     {
-        var queue = new CoordQueue(Client, Path);
+        var queue = new CoordQueue(Client, Path, new() { RetryDelay = TimeSpan.Zero });
         await queue.EnqueueAsync(Bytes("work"));
         Action<CoordTransaction>[] mistakes =
         [

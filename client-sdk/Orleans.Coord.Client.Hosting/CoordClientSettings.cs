@@ -27,6 +27,8 @@ internal static class CoordClientSettings
             [nameof(CoordClientOptions.MaxReplyBytes)] = (o, s) => o.MaxReplyBytes = Number(s),
             [nameof(CoordClientOptions.WatchBufferCapacity)] = (o, s) => o.WatchBufferCapacity = Number(s),
             [nameof(CoordClientOptions.Tls)] = (o, s) => o.Tls = CoordTlsSettings.Read(s),
+            ["KerberosService"] = (o, s) => o.Auth.Add(CoordAuth.Kerberos(
+                string.IsNullOrWhiteSpace(s.Value) ? throw Bad(s, "a service's name such as zookeeper") : s.Value)),
             ["User"] = static (_, _) => { },
             ["Password"] = static (_, _) => { },
         };

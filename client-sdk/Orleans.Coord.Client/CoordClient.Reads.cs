@@ -70,6 +70,22 @@ public sealed partial class CoordClient
     }
 
     /// <inheritdoc/>
+    public async Task<ZnodeChildrenPage> GetChildrenPageAsync(
+        string path, string? after = null, int limit = 1000, CancellationToken cancellationToken = default)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(limit);
+        try
+        {
+            return await _calls.SendOrThrowAsync<PageOperation, ZnodeChildrenPage>(
+                new(_root.ToServer(path), after ?? "", limit), path, cancellationToken).ConfigureAwait(false);
+        }
+        catch (CoordException e) when (e.Code == CoordErrorCode.Unimplemented)
+        {
+            return await Pages.CutFromListAsync(this, path, after, limit, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    /// <inheritdoc/>
     public Task<ZnodeAcl> GetAclAsync(string path, CancellationToken cancellationToken = default) =>
         _calls.SendOrThrowAsync<GetAclOperation, ZnodeAcl>(new(_root.ToServer(path)), path, cancellationToken);
 

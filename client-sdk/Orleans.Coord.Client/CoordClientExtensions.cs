@@ -5,6 +5,18 @@ namespace Orleans.Coord.Client;
 /// </summary>
 public static class CoordClientExtensions
 {
+    /// <summary>
+    /// Lists a znode's children in ordinal order, page by page, however many there are. A child that exists all the
+    /// time appears exactly once. One that is created or deleted meanwhile may or may not appear.
+    /// </summary>
+    /// <param name="client">The client.</param>
+    /// <param name="path">The parent.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <exception cref="CoordException">The znode does not exist, or the caller may not read it.</exception>
+    public static IAsyncEnumerable<string> EnumerateChildrenAsync(
+        this ICoordClient client, string path, CancellationToken cancellationToken = default) =>
+        Pages.EnumerateAsync(Of(client), path, cancellationToken);
+
     /// <inheritdoc cref="ICoordClient.CreateAsync"/>
     public static Task<CreatedZnode> CreateAsync(
         this ICoordClient client, string path, CancellationToken cancellationToken) =>

@@ -132,6 +132,11 @@ public sealed class DataDirectory : IDisposable
     {
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(disk);
+        if (disk is NativeDisk)
+        {
+            ZooKeeperData.Refuse(path);
+        }
+
         IDisposable? ownership = null;
         try
         {

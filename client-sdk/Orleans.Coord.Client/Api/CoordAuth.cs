@@ -23,6 +23,28 @@ public sealed record CoordAuth(string Scheme, ReadOnlyMemory<byte> Secret)
     public static CoordAuth Sasl(string user, string password) =>
         new(SaslLogin.Scheme, Encoding.UTF8.GetBytes($"{user}:{password}"));
 
+    /// <summary>
+    /// A Kerberos login (SASL GSSAPI) with the process's own tickets: those of <c>kinit</c>, of the keytab in
+    /// <c>KRB5_CLIENT_KTNAME</c>, or of the Windows account. Use this only in <see cref="CoordClientOptions.Auth"/>,
+    /// because the login must come first on a connection.
+    /// </summary>
+    /// <param name="service">
+    /// The first part of the servers' principals. The second is each server's host name, as the connection string has
+    /// it. If all servers share a principal, give both parts: <c>zookeeper/ensemble.example.com</c>.
+    /// </param>
+    public static CoordAuth Kerberos(string service = "zookeeper")
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(service);
+        return service.Contains('@', StringComparison.Ordinal)
+            ? throw new ArgumentException(
+                $"Leave the realm out of '{service}'. Kerberos finds it by the host name, in [domain_realm] of "
+                + "krb5.conf.", nameof(service))
+            : new(SaslLogin.Scheme, Encoding.UTF8.GetBytes(service)) { IsKerberos = true };
+    }
+
+    /// <summary>Whether <see cref="Secret"/> names a Kerberos service.</summary>
+    internal bool IsKerberos { get; private init; }
+
     /// <summary>Shows the scheme and hides the secret.</summary>
     public override string ToString() => $"{Scheme}:***";
 }

@@ -71,6 +71,19 @@ public interface ICoordClient : IAsyncDisposable, IDisposable
     Task<ZnodeChildren?> TryGetChildrenAsync(
         string path, ReadMode mode, CancellationToken cancellationToken = default);
 
+    /// <summary>
+    /// Lists the first children whose names sort after a name. The server looks at all children for each page, so few
+    /// large pages cost less than many small ones. From ZooKeeper, which has no pages, this reads the whole list.
+    /// </summary>
+    /// <param name="path">The parent.</param>
+    /// <param name="after">The last name of the previous page, or any other text; null for the first page.</param>
+    /// <param name="limit">The most names to return. A server returns at most 100,000 names, or 4 MiB.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <exception cref="CoordException">The znode does not exist, or the caller may not read it.</exception>
+    Task<ZnodeChildrenPage> GetChildrenPageAsync(
+        string path, string? after = null, int limit = 1000, CancellationToken cancellationToken = default) =>
+        Pages.CutFromListAsync(this, path, after, limit, cancellationToken);
+
     /// <summary>Reads a znode's access control list.</summary>
     /// <param name="path">The znode.</param>
     /// <param name="cancellationToken">Stops waiting.</param>

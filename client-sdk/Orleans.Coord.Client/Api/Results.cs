@@ -16,6 +16,12 @@ public sealed record ZnodeData(ReadOnlyMemory<byte> Data, Stat Stat)
 /// <param name="Stat">The metadata of the parent.</param>
 public sealed record ZnodeChildren(IReadOnlyList<string> Names, Stat Stat);
 
+/// <summary>Some of a znode's children, and its metadata, as of one moment.</summary>
+/// <param name="Names">The children's names, in ordinal order.</param>
+/// <param name="Stat">The metadata of the parent. Its <see cref="Stat.Pzxid"/> changes with the children.</param>
+/// <param name="HasMore">Whether further names follow the last one.</param>
+public sealed record ZnodeChildrenPage(IReadOnlyList<string> Names, Stat Stat, bool HasMore);
+
 /// <summary>A znode's access control list and metadata as of one moment.</summary>
 /// <param name="Entries">The list; its version is the stat's <see cref="Stat.Aversion"/>.</param>
 /// <param name="Stat">The metadata.</param>

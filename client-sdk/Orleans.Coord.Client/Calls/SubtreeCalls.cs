@@ -58,6 +58,12 @@ internal sealed class SubtreeCalls(Calls calls, CoordClient client)
     {
         CoordResult<Stat> result =
             await calls.SendAsync<ExistsOperation, Stat>(new(serverPath), cancellationToken).ConfigureAwait(false);
+        if (result.Code == CoordErrorCode.NoAuth)
+        {
+            // Only a znode that exists can deny the right to read it. It may still let the caller create children.
+            return true;
+        }
+
         Calls.ThrowUnless(result.Code, calls.Root.ToClient(serverPath), CoordErrorCode.NoNode);
         return result.Succeeded;
     }

@@ -26,6 +26,7 @@ internal sealed partial class Connection
     private bool LacksExtensionFor(OpCode code) =>
         (code == OpCode.GetChanges && !Has(ServerExtensions.ChangeHistory))
         || (code == OpCode.TransferLeadership && !Has(ServerExtensions.LeadershipTransfer))
+        || (code == OpCode.ListPage && !Has(ServerExtensions.PagedLists))
         || (code == OpCode.EndSession && !Has(ServerExtensions.SessionEnd))
         || (code == OpCode.GetTurn && !Has(ServerExtensions.LockTurns));
 

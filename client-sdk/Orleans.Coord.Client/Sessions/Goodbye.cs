@@ -33,7 +33,7 @@ internal sealed class Goodbye(CoordClientOptions options, Dialer dialer, Credent
                     welcomes++;
                     if (welcome.TimeoutMs > 0)
                     {
-                        Close(socket);
+                        Close(socket, server.Host);
                         Log.ClosedLate(log, session?.SessionId ?? 0);
                     }
 
@@ -52,13 +52,13 @@ internal sealed class Goodbye(CoordClientOptions options, Dialer dialer, Credent
         }
     }
 
-    private void Close(Socket socket)
+    private void Close(Socket socket, string host)
     {
         const int authXid = -4;
         const int closeXid = 1;
         foreach (CoordAuth auth in credentials.Sasl)
         {
-            SaslLogin.Run(socket, auth);
+            SaslLogin.Run(socket, auth, host, resumes: true);
         }
 
         foreach (CoordAuth auth in credentials.Plain)

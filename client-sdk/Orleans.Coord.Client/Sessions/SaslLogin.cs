@@ -6,8 +6,8 @@ using Orleans.Coord.Jute;
 namespace Orleans.Coord.Client;
 
 /// <summary>
-/// Logs a SASL user in on a new connection (<see cref="DigestMd5"/>), before any other request. Each side proves to the
-/// other that it knows the password.
+/// Logs a SASL user in on a new connection, before any other request: with <see cref="KerberosLogin"/>, or with
+/// <see cref="DigestMd5"/>, where each side proves to the other that it knows the password.
 /// </summary>
 internal static class SaslLogin
 {
@@ -15,10 +15,19 @@ internal static class SaslLogin
 
     private const string Uri = "zookeeper/" + DigestMd5.Realm;
 
-    /// <exception cref="CoordException">The client or the server does not know the password, or the server has no SASL
-    /// users.</exception>
-    public static void Run(Socket socket, CoordAuth auth)
+    /// <param name="socket">The connection, just after the handshake.</param>
+    /// <param name="auth">The credential.</param>
+    /// <param name="host">The server's name.</param>
+    /// <param name="resumes">Whether the session has logged in before.</param>
+    /// <exception cref="CoordException">One side has refused the other.</exception>
+    public static void Run(Socket socket, CoordAuth auth, string host, bool resumes)
     {
+        if (auth.IsKerberos)
+        {
+            KerberosLogin.Run(socket, Encoding.UTF8.GetString(auth.Secret.Span), host, resumes);
+            return;
+        }
+
         byte[] challenge = Ask(socket, 1, []);
         if (DigestMd5.Parse(challenge)?.GetValueOrDefault("nonce") is not { } nonce)
         {

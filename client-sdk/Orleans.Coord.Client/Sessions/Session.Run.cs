@@ -159,7 +159,7 @@ internal sealed partial class Session
             Welcome welcome = Handshake.Run(socket, seen, Options, present);
             foreach (CoordAuth auth in welcome.TimeoutMs > 0 ? Credentials.Sasl : [])
             {
-                SaslLogin.Run(socket, auth);
+                SaslLogin.Run(socket, auth, server.Host, resumes: present is not null);
             }
 
             attempt.Dispose();

@@ -147,6 +147,18 @@ internal readonly record struct TurnOperation(string Path, string Name, bool IsW
     }
 }
 
+internal readonly record struct PageOperation(string Path, string After, int Limit) : IOperation<ZnodeChildrenPage>
+{
+    public OpCode Code => OpCode.ListPage;
+
+    public OnLoss OnLoss => OnLoss.Repeat;
+
+    public void Write(JuteWriter writer, bool watch) => ListPageRequest.Write(writer, Path, After, Limit);
+
+    public ZnodeChildrenPage Read(ref JuteReader reader) =>
+        new(reader.ReadTexts(), reader.ReadStat(), reader.ReadBool());
+}
+
 internal readonly record struct EphemeralsOperation(string Path) : IOperation<string[]>
 {
     public OpCode Code => OpCode.GetEphemerals;

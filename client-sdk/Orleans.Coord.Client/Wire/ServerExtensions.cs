@@ -29,6 +29,9 @@ internal enum ServerExtensions
 
     /// <summary>The server can tell a contender for a lock who is before it.</summary>
     LockTurns = 64,
+
+    /// <summary>The server can list children in pages.</summary>
+    PagedLists = 128,
 }
 
 /// <summary>
@@ -65,6 +68,7 @@ internal readonly record struct DiscoveryOperation : IOperation<ServerExtensions
                 "trace-context 1" => ServerExtensions.TraceContext,
                 "session-end 1" => ServerExtensions.SessionEnd,
                 "lock-turns 1" => ServerExtensions.LockTurns,
+                "paged-lists 1" => ServerExtensions.PagedLists,
                 _ => ServerExtensions.None,
             };
         }

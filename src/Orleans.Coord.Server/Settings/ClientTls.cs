@@ -31,7 +31,6 @@ internal static class ClientTls
                 _ => ClientCertificates.Need,
             },
             CheckRevocation = settings.CheckRevocation,
-            SuperUser = OrNull(settings.SuperUser),
         };
 
     private static string? OrNull(string text) => text.Length == 0 ? null : text;

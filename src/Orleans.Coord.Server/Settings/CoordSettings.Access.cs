@@ -4,9 +4,21 @@ namespace Orleans.Coord.Server;
 internal sealed partial class CoordSettings
 {
     [Setting(
-        "The super user, as `user:base64(sha1(user:password))`",
+        "The super users of the scheme `digest`, each as `user:base64(hash(user:password))`, separated by commas",
         ZooKeeper = "DigestAuthenticationProvider.superDigest")]
     public string? SuperDigest { get; set; }
+
+    [Setting(
+        "The hash of the scheme `digest`: `SHA1`, `SHA-256`, `SHA-384`, `SHA-512`, `SHA3-256`, `SHA3-384` or "
+        + "`SHA3-512`. Access control lists match only logins with their own hash. While you replace them, name both, "
+        + "`SHA-256,SHA1`. Must be the same on all members",
+        ZooKeeper = "DigestAuthenticationProvider.digestAlg")]
+    public string DigestAlgorithm { get; set; } = "SHA1";
+
+    [Setting(
+        "`exists` needs the permission to read the znode, as from ZooKeeper 3.9.2 on. With false, anybody gets the "
+        + "stat of any znode, as in older versions")]
+    public bool ExistsNeedsRead { get; set; } = true;
 
     [Setting(
         "Users to whom the root's access control list gives all permissions by name are administrators, like the "
@@ -18,6 +30,9 @@ internal sealed partial class CoordSettings
 
     /// <summary>SASL DIGEST-MD5.</summary>
     public SaslSettings Sasl { get; set; } = new();
+
+    /// <summary>SASL GSSAPI.</summary>
+    public KerberosSettings Kerberos { get; set; } = new();
 
     [Setting(
         "Clients must authenticate with one of these schemes before they are served, `sasl,x509`. With `digest`, any "
@@ -34,16 +49,23 @@ internal sealed partial class CoordSettings
     private void ValidateAccess()
     {
         Require(
-            string.IsNullOrEmpty(SuperDigest) || SuperDigest.Contains(':', StringComparison.Ordinal),
+            SuperUsers.OfDigest(this).All(static id => id.Contains(':', StringComparison.Ordinal)),
             nameof(SuperDigest), "(hidden)", "user:base64(sha1(user:password)), as for ZooKeeper's superDigest");
+        _ = Authentication.DigestAlgorithmsOf(this);
+        _ = new PrincipalRules(Kerberos, Kerberos.Realm);
+        string[] attributes = ["CN", "OU", "O", "L", "ST", "C", "DC", "UID", "STREET"];
+        Require(
+            Wal.InputList.Split(ClientTls.Identity).All(
+                name => attributes.Contains(name, StringComparer.OrdinalIgnoreCase)),
+            "ClientTls:Identity", ClientTls.Identity, $"empty, or some of {string.Join(", ", attributes)}");
         Require(
             ClientTls.Certificate.Length > 0 == (ClientTls.IsOn || AdminTls),
             "ClientTls:Certificate", ClientTls.Certificate,
             "the file of the server's certificate if ClientTls:Port, ClientTls:OnClientPort, ClientTls:Only or "
             + "AdminTls is set, and else empty");
         Require(
-            string.IsNullOrEmpty(Sasl.SuperUser) || Sasl.Users.ContainsKey(Sasl.SuperUser),
-            "Sasl:SuperUser", Sasl.SuperUser, "the name of a user in Sasl:Users");
+            Kerberos.IsOn || SuperUsers.OfSasl(this).All(Sasl.Users.ContainsKey),
+            "Sasl:SuperUser", Sasl.SuperUser, "names of users in Sasl:Users, unless Kerberos:Keytab is set");
         foreach ((string user, string password) in Sasl.Users)
         {
             Require(password.Length > 0, $"Sasl:Users:{user}", "", "a password that is not empty");
@@ -95,7 +117,12 @@ internal sealed class ClientTlsSettings
     public bool CheckRevocation { get; set; }
 
     [Setting(
-        "The subject of the certificate that makes its owner the super user",
+        "Attributes of a certificate's subject that name its owner, `CN` or `CN,O`. The owner of `CN=app,OU=7,O=corp` "
+        + "is then `x509:CN=app` too. A certificate that lacks one of them has only its whole subject")]
+    public string Identity { get; set; } = "";
+
+    [Setting(
+        "The `x509` identities that are super users, separated by semicolons",
         ZooKeeper = "X509AuthenticationProvider.superUser")]
     public string SuperUser { get; set; } = "";
 }
@@ -103,9 +130,37 @@ internal sealed class ClientTlsSettings
 /// <summary>The settings of section <c>Coord:Sasl</c>: SASL DIGEST-MD5.</summary>
 internal sealed class SaslSettings
 {
-    [Setting("The password of the SASL DIGEST-MD5 user NAME. Without any user, SASL is off")]
+    [Setting("The password of the SASL DIGEST-MD5 user NAME")]
     public Dictionary<string, string> Users { get; } = [];
 
-    [Setting("The SASL user who is the super user", ZooKeeper = "superUser")]
+    [Setting(
+        "The `sasl` identities that are super users, of DIGEST-MD5 or Kerberos, separated by commas",
+        ZooKeeper = "superUser")]
     public string SuperUser { get; set; } = "";
+}
+
+/// <summary>The settings of section <c>Coord:Kerberos</c>: SASL GSSAPI.</summary>
+internal sealed class KerberosSettings
+{
+    [Setting(
+        "The keytab with this silo's keys, usually of `zookeeper/HOST`. Tickets for any principal in it are accepted. "
+        + "Each login reads it again. By default Kerberos is off")]
+    public string Keytab { get; set; } = "";
+
+    internal bool IsOn => Keytab.Length > 0;
+
+    [Setting("The realm whose principals the rule `DEFAULT` shortens. By default that of the keytab's first key")]
+    public string Realm { get; set; } = "";
+
+    [Setting(
+        "Rules that make a principal's short name, `RULE:[2:$1@$0](.*@OTHER.ORG)s/@.*// DEFAULT`. A principal that no "
+        + "rule matches keeps its whole name",
+        ZooKeeper = "security.auth_to_local")]
+    public string AuthToLocal { get; set; } = "DEFAULT";
+
+    [Setting("The identity lacks the principal's `/HOST`", ZooKeeper = "kerberos.removeHostFromPrincipal")]
+    public bool RemoveHost { get; set; }
+
+    [Setting("The identity lacks the principal's `@REALM`", ZooKeeper = "kerberos.removeRealmFromPrincipal")]
+    public bool RemoveRealm { get; set; }
 }

@@ -22,6 +22,7 @@ internal static class StartWarnings
                 + "certificates instead.");
         }
 
+        Authentication.Warn(log, settings);
         foreach (Setting setting in Setting.All.Where(one => one.Declared.Retired && one.IsChanged(settings)))
         {
             SiloLog.RetiredSetting(log, setting.Path, setting.Declared.Meaning);

@@ -168,6 +168,7 @@ internal sealed class ReplicaHost : IAsyncDisposable
         Meters.Service.Opened(replica, _openTicks, Stopwatch.GetTimestamp() - begun);
         Directory.Start(Pump);
         IsLinked = links is not null;
+        (options.Authentication.Kerberos as KerberosAcceptor)?.AnswerTo(Pump);
         Pump.Start(replica, _clock);
     }
 

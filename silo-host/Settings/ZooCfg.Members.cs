@@ -1,0 +1,157 @@
+using System.Globalization;
+using System.Net;
+using Orleans.Coord.Tree;
+using Orleans.Coord.Wal;
+
+namespace Orleans.Coord.SiloHost;
+
+/// <content>The lines <c>server.N</c>, the dynamic file that may hold them, and <c>myid</c>.</content>
+internal sealed partial class ZooCfg
+{
+    private static bool IsServer(string key) => key.StartsWith("server.", StringComparison.Ordinal);
+
+    private void TranslateMembers(string? dataDir, long? myid)
+    {
+        if (Take("dynamicConfigFile") is { } dynamic)
+        {
+            Read(Find(dynamic.Value) ?? throw dynamic.Invalid("a file that exists, there or beside this one"));
+            Take("version");
+        }
+
+        (JavaProperty Line, EnsembleMember Member)[] servers =
+            [.. TakeAll(IsServer).Select(line => (line, ParseServer(line))).OrderBy(static one => one.Item2.Id)];
+        if (servers.Length == 0)
+        {
+            return;
+        }
+
+        long id = myid ?? (servers.Length == 1 ? servers[0].Member.Id : ReadMyid(dataDir));
+        if (Array.Find(servers, server => server.Member.Id == id) is not ({ } ownLine, { } own))
+        {
+            throw new InputException(_file, 0, $"myid is {id}, but there is no line server.{id}.");
+        }
+
+        TakeClientPorts(ownLine, own);
+        Take("peerType");
+        Dictionary<long, long> ids = Renumber(servers);
+        _settings["ReplicaId"] = ids[id];
+        _settings["Members"] = string.Join(',', servers
+            .Where(server => !server.Member.IsObserver || server.Member == own)
+            .Select(server => ShortForm(server.Member, ids[server.Member.Id])));
+        foreach ((JavaProperty line, EnsembleMember member) in servers)
+        {
+            NoteServer(line, member, ids[member.Id]);
+        }
+
+        if (own.IsObserver)
+        {
+            _settings["Join"] = true;
+        }
+
+        if (servers.Any(static server => !IsLoopback(server.Member.Host)))
+        {
+            _settings["EnsembleKeyFile"] = "ensemble.key";
+            Note(
+                null,
+                "Members must prove who they are. Run `coord key new ensemble.key` once, copy the file to every "
+                + "member, and give its path in EnsembleKeyFile. PeerTls or TrustNetwork may take its place.");
+        }
+    }
+
+    private static bool IsLoopback(string host) =>
+        host == "localhost" || (IPAddress.TryParse(host, out IPAddress? address) && IPAddress.IsLoopback(address));
+
+    // A zoo.cfg that was copied from its server names files that are not there. They may have been copied with it.
+    private string? Find(string path)
+    {
+        string folder = Path.GetDirectoryName(_file) ?? "";
+        string[] places = [path, Path.Combine(folder, path), Path.Combine(folder, Path.GetFileName(path))];
+        return Array.Find(places, File.Exists);
+    }
+
+    private long ReadMyid(string? dataDir)
+    {
+        string wanted = Path.Combine(dataDir ?? "", "myid");
+        string file = Find(wanted) ?? throw new InputException(
+            _file, 0, $"it has several servers, and {wanted} does not exist. Say with --myid N which one this is.");
+        return long.TryParse(InputText.ReadAll(file), CultureInfo.InvariantCulture, out long id)
+            ? id
+            : throw new InputException(file, 0, "it must contain only the server's number. Or give it with --myid N.");
+    }
+
+    private EnsembleMember ParseServer(JavaProperty line)
+    {
+        string[] parts = line.Value.Split(';', StringSplitOptions.TrimEntries);
+        string[] addresses = parts[0].Split('|', StringSplitOptions.TrimEntries);
+        if (addresses.Length > 1)
+        {
+            Note(line, "has several addresses. A member has one, so only the first is used.");
+        }
+
+        parts[0] = addresses[0];
+        return EnsembleMember.TryParse($"{line.Key}={string.Join(';', parts)}", out EnsembleMember? member)
+            ? member with { IsObserver = addresses.Any(static one => one.EndsWith(":observer", true, null)) }
+            : throw line.Invalid("HOST:PORT:PORT[:observer][;[ADDRESS:]CLIENTPORT], after server.NUMBER");
+    }
+
+    // In a dynamic file, the server's own line has what clientPort and secureClientPort say elsewhere.
+    private void TakeClientPorts(JavaProperty line, EnsembleMember own)
+    {
+        foreach ((string address, string key) in own.Clients.Split(';').Zip(["clientPort", "secureClientPort"]))
+        {
+            if (address.LastIndexOf(':') is > 0 and int colon)
+            {
+                _lines.TryAdd(key, line with { Key = key, Value = address[(colon + 1)..] });
+                _lines.TryAdd(key + "Address", line with { Value = address[..colon] });
+            }
+        }
+    }
+
+    // Our ids are 1 to 255. Every server has the same lines, so each gives the others the same new ids.
+    private static Dictionary<long, long> Renumber((JavaProperty Line, EnsembleMember Member)[] servers)
+    {
+        var free = new Queue<long>(Enumerable.Range(1, byte.MaxValue).Select(static id => (long)id)
+            .Except(servers.Select(static server => server.Member.Id)));
+        Dictionary<long, long> ids = [];
+        foreach ((JavaProperty line, EnsembleMember member) in servers)
+        {
+            long id = member.Id;
+            if ((id is < 1 or > byte.MaxValue && !free.TryDequeue(out id)) || !ids.TryAdd(member.Id, id))
+            {
+                throw line.Invalid("one of at most 255 servers, each with a number of its own");
+            }
+        }
+
+        return ids;
+    }
+
+    private static string ShortForm(EnsembleMember member, long id)
+    {
+        string host = member.Host.Contains(':', StringComparison.Ordinal) ? $"[{member.Host}]" : member.Host;
+        string clients = member.Clients.Split(';')[0];
+        // Clients such as Curator connect to this address, so it must be a real one.
+        clients = clients.StartsWith("0.0.0.0:", StringComparison.Ordinal) ? clients["0.0.0.0:".Length..] : clients;
+        return $"{id}={host}:{member.PeerPort}" + (clients.Length == 0 ? "" : ";" + clients);
+    }
+
+    private void NoteServer(JavaProperty line, EnsembleMember member, long id)
+    {
+        if (id != member.Id)
+        {
+            Note(line, $"has become member {id}, because ids are 1 to 255.");
+        }
+
+        if (member.Host is "0.0.0.0" or "::")
+        {
+            Note(line, $"has the host {member.Host}. In Members, write the name by which the others reach it.");
+        }
+
+        if (member.IsObserver)
+        {
+            Note(
+                line,
+                "is an observer, and Members has the first voters. Start it with an empty folder once they run, with "
+                + $"ReconfigEnabled on all, and add it: coord member add '{ShortForm(member, id)}' --observer");
+        }
+    }
+}

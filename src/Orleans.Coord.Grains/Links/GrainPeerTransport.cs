@@ -34,6 +34,11 @@ public sealed class GrainPeerTransport(ReplicaId self, ILoggerFactory loggers) :
     /// </summary>
     public string Founders { get; init; } = "";
 
+    /// <summary>
+    /// For a namespace, the key of a member's grain, or null while its silo is not active. Null for the root group.
+    /// </summary>
+    internal Func<ReplicaId, long?>? KeyOf { get; init; }
+
     /// <summary>Starts linking. Anything sent before is dropped.</summary>
     /// <param name="silo">The services of this member's silo, which has joined its cluster.</param>
     /// <param name="data">This member's data.</param>
@@ -44,7 +49,8 @@ public sealed class GrainPeerTransport(ReplicaId self, ILoggerFactory loggers) :
         var silos = silo.GetRequiredService<ReplicaSilos>();
         _connections = silo.GetRequiredService<SiloConnections>();
         _connections.Closed += ConnectionClosed;
-        _connect = peer => new PeerLink((self, data, Founders), peer, grains, silos, observer, Dropped, _logger);
+        _connect = peer => new PeerLink(
+            (self, data, Founders), peer, grains, silos, KeyOf ?? silos.KeyOf, observer, Dropped, _logger);
     }
 
     /// <summary>Whether the group has removed a member. Nothing is sent to it or taken from it.</summary>

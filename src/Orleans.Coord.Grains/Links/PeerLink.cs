@@ -1,4 +1,6 @@
+using System.Net;
 using Microsoft.Extensions.Logging;
+using Orleans.Coord.Grains.Grid;
 using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Replication;
@@ -14,6 +16,7 @@ internal sealed class PeerLink(
     ReplicaId peer,
     IGrainFactory grains,
     ReplicaSilos silos,
+    Func<ReplicaId, long?> keyOf,
     IPeerObserver observer,
     Action<ReplicaId, string> dropped,
     ILogger logger)
@@ -102,7 +105,7 @@ internal sealed class PeerLink(
             return;
         }
 
-        if (silos.EndpointOf(peer) is { } silo && await SiloConnections.IsGoneAsync(silo, TimeSpan.FromSeconds(1)))
+        if (EndpointOfPeer() is { } silo && await SiloConnections.IsGoneAsync(silo, TimeSpan.FromSeconds(1)))
         {
             Interlocked.Exchange(ref _gone, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
             Down(SiloGone());
@@ -123,7 +126,7 @@ internal sealed class PeerLink(
             try
             {
                 // Checked first, because Orleans would log each call that nobody takes, or hold it for a frozen silo.
-                long key = silos.KeyOf(peer) ?? throw new SiloUnavailableException("no active silo runs it");
+                long key = keyOf(peer) ?? throw new SiloUnavailableException("no active silo runs it");
                 Task call = GrainOf(key).ReceiveAsync(
                     self.Id.Value, self.Data.Incarnation, self.Data.Generation, batch);
                 if (await Task.WhenAny(call, gone) != call)
@@ -146,6 +149,11 @@ internal sealed class PeerLink(
     }
 
     private static SiloUnavailableException SiloGone() => new("its silo has ended");
+
+    private IPEndPoint? EndpointOfPeer() =>
+        keyOf(peer) is { } key && ReplicaSilos.ReadKey(GridKeys.PlaceOf(key)) is { } place
+            ? silos.Find(place.Silo)?.Endpoint
+            : null;
 
     private IReplicaGrain GrainOf(long key)
     {

@@ -1,4 +1,6 @@
 using System.Buffers.Binary;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Coord.Grains.Grid;
 using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Replication;
 using Orleans.GrainDirectory;
@@ -25,16 +27,18 @@ internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas
 
     private ReplicaId Id => new((byte)this.GetPrimaryKeyLong());
 
+    private bool IsOfNamespace => GridKeys.Contains(this.GetPrimaryKeyLong());
+
     /// <summary>Only silos speak for members. Their calls come from the client that each silo has inside.</summary>
     public Task Invoke(IIncomingGrainCallContext context) =>
-        context.MethodName != nameof(ReceiveAsync) || ClientShares.IsHosted(context.SourceId ?? default)
+        context.MethodName != nameof(ReceiveAsync) || GridKeys.IsFromSilo(context)
             ? context.Invoke()
             : throw new ReplicaRefusedException(
                 "Only silos may send messages to a replica. Clients use IZnodeGrain or ISessionGrain.");
 
     public Task ReceiveAsync(byte from, ulong incarnation, long generation, byte[] envelopes)
     {
-        if (Id != replicas.OwnId)
+        if (Id != replicas.OwnId && !IsOfNamespace)
         {
             replicas.NoteCalled(Id);
         }
@@ -90,8 +94,21 @@ internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas
             : local.ExpectedFounders.Count > 0 && !local.ExpectedFounders.Contains(sender);
 
     // Looked up each time: a silo that runs another silo's replica may have given it back.
-    private LocalReplica Local() =>
-        replicas.Find(Id) ?? throw new ReplicaRefusedException($"Replica {Id} does not run on this silo.");
+    private LocalReplica Local() => (IsOfNamespace ? OfNamespace() : replicas.Find(Id))
+        ?? throw new ReplicaRefusedException($"Replica {Id} does not run on this silo.");
+
+    private LocalReplica? OfNamespace()
+    {
+        LocalReplica? member =
+            GrainContext.ActivationServices.GetService<IGridSilo>()?.FindMember(this.GetPrimaryKeyLong());
+        if (member is null)
+        {
+            // Members of namespaces come and go, and this kind of grain is never collected.
+            this.DeactivateOnIdle();
+        }
+
+        return member;
+    }
 
     private static void Deliver(LocalReplica local, ReplicaId sender, byte[] envelopes)
     {

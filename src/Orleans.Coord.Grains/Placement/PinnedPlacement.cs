@@ -1,3 +1,4 @@
+using Orleans.Coord.Grains.Grid;
 using Orleans.Placement;
 using Orleans.Runtime.Placement;
 
@@ -24,7 +25,7 @@ internal sealed class PinnedPlacementDirector(ReplicaSilos silos) : IPlacementDi
         if (!target.GrainIdentity.TryGetIntegerKey(out long key, out _)
             || target.GrainIdentity.Key != GrainIdKeyExtensions.CreateIntegerKey(key)
             || target.GrainIdentity.Key.GetHashCode() != GrainIdKeyExtensions.CreateIntegerKey(key).GetHashCode()
-            || ReplicaSilos.ReadKey(key) is not (ReplicaId replica, ReplicaId member))
+            || ReplicaSilos.ReadKey(GridKeys.PlaceOf(key)) is not (ReplicaId replica, ReplicaId member))
         {
             throw new ArgumentException($"{target.GrainIdentity} is not a replica: ids are 1 to 255.");
         }

@@ -69,10 +69,6 @@ public sealed class ReplicaSilos(IClusterMembershipService membership, ReplicaHo
             : null;
     }
 
-    /// <summary>The address of the silo that runs a replica; null while no active silo does.</summary>
-    internal IPEndPoint? EndpointOf(ReplicaId id) =>
-        KeyOf(id) is { } key && ReadKey(key) is { } place ? Find(place.Silo)?.Endpoint : null;
-
     /// <summary>
     /// The replica that a key names, and the member whose silo runs it. Null if the key is not valid.
     /// </summary>

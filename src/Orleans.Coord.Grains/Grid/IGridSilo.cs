@@ -1,0 +1,23 @@
+using System.Net;
+using System.Net.Sockets;
+
+namespace Orleans.Coord.Grains.Grid;
+
+/// <summary>What the grid's grains need from their silo. A silo that carries no namespaces has none.</summary>
+internal interface IGridSilo
+{
+    /// <summary>The member with this key, if it runs here.</summary>
+    LocalReplica? FindMember(long key);
+
+    /// <summary>The silo's newest report for the planner.</summary>
+    byte[] Report();
+
+    /// <summary>Whether this silo could listen on the port of a new namespace.</summary>
+    bool IsPortFree(int port);
+
+    /// <summary>Hands a namespace's leadership to another member, if the one on this silo leads.</summary>
+    void HandOver(long space, int member);
+
+    /// <summary>Connects a client of another silo to the member here; null if none serves here.</summary>
+    Task<Socket?> ConnectAsync(long space, IPEndPoint client, IReadOnlyList<(string Scheme, string Id)> identities);
+}

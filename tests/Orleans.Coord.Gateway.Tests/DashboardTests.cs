@@ -58,6 +58,7 @@ public sealed class DashboardTests
     [InlineData("locks")]
     [InlineData("elections")]
     [InlineData("znode?path=/a")]
+    [InlineData("children?path=/a")]
     public async Task Data_are_for_who_shows_the_token(string name)
     {
         var tree = new FakeTree();
@@ -204,20 +205,43 @@ public sealed class DashboardTests
         Assert.StartsWith(
             "You have no permission to read it.", (string?)hidden["error"], StringComparison.Ordinal);
         Assert.Null(hidden["data"]);
-        Assert.Null(hidden["children"]);
         Assert.Equal(("127.0.0.1", "ip", ""), Of(tree.Callers[^1]));
 
         JsonNode shown = await ApiAsync(
             gateway, "znode?path=/a", ("Coord-Identity", "digest " + Convert.ToBase64String("ann:secret"u8)));
         Assert.Null(shown["error"]);
         Assert.Equal("hello"u8.ToArray(), Convert.FromBase64String((string)shown["data"]!));
-        Assert.Equal(["b", "x"], shown["children"]!.AsArray().Select(one => (string)one!));
+        Assert.Equal(2, (int)shown["stat"]!["children"]!);
         Assert.Equal(("127.0.0.1", "digest", "ann:secret"), Of(tree.Callers[^1]));
 
         JsonNode unreadable = await ApiAsync(gateway, "znode?path=/a", ("Coord-Identity", "digest ann:secret"));
         Assert.Equal("The header Coord-Identity cannot be read", (string?)unreadable["error"]);
         Assert.StartsWith("This is not a valid path", (string?)(await ApiAsync(gateway, "znode?path=a"))["error"],
             StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("", 450)]
+    [InlineData("JOB-", 450)]
+    [InlineData("-44", 10)]
+    [InlineData("nothing", 0)]
+    public void A_search_through_pages_finds_each_child_once(string filter, int expected)
+    {
+        string[] all = [.. Enumerable.Range(0, 450).Select(i => $"job-{i:000}")];
+        var search = new ChildSearch(filter);
+        List<string> found = [];
+        for (string? after = ""; after is not null;)
+        {
+            string[] rest = [.. all.Where(name => string.CompareOrdinal(name, after) > 0)];
+            int limit = Math.Min(search.Limit, 300);
+            JsonObject answer = search.Answer([.. rest.Take(limit)], default, rest.Length > limit);
+            Assert.InRange(answer["names"]!.AsArray().Count, 0, ChildSearch.MaxNames);
+            found.AddRange(answer["names"]!.AsArray().Select(one => (string)one!));
+            after = (string?)answer["next"];
+        }
+
+        Assert.Equal(expected, found.Count);
+        Assert.Equal(found.Distinct().Order(StringComparer.Ordinal), found);
     }
 
     [Fact]

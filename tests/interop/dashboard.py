@@ -36,13 +36,16 @@ AXE = "axe-core@4.14.1"
 SESSION_MS = 600_000
 VIEWS = {"overview": "Figures", "locks": "/locks/report", "sessions": "0x", "tree=%2Fapp": "host=db1",
          "elections": " won"}
+JOBS = 12_000
 
 
 class Group:
     """Three members, two clients of the first one, and a browser's login."""
 
     def __init__(self):
+        self.backups = tempfile.mkdtemp(prefix="backups-")
         self.members = servers.ensemble(3, ["Coord:Dashboard=true", "Coord:ExtendedTypes=true",
+                                            f"Coord:Backup:To={self.backups}", "Coord:Backup:IntervalMs=5000",
                                             f"Coord:MaxSessionTimeoutMs={SESSION_MS}"],
                                         super_digest=digest(SUPER))
 
@@ -61,6 +64,7 @@ class Group:
     def __exit__(self, *_):
         for member in self.members:
             member.destroy()
+        shutil.rmtree(self.backups, ignore_errors=True)
 
     @staticmethod
     def log_in(page, member, identity="", secret=None):
@@ -87,6 +91,9 @@ def fill(server):
     for client, who in ((first, b"worker-1"), (second, b"worker-2")):
         client.must(zkwire.create(f"/locks/report/{LOCK}", who, 3))
     second.must(zkwire.get("/app", watch=True))
+    first.must(zkwire.create("/jobs", b""))
+    for start in range(0, JOBS, 1000):
+        first.must(zkwire.multi(*(zkwire.create(f"/jobs/job-{i:05}", b"") for i in range(start, start + 1000))))
     return first, second
 
 
@@ -151,12 +158,65 @@ def test_members_and_locks(group, axe):
         assert page.complaints == [], page.complaints
 
 
+def test_long_names(group, _):
+    """a kazoo lock without an identifier keeps to its column"""
+    group.second.must(zkwire.create("/locks/kazoo", b""))
+    for _ in range(2):
+        group.second.must(zkwire.create(f"/locks/kazoo/{LOCK}", b"", 3))
+    for name, size in (("desktop", (1400, 1000)), ("phone", (390, 844))):
+        with Browser(*size) as page:
+            group.log_in(page, group.members[0])
+            show(page, "#locks", "/locks/kazoo")
+            picture(page, f"{name}-long-names")
+            assert page.run("[...document.querySelectorAll('td')].every((one) => one.scrollWidth <= one.clientWidth)")
+            fits(page)
+
+
+def test_overview(group, _):
+    """the overview shows the last backup, and charts from before the page was opened"""
+    with Browser(1400, 1000) as page:
+        group.log_in(page, group.members[0])
+        page.wait_for("/Last backup: .* ago, up to zxid 0x/.test(document.body.innerText)", "the last backup")
+        points = page.run("import('./api.js').then((api) => api.get('overview')).then((answer) => answer.points)")
+        assert points[0]["at"] < page.run("performance.timeOrigin"), points[0]
+
+
+def browse(page, name):
+    """Goes through a large directory: more on demand, a filter, and from a child to its sibling."""
+    names = "[...document.querySelectorAll('#{} li')].map((one) => one.innerText)".format
+    show(page, "#tree=%2Fjobs", "200 of 12,000 are shown")
+    click(page, "Show more")
+    page.wait_for("document.body.innerText.includes('400 of 12,000 are shown')", "more children")
+    assert page.run(names("children")) == [f"job-{i:05}" for i in range(400)]
+    picture(page, f"{name}-many")
+    write(page, "#children input", "B-1199")
+    page.wait_for("document.body.innerText.includes('10 of 12,000 match')", "the filter's result")
+    click(page, "job-11993")
+    current = "document.querySelector('#siblings [aria-current]')?.innerText"
+    page.wait_for(f"{current} === 'job-11993'", "the znode among its siblings")
+    assert page.run(names("siblings")) == [f"job-1199{i}" for i in range(10)], "the filter stays"
+    click(page, "job-11994")
+    page.wait_for(f"{current} === 'job-11994' && location.hash.endsWith('11994')", "its sibling")
+    fits(page)
+    picture(page, f"{name}-siblings")
+
+
+def test_tree(group, axe):
+    """a large directory says how many children there are, and all of them can be reached"""
+    for name, size in (("desktop", (1400, 1000)), ("phone", (390, 844))):
+        with Browser(*size) as page:
+            group.log_in(page, group.members[0])
+            browse(page, name)
+            axe.look(page, "siblings")
+            assert page.complaints == [], page.complaints
+
+
 def test_editor(group, axe):
     """a znode is created, changed and deleted; another client's change is kept; long numbers keep all digits"""
     with Browser(1400, 1000) as page:
         group.log_in(page, group.members[0])
         show(page, "#tree=%2Fapp", "12345678901234567890")
-        assert "<b>bold" in page.text(), "a name is text, never markup"
+        page.wait_for("document.body.innerText.includes('<b>bold')", "a name as text, never as markup")
         click(page, "New child")
         page.wait_for("document.activeElement?.id === 'child-name'", "the form")
         axe.look(page, "a new child")
@@ -296,6 +356,7 @@ def test_beside(group, axe):
         assert "login" not in page.run("location.hash"), "the token does not stay in the address"
         assert all(member.address in page.text() for member in group.members), page.text()
         axe.check(page, "beside", dark=False)
+        browse(page, "beside")
         show(page, "#tree=%2Fapp%2Fsecret", "for ann only")
         click(page, "Edit")
         write(page, "textarea", "for ann alone")

@@ -12,11 +12,6 @@ internal static class DashboardJson
     /// <summary>Why there is nothing to show while there is no leader.</summary>
     public const string NotServed = "This silo serves no clients now. The overview says why";
 
-    /// <summary>
-    /// Longer lists of children are not sent. They would delay the replica, and nobody could read them.
-    /// </summary>
-    public const int MaxChildren = 10_000;
-
     /// <summary>The most bytes of a znode's data that are sent.</summary>
     public const int MaxDataBytes = 64 * 1024;
 
@@ -33,29 +28,23 @@ internal static class DashboardJson
     /// <summary>A znode that cannot be shown at all.</summary>
     public static JsonObject Failed(string path, string error) => new() { ["path"] = path, ["error"] = error };
 
+    /// <summary>A znode whose read has failed with a code.</summary>
+    public static JsonObject Failed(string path, CoordErrorCode code) => Failed(path, WhyUnread(code));
+
     /// <summary>A znode's parts that its access control list lets the caller read.</summary>
     /// <param name="path">Its path.</param>
-    /// <param name="stat">Its stat, which everybody may read.</param>
+    /// <param name="stat">Its stat.</param>
     /// <param name="read">The result of reading its data.</param>
     /// <param name="data">Its data, if they could be read.</param>
     /// <param name="acl">Its access control list; null if the caller may not read it.</param>
-    /// <param name="children">Its children; null if the caller may not read them, or if there are too many.</param>
     public static JsonObject Znode(
-        string path, Stat stat, CoordErrorCode read, ReadOnlySpan<byte> data, IEnumerable<Acl>? acl,
-        IEnumerable<string>? children)
+        string path, Stat stat, CoordErrorCode read, ReadOnlySpan<byte> data, IEnumerable<Acl>? acl)
     {
         var answer = new JsonObject
         {
             ["path"] = path,
-            ["error"] = read switch
-            {
-                CoordErrorCode.Ok => null,
-                CoordErrorCode.NoAuth =>
-                    "You have no permission to read it. Log in as a user in its access control list.",
-                _ => Explain(read),
-            },
+            ["error"] = read == CoordErrorCode.Ok ? null : WhyUnread(read),
             ["stat"] = StatOf(stat),
-            ["too_many_children"] = stat.NumChildren > MaxChildren,
         };
         if (read == CoordErrorCode.Ok)
         {
@@ -71,12 +60,6 @@ internal static class DashboardJson
                 ["id"] = entry.Id,
                 ["permissions"] = $"{entry.Permissions}",
             })]);
-        }
-
-        if (children is not null)
-        {
-            answer["children"] = new JsonArray(
-                [.. children.Order(StringComparer.Ordinal).Select(static name => JsonValue.Create(name))]);
         }
 
         return answer;
@@ -151,6 +134,13 @@ internal static class DashboardJson
         CoordErrorCode.ConnectionLoss =>
             "The connection was lost before the answer came. Check whether the change happened before you try again.",
         _ => $"The server refuses it: {code}.",
+    };
+
+    private static string WhyUnread(CoordErrorCode code) => code switch
+    {
+        CoordErrorCode.NoNode => "There is no such znode.",
+        CoordErrorCode.NoAuth => "You have no permission to read it. Log in as a user in its access control list.",
+        _ => Explain(code),
     };
 
     private static JsonArray Paths(IEnumerable<string> paths) => new(

@@ -27,6 +27,8 @@ internal sealed class EnsembleView(CommandContext context, AdminLink? admin)
             ("sessions", false) => await SessionsAsync(cancellation),
             ("locks", false) => DashboardJson.Locks(await new LockReader(context).ReadAsync("/"), 0),
             ("znode", false) => await ReadAsync(path),
+            ("children", false) => await ListAsync(
+                path, request.QueryString["after"] ?? "", new ChildSearch(request.QueryString["filter"] ?? "")),
             ("znode", true) => await ChangeAsync(path, request, cancellation),
             ("close_session", true) => await EndSessionAsync(request.QueryString["session_id"] ?? "", cancellation),
             _ => null,
@@ -64,39 +66,33 @@ internal sealed class EnsembleView(CommandContext context, AdminLink? admin)
 
     private async Task<JsonObject> ReadAsync(string path)
     {
-        if (await context.AskAsync((client, limit) => client.ExistsAsync(path, limit)) is not { } stat)
-        {
-            return DashboardJson.Failed(path, "There is no such znode");
-        }
-
-        CoordErrorCode code = CoordErrorCode.Ok;
-        ReadOnlyMemory<byte> data = default;
-        IReadOnlyList<string>? children = null;
+        ZnodeAcl? acl = null;
         try
         {
-            data = (await context.AskAsync((client, limit) => client.GetAsync(path, limit))).Data;
-            children = stat.NumChildren > DashboardJson.MaxChildren ? null
-                : (await context.AskAsync((client, limit) => client.GetChildrenAsync(path, limit))).Names;
+            // An administrator of the znode may read its list, and not its data.
+            acl = await context.AskAsync((client, limit) => client.GetAclAsync(path, limit));
+            ZnodeData data = await context.AskAsync((client, limit) => client.GetAsync(path, limit));
+            return DashboardJson.Znode(path, data.Stat, CoordErrorCode.Ok, data.Data.Span, acl.Entries);
         }
         catch (CoordException e)
         {
-            code = e.Code;
+            return acl is null
+                ? DashboardJson.Failed(path, e.Code)
+                : DashboardJson.Znode(path, acl.Stat, e.Code, default, acl.Entries);
         }
-
-        IReadOnlyList<Acl>? acl = await AclAsync(path);
-        return DashboardJson.Znode(path, stat, code, data.Span, acl, children);
     }
 
-    private async Task<IReadOnlyList<Acl>?> AclAsync(string path)
+    private async Task<JsonObject> ListAsync(string path, string after, ChildSearch search)
     {
         try
         {
-            return (await context.AskAsync((client, limit) => client.GetAclAsync(path, limit))).Entries;
+            ZnodeChildrenPage page = await context.AskAsync(
+                (client, limit) => client.GetChildrenPageAsync(path, after, search.Limit, limit));
+            return search.Answer(page.Names, page.Stat, page.HasMore);
         }
-        catch (CoordException)
+        catch (CoordException e)
         {
-            // The caller may not read the list, or the znode has been deleted. The page then shows no list.
-            return null;
+            return DashboardJson.Failed(path, e.Code);
         }
     }
 

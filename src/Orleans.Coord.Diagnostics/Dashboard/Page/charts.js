@@ -1,9 +1,8 @@
-// Line charts of the last minutes (at most five), drawn as SVG.
+// Line charts of the last minutes, drawn as SVG.
 import { el, svg } from './dom.js';
 
 const WIDTH = 320;
 const HEIGHT = 90;
-const MOST_MS = 300000;
 const LEAST_MS = 60000;
 
 /** Rounds up to a suitable end of an axis. */
@@ -31,9 +30,9 @@ export class Chart {
       el('p', { class: 'axis' }, this.left, el('span', { text: 'now' })));
   }
 
-  draw(points, format) {
+  draw(points, format, mostMs) {
     const end = points.length > 0 ? points[points.length - 1].at : 0;
-    const shown = points.filter((point) => point.at > end - MOST_MS);
+    const shown = points.filter((point) => point.at > end - mostMs);
     // Whole minutes, for as long as there are points.
     const span = Math.max(1, Math.ceil((end - (shown[0]?.at ?? end)) / LEAST_MS)) * LEAST_MS;
     this.left.textContent = `${span / LEAST_MS} min ago`;

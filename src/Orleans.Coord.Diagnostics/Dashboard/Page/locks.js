@@ -1,8 +1,9 @@
 // Locks, elections, semaphores and groups: the holders, since when, and the waiters.
 import { ago, count, el, pathLink, table } from './dom.js';
+import { to } from './names.js';
 
 const HEADS = ['State', 'Who', 'For', 'Waits behind', 'Fencing token', 'Session'];
-const to = (path) => `#tree=${encodeURIComponent(path)}`;
+const SHOWN = 300;
 
 // What a holder does, in the words of `coord locks`.
 const STATES = { group: 'member', 'double barrier': 'inside', 'election (Curator)': 'leads' };
@@ -44,10 +45,12 @@ export function locks(main, { state, get }) {
     const part = filter.value.trim();
     const found = answer.locks.filter((lock) => lock.path.includes(part)
       || [...lock.holders, ...lock.waiters].some((one) => one.who.includes(part) || one.session.includes(part)));
-    summary.textContent = answer.locks.length === 0 ? 'There are none at the moment.'
-      : `${count(found.length)} of ${count(answer.locks.length)}`
-        + (answer.left_out ? `; ${count(answer.left_out)} ephemeral znodes were not checked` : '');
-    list.replaceChildren(...found.slice(0, 300).map(card));
+    summary.textContent = (answer.locks.length === 0 ? 'There are none at the moment'
+      : `${count(found.length)} of ${count(answer.locks.length)}`)
+      + (found.length > SHOWN ? `; the first ${SHOWN} are shown` : '')
+      + (answer.left_out ? `; ${count(answer.left_out)} ephemeral znodes were not checked: they are too many, or you `
+        + 'may not read them' : '');
+    list.replaceChildren(...found.slice(0, SHOWN).map(card));
   }
 
   filter.addEventListener('input', draw);

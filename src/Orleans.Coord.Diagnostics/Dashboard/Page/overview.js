@@ -1,49 +1,26 @@
-// The state of the ensemble, and charts of how its figures change between two answers.
+// The state of the ensemble, and charts of its last hour.
 import { ago, bytes, count, duration, el, number, table } from './dom.js';
 import { Chart } from './charts.js';
 
-const POINTS = 150;
+const HOUR_MS = 3600000;
+const SPANS = { '5 min': 300000, '1 hour': HOUR_MS };
 const history = [];
-
-/** A percentile of the times between two answers, in milliseconds; null if there were none. */
-export function quantile(bounds, before, after, part) {
-  const total = after.count - before.count;
-  if (total <= 0) return null;
-  let below = 0;
-  for (let i = 0; i < bounds.length; i += 1) {
-    const upTo = after.cumulative[i] - before.cumulative[i];
-    if (upTo >= total * part) {
-      const lower = i === 0 ? 0 : bounds[i - 1];
-      const share = upTo === below ? 1 : (total * part - below) / (upTo - below);
-      return 1000 * (lower + (bounds[i] - lower) * share);
-    }
-    below = upTo;
-  }
-  return 1000 * bounds[bounds.length - 1];
-}
-
-function sum(a, b) {
-  return { count: a.count + b.count, cumulative: a.cumulative.map((value, i) => value + b.cumulative[i]) };
-}
+let span = '1 hour';
 
 const collections = (figures) => Object.entries(figures)
   .filter(([key]) => key.startsWith('coord_gc_collections:')).reduce((all, [, value]) => all + value, 0);
 
-/** One point of the charts from two answers. The server's own percentiles are used if nothing can be counted. */
+/** One point of the charts from two answers. Only `coord dashboard` needs this: a silo records its own points. */
 function point(before, after) {
   const seconds = Math.max(0.001, (after.now - before.now) / 1000);
   const rate = (key) => Math.max(0, (after.figures[key] ?? 0) - (before.figures[key] ?? 0)) / seconds;
-  const between = (times, part) => (times(before) && times(after)
-    ? quantile(after.bounds, times(before), times(after), part) : null);
-  const requests = ({ times }) => (times ? sum(times.readlatency, times.updatelatency) : null);
-  const syncs = ({ times }) => times?.fsynctime;
   return {
     at: after.now,
     requests: rate('packets_received'),
-    p50: after.times ? between(requests, 0.5) : after.figures.request_p50 ?? null,
-    p99: after.times ? between(requests, 0.99) : after.figures.request_p99 ?? null,
-    sync50: after.times ? between(syncs, 0.5) : after.figures.sync_p50 ?? null,
-    sync99: after.times ? between(syncs, 0.99) : after.figures.sync_p99 ?? null,
+    p50: after.figures.request_p50 ?? null,
+    p99: after.figures.request_p99 ?? null,
+    sync50: after.figures.sync_p50 ?? null,
+    sync99: after.figures.sync_p99 ?? null,
     collections: Math.max(0, collections(after.figures) - collections(before.figures)) / seconds,
     pause: rate('coord_gc_pause_ms'),
   };
@@ -165,11 +142,21 @@ function headline(answer) {
   return [`${who} leads`, join([since, term])];
 }
 
-function glance(answer) {
+function backup({ figures, scope, now }) {
+  if (figures.coord_backup_age_ms === undefined || figures.coord_backup_age_ms === null) {
+    return scope === 'silo' ? ['No backups are set up.'] : [];
+  }
+  return figures.coord_backup_zxid > 0
+    ? ['Last backup: ', ago(now - figures.coord_backup_age_ms),
+      ` ago, up to zxid 0x${figures.coord_backup_zxid.toString(16)}`]
+    : ['Last backup: none yet'];
+}
+
+function glance(answer, lastBackup) {
   const [title, more] = headline(answer);
   const bad = answer.warnings.length > 0;
-  return el('section', { class: `card status ${bad ? 'alarm' : 'calm'}` },
-    el('div', {}, el('h2', { text: title }), el('p', { class: 'hint' }, more)),
+  return el('section', { class: `card status ${answer.failing ? 'alarm' : bad ? 'caution' : 'calm'}` },
+    el('div', {}, el('h2', { text: title }), el('p', { class: 'hint' }, more), lastBackup),
     bad ? el('ul', { class: 'warnings' }, answer.warnings.map((text) => el('li', { text })))
       : el('p', { class: 'fine', text: '✓ No problems found.' }));
 }
@@ -177,6 +164,7 @@ function glance(answer) {
 /** The view. */
 export function overview(main, { state, get }) {
   const top = el('div', { 'aria-live': 'polite' });
+  const lastBackup = el('p', { class: 'hint', id: 'backup', 'aria-live': 'off' });
   const group = el('div');
   const slow = el('div');
   const rest = el('div');
@@ -186,7 +174,16 @@ export function overview(main, { state, get }) {
     new Chart('Sync of the log, ms', 'ms', [['sync50', 'median'], ['sync99', 'p99']]),
     new Chart('Garbage collection', '/s', [['collections', 'a second'], ['pause', 'ms/s paused']]),
   ];
-  main.append(top, group, el('h2', { text: 'Live' }),
+  const spans = Object.keys(SPANS).map((text) => el('button', { type: 'button', text, onclick: () => {
+    span = text;
+    draw();
+  } }));
+  function draw() {
+    spans.forEach((one) => one.setAttribute('aria-pressed', String(one.textContent === span)));
+    charts.forEach((chart) => chart.draw(history, number, SPANS[span]));
+  }
+  main.append(top, group, el('div', { class: 'row heading' }, el('h2', { text: 'Load' }),
+    el('div', { class: 'choices end', role: 'group', 'aria-label': 'Time shown' }, spans)),
     el('div', { class: 'charts' }, charts.map((chart) => chart.element)), slow,
     el('h2', { text: 'Figures' }), rest);
   let said = '';
@@ -194,14 +191,15 @@ export function overview(main, { state, get }) {
   let last = null;
   return {
     async refresh() {
-      const answer = await get('overview');
+      const answer = await get('overview', { since: history.at(-1)?.at ?? 0 });
       state.textContent = answer.id ? `Member ${answer.id}, ${answer.state}` : answer.state;
       // Rebuilt only after a change, because screen readers would announce it again.
       const glanced = JSON.stringify([answer.warnings, answer.leader, answer.state, answer.figures.coord_term]);
       if (said !== glanced) {
         said = glanced;
-        top.replaceChildren(glance(answer));
+        top.replaceChildren(glance(answer, lastBackup));
       }
+      lastBackup.replaceChildren(...backup(answer));
       group.replaceChildren(...[members(answer)].filter((part) => part !== null));
       const news = JSON.stringify(answer.slow_requests);
       if (shownSlow !== news) {
@@ -209,12 +207,11 @@ export function overview(main, { state, get }) {
         slow.replaceChildren(slowRequests(answer.slow_requests) ?? '');
       }
       rest.replaceChildren(facts(answer));
-      if (last !== null) {
-        history.push(point(last, answer));
-        history.splice(0, Math.max(0, history.length - POINTS));
-      }
+      const newest = history.at(-1)?.at ?? 0;
+      history.push(...(answer.points ?? (last ? [point(last, answer)] : [])).filter((one) => one.at > newest));
+      while (history[0]?.at < answer.now - HOUR_MS) history.shift();
       last = answer;
-      charts.forEach((chart) => chart.draw(history, number));
+      draw();
     },
   };
 }

@@ -1,15 +1,21 @@
-// The tree, one znode at a time: its path, children, stat, access control list and data, with their editors.
+// The tree's browser: a znode beside its siblings, with its children, data, stat and access control list.
 import { bytes, count, el, moment, problem } from './dom.js';
 import { bytesOf, draft, fromBase64, readings, toBase64 } from './data.js';
 import { ask } from './dialog.js';
 import { aclCard } from './acl.js';
 import { addChild } from './create.js';
-import { change, get } from './api.js';
+import { change, get, login } from './api.js';
+import { Names, to } from './names.js';
 
 const MOST_BYTES = 65536;
-const to = (path) => `#tree=${encodeURIComponent(path)}`;
 const parentOf = (path) => path.slice(0, path.lastIndexOf('/')) || '/';
-const below = (path, name) => (path === '/' ? `/${name}` : `${path}/${name}`);
+
+// The lists on the screen. One that the reader has filtered or extended keeps its place when a name in it is opened.
+let kept = { who: null, lists: [] };
+const who = () => `${login.token} ${login.identity}`;
+const forget = () => {
+  kept.lists = [];
+};
 
 function crumbs(path) {
   const names = path === '/' ? [] : path.slice(1).split('/');
@@ -19,27 +25,15 @@ function crumbs(path) {
   return el('nav', { class: 'crumbs', 'aria-label': 'Path' }, el('ol', {}, links.map((link) => el('li', {}, link))));
 }
 
-function children(answer) {
+function childrenCard(answer, list) {
   const add = answer.stat.kind === 'ephemeral' ? null
     : el('button', { type: 'button', class: 'quiet end', text: 'New child',
       onclick: () => addChild(answer.path, (path) => {
+        forget();
         location.hash = to(path);
       }) });
-  if (answer.too_many_children) {
-    return el('section', { class: 'card' }, el('div', { class: 'row' }, el('h3', { text: 'Children' }), add),
-      el('p', { class: 'hint',
-        text: `${count(answer.stat.children)} children are too many for this page. Use: coord ls ${answer.path}` }));
-  }
-  const names = answer.children ?? [];
-  const list = el('ul', { class: 'children' });
-  const show = (part) => list.replaceChildren(...names.filter((name) => name.includes(part)).slice(0, 500)
-    .map((name) => el('li', {}, el('a', { href: to(below(answer.path, name)), text: name }))));
-  show('');
-  return el('section', { class: 'card' },
-    el('div', { class: 'row' }, el('h3', { text: `Children (${count(names.length)})` }), add),
-    names.length > 12 ? el('input', { type: 'search', placeholder: 'Filter', 'aria-label': 'Filter children',
-      oninput: (event) => show(event.target.value) }) : null,
-    names.length === 0 ? el('p', { class: 'hint', text: 'None.' }) : list);
+  return el('section', { class: 'card', id: 'children' },
+    el('div', { class: 'row' }, el('h3', { text: `Children (${count(answer.stat.children)})` }), add), list?.element);
 }
 
 function formats(names, choose) {
@@ -160,25 +154,47 @@ export function tree(main, { path, state }) {
     async () => {
       const result = await change(path, { action: 'delete', version: answer.stat.version })
         .catch((reason) => ({ error: reason.message }));
-      if (result.error) said.replaceChildren(problem(result.error));
-      else location.hash = to(parentOf(path));
+      if (result.error) {
+        said.replaceChildren(problem(result.error));
+      } else {
+        forget();
+        location.hash = to(parentOf(path));
+      }
     });
+
+  const own = el('div');
+  const parent = path === '/' || !path.startsWith('/') ? null : parentOf(path);
+  const before = kept.who === who() ? kept.lists : [];
+  const siblings = parent === null ? null
+    : before.find((one) => one.path === parent && one.isUsed) ?? new Names(parent);
+  kept = { who: who(), lists: siblings ? [siblings] : [] };
+  body.classList.toggle('alone', siblings === null);
+  body.append(own);
+  if (siblings) {
+    body.append(el('nav', { class: 'card', id: 'siblings', 'aria-label': 'Siblings' },
+      el('h3', {}, 'In ', el('a', { class: 'path', href: to(parent), text: parent })), siblings.element));
+  }
 
   async function load(news = '') {
     const answer = await get('znode', { path });
+    if (!body.isConnected) return;
     state.textContent = '';
     say(news);
-    if (!answer.stat) {
-      body.replaceChildren(problem(`${answer.error}: ${path}`));
-      return;
+    const children = answer.stat?.children > 0 && !answer.error ? new Names(path) : null;
+    kept.lists = [siblings, children].filter((list) => list !== null);
+    const canDelete = path !== '/' && !path.startsWith('/zookeeper') && answer.stat?.children === 0;
+    own.replaceChildren(...(!answer.stat ? [problem(`${path}: ${answer.error}`)] : [
+      answer.error ? problem(answer.error) : childrenCard(answer, children),
+      answer.data === undefined ? null : dataCard(answer, load), stat(answer.stat), aclCard(answer, load),
+      canDelete ? el('button', { type: 'button', class: 'danger', text: 'Delete this znode',
+        onclick: () => remove(answer) }) : null,
+    ]).filter((part) => part !== null));
+    if (siblings) {
+      siblings.current = answer.stat ? path.slice(path.lastIndexOf('/') + 1) : null;
+      if (siblings.isUsed) siblings.draw();
+      else siblings.load(true);
     }
-    const canDelete = path !== '/' && !path.startsWith('/zookeeper') && answer.stat.children === 0;
-    body.replaceChildren(
-      el('div', {}, answer.error ? problem(answer.error) : children(answer),
-        canDelete ? el('button', { type: 'button', class: 'danger', text: 'Delete this znode',
-          onclick: () => remove(answer) }) : null),
-      el('div', {}, answer.data === undefined ? null : dataCard(answer, load), stat(answer.stat),
-        aclCard(answer, load)));
+    await children?.load(true);
   }
 
   let loaded = false;
@@ -186,6 +202,7 @@ export function tree(main, { path, state }) {
     onsubmit: (event) => {
       event.preventDefault();
       const wanted = field.value.trim() || '/';
+      forget();
       if (wanted === path) load();
       else location.hash = to(wanted);
     },

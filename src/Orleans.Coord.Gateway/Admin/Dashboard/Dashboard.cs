@@ -41,6 +41,9 @@ internal sealed class Dashboard(ReportSource source, AdminAnswers answers, ITree
             await source.Replica.TryReadAsync(ReportParts.Sessions | ReportParts.Watches), source.Connections)));
         GetAsCaller("znode", (context, caller) =>
             new DashboardTree(tree, caller, context.RequestAborted).ReadAsync(PathOf(context)));
+        GetAsCaller("children", (context, caller) => new DashboardTree(tree, caller, context.RequestAborted).ListAsync(
+            PathOf(context), context.Request.Query["after"].ToString(),
+            new ChildSearch(context.Request.Query["filter"].ToString())));
         GetAsCaller("locks", async (context, caller) => await new DashboardLocks(tree, caller, context.RequestAborted)
             .ReadAsync(await source.Replica.TryReadAsync(ReportParts.Sessions)));
         api.MapPost("znode", ChangeAsync);

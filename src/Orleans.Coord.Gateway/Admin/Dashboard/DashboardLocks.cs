@@ -20,6 +20,9 @@ internal sealed class DashboardLocks(ITreeReader tree, TreeCaller caller, Cancel
     // Longer data are not a name. And reading a hundred of them would delay the replica's other callers.
     private const int MaxWhoBytes = 4096;
 
+    // Ephemeral znodes whose access control lists hide even their stat from the caller.
+    private int _hidden;
+
     /// <summary>Finds all of them.</summary>
     public async Task<JsonObject> ReadAsync(ServerStatistics? server)
     {
@@ -36,7 +39,7 @@ internal sealed class DashboardLocks(ITreeReader tree, TreeCaller caller, Cancel
             .ToDictionary(static g => g.Key, static g => (IReadOnlyList<LockPerson>)[.. g], StringComparer.Ordinal);
         HashSet<string> present = await PresentAsync(byParent.Keys);
         return DashboardJson.Locks(
-            new LockClassifier(byParent, present.Contains).Classify(), paths.Length - chosen.Length);
+            new LockClassifier(byParent, present.Contains).Classify(), paths.Length - chosen.Length + _hidden);
     }
 
     // Null while the replica does not serve.
@@ -45,13 +48,13 @@ internal sealed class DashboardLocks(ITreeReader tree, TreeCaller caller, Cancel
         var people = new List<LockPerson>(paths.Length);
         foreach (string[] some in paths.Chunk(Batch))
         {
-            // Everybody may see a znode's stat, but only those that its list allows may see its data.
             if (await tree.ReadAsync(
                     caller, [.. some.Select(static path => (OpCode.Exists, path))], cancellationToken) is not { } found)
             {
                 return null;
             }
 
+            _hidden += found.Count(static one => one.Code == CoordErrorCode.NoAuth);
             (string Path, Stat Stat)[] there =
             [
                 .. some.Zip(found).Where(static one => one.Second.Code == CoordErrorCode.Ok)
@@ -102,7 +105,7 @@ internal sealed class DashboardLocks(ITreeReader tree, TreeCaller caller, Cancel
         {
             IReadOnlyList<TreeReply>? stats = await tree.ReadAsync(
                 caller, [.. some.Select(static path => (OpCode.Exists, path))], cancellationToken);
-            present.UnionWith(some.Where((_, i) => stats?[i].Code == CoordErrorCode.Ok));
+            present.UnionWith(some.Where((_, i) => stats?[i].Code is CoordErrorCode.Ok or CoordErrorCode.NoAuth));
         }
 
         return present;

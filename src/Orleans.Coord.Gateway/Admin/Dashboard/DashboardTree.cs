@@ -4,58 +4,47 @@ using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Gateway;
 
-/// <summary>Reads one znode for the page: its stat, its data, its list and its children.</summary>
+/// <summary>Reads a znode, or some of its children's names, for the page.</summary>
 internal sealed class DashboardTree(ITreeReader tree, TreeCaller caller, CancellationToken cancellationToken)
 {
+    private const string Invalid = "This is not a valid path: it must begin with a slash, and must not end with one";
+
     /// <summary>The znode's parts that its access control list lets the caller read.</summary>
-    public async Task<JsonObject> ReadAsync(string path)
+    public async Task<JsonObject> ReadAsync(string path) =>
+        !ZnodePath.IsValid(Encoding.UTF8.GetBytes(path)) ? DashboardJson.Failed(path, Invalid)
+        : await tree.ReadAsync(caller, [(OpCode.GetData, path), (OpCode.GetAcl, path)], cancellationToken)
+            is [var data, var acl] ? Describe(path, data, acl)
+        : DashboardJson.Failed(path, DashboardJson.NotServed);
+
+    /// <summary>The next children's names.</summary>
+    public async Task<JsonObject> ListAsync(string path, string after, ChildSearch search) =>
+        !ZnodePath.IsValid(Encoding.UTF8.GetBytes(path)) ? DashboardJson.Failed(path, Invalid)
+        : await tree.ListPageAsync(caller, path, after, search.Limit, cancellationToken) switch
+        {
+            null => DashboardJson.Failed(path, DashboardJson.NotServed),
+            { Code: CoordErrorCode.Ok } page => Describe(page, search),
+            var refused => DashboardJson.Failed(path, refused.Code),
+        };
+
+    private static JsonObject Describe(TreeReply page, ChildSearch search)
     {
-        if (!ZnodePath.IsValid(Encoding.UTF8.GetBytes(path)))
-        {
-            return DashboardJson.Failed(path, "This is not a valid path: it must begin with a slash, and must not end "
-                + "with one");
-        }
-
-        if (await tree.ReadAsync(caller, [(OpCode.Exists, path)], cancellationToken) is not [var exists])
-        {
-            return DashboardJson.Failed(path, DashboardJson.NotServed);
-        }
-
-        if (exists.Code != CoordErrorCode.Ok)
-        {
-            return DashboardJson.Failed(
-                path, exists.Code == CoordErrorCode.NoNode ? "There is no such znode" : $"{exists.Code}");
-        }
-
-        Stat stat = new JuteReader(exists.Body.Span).ReadStat();
-        bool isLong = stat.NumChildren > DashboardJson.MaxChildren;
-        List<(OpCode, string)> reads = [(OpCode.GetData, path), (OpCode.GetAcl, path)];
-        if (!isLong)
-        {
-            reads.Add((OpCode.GetChildren, path));
-        }
-
-        IReadOnlyList<TreeReply>? replies = await tree.ReadAsync(caller, reads, cancellationToken);
-        return replies is null
-            ? DashboardJson.Failed(path, DashboardJson.NotServed)
-            : Describe(path, stat, replies[0], replies[1], isLong ? null : replies[2]);
+        var reader = new JuteReader(page.Body.Span);
+        return search.Answer(reader.ReadTexts(), reader.ReadStat(), reader.ReadBool());
     }
 
-    private static JsonObject Describe(string path, Stat stat, TreeReply data, TreeReply acl, TreeReply? children)
+    // Who may read the data may also read the list. An administrator of the znode may read only the list.
+    private static JsonObject Describe(string path, TreeReply data, TreeReply acl)
     {
-        var dataReader = new JuteReader(data.Body.Span);
-        var aclReader = new JuteReader(acl.Body.Span);
-        var childrenReader = new JuteReader(children is null ? default : children.Body.Span);
-        JsonObject answer = DashboardJson.Znode(
-            path, stat, data.Code, data.Code == CoordErrorCode.Ok ? dataReader.ReadBuffer() : default,
-            acl.Code == CoordErrorCode.Ok ? aclReader.ReadAcl() : null,
-            children is { Code: CoordErrorCode.Ok } ? childrenReader.ReadTexts() : null);
-        if (children is { Code: CoordErrorCode.BadArguments })
+        if (acl.Code != CoordErrorCode.Ok)
         {
-            // Few children may have very long names.
-            answer["too_many_children"] = true;
+            return DashboardJson.Failed(path, acl.Code);
         }
 
-        return answer;
+        var aclReader = new JuteReader(acl.Body.Span);
+        var dataReader = new JuteReader(data.Body.Span);
+        IEnumerable<Acl>? entries = aclReader.ReadAcl();
+        return DashboardJson.Znode(
+            path, aclReader.ReadStat(), data.Code, data.Code == CoordErrorCode.Ok ? dataReader.ReadBuffer() : default,
+            entries);
     }
 }

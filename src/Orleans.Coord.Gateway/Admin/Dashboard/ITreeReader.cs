@@ -29,4 +29,15 @@ public interface ITreeReader
     /// </returns>
     Task<IReadOnlyList<TreeReply>?> ReadAsync(
         TreeCaller caller, IReadOnlyList<(OpCode Operation, string Path)> reads, CancellationToken cancellationToken);
+
+    /// <summary>Reads one page of a znode's children, as <see cref="OpCode.ListPage"/> does.</summary>
+    /// <param name="caller">The caller.</param>
+    /// <param name="path">The znode.</param>
+    /// <param name="after">The last name of the previous page; empty for the first page.</param>
+    /// <param name="limit">The most names.</param>
+    /// <param name="cancellationToken">Cancelled when the caller has gone.</param>
+    /// <returns>The reply. Null while the replica does not serve, or if the caller's login is wrong.</returns>
+    Task<TreeReply?> ListPageAsync(
+        TreeCaller caller, string path, string after, int limit, CancellationToken cancellationToken) =>
+        Task.FromResult<TreeReply?>(new(CoordErrorCode.Unimplemented, default));
 }

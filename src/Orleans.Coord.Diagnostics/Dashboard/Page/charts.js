@@ -47,6 +47,8 @@ export class Chart {
         } else {
           const x = WIDTH * (1 - (end - point.at) / span);
           path += `${pen}${x.toFixed(1)} ${(HEIGHT - 2 - (HEIGHT - 6) * (point[key] / most)).toFixed(1)}`;
+          // A point without neighbours becomes a dot.
+          if (pen === 'M') path += 'h0.1';
           pen = 'L';
         }
       }

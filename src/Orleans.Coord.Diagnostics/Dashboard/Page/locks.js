@@ -8,12 +8,15 @@ const SHOWN = 300;
 // What a holder does, in the words of `coord locks`.
 const STATES = { group: 'member', 'double barrier': 'inside', 'election (Curator)': 'leads' };
 
+// Without an identifier, a contender is known by its znode's name, which begins with a long random id.
+const short = (name) => name.replace(/([0-9a-f]{8})[0-9a-f]{24}(?=__)/, '$1…');
+
 function row(person, who, kind, holds) {
   const does = holds ? `● ${STATES[kind] ?? 'holds'}` : '○ waits';
   return [
     el('span', { class: holds ? 'good' : 'unknown', text: `${does}${person.reader ? ', to read' : ''}` }),
-    el('a', { href: to(person.path), title: person.path, text: person.who }), ago(person.since),
-    person.behind ? el('a', { href: to(person.behind), text: who.get(person.behind) ?? person.behind }) : '–',
+    el('a', { href: to(person.path), title: person.path, text: short(person.who) }), ago(person.since),
+    person.behind ? el('a', { href: to(person.behind), text: short(who.get(person.behind) ?? person.behind) }) : '–',
     holds ? String(person.token) : '–',
     el('a', { class: 'mono', href: `#sessions=${person.session}`, text: person.session })];
 }
@@ -33,7 +36,7 @@ function card(lock) {
 /** The view. */
 export function locks(main, { state, get }) {
   const filter = el('input', { type: 'search', placeholder: 'Path, holder or session', 'aria-label': 'Filter locks' });
-  const list = el('ul', { class: 'plain' });
+  const list = el('ul', { class: 'plain locks' });
   const summary = el('p', { class: 'hint', role: 'status' });
   main.append(el('h2', { text: 'Locks' }),
     el('p', { class: 'hint', text: 'The locks, elections, semaphores, queues and groups of your applications.' }),

@@ -334,6 +334,8 @@ def test_history(coord, server, folder):
 
 def test_status(coord, server, folder):
     """status, top and doctor: ready servers, warnings, exit codes"""
+    # A silo serves before it has joined its Orleans cluster.
+    suite.eventually(lambda: "Orleans cluster" not in coord("status"), "the silo to join")
     status = coord.json("status")
     # On a busy machine the disk may be slow, and only that is allowed.
     failures = [finding for finding in status["findings"]

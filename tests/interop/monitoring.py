@@ -141,7 +141,7 @@ def test_ensemble():
 def test_paused_voters():
     """a leader whose voters are paused does not send the operator to voters without a link, of which there are none"""
     with running(servers.ensemble(3)) as members:
-        [leader] = [member for member in members if "coord_is_leader 1" in figures(member)]
+        [leader] = [member for member in members if "\ncoord_is_leader 1\n" in figures(member)]
         for member in members:
             if member is not leader:
                 os.kill(member.pid, signal.SIGSTOP)

@@ -5,7 +5,7 @@ internal sealed partial class CoordSettings
 {
     [Setting(
         "The port of the admin server (HTTP), on the address for clients: `/commands`, `/metrics`, `/livez`, "
-        + "`/readyz`. 0 means none",
+        + "`/readyz`, `/healthz`. 0 means none",
         Min = 0, Max = 65535, ZooKeeper = "admin.serverPort")]
     public int AdminPort { get; set; }
 
@@ -57,7 +57,7 @@ internal sealed partial class CoordSettings
     [Setting(
         "The four-letter words to answer, separated by commas. `*` means all, `none` means none. By default, a silo "
         + "answers ten of them if it listens only on this machine, or if all clients must show a certificate. Any "
-        + "other silo answers only `srvr`, like ZooKeeper",
+        + "other silo answers only `srvr`, like ZooKeeper. `hlth`, which tells the health, is always answered",
         ZooKeeper = "4lw.commands.whitelist")]
     public string FourLetterWords { get; set; } = "";
 

@@ -11,7 +11,7 @@ internal sealed class FakeZooKeeper(int leaves) : IDisposable
 {
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
 
-    /// <summary>Changes each frame before it leaves. The welcome has the number 0.</summary>
+    /// <summary>Changes each frame before it leaves. The welcome has the number 0; pings do not count.</summary>
     public Func<int, byte[], byte[]> Change { get; set; } = static (_, frame) => frame;
 
     /// <summary>The znodes whose data was written after their creation.</summary>
@@ -64,13 +64,14 @@ internal sealed class FakeZooKeeper(int leaves) : IDisposable
         byte[] length = new byte[sizeof(int)];
         try
         {
-            for (int number = 0; ; number++)
+            for (int number = 0; ;)
             {
                 stream.ReadExactly(length);
                 byte[] request = new byte[BinaryPrimitives.ReadInt32BigEndian(length)];
                 stream.ReadExactly(request);
                 var frame = new JuteWriter();
-                frame.WriteBuffer(Change(number, number == 0 ? new byte[37] : Answer(request)));
+                frame.WriteBuffer(number == 0 ? Change(number++, Welcome())
+                    : AnswerOfSession(request) ?? Change(number++, Answer(request)));
                 stream.Write(frame.Written);
             }
         }
@@ -78,6 +79,30 @@ internal sealed class FakeZooKeeper(int leaves) : IDisposable
         {
             // The import has hung up.
         }
+    }
+
+    private static byte[] Welcome()
+    {
+        var welcome = new JuteWriter();
+        welcome.WriteInt(0);
+        welcome.WriteInt(600_000);
+        welcome.WriteLong(1);
+        welcome.WriteBuffer(new byte[CoordLimits.PasswordBytes]);
+        welcome.WriteBool(false);
+        return welcome.Written.ToArray();
+    }
+
+    // What the SDK asks by itself: pings, the server's extensions, and the end of the session. Null for the rest.
+    private static byte[]? AnswerOfSession(byte[] request)
+    {
+        var reader = new JuteReader(request);
+        var answer = new JuteWriter();
+        answer.WriteInt(reader.ReadInt());
+        answer.WriteLong(9);
+        var op = (OpCode)reader.ReadInt();
+        bool asksExtensions = op == OpCode.GetData && reader.ReadText() == "/zookeeper/coord";
+        answer.WriteInt((int)(asksExtensions ? CoordErrorCode.NoNode : CoordErrorCode.Ok));
+        return asksExtensions || op is OpCode.Ping or OpCode.CloseSession ? answer.Written.ToArray() : null;
     }
 
     private byte[] Answer(byte[] request)

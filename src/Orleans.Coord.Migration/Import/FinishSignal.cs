@@ -31,7 +31,9 @@ internal sealed class FinishSignal : IDisposable
     public bool IsGiven => _given.IsSet;
 
     /// <summary>What the operator has to do.</summary>
-    public static string HowTo => $"press Enter, or kill -USR1 {Environment.ProcessId}, to finish";
+    public static string HowTo => OperatingSystem.IsWindows()
+        ? "press Enter to finish"
+        : $"press Enter, or kill -USR1 {Environment.ProcessId}, to finish";
 
     /// <summary>Waits for the signal, up to a time limit.</summary>
     public void Wait(TimeSpan atMost) => _given.Wait(atMost);

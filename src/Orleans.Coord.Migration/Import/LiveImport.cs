@@ -142,10 +142,9 @@ internal sealed class LiveImport(
                 + $"in a pass of {took.TotalSeconds:0.0} s; {FinishSignal.HowTo}");
         }
 
-        // The pause leaves most of the time to the source, but the session must not expire.
-        double pause = Math.Max((took * 4).TotalSeconds, _pause.TotalSeconds);
+        // The pause leaves most of the time to the source.
         signal.Wait(TimeSpan.FromSeconds(
-            Math.Min(pause, Math.Min(_longestPause.TotalSeconds, live.LongestPause.TotalSeconds))));
+            Math.Clamp((took * 4).TotalSeconds, _pause.TotalSeconds, _longestPause.TotalSeconds)));
     }
 
     // Null while the source keeps changing.

@@ -79,7 +79,7 @@ internal sealed class LiveZooKeeper : IDisposable
         {
             int split = pair.IndexOf(':', StringComparison.Ordinal);
             string scheme = pair[..Math.Max(0, split)];
-            if (connection.Authenticate(scheme, pair[(split + 1)..]) != CoordErrorCode.Ok)
+            if (!connection.Authenticate(scheme, pair[(split + 1)..]))
             {
                 connection.Dispose();
                 throw new StartupException($"ZooKeeper does not accept the credentials of the scheme {scheme}.");
@@ -105,9 +105,6 @@ internal sealed class LiveZooKeeper : IDisposable
 
     /// <summary>Whether to use the multi-read. See <see cref="KnowsMultiRead"/>.</summary>
     public bool UsesMultiRead { get; init; }
-
-    /// <summary>The longest pause after which the session still lives.</summary>
-    public TimeSpan LongestPause => TimeSpan.FromMilliseconds(_connection.SessionTimeoutMs / 3);
 
     /// <summary>Passes over the tree once.</summary>
     /// <returns>How many znodes were new, changed or gone.</returns>

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Help;
+using Orleans.Coord.Cli;
 using Orleans.Coord.Migration.Backup;
 using Orleans.Coord.Migration.Export;
 using Orleans.Coord.Migration.Import;
@@ -7,7 +8,10 @@ using Orleans.Coord.Migration.Recovery;
 
 namespace Orleans.Coord.SiloHost;
 
-/// <summary>The silo's command line.</summary>
+/// <summary>
+/// The program <c>coord</c>. It has the commands that run a silo or make its data, and passes all others to
+/// <see cref="CommandRunner"/>, which talks to running servers.
+/// </summary>
 internal static class Program
 {
     /// <summary>The time for a stop, which transfers leadership, closes clients' connections and syncs.</summary>
@@ -16,27 +20,6 @@ internal static class Program
     /// <summary>Gives .NET a setting that it reads only from the environment. The operator's value stays.</summary>
     public static void SetDefault(string variable, string value) =>
         Environment.SetEnvironmentVariable(variable, Environment.GetEnvironmentVariable(variable) ?? value);
-
-    private static Task<int> Main(string[] arguments)
-    {
-        // .NET's pool keeps 32 buffers of each size for each core, and no limit counts them. This must come first.
-        SetDefault("DOTNET_SYSTEM_BUFFERS_SHAREDARRAYPOOL_MAXPARTITIONCOUNT", "2");
-        var showSettings = new Command("settings", "Print all settings, as docs/SETTINGS.md has them");
-        showSettings.SetAction(_ => Console.Out.Write(SettingsPage.Text()));
-        var root = new RootCommand("Orleans.Coord: a coordination service that speaks ZooKeeper's protocol")
-        {
-            UpCommand.Create(), Postgres.InitDbCommand.Create(), showSettings, KeyCommand.Create(),
-            ImportCommand.Create(), ExportCommand.Create(), RecoverCommand.Create(), BackupCommand.Create(),
-        };
-        foreach (HelpOption help in root.Options.OfType<HelpOption>())
-        {
-            help.Action = new HelpOfCoord((HelpAction)help.Action!);
-        }
-
-        // `dotnet run --project silo-host` without a command means "up".
-        ParseResult parsed = root.Parse(arguments.Length == 0 ? ["up"] : arguments);
-        return parsed.InvokeAsync(new InvocationConfiguration { ProcessTerminationTimeout = StopTime });
-    }
 
     /// <summary>Runs a command on another thread, and prints why it cannot start.</summary>
     public static async Task<int> GuardAsync(Func<Task<int>> command)
@@ -56,5 +39,60 @@ internal static class Program
         {
             await Terminal.FlushAsync();
         }
+    }
+
+    /// <summary>
+    /// Whether a command line is for one of <see cref="SiloCommands"/>. It is told by name, so that the other commands
+    /// start without loading the server.
+    /// </summary>
+    internal static bool IsForSilo(string[] arguments) => arguments switch
+    {
+        ["up" or "init-db" or "settings" or "key" or "recover" or "backup", ..] => true,
+        // With a file or a path, these two are other names of `load` and `dump`.
+        ["import" or "export", var next, ..] => next == "-h" || next.StartsWith("--", StringComparison.Ordinal),
+        ["import" or "export"] => true,
+        _ => false,
+    };
+
+    /// <summary>The commands that run a silo or make its data.</summary>
+    internal static Command[] SiloCommands()
+    {
+        var showSettings = new Command("settings", "Print all settings, as docs/SETTINGS.md has them");
+        showSettings.SetAction(_ => Console.Out.Write(SettingsPage.Text()));
+        return
+        [
+            UpCommand.Create(), Postgres.InitDbCommand.Create(), showSettings, KeyCommand.Create(),
+            ImportCommand.Create(), ExportCommand.Create(), RecoverCommand.Create(), BackupCommand.Create(),
+        ];
+    }
+
+    private static Task<int> Main(string[] arguments)
+    {
+        // .NET's pool keeps 32 buffers of each size for each core, and no limit counts them. This must come first.
+        SetDefault("DOTNET_SYSTEM_BUFFERS_SHAREDARRAYPOOL_MAXPARTITIONCOUNT", "2");
+        ConsoleText.UseUtf8();
+        arguments = arguments switch
+        {
+            // `dotnet run --project silo-host` and old service files mean "up". Whoever types `coord` wants help.
+            [] when !File.Exists(Path.Combine(AppContext.BaseDirectory, "DotnetToolSettings.xml")) => ["up"],
+            ["help", .. var command] => [.. command, "--help"],
+            _ => arguments,
+        };
+        return IsForSilo(arguments)
+            ? RunForSiloAsync(arguments)
+            : new CommandRunner(Cli.Terminal.OfProcess(), Environment.GetEnvironmentVariable, SiloCommands)
+                .RunAsync(arguments);
+    }
+
+    private static Task<int> RunForSiloAsync(string[] arguments)
+    {
+        var root = new RootCommand();
+        Array.ForEach(SiloCommands(), root.Subcommands.Add);
+        foreach (HelpOption help in root.Options.OfType<HelpOption>())
+        {
+            help.Action = new HelpOfCoord((HelpAction)help.Action!);
+        }
+
+        return root.Parse(arguments).InvokeAsync(new InvocationConfiguration { ProcessTerminationTimeout = StopTime });
     }
 }

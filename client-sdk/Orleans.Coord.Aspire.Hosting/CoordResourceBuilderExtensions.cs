@@ -55,7 +55,7 @@ public static partial class CoordResourceBuilderExtensions
     }
 
     /// <summary>
-    /// Keeps the data in a folder, so that it survives a restart. Needs Linux. Without a folder, the data is only in
+    /// Keeps the data in a folder, so that it survives a restart. Without a folder, the data is only in
     /// memory.
     /// </summary>
     /// <param name="builder">The ensemble.</param>

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Runtime.InteropServices;
+using System.Text;
 
 namespace Orleans.Coord.SiloHost;
 
@@ -231,6 +232,8 @@ internal sealed class Ensemble
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,
+            StandardOutputEncoding = Encoding.UTF8,
+            StandardErrorEncoding = Encoding.UTF8,
         };
         foreach ((string key, string? value) in _settings)
         {
@@ -286,7 +289,13 @@ internal sealed class Ensemble
     private static void Terminate(Process process)
     {
         const int SigTerm = 15;
-        if (!process.HasExited && !OperatingSystem.IsWindows())
+        if (OperatingSystem.IsWindows())
+        {
+            // Windows has no such signal, but Ctrl-C reaches all processes of a console. In other cases the member is
+            // killed, which loses nothing that it has acknowledged.
+            _ = Task.Delay(TimeSpan.FromSeconds(10)).ContinueWith(_ => process.Kill(), TaskScheduler.Default);
+        }
+        else if (!process.HasExited)
         {
             _ = SendSignal(process.Id, SigTerm);
         }

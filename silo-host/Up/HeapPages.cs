@@ -25,7 +25,7 @@ internal static class HeapPages
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // Some containers hide /proc. Other systems have none, and the silo says later that it needs Linux.
+            // Some containers hide /proc. Other systems have none.
         }
     }
 

@@ -113,11 +113,7 @@ public sealed class CoordServer : IAsyncDisposable
             return new ReplicaStorage(disk ?? new MemoryDisk(), "/coord");
         }
 
-        return OperatingSystem.IsLinux()
-            ? new ReplicaStorage(new NativeDisk(), Path.GetFullPath(dataDirectory))
-            : throw new StartupException(
-                "A server with a data directory runs only on Linux. Keep the data in memory, or use WSL or a "
-                + "container.");
+        return new ReplicaStorage(new NativeDisk(), Path.GetFullPath(dataDirectory));
     }
 
     private static CoordServer Open(

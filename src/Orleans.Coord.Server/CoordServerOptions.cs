@@ -7,7 +7,7 @@ public sealed class CoordServerOptions
 {
     /// <summary>
     /// The folder of the log and the snapshots. One server owns it at a time. Null keeps everything in memory, until
-    /// the server ends. A folder needs Linux.
+    /// the server ends.
     /// </summary>
     public string? DataDirectory { get; set; }
 

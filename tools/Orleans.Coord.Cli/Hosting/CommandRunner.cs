@@ -17,13 +17,16 @@ internal sealed class CommandRunner
 
     private readonly Terminal _terminal;
     private readonly Func<string, string?> _environment;
+    private readonly Func<Command[]> _siloCommands;
     private readonly RootCommand _root;
 
     /// <summary>A runner.</summary>
     /// <param name="terminal">Where output goes.</param>
     /// <param name="environment">Reads a variable.</param>
-    public CommandRunner(Terminal terminal, Func<string, string?> environment)
+    /// <param name="siloCommands">The program's other commands. This class only lists and completes them.</param>
+    public CommandRunner(Terminal terminal, Func<string, string?> environment, Func<Command[]>? siloCommands = null)
     {
+        _siloCommands = siloCommands ?? (static () => []);
         _terminal = terminal;
         _environment = environment;
         _root = Build();
@@ -41,6 +44,7 @@ internal sealed class CommandRunner
     {
         if (arguments is [CompletionScripts.Word, var line])
         {
+            AddSiloCommands();
             if (FileCompletion.IsWanted(_root, line, _parser))
             {
                 return CompletionScripts.WantsFile;
@@ -155,13 +159,27 @@ internal sealed class CommandRunner
 
         foreach (HelpOption help in root.Options.OfType<HelpOption>())
         {
-            help.Action = new HelpWithExamples((HelpAction)help.Action!);
+            help.Action = new HelpWithExamples((HelpAction)help.Action!, _siloCommands);
             // Windows' forms, /h and /?, are paths here.
             help.Aliases.Clear();
             help.Aliases.Add("-h");
         }
 
         return root;
+    }
+
+    private void AddSiloCommands()
+    {
+        foreach (Command command in _siloCommands())
+        {
+            // `import` and `export` are also other names of `load` and `dump`.
+            foreach (Command own in _root.Subcommands)
+            {
+                own.Aliases.Remove(command.Name);
+            }
+
+            _root.Subcommands.Add(command);
+        }
     }
 
     private Command Make(CliCommand command)

@@ -6,7 +6,7 @@ using System.Text;
 namespace Orleans.Coord.Cli;
 
 /// <summary>A command's help with examples at the end. The program's own help lists the groups of commands.</summary>
-internal sealed class HelpWithExamples(HelpAction usual) : SynchronousCommandLineAction
+internal sealed class HelpWithExamples(HelpAction usual, Func<Command[]> siloCommands) : SynchronousCommandLineAction
 {
     /// <inheritdoc/>
     public override bool ClearsParseErrors => true;
@@ -48,11 +48,18 @@ internal sealed class HelpWithExamples(HelpAction usual) : SynchronousCommandLin
         return kept.ToString();
     }
 
-    private static void WriteOverview(TextWriter writer)
+    private void WriteOverview(TextWriter writer)
     {
-        writer.WriteLine("coord: shows and changes the tree of any Orleans.Coord silo or ZooKeeper");
+        writer.WriteLine("coord: runs Orleans.Coord, and shows and changes the tree of any silo or ZooKeeper");
         writer.WriteLine();
         writer.WriteLine("usage: coord COMMAND [OPTIONS]");
+        if (siloCommands() is { Length: > 0 } forSilos)
+        {
+            writer.WriteLine();
+            writer.WriteLine("Run:");
+            Array.ForEach(forSilos, command => writer.WriteLine($"  {command.Name,-12} {command.Description}"));
+        }
+
         foreach ((string heading, IReadOnlyList<CliCommand> commands) in CommandTable.Groups)
         {
             writer.WriteLine();

@@ -49,10 +49,7 @@ internal sealed class Terminal
         bool plain = Environment.GetEnvironmentVariable("NO_COLOR") is { Length: > 0 } || IsDumb;
         return new()
         {
-            // A file or a pipe gets UTF-8 in any locale. Another encoding would lose characters of a dump.
-            Out = outIsTerminal
-                ? new TerminalWriter(Console.Out)
-                : TextWriter.Synchronized(new StreamWriter(Console.OpenStandardOutput()) { AutoFlush = true }),
+            Out = outIsTerminal ? new TerminalWriter(Console.Out) : Console.Out,
             Error = errorIsTerminal ? new TerminalWriter(Console.Error) : Console.Error,
             OutIsTerminal = outIsTerminal,
             ErrorIsTerminal = errorIsTerminal,

@@ -1,0 +1,24 @@
+@echo off
+rem The same as ./coord, for Windows: builds the program in silo-host, and runs it.
+setlocal
+set DOTNET_NOLOGO=1
+set DOTNET_CLI_TELEMETRY_OPTOUT=1
+set "program=%~dp0silo-host\bin\Release\net10.0\Orleans.Coord.SiloHost.dll"
+where dotnet >nul 2>nul || (echo coord: the .NET SDK 10 is not installed: get it from https://dot.net and try again 1>&2 & exit /b 1)
+if "%~1"=="test" goto test
+
+rem Only `up` looks for changed sources, because that takes some seconds.
+if exist "%program%" if not "%~1"=="up" goto run
+echo coord: building ... 1>&2
+dotnet build "%~dp0silo-host" -c Release -v quiet -nodeReuse:false 1>&2 || exit /b 1
+
+:run
+if "%~1"=="" (dotnet "%program%" --help & exit /b)
+dotnet "%program%" %*
+exit /b
+
+:test
+for %%p in (Primitives Jute Consensus Tree Replication) do dotnet test "%~dp0tests\Orleans.Coord.%%p.Tests" -c Release || exit /b 1
+dotnet test "%~dp0tests\Orleans.Coord.Wal.Tests" -c Release --filter "FullyQualifiedName~Portable" || exit /b 1
+dotnet test "%~dp0tests\Orleans.Coord.Tcp.Tests" -c Release --filter "FullyQualifiedName~KeyTests" || exit /b 1
+echo Left out, because they need Linux: the other test projects, and the interop tests.

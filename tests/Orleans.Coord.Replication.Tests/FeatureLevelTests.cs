@@ -45,6 +45,29 @@ public sealed class FeatureLevelTests
     }
 
     [Fact]
+    public void A_new_member_forwards_no_level_that_an_old_leader_cannot_read()
+    {
+        Start(Old, Old, Old);
+        TestMember follower = _group.Follower(_group.WaitForLeader());
+        Upgrade(follower.Id.Value - 1);
+        var levels = new List<byte>();
+        _group.Loses = (_, _, bytes) =>
+        {
+            if (bytes[0] == (byte)EnvelopeKind.Forward)
+            {
+                levels.Add(Command.LevelOf(bytes.AsSpan(Envelope.HeaderBytes + sizeof(int))));
+            }
+
+            return false;
+        };
+        TestClient client = _group.Join(follower);
+        client.AddCreate("/a");
+        client.Send();
+        Assert.Equal(CoordErrorCode.Ok, _group.Next(client).Code);
+        Assert.Equal([Old], levels.Distinct());
+    }
+
+    [Fact]
     public void An_old_member_that_is_not_there_holds_the_group_back_too()
     {
         Start(Old, Old, Old);

@@ -1,4 +1,5 @@
 using Orleans.Coord.Jute;
+using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Replication;
 
@@ -28,12 +29,14 @@ internal sealed class Forwarding(ReplicaCore core, PeerLinks links)
 
         if (command.Length <= PieceSender.MaxWholeBytes)
         {
-            _forward.WriteBuffer(command);
+            _forward.WriteInt(command.Length);
+            _forward.WriteByte(FirstByte(command));
+            _forward.WriteRaw(command[1..]);
         }
         else
         {
             // Small ones may pass it, because its session sends nothing more until it is applied.
-            links.Begin(EnvelopeKind.Forward).WriteInt(command.Length).Write(command);
+            links.Begin(EnvelopeKind.Forward).WriteInt(command.Length).Write([FirstByte(command)]).Write(command[1..]);
             links.SendInOrder(core.Leader);
         }
 
@@ -52,8 +55,8 @@ internal sealed class Forwarding(ReplicaCore core, PeerLinks links)
             return false;
         }
 
-        links.Begin(EnvelopeKind.Forward).WriteInt(command.Length);
-        links.SendInOrder(core.Leader, command);
+        links.Begin(EnvelopeKind.Forward).WriteInt(command.Length).Write([FirstByte(command.Head.Span)]);
+        links.SendInOrder(core.Leader, command.From(1));
         _forwardedBytes += command.Length;
         return true;
     }
@@ -67,6 +70,15 @@ internal sealed class Forwarding(ReplicaCore core, PeerLinks links)
 
     /// <summary>Drops what was meant for a leader that no longer leads.</summary>
     public void Clear() => _forward.Clear();
+
+    // A command is written with the newest feature level that this member knows. During an upgrade the leader may be
+    // older, and would close the link. It knows the group's level, and sets the entry's level itself anyway.
+    private byte FirstByte(ReadOnlySpan<byte> command)
+    {
+        Span<byte> first = [command[0]];
+        CommandCodec.SetLevel(first, core.Machine.FeatureLevel);
+        return first[0];
+    }
 
     private void Send()
     {

@@ -55,16 +55,11 @@ internal static class Program
     };
 
     /// <summary>The commands that run a silo or make its data.</summary>
-    internal static Command[] SiloCommands()
-    {
-        var showSettings = new Command("settings", "Print all settings, as docs/SETTINGS.md has them");
-        showSettings.SetAction(_ => Console.Out.Write(SettingsPage.Text()));
-        return
-        [
-            UpCommand.Create(), Postgres.InitDbCommand.Create(), showSettings, KeyCommand.Create(),
-            ImportCommand.Create(), ExportCommand.Create(), RecoverCommand.Create(), BackupCommand.Create(),
-        ];
-    }
+    internal static Command[] SiloCommands() =>
+    [
+        UpCommand.Create(), Postgres.InitDbCommand.Create(), SettingsCommand.Create(), KeyCommand.Create(),
+        ImportCommand.Create(), ExportCommand.Create(), RecoverCommand.Create(), BackupCommand.Create(),
+    ];
 
     private static Task<int> Main(string[] arguments)
     {

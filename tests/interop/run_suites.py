@@ -61,6 +61,7 @@ SUITES = {
     "others": ("others.py", 10),
     "kazoo-orleans": ("kazoo_suite.py", 30, "--orleans"),
     "upgrade": ("upgrading.py", 30),
+    "portable": ("portable.py", 40),
     "shipping": ("shipping.py", 60),
     "kubernetes": ("kubernetes.py", 60),
     "production": ("production.py", 60),
@@ -87,9 +88,10 @@ MEASURING = {"hostile", "crowds", "floods", "neighbours", "bursts", "memory", "l
              "herds", "prepared"}
 SHORTCUTS = {"DOTNET_TieredPGO", "DOTNET_EnableWriteXorExecute"}
 # With `--long` these have the machine to themselves. They measure, or they build and so change the others' programs.
-ALONE = MEASURING | {"import", "released-programs", "packages", "shipping", "production", "kubernetes", "site"}
+ALONE = MEASURING | {"import", "released-programs", "packages", "shipping", "portable", "production",
+                     "kubernetes", "site"}
 # Only with `--long`, or when named.
-LONG_ONLY = {"released-programs",
+LONG_ONLY = {"released-programs", "portable",
              "others", "applications", "upgrade", "shipping", "kubernetes", "production", "site", "packages", "samples",
              "dashboard", "operating", "recovery", "backup", "chaos", "diskless", "dotnet-orleans", "kazoo-orleans",
              "clouds",
@@ -116,6 +118,31 @@ LONGER = {
     "admin": ["--long"],
     "cli-tool": ["--long"],
     "clouds": ["--long"],
+}
+# The Debian packages of `run` without which a suite cannot run.
+KAZOO = ("zookeeper", "python3-kazoo")
+NEEDS = {
+    "kazoo_suite.py": ("python3-kazoo", "python3-pytest", "python3-mock", "python3-objgraph"),
+    "zkcli.py": ("zookeeper",),
+    "cclient.py": ("zookeeper-bin", "libzookeeper-mt-dev", "gcc", "libc6-dev"),
+    "importing.py": KAZOO,
+    "tls.py": (*KAZOO, "openssl"),
+    "cli_tool.py": ("zookeeper",),
+    "tutorial.py": ("python3-kazoo",),
+    "compatibility.py": ("python3-kazoo",),
+    "monitoring.py": ("prometheus", "openssl"),
+    "membership.py": ("openssl",),
+    "hostile_peers.py": ("openssl",),
+    "recovery.py": ("python3-kazoo", "openssl"),
+    "herds.py": ("python3-kazoo", "openssl"),
+    "dashboard.py": ("zookeeper", "chromium"),
+    "applications.py": ("python3-kazoo", "gcc"),
+    "prepared.py": ("gcc",),
+    "others.py": ("libcurator-recipes-java", "default-jdk-headless"),
+    "disks.py": ("strace",),
+    "chaos.py": ("iproute2", "e2fsprogs"),
+    "kubernetes.py": ("buildah", "containerd"),
+    "shipping.py": ("qemu-user-static",),
 }
 LAST_LINE = re.compile(r"(\d+) passed, (\d+) failed, (\d+) skipped\n")
 
@@ -221,6 +248,14 @@ def run_all(commands, long):
     return counts, shared.took | single.took
 
 
+def why_not(name, server):
+    """Why a suite cannot run on this machine; None if it can."""
+    missing = os.environ.get("COORD_MISSING_PACKAGES", "").split()
+    if lacking := [package for package in NEEDS.get(SUITES[name][0], ()) if package in missing]:
+        return f"needs Debian's {', '.join(lacking)}"
+    return postgres.not_ours(server) if name in ORLEANS else None
+
+
 def main():
     parser = argparse.ArgumentParser(prog="run", description=__doc__)
     parser.add_argument("--server", choices=servers.KINDS, default="coord")
@@ -242,10 +277,9 @@ def main():
         common += ["--set", setting]
     chosen = (list(only) if only else ORLEANS if options.orleans
               else [each for each in SUITES if options.long or each not in LONG_ONLY])
-    lacking = postgres.not_ours(options.server) if set(chosen) & set(ORLEANS) else None
-    left_out = [each for each in chosen if lacking and each in ORLEANS]
-    for each in left_out:
-        print(f"SKIP  {each}: {lacking}", flush=True)
+    left_out = {each: reason for each in chosen if (reason := why_not(each, options.server))}
+    for each, reason in left_out.items():
+        print(f"SKIP  {each}: {reason}", flush=True)
     commands = []
     for each in chosen:
         program, minutes, *own = SUITES[each]

@@ -151,7 +151,8 @@ public sealed class FilesTests : IAsyncLifetime
     [Fact]
     public async Task A_file_of_commands_runs_however_it_was_saved_and_names_the_line_that_fails()
     {
-        const string Commands = "\uFEFFCREATE /s \\\r\n  \"C:\\temp\"\r\n\r\n# no more \\\r\ncoord create /t grüße\r\n";
+        const string Commands =
+            "\uFEFFCREATE /s \\\r\n  \"C:\\temp\"\r\n\r\n# no more \\\r\ncoord create /t grüße\r\n";
         _coord.Input = Encoding.Unicode.GetBytes(Commands + "get /none\r\ncreate /never\r\n");
 
         Assert.Contains("stopped at line 6", await RunAsync(ExitCode.Failed, "shell"), StringComparison.Ordinal);
@@ -171,6 +172,31 @@ public sealed class FilesTests : IAsyncLifetime
         Assert.Equal("blank \n", await RunAsync(ExitCode.Ok, "ls", "/p"));
         Assert.StartsWith("00000000  5b 22 fc", await RunAsync(ExitCode.Ok, "get", "/p"), StringComparison.Ordinal);
         Assert.Equal("[\"\\ud800\"]\n", await RunAsync(ExitCode.Ok, "get", "/p/blank "));
+    }
+
+    [Fact]
+    public async Task Text_stays_text_in_a_dump()
+    {
+        await _client.CreateAsync("/e", Encoding.UTF8.GetBytes("😀\u00a0\\u00A0"));
+
+        Assert.Contains("\"😀\u00a0\\\\u00A0\"", await RunAsync(ExitCode.Ok, "dump", "/e"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Children_whose_names_fill_several_pages_are_all_listed_and_walked()
+    {
+        string[] names = [.. Enumerable.Range(0, 500).Select(static i => $"{i:000}".PadRight(10_000, 'x'))];
+        await _client.CreateAsync("/wide");
+        await Task.WhenAll(names.Select(name => _client.CreateAsync("/wide/" + name)));
+        Assert.True((await _client.GetChildrenPageAsync("/wide", limit: int.MaxValue)).HasMore);
+
+        Assert.Equal(names, (await RunAsync(ExitCode.Ok, "ls", "/wide")).Split('\n')[..^1]);
+        Assert.Equal(names.Length + 1, (await RunAsync(ExitCode.Ok, "ls", "-R", "/wide")).Count('\n'));
+        Assert.Equal(
+            $"{names[7]}\n{names[8]}\n", await RunAsync(ExitCode.Ok, "ls", "/wide", "--after", "007", "-n", "2"));
+        Assert.EndsWith(
+            $" {names[7]}\n", await RunAsync(ExitCode.Ok, "ls", "-l", "/wide", "--after", "007", "-n", "1"),
+            StringComparison.Ordinal);
     }
 
     private static byte[] Zip(byte[] bytes)

@@ -123,7 +123,7 @@ def test_the_whole_way():
 
             # A time as `coord history` prints it.
             assert f"as of zxid {hex(last)}" in backup("restore", *place, "--check", "--to-time", history.split()[0])
-            assert f"as of zxid {hex(last)}" in backup("restore", *place, "--check")
+            assert "the backup ends there" in backup("restore", *place, "--check")
             return f"{written} writes, {len(bucket.files)} files"
         except Exception:
             print(silo.log_tail())

@@ -7,6 +7,9 @@ internal sealed class ListCommand : CliCommand
 {
     private const int ColumnGap = 2;
 
+    // A terminal gets columns, for which a whole block of names must be known.
+    private const int NamesInBlock = 10_000;
+
     private readonly Argument<string> _path = PathArgument("path", "The parent (default /)", optional: true);
     private readonly Option<bool> _long = new("--long", "-l")
     {
@@ -16,6 +19,12 @@ internal sealed class ListCommand : CliCommand
     {
         Description = "List everything below it, as whole paths",
     };
+    private readonly Option<string?> _after = new("--after")
+    {
+        Description = "Only the children whose names sort after this one",
+        HelpName = "NAME",
+    };
+    private readonly Option<int?> _limit = new("--limit", "-n") { Description = "At most so many", HelpName = "N" };
 
     /// <inheritdoc/>
     public override string Name => "ls";
@@ -28,6 +37,7 @@ internal sealed class ListCommand : CliCommand
     [
         ("coord ls /services", "the names of the children"),
         ("coord ls -l /services", "with kind, size, version, age and owner"),
+        ("coord ls /jobs --after job-0000000999 -n 1000", "a page of a large znode"),
         ("coord ls -R / | wc -l", "all paths, one per line"),
     ];
 
@@ -37,6 +47,8 @@ internal sealed class ListCommand : CliCommand
         command.Arguments.Add(_path);
         command.Options.Add(_long);
         command.Options.Add(_recursive);
+        command.Options.Add(_after);
+        command.Options.Add(_limit);
     }
 
     /// <inheritdoc/>
@@ -44,11 +56,15 @@ internal sealed class ListCommand : CliCommand
     {
         string path = context.Path(_path);
         bool withStats = context.Get(_long) || context.Json;
+        int most = context.Get(_limit) ?? int.MaxValue;
+        if (most < 1)
+        {
+            throw CliException.Usage("--limit must be at least 1.");
+        }
+
         if (!context.Get(_recursive) && !withStats)
         {
-            ZnodeChildren children =
-                await context.FindAsync(path, (client, limit) => client.TryGetChildrenAsync(path, limit));
-            WriteNames(context, [.. children.Names.Order(StringComparer.Ordinal)]);
+            await ListNamesAsync(context, path, most);
             return ExitCode.Ok;
         }
 
@@ -56,11 +72,14 @@ internal sealed class ListCommand : CliCommand
         var reader = new TreeReader(context.Link, context.Cancellation)
         {
             Depth = context.Get(_recursive) ? int.MaxValue : 1,
+            After = context.Get(_after),
             Progress = progress,
         };
+        // With -R the znode itself is part of the tree. Otherwise only its children are listed.
+        IAsyncEnumerable<TreeNode> nodes = reader.WalkAsync(path).Skip(context.Get(_recursive) ? 0 : 1).Take(most);
         if (!withStats)
         {
-            await foreach (TreeNode node in reader.WalkAsync(path))
+            await foreach (TreeNode node in nodes)
             {
                 context.Out.WriteLine(node.Path);
             }
@@ -68,10 +87,8 @@ internal sealed class ListCommand : CliCommand
             return ExitCode.Ok;
         }
 
-        List<TreeNode> nodes = await reader.ReadAsync(path);
+        List<TreeNode> shown = await nodes.ToListAsync(context.Cancellation);
         progress.Dispose();
-        // With -R the znode itself is part of the tree. Otherwise only its children are listed.
-        IEnumerable<TreeNode> shown = context.Get(_recursive) ? nodes : nodes.Skip(1);
         if (context.Json)
         {
             context.WriteJson(json => TreeJson.Write(json, shown, withData: false));
@@ -84,18 +101,30 @@ internal sealed class ListCommand : CliCommand
         return ExitCode.Ok;
     }
 
-    private static void WriteNames(CommandContext context, List<string> names)
+    private async Task ListNamesAsync(CommandContext context, string path, int most)
+    {
+        ZnodeChildrenPage first =
+            await ChildPages.ReadAsync(context.Link, path, context.Get(_after), most, context.Cancellation)
+            ?? throw new CliException($"There is no znode {path}.");
+        IAsyncEnumerable<string> names = ChildPages.NamesAsync(context.Link, path, first, context.Cancellation);
+        await foreach (string[] some in names.Take(most).Chunk(NamesInBlock))
+        {
+            WriteNames(context, some);
+        }
+    }
+
+    private static void WriteNames(CommandContext context, string[] names)
     {
         int column = names.Select(static name => name.Length).DefaultIfEmpty().Max() + ColumnGap;
         int columns = context.Terminal.OutIsTerminal ? Math.Max(1, context.Terminal.Width / column) : 1;
-        int rows = (names.Count + columns - 1) / columns;
+        int rows = (names.Length + columns - 1) / columns;
         for (int row = 0; row < rows; row++)
         {
             string line = "";
-            for (int i = row; i < names.Count; i += rows)
+            for (int i = row; i < names.Length; i += rows)
             {
                 // A name may end in blanks, so the last one is neither padded nor trimmed.
-                line += i + rows < names.Count ? names[i].PadRight(column) : names[i];
+                line += i + rows < names.Length ? names[i].PadRight(column) : names[i];
             }
 
             context.Out.WriteLine(line);

@@ -2,11 +2,12 @@ using System.Buffers;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 
 namespace Orleans.Coord.Cli;
 
 /// <summary>JSON without reflection, which would slow down each command's start.</summary>
-internal static class JsonText
+internal static partial class JsonText
 {
     /// <summary>One JSON value as text.</summary>
     public static string Compose(Action<Utf8JsonWriter> write, bool indented = false)
@@ -18,7 +19,10 @@ internal static class JsonText
             write(json);
         }
 
-        return Encoding.UTF8.GetString(buffer.WrittenSpan);
+        string text = Encoding.UTF8.GetString(buffer.WrittenSpan);
+        return text.Contains("\\u", StringComparison.Ordinal)
+            ? NeedlessEscape().Replace(text, static one => one.Length == 2 ? one.Value : Regex.Unescape(one.Value))
+            : text;
     }
 
     /// <summary>A znode's metadata as an object's properties.</summary>
@@ -58,4 +62,9 @@ internal static class JsonText
 
         json.WriteEndArray();
     }
+
+    // .NET escapes emoji and no-break spaces with every encoder, and then nobody can read or grep them. An escaped
+    // backslash is matched too, so that the text after it is not taken for an escape.
+    [GeneratedRegex(@"\\\\|\\u00A0|\\uD[89AB]..\\uD[C-F]..")]
+    private static partial Regex NeedlessEscape();
 }

@@ -1,5 +1,3 @@
-using System.Runtime.CompilerServices;
-
 namespace Orleans.Coord.Cli;
 
 /// <summary>
@@ -20,6 +18,9 @@ internal sealed class TreeReader(Link link, CancellationToken cancellation)
     /// <summary>How many levels to read below the root; by default all.</summary>
     public int Depth { get; init; } = int.MaxValue;
 
+    /// <summary>Leaves out the root's children up to this name; null for none.</summary>
+    public string? After { get; init; }
+
     /// <summary>Whether to skip the server's own znodes.</summary>
     public bool SkipReserved { get; init; }
 
@@ -36,7 +37,7 @@ internal sealed class TreeReader(Link link, CancellationToken cancellation)
     {
         long found = 0;
         string? gone = null;
-        await foreach (List<TreeNode> batch in Batches.Of(ListAsync(root, cancellation), BytesToRead))
+        await foreach (List<TreeNode> batch in Batches.Of(ListAsync(root), BytesToRead))
         {
             TreeNode?[] read = await Task.WhenAll(batch.Select(CompleteAsync));
             foreach ((TreeNode listed, TreeNode? node) in batch.Zip(read))
@@ -69,40 +70,41 @@ internal sealed class TreeReader(Link link, CancellationToken cancellation)
 
     // The stack has what is still to come, in order. Each round lists the first znodes on it that are not listed yet,
     // whatever their parents are, so a narrow tree keeps as many requests under way as a wide one.
-    private async IAsyncEnumerable<TreeNode> ListAsync(string root, [EnumeratorCancellation] CancellationToken stop)
+    private async IAsyncEnumerable<TreeNode> ListAsync(string root)
     {
-        var coming = new Stack<Step>([new Step(null, new Siblings(null, [root]))]);
+        var coming = new Stack<Step>([new(null, AsyncEnumerable.Repeat(root, 1).GetAsyncEnumerator(cancellation))]);
         while (coming.Count > 0)
         {
-            stop.ThrowIfCancellationRequested();
-            List<Task<(TreeNode? Node, Siblings? Children)>> round = [];
+            cancellation.ThrowIfCancellationRequested();
+            List<Task<Step>> round = [];
             for (int asked = 0; asked < Batches.MaxCount && coming.TryPeek(out Step step);)
             {
                 if (step.Listed is not null)
                 {
-                    round.Add(Task.FromResult<(TreeNode?, Siblings?)>((coming.Pop().Listed, null)));
+                    round.Add(Task.FromResult(coming.Pop()));
                 }
-                else if (step.Unlisted!.Next() is not { } path)
+                else if (!await step.Unlisted!.MoveNextAsync())
                 {
-                    coming.Pop();
+                    await coming.Pop().Unlisted!.DisposeAsync();
                 }
-                else if (!SkipReserved || path != Reserved || path == root || link.Settings.Root.Length > 0)
+                else if (step.Unlisted.Current is var path
+                    && (!SkipReserved || path != Reserved || path == root || link.Settings.Root.Length > 0))
                 {
-                    round.Add(ListOneAsync(path, Znodes.Depth(path) - Znodes.Depth(root) < Depth));
+                    round.Add(ListOneAsync(path, Znodes.Depth(path) - Znodes.Depth(root)));
                     asked++;
                 }
             }
 
-            foreach ((TreeNode? node, Siblings? children) in Enumerable.Reverse(await Task.WhenAll(round)))
+            foreach (Step step in Enumerable.Reverse(await Task.WhenAll(round)))
             {
-                if (children is not null)
+                if (step.Unlisted is not null)
                 {
-                    coming.Push(new Step(null, children));
+                    coming.Push(step with { Listed = null });
                 }
 
-                if (node is not null)
+                if (step.Listed is not null)
                 {
-                    coming.Push(new Step(node, null));
+                    coming.Push(step with { Unlisted = null });
                 }
             }
 
@@ -114,20 +116,23 @@ internal sealed class TreeReader(Link link, CancellationToken cancellation)
         }
     }
 
-    private async Task<(TreeNode? Node, Siblings? Children)> ListOneAsync(string path, bool descends)
+    // Returns the znode and its children, or neither if it is gone.
+    private async Task<Step> ListOneAsync(string path, int level)
     {
         try
         {
-            ZnodeChildren? children =
-                await link.AskAsync((client, limit) => client.TryGetChildrenAsync(path, limit), cancellation);
-            return children is null
-                ? (null, null)
-                : (new TreeNode(path, children.Stat, default),
-                    descends && children.Names.Count > 0 ? new Siblings(path, [.. children.Names]) : null);
+            ZnodeChildrenPage? page = await ChildPages.ReadAsync(
+                link, path, level == 0 ? After : null, level < Depth ? int.MaxValue : 1, cancellation);
+            return new Step(
+                page is null ? null : new TreeNode(path, page.Stat, default),
+                level < Depth && page is { Names.Count: > 0 }
+                    ? ChildPages.NamesAsync(link, path, page, cancellation).Select(name => Znodes.Join(path, name))
+                        .GetAsyncEnumerator(cancellation)
+                    : null);
         }
         catch (CoordException e) when (e.Code == CoordErrorCode.NoAuth)
         {
-            return (await StatOfDeniedAsync(path) is { } stat ? new(path, stat, default, IsDenied: true) : null, null);
+            return new(await StatOfDeniedAsync(path) is { } stat ? new(path, stat, default, true) : null, null);
         }
     }
 
@@ -175,22 +180,6 @@ internal sealed class TreeReader(Link link, CancellationToken cancellation)
         }
     }
 
-    /// <summary>What comes next in a walk: a znode that is listed already, or siblings that are not.</summary>
-    private readonly record struct Step(TreeNode? Listed, Siblings? Unlisted);
-
-    /// <summary>The children of one znode, by name. Without a parent, the names are whole paths.</summary>
-    private sealed class Siblings(string? parent, string[] names)
-    {
-        private int _next;
-
-        public string? Next()
-        {
-            if (_next == 0)
-            {
-                Array.Sort(names, StringComparer.Ordinal);
-            }
-
-            return _next == names.Length ? null : parent is null ? names[_next++] : Znodes.Join(parent, names[_next++]);
-        }
-    }
+    /// <summary>What comes next in a walk: a znode that is listed, or the paths of siblings that are not.</summary>
+    private readonly record struct Step(TreeNode? Listed, IAsyncEnumerator<string>? Unlisted);
 }

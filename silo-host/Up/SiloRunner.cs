@@ -24,10 +24,19 @@ internal static class SiloRunner
         ILogger log = loggers.CreateLogger("Orleans.Coord.Silo");
         // A signal limits the time for a stop, but a failure does not. No supervisor restarts a process that hangs.
         await using var lastResort = new Timer(static _ => Environment.Exit(1));
+        bool isOrleans = Hosts.Choose(settings) == Hosts.Orleans;
+        string name = isOrleans ? SiloLinks.NameOf(settings.ClusterId) : settings.EnsembleName;
+        ClusterSeat? seat =
+            settings.HasCluster ? new(settings, configuration["Coord:ClientAddress"] is not null) : null;
+        if (seat is not null && !await TakeAsync(seat, name, log, cancelled))
+        {
+            return 0;
+        }
+
         PostgresCluster? database = settings.Database.Length > 0 ? new(settings, loggers) : null;
         // Ends after the replica, which transfers leadership first.
-        await using ISiloHost host = Hosts.Choose(settings) == Hosts.Orleans
-            ? new ProgramSilo(settings, database, loggers, cancelled)
+        await using ISiloHost host = isOrleans
+            ? new ProgramSilo(settings, database, seat, loggers, cancelled)
             : new StandaloneHost(settings, loggers);
         SiloLog.Starts(log, host.Description, Path.GetFullPath(settings.DataDirectory));
         StartWarnings.OfPorts(log, settings, host);
@@ -50,9 +59,10 @@ internal static class SiloRunner
         await using var manager = new ServiceManager();
         StartWarnings.OfData(log, settings, silo);
         _ = LogRemovalAsync(silo, log);
+        _ = seat?.CompareListsAsync(name, log, cancelled);
         if (!await silo.IsMemberAsync())
         {
-            if (host.AddsMembers)
+            if (host.AddsMembers || seat is not null)
             {
                 SiloLog.JoinsByItself(log);
             }
@@ -96,6 +106,25 @@ internal static class SiloRunner
         }
 
         return ReportEnd(await end, log);
+    }
+
+    // False if the silo was stopped meanwhile.
+    private static async Task<bool> TakeAsync(ClusterSeat seat, string name, ILogger log, CancellationToken cancelled)
+    {
+        try
+        {
+            await seat.TakeAsync(name, log, cancelled);
+            return true;
+        }
+        catch (StorageException e)
+        {
+            throw new StartupException(e.Message, e);
+        }
+        catch (OperationCanceledException)
+        {
+            SiloLog.StoppedEarly(log);
+            return false;
+        }
     }
 
     private static int ReportEnd(Exception? failure, ILogger log)
@@ -150,12 +179,6 @@ internal static class SiloRunner
     private static RunningSilo Open(
         CoordSettings settings, ISiloHost host, ILoggerFactory loggers, ReplicaStorage? storage)
     {
-        if (!OperatingSystem.IsLinux())
-        {
-            throw new StartupException(
-                "Silos run only on Linux, because the log uses Linux system calls. Use WSL or a container.");
-        }
-
         try
         {
             return RunningSilo.Open(
@@ -203,6 +226,8 @@ internal static class SiloRunner
             .AddFilter("Orleans.Runtime.GrainDirectory.GrainDirectoryHandoffManager", LogLevel.Error)
             .AddFilter("Orleans.Runtime.Metadata.ClusterManifestProvider", LogLevel.Error)
             .AddFilter("Orleans.Coord", LogLevel.Information)
+            // The sessions through which Orleans reads its membership.
+            .AddFilter("Orleans.Coord.Client", LogLevel.Warning)
             // Starting a silo without reading its output must not stop it, so lines are dropped instead.
             .AddConsole(console =>
             {

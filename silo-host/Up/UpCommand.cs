@@ -28,7 +28,26 @@ internal static class UpCommand
     private static readonly Option<string?> Address = new("--address")
     {
         HelpName = "ADDRESS",
-        Description = "Where to listen: localhost, * or an IP address (Coord:ClientAddress, default localhost)",
+        Description = "Where to listen: localhost, * or an IP address (Coord:ClientAddress, default localhost). In a "
+            + "cluster: this silo's own HOST or HOST:PORT (Coord:MemberAddress)",
+    };
+
+    private static readonly Option<string?> Cluster = new("--cluster")
+    {
+        HelpName = "HOST,HOST,HOST",
+        Description = "Run one member of a cluster: the same list of machines on each of them (Coord:Cluster)",
+    };
+
+    private static readonly Option<string?> Join = new("--join")
+    {
+        HelpName = "HOST",
+        Description = "Join the cluster of that member as an observer, with a fresh id (Coord:Cluster and Coord:Join)",
+    };
+
+    private static readonly Option<string?> Key = new("--key")
+    {
+        HelpName = "FILE",
+        Description = "The members' key, which `coord key new FILE` creates (Coord:EnsembleKeyFile)",
     };
 
     private static readonly Option<bool> AcceptTailLoss = new("--accept-tail-loss")
@@ -54,7 +73,7 @@ internal static class UpCommand
     {
         var up = new Command("up", "Run a silo until Ctrl-C")
         {
-            Port, Data, Address, Set, Config, Host, Nodes, AcceptTailLoss,
+            Port, Data, Address, Cluster, Join, Key, Set, Config, Host, Nodes, AcceptTailLoss,
         };
         up.SetAction((parsed, cancelled) => Program.GuardAsync(() => RunAsync(parsed, cancelled)));
         return up;
@@ -63,7 +82,19 @@ internal static class UpCommand
     private static async Task<int> RunAsync(ParseResult parsed, CancellationToken cancelled)
     {
         IConfigurationRoot configuration = SettingsLoader.Load(parsed.GetValue(Config), Overrides(parsed));
+        if (parsed.GetValue(Address) is { } address)
+        {
+            // In a cluster, the address for clients follows from the member's.
+            bool namesMember = address != "*" && !string.IsNullOrWhiteSpace(configuration["Coord:Cluster"]);
+            configuration[namesMember ? "Coord:MemberAddress" : "Coord:ClientAddress"] = address;
+        }
+
         CoordSettings settings = SettingsLoader.Bind(configuration);
+        if (settings.HasCluster && parsed.GetValue(Nodes) is not null)
+        {
+            throw new StartupException("--nodes runs a whole ensemble on this machine. Use it without a cluster.");
+        }
+
         // A turn may wait for the database. On a polling thread, it would keep the database's answer from being read.
         if (!settings.IsInGrainStorage)
         {
@@ -121,8 +152,18 @@ internal static class UpCommand
             options.AddRange(["--address", address]);
         }
 
+        if (parsed.GetValue(Key) is { } key)
+        {
+            options.AddRange(["--key", key]);
+        }
+
         return [.. options];
     }
+
+    // An unset variable in a script must not start a silo alone.
+    private static string NotEmpty(Option option, string value) => string.IsNullOrWhiteSpace(value)
+        ? throw new StartupException($"{option.Name} is empty. Write {option.Name} {option.HelpName}.")
+        : value;
 
     private static IEnumerable<KeyValuePair<string, string?>> Overrides(ParseResult parsed)
     {
@@ -141,9 +182,23 @@ internal static class UpCommand
             yield return new("Coord:DataDirectory", data);
         }
 
-        if (parsed.GetValue(Address) is { } address)
+        if (parsed.GetValue(Cluster) is { } cluster)
         {
-            yield return new("Coord:ClientAddress", address);
+            yield return parsed.GetValue(Join) is null
+                ? new("Coord:Cluster", NotEmpty(Cluster, cluster))
+                : throw new StartupException(
+                    "--cluster founds a cluster, and --join adds to one. Use only one of them.");
+        }
+
+        if (parsed.GetValue(Join) is { } member)
+        {
+            yield return new("Coord:Cluster", NotEmpty(Join, member));
+            yield return new("Coord:Join", "true");
+        }
+
+        if (parsed.GetValue(Key) is { } key)
+        {
+            yield return new("Coord:EnsembleKeyFile", NotEmpty(Key, key));
         }
 
         if (parsed.GetValue(Host) is { } host)

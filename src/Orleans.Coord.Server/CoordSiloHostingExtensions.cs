@@ -1,4 +1,3 @@
-using Microsoft.Extensions.DependencyInjection;
 using Orleans.Coord.Grains;
 using Orleans.Coord.Server;
 using Orleans.Coord.Server.Clustered;
@@ -40,11 +39,7 @@ public static class CoordSiloHostingExtensions
             OrleansDefaults.AddMembershipTimings(builder.Services);
         }
 
-        builder.Services.AddSingleton(services => new EmbeddedSilo(
-            services, settings, options.Folder, options.HasGateway));
-        builder.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
-            static services => services.GetRequiredService<EmbeddedSilo>());
-        builder.Services.AddSingleton(static services => new CoordSilo(services.GetRequiredService<EmbeddedSilo>()));
+        EmbeddedSilo.Register(builder.Services, settings, options.Folder, options.HasGateway);
         return builder;
     }
 }

@@ -59,18 +59,10 @@ public sealed class CoordSiloOptions
     /// <exception cref="StartupException">A value cannot be used.</exception>
     internal CoordSettings ToSettings()
     {
-        string[] refused = [.. Settings.Keys.Intersect(
-            ["Host", "ClusterId", "ClusterDirectory", "Database", "Storage", "SiloPort", "GrainClientPort"],
-            StringComparer.OrdinalIgnoreCase)];
-        if (refused.Length > 0)
+        RefuseSettingsWithoutEffect(Settings, HasGateway);
+        if (CoordServerOptions.ValueOf(Settings, "Cluster") is not null)
         {
-            throw new StartupException(
-                $"Setting {refused[0]} belongs to the silo program. An application configures this in Orleans itself.");
-        }
-
-        if (!HasGateway && Array.Find(["AdminPort", "ClientTls:Port"], IsOpen) is { } port)
-        {
-            throw new StartupException($"Setting {port} has no effect without ClientPort. Set both, or neither.");
+            throw new StartupException("Setting Cluster has no effect with AddCoord. Call UseCoordCluster instead.");
         }
 
         CoordSettings settings = SettingsLoader.Bind(
@@ -103,5 +95,23 @@ public sealed class CoordSiloOptions
         return settings;
     }
 
-    private bool IsOpen(string port) => CoordServerOptions.ValueOf(Settings, port) is not (null or "0");
+    /// <exception cref="StartupException">A setting would do nothing in an application's silo.</exception>
+    internal static void RefuseSettingsWithoutEffect(IDictionary<string, string?> settings, bool hasGateway)
+    {
+        string[] refused = [.. settings.Keys.Intersect(
+            ["Host", "ClusterId", "ClusterDirectory", "Database", "Storage", "SiloPort", "GrainClientPort"],
+            StringComparer.OrdinalIgnoreCase)];
+        if (refused.Length > 0)
+        {
+            throw new StartupException(
+                $"Setting {refused[0]} belongs to the silo program. An application configures this in Orleans itself.");
+        }
+
+        if (!hasGateway && Array.Find(["AdminPort", "ClientTls:Port"], IsOpen) is { } port)
+        {
+            throw new StartupException($"Setting {port} has no effect without ClientPort. Set both, or neither.");
+        }
+
+        bool IsOpen(string name) => CoordServerOptions.ValueOf(settings, name) is not (null or "0");
+    }
 }

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Security;
 using System.Net.Sockets;
 
 namespace Orleans.Coord.Tcp;
@@ -125,6 +126,15 @@ public sealed partial record PeerTransportOptions
 
     /// <summary>The time limit for connecting to one address, including TLS and greeting.</summary>
     public TimeSpan HandshakeTimeout { get; init; } = TimeSpan.FromSeconds(2);
+
+    /// <summary>
+    /// Offered each accepted connection that has passed TLS. It returns null to leave it to the links, or else a task
+    /// that serves it. The token is cancelled when the transport stops.
+    /// </summary>
+    internal Func<SslStream, IPEndPoint, CancellationToken, Task?>? ServeKeyHolder { get; init; }
+
+    /// <summary>Whether this member's tree has no znode of any client. It may wait for a moment.</summary>
+    internal Func<bool> IsUnused { get; init; } = static () => false;
 
     /// <summary>Finds a host's addresses. Tests replace it.</summary>
     internal Func<string, Task<IPAddress[]>> Resolve { get; init; } = Dns.GetHostAddressesAsync;

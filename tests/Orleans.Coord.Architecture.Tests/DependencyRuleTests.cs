@@ -26,7 +26,7 @@ public sealed class DependencyRuleTests
         ["Server"] =
         [
             "Primitives", "Jute", "Consensus", "Tree", "Replication", "Wal", "Gateway", "Tcp", "Grains",
-            "Grains.Abstractions", "Membership",
+            "Grains.Abstractions", "Membership", "Client", "Client.Grains", "Clustering",
         ],
         ["Migration"] = ["Primitives", "Jute", "Consensus", "Tree", "Replication", "Wal", "Server", "Client"],
         ["SiloHost"] =

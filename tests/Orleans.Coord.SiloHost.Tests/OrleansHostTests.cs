@@ -60,5 +60,5 @@ public sealed class OrleansHostTests
     }
 
     private static ProgramSilo Create(CoordSettings settings) =>
-        new(settings, database: null, NullLoggerFactory.Instance, CancellationToken.None);
+        new(settings, database: null, seat: null, NullLoggerFactory.Instance, CancellationToken.None);
 }

@@ -9,7 +9,11 @@ namespace Orleans.Coord.Replication;
 /// <summary>Finds out who clients are, and refuses those that must show an identity and do not.</summary>
 internal sealed class Authenticator
 {
-    private static readonly string[] _builtIn = ["world", "auth", "digest", "ip", "sasl", "x509", "super", "provider"];
+    // The scheme of those who hold the members' key. The host names their token among the super users.
+    private const string EnsembleScheme = "ensemble";
+
+    private static readonly string[] _builtIn =
+        ["world", "auth", "digest", "ip", "sasl", "x509", "super", "provider", EnsembleScheme];
 
     private readonly AuthenticationOptions _options;
     private readonly ReadOnlyMemory<byte> _secret;
@@ -73,7 +77,8 @@ internal sealed class Authenticator
     public bool Refuses(ClientSession session, OpCode op) =>
         _options.RequiredSchemes.Count > 0
         && op is not (OpCode.Auth or OpCode.Sasl)
-        && !session.Identities.Schemes.Any(_options.RequiredSchemes.Contains);
+        && !session.Identities.Schemes.Any(_options.RequiredSchemes.Contains)
+        && !session.Identities.Schemes.Contains(EnsembleScheme);
 
     /// <summary>Judges an <c>auth</c> request's body.</summary>
     /// <param name="session">The session that sent it.</param>
@@ -104,6 +109,7 @@ internal sealed class Authenticator
             // The address is an identity from the start, and so is a certificate. Asking for it again does no harm.
             "ip" => true,
             "x509" => session.Identities.Schemes.Contains("x509"),
+            EnsembleScheme => AddKeyHolder(session.Identities, credentials),
             _ => AddByProvider(session, scheme, credentials, out tooMany),
         };
         return known ? CoordErrorCode.Ok : CoordErrorCode.AuthFailed;
@@ -229,6 +235,21 @@ internal sealed class Authenticator
         }
 
         return !tooMany;
+    }
+
+    private bool AddKeyHolder(CallerIdentities identities, ReadOnlySpan<byte> token)
+    {
+        foreach ((string scheme, string id) in _options.SuperUsers)
+        {
+            if (scheme == EnsembleScheme && CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(id), token))
+            {
+                identities.Add("super", "");
+                identities.Add(EnsembleScheme, "key");
+                return true;
+            }
+        }
+
+        return false;
     }
 
     private bool AddByProvider(

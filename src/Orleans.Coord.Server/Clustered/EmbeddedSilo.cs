@@ -12,14 +12,14 @@ using Orleans.Coord.Tree;
 namespace Orleans.Coord.Server.Clustered;
 
 /// <summary>
-/// The replica in an application's own silo. It exists before other silos may call it, and serves once the silo is
-/// active and its group has a quorum. The silo's start does not wait for that, because the others may start later.
+/// The replica in an application's own silo. With <c>AddCoord</c> it exists before other silos may call it, and serves
+/// once the silo is active and its group has a quorum. The silo's start does not wait for that, because the others may
+/// start later. With <c>UseCoordCluster</c> Orleans needs the tree, so the replica serves before Orleans starts, and
+/// ends after it.
 /// </summary>
 internal sealed partial class EmbeddedSilo : OrleansHost, ILifecycleParticipant<ISiloLifecycle>
 {
     private readonly IServiceProvider _services;
-    private readonly string? _dataDirectory;
-    private readonly bool _hasGateway;
     private readonly QueuedLoggers _queued;
     private readonly CancellationTokenSource _stop = new();
     private readonly TaskCompletionSource<IPEndPoint?> _serving =
@@ -27,10 +27,7 @@ internal sealed partial class EmbeddedSilo : OrleansHost, ILifecycleParticipant<
 
     private RunningSilo? _silo;
     private Task _run = Task.CompletedTask;
-
-    public EmbeddedSilo(IServiceProvider services, CoordSettings settings, string? dataDirectory, bool hasGateway)
-        : this(services, settings, new QueuedLoggers(services.GetRequiredService<ILoggerFactory>())) =>
-        (_dataDirectory, _hasGateway) = (dataDirectory, hasGateway);
+    private Task _comparing = Task.CompletedTask;
 
     private EmbeddedSilo(IServiceProvider services, CoordSettings settings, QueuedLoggers queued)
         : base(settings, SecurityOf(settings), new CalmLoggers(queued, TimeProvider.System)) =>
@@ -50,8 +47,44 @@ internal sealed partial class EmbeddedSilo : OrleansHost, ILifecycleParticipant<
 
     private EndpointOptions OrleansPorts => _services.GetRequiredService<IOptions<EndpointOptions>>().Value;
 
+    private string? DataDirectory { get; init; }
+
+    private bool HasGateway { get; init; }
+
+    private ClusterSeat? Seat { get; init; }
+
+    /// <summary>Adds the replica to a silo's services, and <see cref="CoordSilo"/> for the application.</summary>
+    /// <param name="services">The silo's services.</param>
+    /// <param name="settings">Checked settings.</param>
+    /// <param name="dataDirectory">Null to keep the data in memory.</param>
+    /// <param name="hasGateway">Whether it has a port for ZooKeeper clients.</param>
+    /// <param name="seat">Its place in <c>Coord:Cluster</c>; null without one.</param>
+    public static void Register(
+        IServiceCollection services, CoordSettings settings, string? dataDirectory, bool hasGateway,
+        ClusterSeat? seat = null) => services
+        .AddSingleton(silo => new EmbeddedSilo(silo, settings, new(silo.GetRequiredService<ILoggerFactory>()))
+        {
+            DataDirectory = dataDirectory,
+            HasGateway = hasGateway,
+            Seat = seat,
+        })
+        .AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static silo => silo.GetRequiredService<EmbeddedSilo>())
+        .AddSingleton(static silo => new CoordSilo(silo.GetRequiredService<EmbeddedSilo>()));
+
     public void Participate(ISiloLifecycle observer)
     {
+        if (Seat is not null)
+        {
+            // Orleans writes its last word into the table in the stage after RuntimeInitialize.
+            observer.Subscribe(
+                "Orleans.Coord.Replica", ServiceLifecycleStage.RuntimeInitialize - 1,
+                cancelled => Task.Run(() => ServeFirstAsync(Seat, cancelled), cancelled), _ => DisposeAsync().AsTask());
+            observer.Subscribe(
+                "Orleans.Coord.Serving", ServiceLifecycleStage.Active, static _ => Task.CompletedTask,
+                _ => EndGrainCallsAsync());
+            return;
+        }
+
         observer.Subscribe(
             "Orleans.Coord.Replica", ServiceLifecycleStage.RuntimeGrainServices, OpenAsync,
             _ => DisposeAsync().AsTask());
@@ -61,7 +94,7 @@ internal sealed partial class EmbeddedSilo : OrleansHost, ILifecycleParticipant<
     public override Task StartAsync(ReplicaHost replica)
     {
         StartRoster(_services);
-        return Task.CompletedTask;
+        return base.StartAsync(replica);
     }
 
     public override async ValueTask DisposeAsync()
@@ -72,17 +105,35 @@ internal sealed partial class EmbeddedSilo : OrleansHost, ILifecycleParticipant<
         await _queued.FlushAsync();
     }
 
-    private static PeerSecurity SecurityOf(CoordSettings settings) => settings.IsGrouped
+    private static PeerSecurity SecurityOf(CoordSettings settings) => settings.IsGrouped || settings.HasCluster
         ? PeerSecurity.OfSilos(settings, "the port for the other replicas")
         : new PeerSecurity(null, null, null);
+
+    private async Task ServeFirstAsync(ClusterSeat seat, CancellationToken cancelled)
+    {
+        string name = SiloLinks.NameOf(Settings.ClusterId);
+        try
+        {
+            await seat.TakeAsync(name, Logger, cancelled);
+        }
+        catch (Exception e) when (e is StartupException or StorageException)
+        {
+            throw new CoordServerException(e.Message, e);
+        }
+
+        await OpenAsync(cancelled);
+        _comparing = seat.CompareListsAsync(name, Logger, _stop.Token);
+        await ServeAsync(cancelled);
+        await Serving.WaitAsync(cancelled);
+    }
 
     private Task OpenAsync(CancellationToken cancellationToken)
     {
         try
         {
             _silo = RunningSilo.Open(
-                Settings, this, Loggers, CoordServer.StorageOf(_dataDirectory, disk: null),
-                new SiloEnvironment { IsEmbedded = true, HasGateway = _hasGateway });
+                Settings, this, Loggers, CoordServer.StorageOf(DataDirectory, disk: null),
+                new SiloEnvironment { IsEmbedded = true, HasGateway = HasGateway });
         }
         catch (Exception e) when (e is StartupException or StorageException or FeatureLevelException
             or ArgumentException)
@@ -97,13 +148,13 @@ internal sealed partial class EmbeddedSilo : OrleansHost, ILifecycleParticipant<
         EndpointOptions own = OrleansPorts;
         IPAddress?[] addresses =
             [own.AdvertisedIPAddress, own.SiloListeningEndpoint?.Address, own.GatewayListeningEndpoint?.Address];
-        if (Security.Tls is not null || Security.Key is not null
-            || addresses.Any(static one => one is not null && !IPAddress.IsLoopback(one)))
+        if (Seat is null && (Security.Tls is not null || Security.Key is not null
+            || addresses.Any(static one => one is not null && !IPAddress.IsLoopback(one))))
         {
             OwnPorts(Logger, own.SiloPort, own.GatewayPort);
         }
 
-        if (Settings.IsGrouped && _dataDirectory is null)
+        if (Settings.IsGrouped && DataDirectory is null)
         {
             OnlyInMemory(Logger);
         }
@@ -140,7 +191,7 @@ internal sealed partial class EmbeddedSilo : OrleansHost, ILifecycleParticipant<
         }
         catch (StartupException e)
         {
-            if (!silo.Failure.IsCompleted)
+            if (!silo.Failure.IsCompleted && Seat is null)
             {
                 // The replica still votes, serves grains, and may lead.
                 CannotServe(Logger, e);
@@ -165,6 +216,7 @@ internal sealed partial class EmbeddedSilo : OrleansHost, ILifecycleParticipant<
     private async Task CloseReplicaAsync()
     {
         await _stop.CancelAsync();
+        await _comparing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _run;
         await (Interlocked.Exchange(ref _silo, null)?.DisposeAsync() ?? default);
     }

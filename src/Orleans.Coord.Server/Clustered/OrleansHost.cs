@@ -7,6 +7,7 @@ using Orleans.Coord.Grains;
 using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Server.Standalone;
 using Orleans.Coord.Tcp;
 
 namespace Orleans.Coord.Server.Clustered;
@@ -16,6 +17,10 @@ namespace Orleans.Coord.Server.Clustered;
 /// roster that makes the cluster's silos members. The two kinds differ in who starts whom. <see cref="ProgramSilo"/>
 /// starts Orleans, and starts it again if the cluster drops it. An application's Orleans starts
 /// <see cref="EmbeddedSilo"/>.
+/// <para>
+/// With <c>Coord:Voters</c>, the replicas find each other in Orleans' membership. With <c>Coord:Cluster</c> it is the
+/// other way round: they dial each other as on the standalone host, and Orleans finds its membership in their tree.
+/// </para>
 /// </summary>
 /// <param name="settings">Checked settings.</param>
 /// <param name="security">How the members authenticate each other.</param>
@@ -26,6 +31,7 @@ internal abstract class OrleansHost(CoordSettings settings, PeerSecurity securit
     private readonly TaskCompletionSource<Exception> _failure = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile ReplicaHost? _replica;
     private SiloLinks? _links;
+    private StandaloneHost? _rootGroup;
     private Roster? _roster;
 
     public abstract string Description { get; }
@@ -35,9 +41,10 @@ internal abstract class OrleansHost(CoordSettings settings, PeerSecurity securit
     public bool AddsMembers => true;
 
     // A silo that is not among them waits until the leader adds it.
-    public IReadOnlyList<ReplicaId> Voters => Settings.VoterIds.Contains(Settings.Replica) ? Settings.VoterIds : [];
+    public IReadOnlyList<ReplicaId> Voters => RootGroup?.Voters
+        ?? (Settings.VoterIds.Contains(Settings.Replica) && !Settings.Join ? Settings.VoterIds : []);
 
-    public PeerCounters? LinkCounters => _links?.Counters;
+    public PeerCounters? LinkCounters => _rootGroup?.LinkCounters ?? _links?.Counters;
 
     public virtual long? GrainLinkDrops => null;
 
@@ -59,6 +66,9 @@ internal abstract class OrleansHost(CoordSettings settings, PeerSecurity securit
 
     protected ILogger Logger { get; } = loggers.CreateLogger("Orleans.Coord.Silo");
 
+    /// <summary>This silo's replica, once the grains may use it.</summary>
+    protected ReplicaHost? Replica => _replica;
+
     /// <summary>Where the grains find the replica.</summary>
     protected abstract LocalReplicas Replicas { get; }
 
@@ -74,6 +84,11 @@ internal abstract class OrleansHost(CoordSettings settings, PeerSecurity securit
     /// <summary>The group's feature level; 0 while there is no replica. Any thread may ask.</summary>
     protected byte FeatureLevel => _replica?.Pump.FeatureLevel ?? 0;
 
+    // Made late, because the settings get their members from a ClusterSeat.
+    private StandaloneHost? RootGroup => Settings.HasCluster
+        ? _rootGroup ??= new StandaloneHost(Settings, Loggers, SiloLinks.NameOf(Settings.ClusterId))
+        : null;
+
     /// <summary>The grains' view of this silo's replicas, still empty.</summary>
     public static LocalReplicas NewReplicas(CoordSettings settings, int linkPort, GrainRefusals? refusals = null) =>
         new(settings.Replica)
@@ -84,28 +99,35 @@ internal abstract class OrleansHost(CoordSettings settings, PeerSecurity securit
             Refusals = refusals ?? new(),
         };
 
-    public bool? IsLinkedTo(ReplicaId member) => _links?.IsLinkedTo(member);
+    public bool? IsLinkedTo(ReplicaId member) => _rootGroup?.IsLinkedTo(member) ?? _links?.IsLinkedTo(member);
+
+    public ReplicaOptions Complete(ReplicaOptions options) =>
+        RootGroup?.Complete(options) ?? Security.AddLogin(options);
 
     public virtual Task<ReplicaStorage?> OpenStorageAsync() => Task.FromResult<ReplicaStorage?>(null);
 
     public virtual IPeerTransport? OpenLinks(ReplicaHost replica, PeerMemory memory, Beginning beginning) =>
-        Settings.IsGrouped ? _links = SiloLinks.Listen(Settings, Security, replica, memory, beginning, Loggers) : null;
+        Settings.IsGrouped
+            ? _links = SiloLinks.Listen(Settings, Security, replica, memory, beginning, Loggers)
+            : RootGroup?.OpenLinks(replica, memory, beginning);
 
     public virtual void Prepare()
     {
     }
 
-    public abstract Task StartAsync(ReplicaHost replica);
+    public virtual Task StartAsync(ReplicaHost replica) => _rootGroup?.StartAsync(replica) ?? Task.CompletedTask;
 
     public virtual async ValueTask StopAsync()
     {
         await EndGrainCallsAsync();
         await StopRosterAsync();
+        await (_rootGroup?.StopAsync() ?? default);
     }
 
     public virtual async ValueTask DisposeAsync()
     {
         await (Interlocked.Exchange(ref _links, null)?.DisposeAsync() ?? default);
+        await (_rootGroup?.DisposeAsync() ?? default);
         GC.SuppressFinalize(this);
     }
 
@@ -115,8 +137,8 @@ internal abstract class OrleansHost(CoordSettings settings, PeerSecurity securit
     protected void Publish(ReplicaHost replica, PeerAdmission? admission = null)
     {
         _replica = replica;
-        LocalReplica local = admission?.Guard(Settings.Replica, replica.Pump)
-            ?? new LocalReplica(Settings.Replica, replica.Pump, replica.Pump, static (_, _) => false);
+        LocalReplica local = admission?.Guard(Replicas.OwnId, replica.Pump)
+            ?? new LocalReplica(Replicas.OwnId, replica.Pump, replica.Pump, static (_, _) => false);
         Replicas.Add(local with
         {
             LargeBuffers = LargeBuffers.Shared,
@@ -132,7 +154,9 @@ internal abstract class OrleansHost(CoordSettings settings, PeerSecurity securit
 
     /// <summary>Begins to match the members to the silos of the cluster that this one has joined.</summary>
     protected void StartRoster(IServiceProvider silo) =>
-        _roster ??= Roster.Start(silo, _replica!, Settings.VoterIds, Settings.LongestAbsence, Loggers);
+        _roster ??= Settings.HasCluster
+            ? null
+            : Roster.Start(silo, _replica!, Settings.VoterIds, Settings.LongestAbsence, Loggers);
 
     protected ValueTask StopRosterAsync() => Interlocked.Exchange(ref _roster, null)?.DisposeAsync() ?? default;
 

@@ -23,6 +23,7 @@ internal sealed partial class ProgramSilo : OrleansHost
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(5);
 
     private readonly IClusterDatabase? _database;
+    private readonly ClusterSeat? _seat;
     private readonly CancellationTokenSource _stop;
     private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private LocalReplicas _replicas;
@@ -45,14 +46,16 @@ internal sealed partial class ProgramSilo : OrleansHost
 
     /// <param name="settings">Checked settings.</param>
     /// <param name="database">The database that the settings name; null if they name none.</param>
+    /// <param name="seat">This silo's place in <c>Coord:Cluster</c>, which it has taken; null without one.</param>
     /// <param name="loggers">For links, storage and Orleans.</param>
     /// <param name="cancelled">Ends a start that waits for the database or for other silos.</param>
     /// <exception cref="StartupException">The silos cannot authenticate each other.</exception>
     public ProgramSilo(
-        CoordSettings settings, IClusterDatabase? database, ILoggerFactory loggers, CancellationToken cancelled)
+        CoordSettings settings, IClusterDatabase? database, ClusterSeat? seat, ILoggerFactory loggers,
+        CancellationToken cancelled)
         : base(settings, PeerSecurity.OfSilos(settings, "the ports for other silos"), loggers)
     {
-        _database = database;
+        (_database, _seat) = (database, seat);
         _stop = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
         _replicas = NewReplicas(settings, linkPort: 0);
         if (Security.Tls is { } tls)
@@ -62,7 +65,8 @@ internal sealed partial class ProgramSilo : OrleansHost
     }
 
     public override string Description =>
-        (Settings.IsGrouped ? $"silo {Settings.ReplicaId} of a group, Orleans host" : "one silo, Orleans host")
+        (Settings.IsGrouped || _seat is not null ? $"silo {Settings.ReplicaId} of a group" : "one silo")
+        + ", Orleans host"
         + (Settings.IsInGrainStorage ? ", replicas in grain storage" : "");
 
     public override string? Warning => IsAlone && IsOnLoopback ? null
@@ -89,13 +93,13 @@ internal sealed partial class ProgramSilo : OrleansHost
     protected override int ClientPort => Settings.ClientPort;
 
     // With any of these settings, other silos may join the cluster.
-    private bool IsAlone =>
-        !Settings.IsGrouped && Settings.Database.Length == 0 && string.IsNullOrWhiteSpace(Settings.ClusterDirectory);
+    private bool IsAlone => !Settings.IsGrouped && _seat is null
+        && Settings.Database.Length == 0 && string.IsNullOrWhiteSpace(Settings.ClusterDirectory);
 
     private bool IsOnLoopback => PeerSecurity.IsLoopback(Settings.SiloAddress);
 
-    // Orleans clients do not have the key, so it cannot protect their port.
-    private bool HasKeyOnNetwork => Security.Key is not null && !IsOnLoopback;
+    // Only the Orleans clients of Coord:Cluster have the key. Elsewhere it cannot protect their port.
+    private bool HasKeyOnNetwork => Security.Key is not null && !IsOnLoopback && _seat is null;
 
     private string? WarningAboutClients => !HasKeyOnNetwork ? null
         : Settings.TrustNetwork
@@ -154,19 +158,19 @@ internal sealed partial class ProgramSilo : OrleansHost
         return storage;
     }
 
-    public override Task StartAsync(ReplicaHost replica)
+    public override async Task StartAsync(ReplicaHost replica)
     {
         // Read this first. The log changes once the replica hears from others.
         PeerIdentity identity = PeerAdmission.IdentityOf(replica.Directory);
         Publish(replica, _admission);
+        await base.StartAsync(replica);
+        WarnIfNobodyIsFound();
         _grainLinks?.Start(_host!.Services, identity, replica.Pump);
         _staying = Task.Run(() => StayAsync(replica));
         if (Settings.IsGrouped && _store is not null)
         {
             _standIns = StandIns.Start(Settings, _host!.Services, _store, replica, Loggers);
         }
-
-        return Task.CompletedTask;
     }
 
     public override async ValueTask StopAsync()
@@ -174,6 +178,12 @@ internal sealed partial class ProgramSilo : OrleansHost
         await EndGrainCallsAsync();
         await _stop.CancelAsync();
         await _staying;
+        if (_seat is not null)
+        {
+            // Orleans says that it leaves in the tree, so the replica must still run.
+            await StopOrleansAsync();
+        }
+
         await base.StopAsync();
         await (_standIns?.DisposeAsync() ?? default);
         // Writes are tried no longer than now: a database that does not answer must not keep the process alive.
@@ -185,13 +195,26 @@ internal sealed partial class ProgramSilo : OrleansHost
         _grainLinks?.Stop();
         await base.DisposeAsync();
         _store?.Dispose();
+        await StopOrleansAsync();
+        _stop.Dispose();
+    }
+
+    private async Task StopOrleansAsync()
+    {
         if (Interlocked.Exchange(ref _host, null) is { } host)
         {
             await host.StopAsync();
             host.Dispose();
         }
+    }
 
-        _stop.Dispose();
+    private void WarnIfNobodyIsFound()
+    {
+        if (Settings.VoterIds.Any(id => id != Settings.Replica) && _database is null
+            && string.IsNullOrWhiteSpace(Settings.ClusterDirectory))
+        {
+            NoSharedTable(Logger, Settings.ClusterFolder);
+        }
     }
 
     // Joins the cluster, and again whenever Orleans drops this silo. The replica serves ZooKeeper clients meanwhile.
@@ -199,11 +222,17 @@ internal sealed partial class ProgramSilo : OrleansHost
     {
         try
         {
+            if (_seat is not null)
+            {
+                // A replica that its group refuses must not offer grains.
+                await replica.Pump.Serving.WaitAsync(_stop.Token);
+            }
+
             try
             {
                 await JoinAsync();
             }
-            catch (StartupException) when (_attempts > 1 && replica.Pump.Serving.IsCompleted)
+            catch (StartupException) when ((_attempts > 1 || _seat is not null) && replica.Pump.Serving.IsCompleted)
             {
                 // The start is over. A database that comes back broken would otherwise end all silos at once.
                 await RejoinAsync();
@@ -310,6 +339,9 @@ internal sealed partial class ProgramSilo : OrleansHost
         using var attempt = new CancellationTokenSource();
         // A cancelled start logs stack traces, so it gets some time to finish.
         using CancellationTokenRegistration stopping = _stop.Token.Register(() => attempt.CancelAfter(_patience));
+        // The table in the tree waits for a quorum until the host says that it stops.
+        using CancellationTokenRegistration waiting = attempt.Token.Register(
+            host.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication);
         try
         {
             if (_database is not null)
@@ -397,7 +429,6 @@ internal sealed partial class ProgramSilo : OrleansHost
             .AddCoordGrains(_replicas, homes));
         builder.UseOrleans(UseClustering);
         PatientMembership.Use(builder.Services, Settings.Replica, member => IsLinkedTo(member) == true, Logger);
-        builder.Services.Configure<SiloConnectionOptions>(ProtectPorts);
         return builder.Build();
     }
 
@@ -418,6 +449,13 @@ internal sealed partial class ProgramSilo : OrleansHost
 
     private void UseClustering(ISiloBuilder silo)
     {
+        if (_seat is not null)
+        {
+            _seat.Clustering.AddMembership(silo);
+            return;
+        }
+
+        silo.Configure<SiloConnectionOptions>(ProtectPorts);
         if (_database is null)
         {
             silo.UseFileClustering(Settings.ClusterFolder);
@@ -443,6 +481,12 @@ internal sealed partial class ProgramSilo : OrleansHost
             Fail(new StorageException("Orleans has stopped this silo; its log says why."));
         }
     }
+
+    [LoggerMessage(
+        520, LogLevel.Warning,
+        "Coord:Voters names other silos, but neither Coord:Database nor Coord:ClusterDirectory is set. So this silo "
+        + "finds only those that use its own folder {Folder}. Give it the others' setting, or use Coord:Cluster")]
+    private static partial void NoSharedTable(ILogger logger, string folder);
 
     [LoggerMessage(460, LogLevel.Information, "This silo has joined the Orleans cluster again")]
     private static partial void Rejoined(ILogger logger);

@@ -70,6 +70,7 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
                 Peers = new Dictionary<ReplicaId, DnsEndPoint>(),
                 Introduced = Introduced,
                 IsKnown = id => _known.Contains(id),
+                ServeKeyHolder = new KeyHolders(settings, NameOf(settings.ClusterId), replica, memory).TryServe,
                 AdmitGuests = true,
                 TrustNetwork = settings.TrustNetwork,
             },
@@ -254,8 +255,8 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
             ? last
             : new IPEndPoint(IPAddress.Parse(_settings.SiloAddress), _settings.LinkPort);
 
-    // A cluster's name may be too long for an ensemble, or contain characters that an ensemble's name must not have.
-    private static string NameOf(string cluster) =>
+    /// <summary>The name of a cluster's group. The cluster's own may be too long, or have other characters.</summary>
+    public static string NameOf(string cluster) =>
         cluster.Length <= 64 && cluster.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-')
             ? cluster
             : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(cluster)));

@@ -8,6 +8,22 @@ internal sealed partial class CoordSettings
         OneOf = ["", Hosts.Orleans, Hosts.Standalone])]
     public string Host { get; set; } = "";
 
+    [Setting(
+        "The first members of a cluster that needs no database, the same on all machines: `a.example,b.example,"
+        + "c.example`. An entry may be `HOST:PORT`, with the port for members (by default 2888). Their order gives "
+        + "them their ids, unless an entry is `ID=HOST`. Needs a key or `PeerTls`. Short form: `--cluster`")]
+    public string Cluster { get; set; } = "";
+
+    [Setting(
+        "With `Cluster`: where the other members reach this silo, `HOST` or `HOST:PORT`. By default the silo finds its "
+        + "entry by the addresses of its machine. Short form: `--address`")]
+    public string MemberAddress { get; set; } = "";
+
+    [Setting(
+        "With `Cluster`: a silo that is not in the list joins as an observer, instead of reporting a mistake. For pods "
+        + "that all have the same settings")]
+    public bool JoinIfUnlisted { get; set; }
+
     [Setting("The id of this silo in its ensemble", Min = 1, Max = 255, ZooKeeper = "myid")]
     public int ReplicaId { get; set; } = 1;
 
@@ -65,8 +81,9 @@ internal sealed partial class CoordSettings
     public string Members { get; set; } = "";
 
     [Setting(
-        "A silo with an empty data directory waits until it is added to a running ensemble",
-        Host = Hosts.Standalone)]
+        "A silo with an empty data directory joins a running group instead of founding one. With `Cluster`, it asks "
+        + "those members for a fresh id, and becomes an observer (short form: `--join`). With `Members`, it waits "
+        + "until it is added")]
     public bool Join { get; set; }
 
     [Setting("The name of the ensemble. Members of other ensembles are refused", Host = Hosts.Standalone)]
@@ -104,6 +121,9 @@ internal sealed partial class CoordSettings
     // Whether the Orleans host links this silo's replica to others.
     internal bool IsGrouped => !string.IsNullOrWhiteSpace(Voters);
 
+    // Whether the members find each other by Cluster. ClusterSeat then derives ReplicaId, Members and Join.
+    internal bool HasCluster => !string.IsNullOrWhiteSpace(Cluster);
+
     internal bool IsInGrainStorage => Storage.Equals("GrainStorage", StringComparison.OrdinalIgnoreCase);
 
     internal TimeSpan? LongestAbsence =>
@@ -128,8 +148,22 @@ internal sealed partial class CoordSettings
             RemoveObserversAfterMs is 0 or >= 60_000, nameof(RemoveObserversAfterMs),
             RemoveObserversAfterMs.ToString(), "0, or at least 60000: a silo that is only restarted comes back");
         Require(
-            !Join || !string.IsNullOrWhiteSpace(Members), nameof(Join), "true",
-            "false unless Members names this silo and the members of the ensemble that it is to join");
+            !Join || !string.IsNullOrWhiteSpace(Members) || HasCluster || IsGrouped, nameof(Join), "true",
+            "false unless Cluster, Members or Voters names the group that this silo is to join");
+        Require(HasCluster || MemberAddress.Length == 0, nameof(MemberAddress), MemberAddress, "empty without Cluster");
+        string[] derived =
+        [
+            nameof(ReplicaId), nameof(Members), nameof(Voters), nameof(Database), nameof(ClusterDirectory),
+            nameof(RemoveObserversAfterMs),
+        ];
+        if (HasCluster
+            && Setting.All.FirstOrDefault(one => derived.Contains(one.Path) && one.IsChanged(this)) is { } both)
+        {
+            throw new StartupException(
+                $"Setting Coord:{both.Path} cannot be used with Coord:Cluster, which gives each silo its id and needs "
+                + "no database. Remove one of the two.");
+        }
+
         Require(
             EnsembleName.Length is > 0 and <= 64
             && EnsembleName.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-'),

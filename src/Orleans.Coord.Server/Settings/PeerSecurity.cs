@@ -1,4 +1,5 @@
 using System.Net;
+using Orleans.Coord.Replication;
 using Orleans.Coord.Tcp;
 
 namespace Orleans.Coord.Server;
@@ -41,6 +42,16 @@ internal sealed record PeerSecurity(PeerCertificates? Tls, EnsembleKey? Key, str
     /// <summary>Whether a host name or address means this machine only.</summary>
     public static bool IsLoopback(string host) =>
         host == "localhost" || (IPAddress.TryParse(host, out IPAddress? address) && IPAddress.IsLoopback(address));
+
+    /// <summary>Lets the key's holder log in as a client; see <see cref="EnsembleLogin"/>.</summary>
+    public ReplicaOptions AddLogin(ReplicaOptions options) => Key is null ? options : options with
+    {
+        Authentication = options.Authentication with
+        {
+            SuperUsers =
+                [.. options.Authentication.SuperUsers, (EnsembleLogin.Scheme, EnsembleLogin.TokenOf(Key.Secret))],
+        },
+    };
 
     private static PeerSecurity Of(CoordSettings settings, string ports, string address, string listening)
     {

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
+using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography;
@@ -152,7 +153,20 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
         try
         {
             PeerConnection.Prepare(newcomer.Stream.Socket);
-            return await context.Handshake.AcceptAsync(newcomer.Stream, deadline.Token);
+            Stream stream = await context.Handshake.SecureAcceptedAsync(newcomer.Stream, deadline.Token);
+            if (stream is SslStream tls && newcomer.Remote is IPEndPoint remote
+                && context.Options.ServeKeyHolder?.Invoke(tls, remote, stopping) is { } serving)
+            {
+                _strangers.Remove(newcomer);
+                await using (tls)
+                {
+                    await serving;
+                }
+
+                return null;
+            }
+
+            return await context.Handshake.AcceptAsync(stream, deadline.Token);
         }
         catch (PeerRefusedException exception)
         {

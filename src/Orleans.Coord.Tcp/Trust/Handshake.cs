@@ -111,11 +111,11 @@ internal sealed class Handshake(
     }
 
     /// <summary>Reads and answers the greeting of a member that dialled this one.</summary>
+    /// <param name="stream">What <see cref="SecureAcceptedAsync"/> has returned.</param>
+    /// <param name="cancellationToken">Ends the waiting.</param>
     /// <returns>The stream for the rest of the link, and what the other member said about itself.</returns>
-    public async Task<(Stream Stream, Hello Hello)> AcceptAsync(
-        NetworkStream connection, CancellationToken cancellationToken)
+    public async Task<(Stream Stream, Hello Hello)> AcceptAsync(Stream stream, CancellationToken cancellationToken)
     {
-        Stream stream = await SecureAcceptedAsync(connection, cancellationToken);
         Hello hello = await ReadGreetingAsync(stream, cancellationToken);
         Verdict verdict = await AsideAsync(() => JudgeGreeting(hello));
         ushort version = Hello.IsSpoken(hello.Version) ? hello.Version : Hello.CurrentVersion;
@@ -173,8 +173,11 @@ internal sealed class Handshake(
         }
     }
 
-    // The first byte decides, because neither TLS nor a greeting can tell what else the other side speaks.
-    private async Task<Stream> SecureAcceptedAsync(NetworkStream connection, CancellationToken cancellationToken)
+    /// <summary>
+    /// Authenticates the side that dialled this one. The first byte decides how, because neither TLS nor a greeting can
+    /// tell what else the other side speaks.
+    /// </summary>
+    public async Task<Stream> SecureAcceptedAsync(NetworkStream connection, CancellationToken cancellationToken)
     {
         byte[] first = new byte[1];
         // Waits through the stream. If the peek had to wait, .NET would poll this socket too, until it is closed.
@@ -245,7 +248,8 @@ internal sealed class Handshake(
         // An empty directory lacks the entries that a known id or a restore implies. Several would form a second group.
         bool hasLost = answer.Verdict == Verdict.LostEntries
             || (answer.Verdict is Verdict.OtherIncarnation or Verdict.OtherFirstTree && options.IsFirstRun
-                && (MayCallEmpty(expected) || options.IsOnlyVoter()));
+                && (MayCallEmpty(expected) || options.IsOnlyVoter()))
+            || (answer.Verdict == Verdict.OtherFounders && IsEmptyBeside(answer));
         // A stranger's answer must not count later, when a real member gets its id.
         bool counts = MayAccuse(expected) || registry.Knows(expected);
         if (counts && (hasLost || answer.Verdict == Verdict.Welcome) && !_hasWelcomed[expected.Value])
@@ -267,6 +271,11 @@ internal sealed class Handshake(
             : admissionOf(expected) != Admission.Peer ? JudgeGuest(answer, isAnswer: true)
             : JudgeData(answer, isAnswer: true);
     }
+
+    // A member with older data was put into a longer list. The new members would serve an empty tree beside its tree.
+    // If clients have used theirs already, only the operator knows which one matters.
+    private bool IsEmptyBeside(Hello other) => options.IsFirstRun && !other.IsFirstRun && !other.Founders.IsEmpty
+        && options.Founders.Contains(other.From) && options.IsUnused();
 
     // An unlisted member may be left over from a group that was emptied on purpose. It must not stop the new one.
     private bool MayCallEmpty(ReplicaId member) => admissionOf(member) == Admission.Peer

@@ -7,11 +7,14 @@ namespace Orleans.Coord.Cli;
 /// <summary>The arguments of <c>add</c> and <c>replace</c> that describe the new member.</summary>
 internal sealed class JoinerOptions
 {
-    private readonly Argument<string> _member = new("member") { Description = "ID=HOST:PORT, the port for members" };
-
-    private readonly Option<string> _clients = new("--clients")
+    private readonly Argument<string> _member = new("member")
     {
-        Description = "Its address for clients: PORT or HOST:PORT", HelpName = "HOST:PORT", Required = true,
+        Description = "ID=HOST:PORT, with the port for members; or the ID of a silo that has joined as an observer",
+    };
+
+    private readonly Option<string?> _clients = new("--clients")
+    {
+        Description = "Its address for clients: PORT or HOST:PORT", HelpName = "HOST:PORT",
     };
 
     private readonly Option<string?> _wait = MemberCommand.WaitOption();
@@ -28,13 +31,19 @@ internal sealed class JoinerOptions
     /// <exception cref="CliException">The arguments cannot be read, or the id is in use.</exception>
     public EnsembleMember Read(CommandContext context, EnsembleConfig before)
     {
-        (string member, string clients) = (context.Get(_member)!, context.Get(_clients)!);
-        EnsembleMember joiner = EnsembleMember.ParseShort($"{member};{clients}") ?? throw CliException.Usage(
-            $"'{member}' with --clients '{clients}' is not valid. Write ID=HOST:PORT, with an id from 1 to 255, and "
-            + "--clients PORT or --clients HOST:PORT.");
-        return before.Members.FirstOrDefault(one => one.Id == joiner.Id) is { } there
-            ? throw new CliException($"Member {joiner.Id} already exists: {there}.", ExitCode.Conflict)
-            : joiner;
+        (string member, string? clients) = (context.Get(_member)!, context.Get(_clients));
+        EnsembleMember? there = before.Members.FirstOrDefault(one => $"{one.Id}" == member.Split('=')[0]);
+        if (there is not null)
+        {
+            // A silo that has joined by itself knows its addresses best.
+            return there.IsObserver ? there
+                : throw new CliException($"Member {there.Id} already exists: {there}.", ExitCode.Conflict);
+        }
+
+        return (clients is null ? null : EnsembleMember.ParseShort($"{member};{clients}")) ?? throw CliException.Usage(
+            $"'{member}'{(clients is null ? "" : $" with --clients '{clients}'")} is not valid. Write ID=HOST:PORT, "
+            + "with an id from 1 to 255, and --clients PORT or --clients HOST:PORT. An id alone must be that of an "
+            + "observer.");
     }
 
     /// <summary>Waits until it serves.</summary>
@@ -96,7 +105,10 @@ internal sealed class MemberReplaceCommand : CliCommand
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>
-        [("coord member replace 3 4=c:2888 --clients c:2181 --auth super:PASSWORD", "the same machine, a new disk")];
+    [
+        ("coord member replace 3 4 --key ensemble.key", "member 4 has joined as an observer"),
+        ("coord member replace 3 4=c:2888 --clients c:2181 --key ensemble.key", "the same machine, a new disk"),
+    ];
 
     /// <inheritdoc/>
     public override void Define(Command command)
@@ -111,6 +123,11 @@ internal sealed class MemberReplaceCommand : CliCommand
         EnsembleConfig before = await Ensemble.ReadAsync(context);
         EnsembleMember gone = Ensemble.Find(before, context.Get(_old));
         EnsembleMember joiner = _joiner.Read(context, before) with { IsObserver = gone.IsObserver };
+        if (joiner.Id == gone.Id)
+        {
+            throw CliException.Usage($"Member {gone.Id} cannot replace itself. The new member needs a new id.");
+        }
+
         // This is one change, so the lost member and the new one never both count as voters.
         await MembershipChange.MakeAsync(context, before, joiner, gone);
         context.Note(

@@ -33,6 +33,12 @@ internal sealed class MemberCommand : CliCommand
     /// <summary>Waits until a member serves, and prints its role.</summary>
     internal static async Task<int> AwaitAsync(CommandContext context, EnsembleMember member, string? wait)
     {
+        if (member.Clients.Length == 0)
+        {
+            context.Note($"member {member.Id} votes once it has caught up. It cannot be asked: it has no client port");
+            return ExitCode.Ok;
+        }
+
         MemberState state = await Ensemble.AwaitAsync(
             context, member, GlobalOptions.ParseTime(wait ?? "60s", "--wait"), static state => state.Serves);
         Tell(context, state, $"member {member.Id} serves as {state.State}");
@@ -73,7 +79,7 @@ internal sealed class MemberRemoveCommand : CliCommand
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>
-        [("coord member remove 3 --auth super:PASSWORD", "then stop that silo")];
+        [("coord member remove 3 --key ensemble.key", "then stop that silo")];
 
     /// <inheritdoc/>
     public override void Define(Command command) => command.Arguments.Add(_id);
@@ -124,7 +130,7 @@ internal sealed class MemberPromoteCommand : CliCommand
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>
-        [("coord member promote 5 --auth super:PASSWORD", "once it has caught up")];
+        [("coord member promote 5 --key ensemble.key", "once it has caught up")];
 
     /// <inheritdoc/>
     public override void Define(Command command)
@@ -145,12 +151,6 @@ internal sealed class MemberPromoteCommand : CliCommand
 
         member = member with { IsObserver = false };
         await MembershipChange.MakeAsync(context, before, member, null);
-        if (member.Clients.Length == 0)
-        {
-            context.Note($"member {member.Id} votes once it has caught up. It cannot be asked: it has no client port");
-            return ExitCode.Ok;
-        }
-
         return await MemberCommand.AwaitAsync(context, member, context.Get(_wait));
     }
 }

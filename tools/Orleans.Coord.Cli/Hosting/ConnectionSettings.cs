@@ -52,16 +52,19 @@ internal sealed record ConnectionSettings
         TimeSpan? timeout = parsed.GetValue(GlobalOptions.Timeout) is { } time
             ? GlobalOptions.ParseTime(time, "--timeout")
             : null;
+        string? certificate = parsed.GetValue(GlobalOptions.Certificate) ?? environment("COORD_CERT");
+        string? key = parsed.GetValue(GlobalOptions.Key) ?? environment("COORD_KEY");
+        CoordAuth[] keyHolder = key is null ? [] : ReadEnsembleKey(key, isRequired: certificate is null);
         return new()
         {
             Servers = servers,
             Root = root,
-            Auth = [.. credentials.Select(ParseAuth)],
+            Auth = [.. keyHolder, .. credentials.Select(ParseAuth)],
             Tls = ReadTls(
                 parsed.GetValue(GlobalOptions.Tls),
                 parsed.GetValue(GlobalOptions.Ca) ?? environment("COORD_CA"),
-                parsed.GetValue(GlobalOptions.Certificate) ?? environment("COORD_CERT"),
-                parsed.GetValue(GlobalOptions.Key) ?? environment("COORD_KEY")),
+                certificate,
+                keyHolder.Length == 0 ? key : null),
             Timeout = timeout ?? _defaultTimeout,
             WordTimeout = timeout ?? _wordTimeout,
         };
@@ -112,11 +115,28 @@ internal sealed record ConnectionSettings
             : new(parts[0], Encoding.UTF8.GetBytes(parts[1]));
     }
 
+    // --key names the ensemble's key or a certificate's. The content tells which.
+    private static CoordAuth[] ReadEnsembleKey(string file, bool isRequired)
+    {
+        try
+        {
+            string token = EnsembleLogin.TokenOf(EnsembleCertificate.ParseKey(File.ReadAllText(file)));
+            return [new(EnsembleLogin.Scheme, Encoding.UTF8.GetBytes(token))];
+        }
+        catch (Exception e) when (e is FormatException or IOException or UnauthorizedAccessException)
+        {
+            return isRequired
+                ? throw CliException.Usage(
+                    $"--key {file} is not an ensemble's key: {e.Message} For a certificate's key, --key needs --cert.")
+                : [];
+        }
+    }
+
     private static SslClientAuthenticationOptions? ReadTls(bool asked, string? ca, string? certificate, string? key)
     {
         if (!asked && ca is null && certificate is null)
         {
-            return key is null ? null : throw CliException.Usage("--key needs --cert, the certificate for this key.");
+            return null;
         }
 
         var options = new SslClientAuthenticationOptions();

@@ -28,9 +28,10 @@ internal static class GlobalOptions
     public static readonly Option<string?> Certificate = Make<string?>(
         "--cert", "FILE", "Use TLS with your certificate in this PEM file (or COORD_CERT)");
 
-    /// <summary>The key of the caller's certificate.</summary>
+    /// <summary>The ensemble's key, or that of the caller's certificate.</summary>
     public static readonly Option<string?> Key = Make<string?>(
-        "--key", "FILE", "The PEM file with the certificate's private key (or COORD_KEY; default the file of --cert)");
+        "--key", "FILE",
+        "The ensemble's key, to act as an administrator; or the PEM file with the key of --cert (or COORD_KEY)");
 
     /// <summary>How long to wait for a connection and for each answer.</summary>
     public static readonly Option<string?> Timeout = Make<string?>(

@@ -21,8 +21,8 @@ internal sealed record MemberState(EnsembleMember Member, string State, long? Zx
     public string Advice => State == CatchingUp
         ? "Check the disks and links of all new voters, or write less for a moment. They vote once each of them is "
             + "less than Coord:ElectionTimeoutMs behind the leader."
-        : "It joins by itself once its silo runs with Coord:Join=true, Coord:ReplicaId and Coord:Members, and can "
-            + "reach the others.";
+        : "It joins by itself once its silo runs with --join, or with Coord:Join=true and this id, and can reach the "
+            + "others.";
 }
 
 /// <summary>Reads an ensemble's members and their states.</summary>
@@ -39,7 +39,7 @@ internal static class Ensemble
             : config.IsEmpty
             ? throw new CliException(
                 "This server runs alone, or its group has no list of members yet. To let a single silo grow, "
-                + "restart it with Coord:Members=1=HOST:PORT, on the Orleans host with Coord:Voters=1.")
+                + "restart it with --cluster and its own address, or with Coord:Members=1=HOST:PORT or Coord:Voters=1.")
             : config;
     }
 

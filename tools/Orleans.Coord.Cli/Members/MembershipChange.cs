@@ -46,13 +46,17 @@ internal static class MembershipChange
     public static string Explain(CoordErrorCode code) => code switch
     {
         CoordErrorCode.ReconfigDisabled =>
-            "That server does not allow changes of the members. Start the silos with Coord:ReconfigEnabled=true.",
+            "That server lets only the holder of the ensemble's key change the members: pass --key FILE. To let a "
+            + "super user do it, start the silos with Coord:ReconfigEnabled=true.",
+        CoordErrorCode.AuthFailed =>
+            "The server refuses the credentials. --key must be the key of these members, which must all run this "
+            + "release.",
         CoordErrorCode.NoAuth =>
-            "Only the super user may do that: --auth super:PASSWORD, or COORD_AUTH. The silos' setting "
-            + "Coord:SuperDigest holds its digest, which `coord member digest super:PASSWORD` prints.",
+            "Only the super user may do that: --key FILE with the ensemble's key, or --auth super:PASSWORD. The silos' "
+            + "setting Coord:SuperDigest holds that digest, which `coord member digest super:PASSWORD` prints.",
         CoordErrorCode.Unimplemented =>
-            "This server runs alone. To let it grow, restart it with Coord:Members=1=HOST:PORT, on the Orleans host "
-            + "with Coord:Voters=1.",
+            "This server runs alone. To let it grow, restart it with --cluster and its own address, or with "
+            + "Coord:Members=1=HOST:PORT or Coord:Voters=1.",
         CoordErrorCode.NewConfigNoQuorum =>
             "The remaining voters that are up would not be a majority, so the ensemble would stop. Nothing was "
             + "changed.",

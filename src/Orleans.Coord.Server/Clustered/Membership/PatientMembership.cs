@@ -42,10 +42,10 @@ internal sealed partial class PatientMembership(
     {
         ServiceDescriptor table = services.Single(static service => service.ServiceType == typeof(IMembershipTable));
         services.Remove(table);
-        services.AddSingleton(table.ImplementationType!);
         services.AddSingleton(provider => new PatientMembership(
-            (IMembershipTable)provider.GetRequiredService(table.ImplementationType!), own, isLinkedTo,
-            TimeProvider.System, logger)
+            (IMembershipTable)(table.ImplementationFactory?.Invoke(provider)
+                ?? ActivatorUtilities.CreateInstance(provider, table.ImplementationType!)),
+            own, isLinkedTo, TimeProvider.System, logger)
         {
             Lost = provider.GetRequiredService<OrleansEnd>().Drop,
         });

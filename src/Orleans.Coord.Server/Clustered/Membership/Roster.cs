@@ -32,6 +32,7 @@ internal sealed partial class Roster : IAsyncDisposable
     private readonly Task _watch;
     private string? _told;
     private int _looksInCompany;
+    private int _looksWithoutList;
 
     private Roster(
         IServiceProvider silo, ReplicaHost own, byte[] firstVoters, TimeSpan? longestAbsence, ILoggerFactory loggers)
@@ -154,10 +155,11 @@ internal sealed partial class Roster : IAsyncDisposable
         List<EnsembleMember> present = await DescribeAsync([.. voters, .. ensemble.Members.Select(m => m.Replica)]);
         if (ensemble.IsEmpty)
         {
-            // An absent silo cannot say where it is, so the first list waits for all voters.
+            // An absent silo cannot say where it is, so the first list waits a little for all voters. It cannot wait
+            // for ever, because only a voter in the list can be removed or replaced.
             EnsembleMember[] first = [.. present.Where(m => voters.Contains(m.Replica)).Select(Voting)];
-            return first.Length == voters.Length
-                ? new ReconfigRequest(null, null, string.Join(',', (object[])first), -1)
+            return first.Length == voters.Length || ++_looksWithoutList > LooksOfPatience
+                ? new ReconfigRequest(null, null, string.Join(',', first.UnionBy(voters.Select(Absent), m => m.Id)), -1)
                 : null;
         }
 
@@ -208,6 +210,10 @@ internal sealed partial class Roster : IAsyncDisposable
 
         return null;
     }
+
+    // No name below .invalid ever resolves. The silo's real address replaces this one when it comes.
+    private static EnsembleMember Absent(ReplicaId id) =>
+        new(id.Value, $"absent-{id}.invalid", PeerPort: 1, ElectionPort: 2, IsObserver: false, Clients: "");
 
     private static EnsembleMember Voting(EnsembleMember member) => member with { IsObserver = false };
 

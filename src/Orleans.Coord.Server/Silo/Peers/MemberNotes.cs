@@ -16,6 +16,7 @@ internal sealed class MemberNotes(ElectionWatch elections, RequestWitness witnes
     private const byte Elections = 1;
     private const byte Traces = 2;
     private const byte Settings = 3;
+    private const byte Addresses = 4;
 
     /// <inheritdoc/>
     public ReadOnlyMemory<byte> Greeting => Of(Elections, elections.Greeting);
@@ -26,9 +27,13 @@ internal sealed class MemberNotes(ElectionWatch elections, RequestWitness witnes
         Elections => elections.Take(note[1..]),
         Traces => witness.TakeTraces(note[1..]),
         Settings => settings.Take(from, note[1..]),
+        Addresses => settings.TakeAddresses?.Invoke(from, note[1..].ToArray()) ?? true,
         // A newer version may send other kinds of notes.
         _ => true,
     };
+
+    /// <summary>Tells the other members which addresses this one's settings have.</summary>
+    public static void SendAddresses(Replica replica, byte[] note) => Send(replica, Addresses, note);
 
     /// <summary>Sends the news of a turn to the other members. Call it after the turn.</summary>
     /// <param name="replica">The replica.</param>

@@ -32,6 +32,9 @@ internal sealed class PeerSettings(CoordSettings own, ILogger logger)
     private byte[]? _note;
     private long _nextNoteMs = long.MinValue;
 
+    /// <summary>Takes the addresses in another member's settings; null if this member's have none.</summary>
+    public Func<ReplicaId, byte[], bool>? TakeAddresses { get; set; }
+
     /// <summary>This member's note if it is due; otherwise empty. It is repeated, because notes may be lost.</summary>
     public ReadOnlyMemory<byte> NoteIfDue(ReplicaId self, long nowMs)
     {

@@ -1,0 +1,258 @@
+using System.Net;
+using Microsoft.Extensions.Logging;
+using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Wal;
+
+namespace Orleans.Coord.Server.Clustered;
+
+/// <summary>
+/// Turns <c>Coord:Cluster</c>, which is the same on all machines, into the settings of this one: its addresses, its id,
+/// and the members that it dials. A data directory remembers its id. A silo without data asks the other members first.
+/// It founds the group with them only if they agree on the list and have never met a member with its id. Otherwise it
+/// would begin a second tree, or vote twice.
+/// </summary>
+internal sealed partial class ClusterSeat
+{
+    private const int DefaultSiloPort = 11111;
+    private const int DefaultGatewayPort = 30000;
+
+    private static readonly TimeSpan _pause = TimeSpan.FromSeconds(2);
+
+    private readonly CoordSettings _settings;
+    private readonly ClusterList _list;
+
+    // Its id is 0 if the list only says where to join.
+    private readonly ClusterEntry _own;
+    private bool _founds;
+
+    /// <summary>Finds this machine in the list, and gives the settings their addresses and ports.</summary>
+    /// <param name="settings">Checked settings with a cluster. They are changed.</param>
+    /// <param name="hasClientAddress">Whether the operator has chosen where to listen for clients.</param>
+    /// <exception cref="StartupException">It cannot tell which entry this is, or there is no key.</exception>
+    public ClusterSeat(CoordSettings settings, bool hasClientAddress)
+    {
+        _settings = settings;
+        _list = ClusterList.Of(settings);
+        Ports = MemberPorts.Of(settings);
+        settings.Join |= settings.JoinIfUnlisted && EntriesOfThisMachine(settings, _list).Length == 0;
+        _own = settings.Join ? JoinerOf(settings, _list) : FindOwn(settings, _list);
+        IPAddress address = ChooseEndpoints(settings, _own.Host, Others, _own.Port == ClusterList.DefaultPort);
+        if (!hasClientAddress)
+        {
+            bool hasOneAddress = settings.MemberAddress.Length > 0 || IPAddress.IsLoopback(address);
+            settings.ClientAddress = hasOneAddress ? address.ToString() : "*";
+        }
+    }
+
+    /// <summary>Orleans' providers in the tree. They use this silo's own replica as long as it serves.</summary>
+    public RootGroupClustering Clustering => new(
+        Ports,
+        [_own with { Host = PeerSecurity.IsLoopback(_own.Host) ? _own.Host : "127.0.0.1" }, .. Others],
+        prefersFirst: true);
+
+    private MemberPorts Ports { get; }
+
+    private IEnumerable<ClusterEntry> Others => _list.Entries.Where(entry => entry.Id != _own.Id);
+
+    /// <summary>Gives the settings the address and the ports of Orleans, unless the operator has.</summary>
+    /// <param name="settings">They are changed.</param>
+    /// <param name="ownHost">This machine's name among the members; null if it has none.</param>
+    /// <param name="others">The other members.</param>
+    /// <param name="usesDefaultPorts">Whether this seems to be the only silo of its machine.</param>
+    /// <returns>The address at which others reach this silo.</returns>
+    public static IPAddress ChooseEndpoints(
+        CoordSettings settings, string? ownHost, IEnumerable<ClusterEntry> others, bool usesDefaultPorts)
+    {
+        IPAddress address = settings.SiloAddress == new CoordSettings().SiloAddress
+            ? ThisMachine.AddressFor(ownHost, others.Select(static other => other.Host))
+            : IPAddress.Parse(settings.SiloAddress);
+        settings.SiloAddress = address.ToString();
+        settings.SiloPort = Choose(settings.SiloPort, DefaultSiloPort);
+        settings.GrainClientPort = Choose(settings.GrainClientPort, DefaultGatewayPort);
+        return address;
+
+        int Choose(int chosen, int usual) => chosen != 0 ? chosen
+            : usesDefaultPorts && !IPAddress.IsLoopback(address) && FreePorts.IsFree(usual, address) ? usual
+            : 0;
+    }
+
+    /// <summary>
+    /// Sets <c>ReplicaId</c>, <c>Members</c> and <c>Join</c>. A joiner waits here until it has an id.
+    /// </summary>
+    /// <param name="name">The name of the group.</param>
+    /// <param name="logger">Learns what the silo waits for.</param>
+    /// <param name="cancelled">Ends the waiting.</param>
+    /// <exception cref="StartupException">This silo does not belong to the cluster. The message says why.</exception>
+    /// <exception cref="Replication.StorageException">The data directory cannot be read.</exception>
+    public async Task TakeAsync(string name, ILogger logger, CancellationToken cancelled)
+    {
+        ReplicaStorage storage = CoordServer.StorageOf(_settings.DataDirectory, disk: null);
+        IReadOnlyList<ReplicaId>? founders =
+            Directory.Exists(storage.Path) ? FirstVoters.Read(storage.Path, storage.Disk) : null;
+        if (founders is not null)
+        {
+            Resume(storage, isFounder: founders.Count > 0);
+        }
+        else if (!_settings.Join && await MayFoundAsync(name, cancelled))
+        {
+            _founds = true;
+            Seat(_own.Id, Others, joins: false);
+        }
+        else
+        {
+            var joiner = new Joiner(Ports, name, _own, ClientsText, logger);
+            (int id, IEnumerable<ClusterEntry> members) = await joiner.JoinAsync([.. Others], cancelled);
+            Seat(id, members, joins: true);
+        }
+    }
+
+    /// <summary>
+    /// Compares the list with that of each founder, once it runs. Two founders that start at the same moment have not
+    /// heard each other in <see cref="TakeAsync"/>.
+    /// </summary>
+    public async Task CompareListsAsync(string name, ILogger logger, CancellationToken cancelled)
+    {
+        for (ClusterEntry[] left = _founds ? [.. Others] : []; left.Length > 0;)
+        {
+            await Task.Delay(_pause, cancelled);
+            MemberAnswer[] answers = await Ports.AskAsync(left, cancelled);
+            foreach (string difference in answers.Select(answer => DifferenceOf(answer, name)).OfType<string>())
+            {
+                Differs(logger, difference);
+            }
+
+            left = [.. answers.Where(static answer => answer.Member is null).Select(static answer => answer.Asked)];
+        }
+    }
+
+    // Empty without a fixed port for clients.
+    private string ClientsText
+    {
+        get
+        {
+            IPAddress listening = ListenAddress.Parse(_settings).Address;
+            bool isOwnHost = ListenAddress.IsWildcard(listening) || _settings.SiloAddress == listening.ToString();
+            return _settings.ClientPort == 0 ? ""
+                : ClusterEntry.Format(isOwnHost ? _own.Host : listening.ToString(), _settings.ClientPort);
+        }
+    }
+
+    private static ClusterEntry JoinerOf(CoordSettings settings, ClusterList list)
+    {
+        (string? host, int? port) = ChosenAddress(settings);
+        host ??= ThisMachine.AddressFor(null, list.Entries.Select(static entry => entry.Host)).ToString();
+        return new ClusterEntry(0, host, port ?? ClusterList.PortOf(settings));
+    }
+
+    private static ClusterEntry[] EntriesOfThisMachine(CoordSettings settings, ClusterList list)
+    {
+        (string? host, int? port) = ChosenAddress(settings);
+        ClusterEntry[] possible = [.. list.Entries.Where(entry => entry.Port == (port ?? entry.Port))];
+        // A name is surer than its addresses. After a restart, the DNS may still give a pod's address to another one.
+        return Array.FindAll(possible, entry => entry.Host == host) is { Length: > 0 } named ? named
+            : Array.FindAll(
+                possible, entry => host is null ? ThisMachine.Is(entry.Host) : ThisMachine.AreSame(host, entry.Host));
+    }
+
+    private static ClusterEntry FindOwn(CoordSettings settings, ClusterList list)
+    {
+        ClusterEntry[] own = EntriesOfThisMachine(settings, list);
+        if (own is [var only])
+        {
+            return only;
+        }
+
+        const string Choose = "Name this silo's entry with --address (Coord:MemberAddress)";
+        string machine = settings.MemberAddress.Length == 0
+            ? $"this machine ({Dns.GetHostName()}, {string.Join<IPAddress>(", ", ThisMachine.Addresses)})"
+            : $"the address {settings.MemberAddress}";
+        throw new StartupException(own.Length == 0
+            ? $"This silo cannot tell which member it is: no entry of {settings.Cluster} fits {machine}. {Choose}. To "
+                + $"add a machine to a running cluster, use --join {list.Entries[0].Address} instead of --cluster."
+            : $"This silo cannot tell which member it is: {string.Join(" and ", own.Select(one => one.Address))} fit "
+                + $"{machine}. {Choose}, for instance --address {own[0].Address}.");
+    }
+
+    /// <summary>The parts of <c>Coord:MemberAddress</c> that are given.</summary>
+    /// <exception cref="StartupException">It cannot be read.</exception>
+    public static (string? Host, int? Port) ChosenAddress(CoordSettings settings) =>
+        settings.MemberAddress.Length == 0 ? (null, null)
+        : ClusterList.TryParseAddress(settings.MemberAddress.Trim(), out string host, out int? port) ? (host, port)
+        : throw new StartupException(
+            $"Setting Coord:MemberAddress is '{settings.MemberAddress}'; it must be HOST or HOST:PORT, where the other "
+            + "members reach this one.");
+
+    private void Resume(ReplicaStorage storage, bool isFounder)
+    {
+        // Imported and restored data have no owner yet.
+        int id = DirectoryOwner.Find(storage.Path, storage.Disk)?.Member.Value ?? _own.Id;
+        if (id == 0)
+        {
+            throw new StartupException(
+                $"{storage.Path} holds the first data of a new cluster, so this silo cannot join another one. Start "
+                + "it with --cluster, or give it an empty directory.");
+        }
+
+        if (isFounder && !_settings.Join && id != _own.Id && _list.Entries.Count > 1)
+        {
+            throw new StartupException(
+                $"The data in {storage.Path} belong to member {id}, but this machine is member {_own.Id} in the list "
+                + $"{_list}. Give it its own directory, or keep the order that the cluster began with. An entry can "
+                + $"also name its id: {id}={_own.Host}.");
+        }
+
+        // The log knows the members that a joiner has met, and their addresses.
+        Seat(id, _settings.Join ? [] : Others, joins: !isFounder || _settings.Join);
+    }
+
+    private async Task<bool> MayFoundAsync(string name, CancellationToken cancelled)
+    {
+        MemberAnswer[] answers = await Ports.AskAsync(Others, cancelled);
+        if (answers.Where(static one => one.HasOtherKey).ToArray() is var strangers
+            && 2 * strangers.Length > _list.Entries.Count)
+        {
+            // If they are fewer, they may be the ones with the wrong key. The links report that.
+            throw MemberPorts.OtherKey(strangers);
+        }
+
+        if (answers.Select(answer => DifferenceOf(answer, name)).OfType<string>().FirstOrDefault() is { } why)
+        {
+            throw new StartupException(why);
+        }
+
+        return !answers.Any(one => one.Member is { } other && other.Met.Concat(other.Removed).Contains(_own.Id));
+    }
+
+    private string? DifferenceOf(MemberAnswer answer, string name)
+    {
+        if (answer.Member is not { } other)
+        {
+            return null;
+        }
+
+        string address = answer.Asked.Address;
+        string advice = "Use the same list, in the same order, on all first members. To add this machine to a cluster "
+            + $"that runs, use --join {address} instead.";
+        int[] ids = [.. _list.Entries.Select(static entry => entry.Id).Order()];
+        return Joiner.OtherCluster(answer, name)
+            ?? (other.List.Length > 0 && other.List != _list.ToString()
+                ? $"The list of members differs: {address} has {other.List}, but this silo has {_list}. {advice}"
+                : other.Founders.Length > 0 && !other.Founders.Order().SequenceEqual(ids)
+                ? $"The data of {address} began with the members {string.Join(',', other.Founders)}, so this silo "
+                    + $"cannot found a cluster of {string.Join(',', ids)} with it. {advice}"
+                : null);
+    }
+
+    private void Seat(int id, IEnumerable<ClusterEntry> others, bool joins)
+    {
+        string own = $"{_own with { Id = id }}{(ClientsText.Length > 0 ? ";" : "")}{ClientsText}";
+        _settings.ReplicaId = id;
+        _settings.Join = joins;
+        _settings.Members =
+            string.Join(',', others.Where(other => other.Id != id).Select(other => $"{other}").Append(own));
+    }
+
+    [LoggerMessage(
+        521, LogLevel.Error, "Two members do not agree on their cluster. Stop the one that is wrong. {Difference}")]
+    private static partial void Differs(ILogger logger, string difference);
+}

@@ -1,0 +1,180 @@
+using Microsoft.Extensions.Logging;
+using Orleans.Coord.Client;
+using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Tree;
+
+namespace Orleans.Coord.Server.Clustered;
+
+/// <summary>
+/// Gets a silo without data an id in a running group. If the group lists a member at this silo's address that nobody
+/// has met, the silo is that member: it has added itself, or an operator has. If the members have met that one, its
+/// data are missing, and an operator must decide. If the group lists none, the silo adds itself as an observer.
+/// </summary>
+/// <param name="ports">Reaches the members.</param>
+/// <param name="name">The name of the group.</param>
+/// <param name="own">Where this silo will listen for members.</param>
+/// <param name="clients">Where it will listen for clients; may be empty.</param>
+/// <param name="logger">Learns what the silo waits for.</param>
+internal sealed partial class Joiner(MemberPorts ports, string name, ClusterEntry own, string clients, ILogger logger)
+{
+    private static readonly TimeSpan _pause = TimeSpan.FromSeconds(1);
+
+    private string? _told;
+
+    /// <summary>Says so if the member that has answered belongs to a group with another name.</summary>
+    public static string? OtherCluster(MemberAnswer answer, string name) =>
+        answer.Member is { } other && other.Name != name
+            ? $"{answer.Asked.Address} is a member of another cluster, '{other.Name}', and this silo is set to "
+                + $"'{name}'. Correct the address, or Coord:ClusterId (Coord:EnsembleName on the standalone host)."
+            : null;
+
+    /// <summary>Waits until the group lists this silo.</summary>
+    /// <param name="seeds">Members to ask. Their ids do not matter.</param>
+    /// <param name="cancelled">Ends the waiting.</param>
+    /// <returns>This silo's id, and the members.</returns>
+    /// <exception cref="StartupException">This silo cannot join that group.</exception>
+    public async Task<(int Id, IEnumerable<ClusterEntry> Members)> JoinAsync(
+        ClusterEntry[] seeds, CancellationToken cancelled)
+    {
+        while (true)
+        {
+            MemberAnswer[] answers = await ports.AskAsync(seeds, cancelled);
+            RefuseOtherGroups(answers);
+            if (answers.Select(static one => one.Member?.ReadConfig()).OfType<EnsembleConfig>()
+                .MaxBy(static one => one.Version) is not { } config)
+            {
+                Tell(MemberPorts.TroublesOf(answers), Waits);
+            }
+            else if (await TryJoinAsync(config, cancelled) is { } id)
+            {
+                Joins(logger, id, own.Address);
+                return (id, EntriesOf(config));
+            }
+
+            await Task.Delay(_pause, cancelled);
+        }
+    }
+
+    private static IEnumerable<ClusterEntry> EntriesOf(EnsembleConfig config) =>
+        config.Members.Select(static member => new ClusterEntry((int)member.Id, member.Host, member.PeerPort));
+
+    private void RefuseOtherGroups(MemberAnswer[] answers)
+    {
+        if (answers.All(static one => one.Member is null) && answers.Any(static one => one.HasOtherKey))
+        {
+            throw MemberPorts.OtherKey(answers.Where(static one => one.HasOtherKey));
+        }
+
+        foreach (MemberAnswer answer in answers)
+        {
+            if (OtherCluster(answer, name) is { } why)
+            {
+                throw new StartupException(why);
+            }
+
+            if (answer.Member is { Voters.Length: > 0 } other)
+            {
+                throw new StartupException(
+                    $"The silos of {answer.Asked.Address} find each other through a database or a folder. Start this "
+                    + $"one without --join, with Coord:Voters={other.Voters}, a new Coord:ReplicaId, and their "
+                    + "Coord:Database or Coord:ClusterDirectory.");
+            }
+        }
+    }
+
+    private async Task<int?> TryJoinAsync(EnsembleConfig config, CancellationToken cancelled)
+    {
+        MemberAnswer[] answers = await ports.AskAsync(EntriesOf(config), cancelled);
+        MemberDescription[] members = [.. answers.Select(static one => one.Member).OfType<MemberDescription>()];
+        HashSet<long> voters = [.. config.Members.Where(static one => !one.IsObserver).Select(static one => one.Id)];
+        if (2 * members.Count(member => voters.Contains(member.Id)) <= voters.Count)
+        {
+            // A minority may not have met a member that has voted.
+            Tell(MemberPorts.TroublesOf(answers.Where(static one => one.Member is null)), Waits);
+            return null;
+        }
+
+        HashSet<int> used = [.. members.SelectMany(static member => member.Met.Concat(member.Removed))];
+        MemberAnswer? here = Array.Find(
+            answers, one => one.Asked.Port == own.Port && ThisMachine.AreSame(one.Asked.Host, own.Host));
+        if (here is { Member: not null })
+        {
+            throw new StartupException(
+                $"Member {here.Asked.Id} already runs at {own.Address}. Give this silo another address or port with "
+                + "--address HOST:PORT (Coord:MemberAddress).");
+        }
+
+        if (here is not null && !used.Contains(here.Asked.Id))
+        {
+            return here.Asked.Id;
+        }
+
+        int fresh = FreshId([.. used, .. answers.Select(static one => one.Asked.Id)]);
+        if (here is null)
+        {
+            await AddAsync(config, fresh, cancelled);
+        }
+        else
+        {
+            string forClients = clients.Length > 0 ? clients : "PORT";
+            string replace = $"{here.Asked.Id} {own with { Id = fresh }} --clients {forClients}";
+            Tell(replace, (log, text) => DataIsMissing(log, here.Asked.Id, text));
+        }
+
+        return null;
+    }
+
+    // Ids grow. Only at the end of their range does this take one that was left out.
+    private static int FreshId(HashSet<int> used) =>
+        Enumerable.Range(1, byte.MaxValue).Except(used).OrderBy(id => id < used.Max()).ToArray() is [var first, ..]
+            ? first
+            : throw new StartupException("The cluster has used all 255 ids. Restore a backup into a new cluster.");
+
+    // The change is conditional, so two silos never get one id. The next round shows whether it has happened.
+    private async Task AddAsync(EnsembleConfig config, int id, CancellationToken cancelled)
+    {
+        EnsembleMember self = EnsembleMember.ParseShort(
+            $"{own with { Id = id }}{(clients.Length > 0 ? ";" : "")}{clients}")! with { IsObserver = true };
+        var options = new CoordClientOptions();
+        ports.Configure(options, EntriesOf(config).Select(static entry => entry.Address));
+        await using var client = new CoordClient(options);
+        try
+        {
+            // Only a whole list may name a member without a port for clients.
+            await client.ReplaceConfigAsync(
+                config.Members.Append(self).Select(static member => $"{member}"), config.Version, cancelled);
+        }
+        catch (CoordException e) when (e.Code != CoordErrorCode.BadVersion)
+        {
+            Tell(e.Message.TrimEnd('.'), Waits);
+        }
+        catch (CoordException)
+        {
+            // Another change was faster.
+        }
+    }
+
+    private void Tell(string text, Action<ILogger, string> log)
+    {
+        if (_told != text)
+        {
+            log(logger, _told = text);
+        }
+    }
+
+    [LoggerMessage(522, LogLevel.Information, "This silo joins its cluster as member {Id}, at {Address}")]
+    private static partial void Joins(ILogger logger, int id, string address);
+
+    [LoggerMessage(
+        523, LogLevel.Warning,
+        "This silo has no data, and cannot join its cluster yet ({Reasons}). It keeps trying. Check that a majority of "
+        + "the members runs, and the network to them")]
+    private static partial void Waits(ILogger logger, string reasons);
+
+    [LoggerMessage(
+        524, LogLevel.Error,
+        "The data directory is empty, but the cluster knows member {Id} at this address with data. If its disk is not "
+        + "mounted, stop this silo and mount it. If the disk was wiped or lost, this silo needs a new id, and waits "
+        + "until you run: coord member replace {Arguments} --key FILE")]
+    private static partial void DataIsMissing(ILogger logger, int id, string arguments);
+}

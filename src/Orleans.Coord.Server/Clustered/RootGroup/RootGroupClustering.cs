@@ -1,0 +1,145 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Orleans.Configuration;
+using Orleans.Coord.Client;
+using Orleans.Messaging;
+
+namespace Orleans.Coord.Server.Clustered;
+
+/// <summary>
+/// Keeps what an Orleans cluster needs in the tree of its own members, below <c>/zookeeper/orleans</c>. It uses the
+/// same providers as an application with an outside ensemble. Their sessions go to the ports for members, so they need
+/// no port for clients and no running Orleans. The key protects Orleans' two ports as well.
+/// </summary>
+/// <param name="ports">Reaches the members.</param>
+/// <param name="members">Their ports for members.</param>
+/// <param name="prefersFirst">Whether the first address is this silo's own replica.</param>
+internal sealed partial class RootGroupClustering(
+    MemberPorts ports, IReadOnlyList<ClusterEntry> members, bool prefersFirst)
+{
+    // ZooKeeper keeps this folder for itself, so no application's znode has the same path.
+    private const string Root = "/zookeeper";
+
+    private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>Gives a silo its membership, and TLS at its two ports.</summary>
+    public void AddMembership(ISiloBuilder silo)
+    {
+        // Anybody may see the silos, as in /zookeeper/config. Only holders of the key change them.
+        silo.UseCoordClustering(options => Configure(options, Permissions.Read));
+        Decorate<IMembershipTable>(silo.Services, (provider, stored) => new RootGroupTable(
+            stored, cancelled => UntilServedAsync(provider, cancelled), StoppingOf(provider))
+        {
+            Self = provider.GetRequiredService<ILocalSiloDetails>().SiloAddress,
+        });
+        var tls = new OrleansTls(ports.Certificates);
+        silo.Configure<SiloConnectionOptions>(tls.ProtectSilos).Configure<SiloConnectionOptions>(tls.ProtectGateway);
+    }
+
+    /// <summary>
+    /// Gives a silo reminders, a grain directory and grain storage, which only holders of the key see.
+    /// </summary>
+    public void AddProviders(ISiloBuilder silo)
+    {
+        Action<CoordClientOptions> hidden = options => Configure(options, Permissions.None);
+        silo.UseCoordReminderService(hidden).UseCoordGrainDirectoryAsDefault(hidden)
+            .AddCoordGrainStorageAsDefault(hidden);
+    }
+
+    /// <summary>Lets an Orleans client find the silos, and connect to them with TLS.</summary>
+    public void AddGateways(IClientBuilder client)
+    {
+        client.UseCoordClustering(options => Configure(options, Permissions.Read));
+        Decorate<IGatewayListProvider>(
+            client.Services, (provider, stored) => new Gateways(stored, () => RequireKeyAsync(StoppingOf(provider))));
+        client.Configure<ClientConnectionOptions>(
+            options => options.ConfigureConnection(new OrleansTls(ports.Certificates).Dial));
+    }
+
+    private static void Decorate<T>(IServiceCollection services, Func<IServiceProvider, T, T> decorate)
+        where T : class
+    {
+        ServiceDescriptor stored = services.Last(static service => service.ServiceType == typeof(T));
+        services.Remove(stored);
+        services.AddSingleton(provider =>
+            decorate(provider, (T)ActivatorUtilities.CreateInstance(provider, stored.ImplementationType!)));
+    }
+
+    private static CancellationToken StoppingOf(IServiceProvider provider) =>
+        provider.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
+
+    private void Configure(CoordClientOptions options, Permissions ofOthers)
+    {
+        ports.Configure(options, members.Select(static member => member.Address), Root);
+        options.ShuffleServers = !prefersFirst;
+        options.DefaultAcl = [new Acl(ofOthers, "world", "anyone")];
+    }
+
+    private async Task UntilServedAsync(IServiceProvider provider, CancellationToken cancelled)
+    {
+        ILogger logger = provider.GetRequiredService<ILoggerFactory>().CreateLogger("Orleans.Coord.Silo");
+        for (string? told = null; ; await Task.Delay(_pause, cancelled))
+        {
+            // A silo with a replica has waited for that one. The others may take long to say that they are away.
+            MemberAnswer[] answers = await RequireKeyAsync(cancelled, prefersFirst ? 1 : members.Count);
+            if (answers.Any(static one => one.Member?.Config.Length > 0))
+            {
+                return;
+            }
+
+            if (MemberPorts.TroublesOf(answers) is var reasons && reasons != told)
+            {
+                Waits(logger, told = reasons);
+            }
+        }
+    }
+
+    // A session would only report a time-out.
+    private async Task<MemberAnswer[]> RequireKeyAsync(CancellationToken cancelled, int count = byte.MaxValue)
+    {
+        MemberAnswer[] answers = await ports.AskAsync(members.Take(count), cancelled);
+        return answers.All(static one => one.Member is null) && answers.Any(static one => one.HasOtherKey)
+            ? throw new CoordServerException(MemberPorts.OtherKey(answers.Where(static one => one.HasOtherKey)).Message)
+            : answers;
+    }
+
+    [LoggerMessage(
+        525, LogLevel.Warning,
+        "This silo waits for a majority of the cluster's members ({Reasons}). Start them, or "
+        + "check the network to them")]
+    private static partial void Waits(ILogger logger, string reasons);
+
+    private sealed class Gateways(IGatewayListProvider stored, Func<Task<MemberAnswer[]>> ask) : IGatewayListProvider
+    {
+        public TimeSpan MaxStaleness => stored.MaxStaleness;
+
+        [Obsolete("Orleans no longer asks.")]
+        public bool IsUpdatable => true;
+
+        public async Task InitializeGatewayListProvider()
+        {
+            MemberAnswer[] answers = await ask();
+            if (!answers.Any(static one => one.Member?.Config.Length > 0))
+            {
+                // Orleans' retry filters know this exception.
+                throw new SiloUnavailableException(
+                    $"No member of the cluster serves: {MemberPorts.TroublesOf(answers)}.");
+            }
+        }
+
+        public async Task<IList<Uri>> GetGateways()
+        {
+            try
+            {
+                return await stored.GetGatewaysAsync();
+            }
+            catch (CoordException e) when (e.Code == CoordErrorCode.NoNode)
+            {
+                throw new SiloUnavailableException(
+                    "The members know no silos with this client's ClusterId. Wait until a silo has started, or give "
+                    + "the client the ClusterId of the silos.", e);
+            }
+        }
+    }
+}

@@ -1,0 +1,82 @@
+using System.Net;
+using System.Net.NetworkInformation;
+using System.Net.Sockets;
+
+namespace Orleans.Coord.Server.Clustered;
+
+/// <summary>Which names and addresses mean this machine, and at which of them others reach it.</summary>
+internal static class ThisMachine
+{
+    /// <summary>The addresses of its network interfaces, without loopback and link-local ones. IPv4 first.</summary>
+    public static IPAddress[] Addresses =>
+    [
+        .. NetworkInterface.GetAllNetworkInterfaces()
+            .Where(static one => one.OperationalStatus != OperationalStatus.Down)
+            .SelectMany(static one => one.GetIPProperties().UnicastAddresses)
+            .Select(static one => one.Address)
+            .Where(static address => !IPAddress.IsLoopback(address) && !address.IsIPv6LinkLocal)
+            .OrderBy(static address => address.AddressFamily != AddressFamily.InterNetwork),
+    ];
+
+    /// <summary>Whether a host is this machine.</summary>
+    public static bool Is(string host)
+    {
+        // A container's name may enter the DNS only after its start.
+        IPAddress[] found = Resolve(host);
+        return found.Length == 0
+            ? host.Split('.')[0].Equals(Dns.GetHostName().Split('.')[0], StringComparison.OrdinalIgnoreCase)
+            : found.Any(IPAddress.IsLoopback) || found.Intersect(Addresses).Any();
+    }
+
+    /// <summary>Whether two names or addresses lead to the same host.</summary>
+    public static bool AreSame(string one, string other) =>
+        one.Equals(other, StringComparison.OrdinalIgnoreCase) || Resolve(one).Intersect(Resolve(other)).Any();
+
+    /// <summary>The address at which other machines reach this one.</summary>
+    /// <param name="ownHost">This machine's name among the members; null if it has none.</param>
+    /// <param name="others">Hosts that it talks to.</param>
+    public static IPAddress AddressFor(string? ownHost, IEnumerable<string> others)
+    {
+        if (ownHost is not null && PeerSecurity.IsLoopback(ownHost))
+        {
+            return IPAddress.TryParse(ownHost, out IPAddress? loopback) ? loopback : IPAddress.Loopback;
+        }
+
+        // Debian gives a machine's own name a loopback address, which is of no use to others.
+        IPAddress[] own = Addresses;
+        return own.Intersect(ownHost is null ? [] : Resolve(ownHost)).FirstOrDefault()
+            ?? others.SelectMany(host => Resolve(host).Where(
+                    address => PeerSecurity.IsLoopback(host) || !IPAddress.IsLoopback(address)))
+                .Select(SourceFor).FirstOrDefault(static source => source is not null)
+            ?? own.FirstOrDefault()
+            ?? IPAddress.Loopback;
+    }
+
+    private static IPAddress[] Resolve(string host)
+    {
+        try
+        {
+            return [.. Dns.GetHostAddresses(host)
+                .OrderBy(static one => one.AddressFamily != AddressFamily.InterNetwork)];
+        }
+        catch (Exception e) when (e is SocketException or ArgumentException)
+        {
+            return [];
+        }
+    }
+
+    // Connecting a datagram socket sends nothing. It only asks the routing table.
+    private static IPAddress? SourceFor(IPAddress target)
+    {
+        try
+        {
+            using var socket = new Socket(target.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
+            socket.Connect(target, ClusterList.DefaultPort);
+            return ((IPEndPoint)socket.LocalEndPoint!).Address;
+        }
+        catch (SocketException)
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,135 @@
+using System.Net;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using Orleans.Coord;
+using Orleans.Coord.Grains;
+using Orleans.Coord.Server;
+using Orleans.Coord.Server.Clustered;
+
+namespace Orleans.Hosting;
+
+/// <summary>Makes an application's silos a cluster that needs no other service.</summary>
+public static class CoordClusterExtensions
+{
+    /// <inheritdoc cref="UseCoordCluster(ISiloBuilder, Action{CoordClusterOptions})"/>
+    /// <param name="silo">The silo under construction.</param>
+    /// <param name="members">See <see cref="CoordClusterOptions.Members"/>.</param>
+    /// <param name="keyFile">See <see cref="CoordClusterOptions.KeyFile"/>.</param>
+    /// <param name="dataDirectory">A member's folder; null for a further silo, which keeps no data.</param>
+    public static ISiloBuilder UseCoordCluster(
+        this ISiloBuilder silo, string members, string keyFile, string? dataDirectory) => silo.UseCoordCluster(
+        options => (options.Members, options.KeyFile, options.DataDirectory) = (members, keyFile, dataDirectory));
+
+    /// <summary>
+    /// Gives the cluster its membership, reminders, grain directory and default grain storage, the znode grains, and a
+    /// <see cref="Coord.Client.CoordDataSource"/> for the recipes. The members among the silos replicate all of it. The
+    /// key protects Orleans' two ports. A silo's start waits until a majority of the members runs.
+    /// </summary>
+    /// <remarks>
+    /// The cluster id and the service id are <c>coord</c>, Orleans' address follows from the members, and a silo is
+    /// declared dead after about eight seconds. Whatever the application configures itself stays.
+    /// </remarks>
+    /// <param name="silo">The silo under construction.</param>
+    /// <param name="configure">Sets the members, the key and, on a member, the data directory.</param>
+    /// <exception cref="CoordServerException">An option cannot be used.</exception>
+    public static ISiloBuilder UseCoordCluster(this ISiloBuilder silo, Action<CoordClusterOptions> configure)
+    {
+        ArgumentNullException.ThrowIfNull(silo);
+        WithOptions(configure, (options, settings) =>
+        {
+            RootGroupClustering clustering = options.Folder is null
+                ? AddFurtherSilo(silo, settings)
+                : AddMember(silo, options, settings);
+            clustering.AddMembership(silo);
+            clustering.AddProviders(silo);
+            AddDefaults(silo.Services, settings);
+            OrleansDefaults.AddMembershipTimings(silo.Services);
+            OrleansDefaults.Add<EndpointOptions>(silo.Services, endpoints =>
+            {
+                endpoints.AdvertisedIPAddress = IPAddress.Parse(settings.SiloAddress);
+                endpoints.SiloPort = settings.SiloPort == 0 ? FreePorts.Find() : settings.SiloPort;
+                endpoints.GatewayPort = settings.GrainClientPort == 0 ? FreePorts.Find() : settings.GrainClientPort;
+            });
+        });
+        return silo;
+    }
+
+    /// <inheritdoc cref="UseCoordCluster(IClientBuilder, Action{CoordClusterOptions})"/>
+    /// <param name="client">The Orleans client under construction.</param>
+    /// <param name="members">See <see cref="CoordClusterOptions.Members"/>.</param>
+    /// <param name="keyFile">See <see cref="CoordClusterOptions.KeyFile"/>.</param>
+    public static IClientBuilder UseCoordCluster(this IClientBuilder client, string members, string keyFile) =>
+        client.UseCoordCluster(options => (options.Members, options.KeyFile) = (members, keyFile));
+
+    /// <summary>
+    /// Connects an Orleans client to a cluster of <c>UseCoordCluster</c> or <c>coord up --cluster</c>, and adds a
+    /// <see cref="Coord.Client.CoordDataSource"/> for the recipes.
+    /// </summary>
+    /// <param name="client">The Orleans client under construction.</param>
+    /// <param name="configure">Sets the members and the key.</param>
+    /// <exception cref="CoordServerException">An option cannot be used.</exception>
+    public static IClientBuilder UseCoordCluster(this IClientBuilder client, Action<CoordClusterOptions> configure)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        WithOptions(configure, (_, settings) =>
+        {
+            OfMembers(settings).AddGateways(client);
+            AddDefaults(client.Services, settings);
+        });
+        return client;
+    }
+
+    private static RootGroupClustering AddMember(ISiloBuilder silo, CoordClusterOptions options, CoordSettings settings)
+    {
+        var seat = new ClusterSeat(settings, options.Settings.ContainsKey(nameof(settings.ClientAddress)));
+        AddGrains(silo, settings);
+        EmbeddedSilo.Register(silo.Services, settings, options.Folder, options.HasGateway, seat);
+        return seat.Clustering;
+    }
+
+    private static RootGroupClustering AddFurtherSilo(ISiloBuilder silo, CoordSettings settings)
+    {
+        ClusterSeat.ChooseEndpoints(
+            settings, ClusterSeat.ChosenAddress(settings).Host, ClusterList.Of(settings).Entries,
+            usesDefaultPorts: true);
+        AddGrains(silo, settings);
+        // The znode grains need a replica, so Orleans must place them on the members.
+        silo.Services.PostConfigure<GrainTypeOptions>(
+            static types => types.Classes.RemoveWhere(static type => type.Assembly == typeof(LocalReplicas).Assembly));
+        return OfMembers(settings);
+    }
+
+    // These replicas do not find each other by the silos' names, so the silo keeps the name that it has.
+    private static void AddGrains(ISiloBuilder silo, CoordSettings settings)
+    {
+        silo.AddCoordGrains(OrleansHost.NewReplicas(settings, linkPort: 0));
+        silo.Services.Remove(silo.Services.Last(
+            static service => service.ServiceType == typeof(IPostConfigureOptions<SiloOptions>)));
+    }
+
+    private static RootGroupClustering OfMembers(CoordSettings settings) =>
+        new(MemberPorts.Of(settings), ClusterList.Of(settings).Entries, prefersFirst: false);
+
+    private static void AddDefaults(IServiceCollection services, CoordSettings settings)
+    {
+        services.AddCoordGrainClient();
+        OrleansDefaults.Add<ClusterOptions>(services, ids => ids.ClusterId = ids.ServiceId = settings.ClusterId);
+    }
+
+    private static void WithOptions(
+        Action<CoordClusterOptions> configure, Action<CoordClusterOptions, CoordSettings> use)
+    {
+        ArgumentNullException.ThrowIfNull(configure);
+        var options = new CoordClusterOptions();
+        configure(options);
+        try
+        {
+            use(options, options.ToSettings());
+        }
+        catch (StartupException e)
+        {
+            throw new CoordServerException(e.Message, e);
+        }
+    }
+}

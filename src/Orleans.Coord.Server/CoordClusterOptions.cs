@@ -1,0 +1,86 @@
+namespace Orleans.Coord.Server;
+
+/// <summary>Options of an Orleans cluster that keeps its membership and its state in its own silos.</summary>
+public sealed class CoordClusterOptions
+{
+    /// <summary>
+    /// The first members, the same on all silos and clients: <c>a.example,b.example,c.example</c>. An entry may name
+    /// its port for members, <c>a.example:2888</c>. The order gives the members their ids, so keep it.
+    /// </summary>
+    public string Members { get; set; } = "";
+
+    /// <summary>The file with the cluster's key, which <c>coord key new FILE</c> creates.</summary>
+    public string? KeyFile { get; set; }
+
+    /// <summary>The key itself, instead of <see cref="KeyFile"/>: 32 random bytes in base64.</summary>
+    public string? Key { get; set; }
+
+    /// <summary>
+    /// The folder of a member's log and snapshots. Null for a further silo: it keeps no data, does not vote, and may
+    /// come and go at any time. Orleans clients ignore it.
+    /// </summary>
+    public string? DataDirectory { get; set; }
+
+    /// <summary>
+    /// Where the others reach this silo, <c>HOST</c> or <c>HOST:PORT</c>. By default a member finds its entry by the
+    /// addresses of its machine. Set it if several entries are on one machine.
+    /// </summary>
+    public string? Address { get; set; }
+
+    /// <summary>
+    /// Whether this silo is not among <see cref="Members"/>, and joins them as an observer with a fresh id. It needs a
+    /// <see cref="DataDirectory"/>.
+    /// </summary>
+    public bool Join { get; set; }
+
+    /// <summary>
+    /// A member's port for ZooKeeper clients and for the command <c>coord</c>. 0 takes a free one. Null means none.
+    /// The key does not protect it: see <c>docs/SECURITY.md</c>.
+    /// </summary>
+    public int? ClientPort { get; set; }
+
+    /// <summary>
+    /// All other settings of a member, by the names in <c>docs/SETTINGS.md</c>, for instance <c>["AdminPort"]</c>. They
+    /// override the properties.
+    /// </summary>
+    public IDictionary<string, string?> Settings { get; } =
+        new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
+
+    /// <inheritdoc cref="CoordServerOptions.Folder"/>
+    internal string? Folder => CoordServerOptions.FolderOf(Settings, DataDirectory);
+
+    internal bool HasGateway =>
+        ClientPort is not null || CoordServerOptions.ValueOf(Settings, nameof(ClientPort)) is not null;
+
+    /// <summary>The same options as checked settings.</summary>
+    /// <exception cref="StartupException">A value cannot be used.</exception>
+    internal CoordSettings ToSettings()
+    {
+        if (string.IsNullOrWhiteSpace(Members))
+        {
+            throw new StartupException("CoordClusterOptions.Members is empty. Write a.example,b.example,c.example.");
+        }
+
+        if (Join && Folder is null)
+        {
+            throw new StartupException(
+                "CoordClusterOptions.Join needs a DataDirectory. A silo without one needs no Join: it is no member.");
+        }
+
+        CoordSiloOptions.RefuseSettingsWithoutEffect(Settings, HasGateway);
+        CoordSettings settings = SettingsLoader.Bind(
+        [
+            new("Host", Hosts.Orleans),
+            new("Cluster", Members),
+            new("Join", Join ? "true" : "false"),
+            new("MemberAddress", Address ?? ""),
+            new("EnsembleKeyFile", KeyFile ?? ""),
+            new("EnsembleKey", Key ?? ""),
+            new("ClientPort", CoordServerOptions.Text(ClientPort ?? 0)),
+            .. CoordServerOptions.SizesOf(Folder, Settings),
+            .. Settings,
+        ]);
+        Hosts.Choose(settings);
+        return settings;
+    }
+}

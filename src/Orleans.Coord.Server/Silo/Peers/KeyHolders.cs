@@ -1,0 +1,60 @@
+using System.Net;
+using System.Net.Security;
+using System.Text;
+using System.Text.Json;
+using Orleans.Coord.Replication;
+
+namespace Orleans.Coord.Server.Silo;
+
+/// <summary>
+/// Serves those who connect to the port for members with the members' key or certificate, but are no members: silos
+/// that keep Orleans' membership in the tree, Orleans clients, and machines that want to join. They could pose as a
+/// member, so they may do anything. The server name of the TLS handshake says what they want.
+/// </summary>
+/// <param name="settings">Checked settings.</param>
+/// <param name="name">The name of the group.</param>
+/// <param name="replica">This member.</param>
+/// <param name="memory">What it remembers about the others' data.</param>
+internal sealed class KeyHolders(CoordSettings settings, string name, ReplicaHost replica, PeerMemory memory)
+{
+    /// <summary>Asks for a session in ZooKeeper's protocol.</summary>
+    public const string SessionName = "session." + EnsembleCertificate.HostName;
+
+    /// <summary>Asks for a <see cref="MemberDescription"/>.</summary>
+    public const string DescribeName = "describe." + EnsembleCertificate.HostName;
+
+    /// <summary>Serves a connection until it ends. Returns null at once if it is a member's link.</summary>
+    public Task? TryServe(SslStream stream, IPEndPoint remote, CancellationToken stopping) =>
+        stream.TargetHostName switch
+        {
+            SessionName => new KeyHolderConnection(replica.Pump, remote, settings.MaxFrameBytes)
+                .ServeAsync(stream, stopping),
+            DescribeName => DescribeAsync(stream, stopping),
+            _ => null,
+        };
+
+    private async Task DescribeAsync(SslStream stream, CancellationToken stopping)
+    {
+        try
+        {
+            MemberDescription description = await replica.AskAsync(Describe).WaitAsync(stopping);
+            await stream.WriteAsync(JsonSerializer.SerializeToUtf8Bytes(description), stopping);
+            await stream.ShutdownAsync();
+        }
+        catch (Exception e) when (
+            e is IOException or OperationCanceledException or ObjectDisposedException or StorageException)
+        {
+            // The other side asks again.
+        }
+    }
+
+    private MemberDescription Describe(Replica own) => new(
+        settings.ReplicaId,
+        name,
+        settings.HasCluster && !settings.Join ? ClusterList.Of(settings).ToString() : "",
+        settings.Voters,
+        [.. replica.Founders.Select(static id => (int)id.Value)],
+        [.. Enumerable.Range(1, byte.MaxValue).Where(id => memory.Knows(new ReplicaId((byte)id)))],
+        [.. own.Machine.Ensemble.Removed.Select(static gone => (int)gone.Id)],
+        own.CanServe ? Encoding.UTF8.GetString(own.Machine.Ensemble.ToText()) : "");
+}

@@ -1,0 +1,23 @@
+using System.Text;
+using Orleans.Coord.Tree;
+
+namespace Orleans.Coord.Server.Silo;
+
+/// <summary>What a member tells a silo that wants to found its group with it, or to join it. Sent as JSON.</summary>
+/// <param name="Id">The member.</param>
+/// <param name="Name">The name of its group.</param>
+/// <param name="List">Its <c>Coord:Cluster</c>; empty if it has none, or if it joined the group.</param>
+/// <param name="Voters">Its <c>Coord:Voters</c>; empty unless its group finds each other through Orleans.</param>
+/// <param name="Founders">The voters that its data began with; empty if it joined later.</param>
+/// <param name="Met">The members whose data directories it knows.</param>
+/// <param name="Removed">The ids that the group has removed.</param>
+/// <param name="Config">Its <c>/zookeeper/config</c>; empty unless it serves.</param>
+internal sealed record MemberDescription(
+    int Id, string Name, string List, string Voters, int[] Founders, int[] Met, int[] Removed, string Config)
+{
+    /// <summary>The group's members; null unless this member serves.</summary>
+    public EnsembleConfig? ReadConfig() =>
+        EnsembleConfig.TryRead(Encoding.UTF8.GetBytes(Config), default, out EnsembleConfig? config) && !config.IsEmpty
+            ? config
+            : null;
+}

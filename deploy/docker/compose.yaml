@@ -1,7 +1,6 @@
-# Three silos that find each other through PostgreSQL, with Prometheus and Grafana:
+# A cluster of three silos, with Prometheus and Grafana:
 #   docker compose -f deploy/docker/compose.yaml up --build
 # Clients connect to localhost:2181, :2182 and :2183; Grafana is at http://localhost:3000 (admin, admin).
-# The silos trust their private network. On several machines, give them certificates: docs/DEPLOYMENT.md.
 name: coord
 
 x-silo: &silo
@@ -18,66 +17,45 @@ x-silo: &silo
   ulimits:
     nofile: 65536
   depends_on:
-    prepare:
+    key:
       condition: service_completed_successfully
 
 x-settings: &settings
-  Coord__Voters: 1,2,3
-  Coord__Database: &database Host=postgres;Username=coord;Password=coord;Database=coord
-  Coord__TrustNetwork: "true"
-  Coord__SiloPort: "11111"
-  Coord__GrainClientPort: "30000"
-  Coord__LinkPort: "2888"
+  Coord__Cluster: silo1,silo2,silo3
+  Coord__EnsembleKeyFile: /key/ensemble.key
   Coord__AdminHosts: silo1,silo2,silo3
 
 services:
-  postgres:
-    image: postgres:17
-    restart: unless-stopped
-    environment:
-      POSTGRES_USER: coord
-      POSTGRES_PASSWORD: coord
-    volumes: ["postgres:/var/lib/postgresql/data"]
-    networks: {silos: {ipv4_address: 172.31.81.10}}
-    healthcheck:
-      test: [CMD-SHELL, pg_isready -U coord]
-      interval: 2s
-      retries: 30
-
-  # Creates Orleans' tables, once.
-  prepare:
-    image: coord
-    build:
-      context: ../..
-      dockerfile: deploy/docker/Dockerfile
-    command: [init-db]
-    environment:
-      Coord__Database: *database
-    networks: [silos]
-    depends_on:
-      postgres:
-        condition: service_healthy
+  # Creates the members' key, once, for the user of the silos' image. It is what `coord key new` writes.
+  key:
+    image: busybox
+    command:
+      - sh
+      - -ec
+      - cd /key; umask 077; test -s ensemble.key || head -c 32 /dev/urandom | base64 >ensemble.key; chown 1654 *
+    volumes: ["key:/key"]
+    network_mode: none
 
   silo1:
     <<: *silo
-    environment: {<<: *settings, Coord__ReplicaId: "1", Coord__SiloAddress: 172.31.81.11}
+    environment: {<<: *settings, Coord__MemberAddress: silo1}
     ports: ["127.0.0.1:2181:2181"]
-    volumes: ["silo1:/data"]
-    networks: {silos: {ipv4_address: 172.31.81.11}}
+    volumes: ["silo1:/data", "key:/key:ro"]
+    networks: [silos]
 
   silo2:
     <<: *silo
-    environment: {<<: *settings, Coord__ReplicaId: "2", Coord__SiloAddress: 172.31.81.12}
+    environment: {<<: *settings, Coord__MemberAddress: silo2}
     ports: ["127.0.0.1:2182:2181"]
-    volumes: ["silo2:/data"]
-    networks: {silos: {ipv4_address: 172.31.81.12}}
+    volumes: ["silo2:/data", "key:/key:ro"]
+    networks: [silos]
 
   silo3:
     <<: *silo
-    environment: {<<: *settings, Coord__ReplicaId: "3", Coord__SiloAddress: 172.31.81.13}
+    environment: {<<: *settings, Coord__MemberAddress: silo3}
     ports: ["127.0.0.1:2183:2181"]
-    volumes: ["silo3:/data"]
-    networks: {silos: {ipv4_address: 172.31.81.13}}
+    volumes: ["silo3:/data", "key:/key:ro"]
+    networks: [silos]
 
   prometheus:
     image: prom/prometheus
@@ -97,9 +75,6 @@ services:
       - ../grafana/board.json:/var/lib/grafana/dashboards/board.json:ro
     networks: [silos]
 
-networks:
-  silos:
-    ipam:
-      config: [{subnet: 172.31.81.0/24}]
+networks: {silos: {}}
 
-volumes: {postgres: {}, silo1: {}, silo2: {}, silo3: {}}
+volumes: {key: {}, silo1: {}, silo2: {}, silo3: {}}

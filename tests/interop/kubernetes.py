@@ -38,7 +38,9 @@ def test_rendered():
             "helm, standalone": server.helm(
                 "template", "coord", CHART, "--set", "host=standalone,clientCertificates.secret=c", "--set",
                 "antiAffinity=preferred,settings.TickTimeMs=1000,storage.className=fast,podAnnotations.a=b"),
-            "kustomize": server.run("kustomize", "build", "deploy/kubernetes/orleans"),
+            "helm, PostgreSQL": server.helm("template", "coord", CHART, "--set", "database.secret=db"),
+            "kustomize": server.run("kustomize", "build", "deploy/kubernetes/cluster"),
+            "kustomize, PostgreSQL": server.run("kustomize", "build", "deploy/kubernetes/orleans"),
             "kustomize, standalone": server.run("kustomize", "build", "deploy/kubernetes/standalone"),
         }
         for name, text in rendered.items():
@@ -48,8 +50,9 @@ def test_rendered():
         assert "every silo votes" in said, said
         said = server.helm("template", "coord", CHART, "--values=-", text="settings: {MaxUnsentBytes: 134217728}")
         assert '"134217728"' in said, said
-        server.helm("install", "coord", CHART, "--set", "voters=1,replicas=1")
+        server.helm("install", "coord", CHART, "--set", "voters=1,replicas=1,database.secret=db")
         server.helm("upgrade", "coord", CHART, "--set", "voters=1,replicas=3")
+        assert "Coord__Database" in server.kubectl("get", "statefulset", "coord", "--output=yaml")
         for change in ("voters=3,replicas=3", "voters=1,replicas=1,host=standalone"):
             said = server.helm("upgrade", "coord", CHART, "--set", change, code=1)
             assert "began with host=orleans and voters=1" in said, said
@@ -70,6 +73,15 @@ def render(values, template):
         input=values, capture_output=True, text=True, cwd=servers.REPOSITORY)
     assert done.returncode == 0, done.stderr
     return " ".join(done.stdout.split())
+
+
+def test_database_values():
+    """chart values: the silos need a database only if one is named"""
+    pods = render("{}", "statefulset")
+    assert "Coord__Cluster, value: \"coord-1.coord-silos.ns.svc,coord-2." in pods, pods
+    assert not any(word in pods for word in ("Coord__Database", "Coord__Voters", "Coord__ReplicaId", "init-db")), pods
+    pods = render("database: {secret: db}", "statefulset")
+    assert "name: db" in pods and "init-db" in pods and "Coord__Voters" in pods and "Coord__Cluster," not in pods, pods
 
 
 def test_backup_values():
@@ -167,19 +179,24 @@ def test_standalone(made):
     check_chart(made, "--set", "host=standalone")
 
 
+def test_cluster(made):
+    """the same with the default: silos of an Orleans cluster, without a database"""
+    check_chart(made)
+
+
 def test_orleans(made):
     """the same with silos of an Orleans cluster, whose membership is in PostgreSQL"""
     made.desk.shell(DATABASE)
     made.kubectl("create", "secret", "generic", "coord-database",
                  f"--from-literal=connection=Host={made.desk.address};Username=coord;Database=postgres")
-    check_chart(made)
+    check_chart(made, "--set", "database.secret=coord-database")
 
 
 def test_kustomize(made):
-    """the ensemble alone, by Kustomize, with an image of one's own"""
+    """the cluster by Kustomize, with an image of one's own"""
     made.fresh_disks()
     with tempfile.TemporaryDirectory() as folder:
-        base = os.path.relpath(servers.REPOSITORY / "deploy/kubernetes/standalone", os.path.realpath(folder))
+        base = os.path.relpath(servers.REPOSITORY / "deploy/kubernetes/cluster", os.path.realpath(folder))
         (Path(folder) / "kustomization.yaml").write_text(
             f"resources: [{base}]\nimages: [{{name: coord, newName: docker.io/library/coord, newTag: first}}]\n")
         made.kubectl("apply", "--kustomize", folder)
@@ -191,6 +208,7 @@ if __name__ == "__main__":
     machines.contain()
     options = suite.arguments(__doc__).parse_args()
     report = suite.Report("kubernetes")
-    suite.run_tests(report, options.match, [test_backup_values, test_admin_tls_values, test_rendered])
-    suite.run_with(site(), report, options.match, [test_standalone, test_orleans, test_kustomize])
+    suite.run_tests(report, options.match,
+                    [test_database_values, test_backup_values, test_admin_tls_values, test_rendered])
+    suite.run_with(site(), report, options.match, [test_standalone, test_cluster, test_orleans, test_kustomize])
     sys.exit(report.finish())

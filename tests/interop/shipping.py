@@ -155,7 +155,7 @@ def test_compose(folder):
     """the compose file is complete: all its services, networks, files and variables exist"""
     compose = servers.REPOSITORY / "deploy/docker/compose.yaml"
     found = json.loads(run(tools.find("docker-compose"), "-f", compose, "config", "--format=json"))["services"]
-    assert len(found) == 7, found.keys()
+    assert len(found) == 6, found.keys()
     for service in found.values():
         for volume in service.get("volumes", []):
             assert volume["type"] != "bind" or Path(volume["source"]).is_file(), volume

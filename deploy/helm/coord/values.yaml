@@ -1,5 +1,4 @@
-# `orleans`: silos of an Orleans cluster. Their membership is in PostgreSQL, and applications can call grains.
-# `standalone`: only the ensemble, without a database.
+# `orleans`: silos of an Orleans cluster, so applications can call grains too. `standalone`: only the ensemble.
 host: orleans
 
 # The number of voters: 1, 3, 5 or 7. It must never change. To add a voter later, use `coord member promote`.
@@ -18,9 +17,10 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# Only with `orleans`: the secret and its key with the connection string of PostgreSQL.
+# Only with `orleans`: to keep Orleans' membership in PostgreSQL, name the secret and its key with the connection string.
+# By default the silos keep it in their own tree. A release that already has a database keeps it.
 database:
-  secret: coord-database
+  secret: ""
   key: connection
 
 # The secret with the certificate that silos show each other (tls.crt, tls.key, ca.crt). cert-manager can create it.

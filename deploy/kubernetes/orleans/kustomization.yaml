@@ -1,5 +1,5 @@
-# Three silos whose membership is in PostgreSQL. Before: kubectl create namespace coord, and the secrets that
-# docs/DEPLOYMENT.md names. Then: kubectl apply -k deploy/kubernetes/orleans -n coord
+# Three silos whose membership is in PostgreSQL; ../cluster needs no database. Before: kubectl create namespace coord,
+# and the secrets that docs/DEPLOYMENT.md names. Then: kubectl apply -k deploy/kubernetes/orleans -n coord
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 labels:

@@ -49,10 +49,31 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- or $tls $only (ne .Values.clientCertificates.secret "") | ternary "HTTPS" "HTTP" -}}
 {{- end }}
 
+{{- /* The first members, by their names. */}}
+{{- define "coord.cluster" -}}
+{{- $name := include "coord.name" . -}}
+{{- range $i := until (int .Values.voters) }}
+{{- if $i }},{{ end }}{{ $name }}-{{ add1 $i }}.{{ $name }}-silos.{{ $.Release.Namespace }}.svc
+{{- end -}}
+{{- end }}
+
+{{- /* The secret with the connection string; empty without a database. An installed release keeps its own. */}}
+{{- define "coord.databaseSecret" -}}
+{{- if and (eq .Values.host "orleans") .Values.database.secret -}}
+{{- .Values.database.secret -}}
+{{- else if eq .Values.host "orleans" -}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "coord.name" .) -}}
+{{- range (first .spec.template.spec.containers).env -}}
+{{- if eq .name "Coord__Database" }}{{ ((.valueFrom).secretKeyRef).name }}{{ end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end }}
+
 {{- define "coord.databaseVariable" -}}
 - name: Coord__Database
   valueFrom:
-    secretKeyRef: {name: {{ .Values.database.secret }}, key: {{ .Values.database.key }}}
+    secretKeyRef: {name: {{ include "coord.databaseSecret" . }}, key: {{ .Values.database.key }}}
 {{- end }}
 
 {{- define "coord.confined" -}}

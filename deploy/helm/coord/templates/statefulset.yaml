@@ -7,7 +7,7 @@
 {{- /* New pods with other first voters would start a second, empty ensemble behind the same service. */}}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "coord.name" .) }}
 {{- range (first .spec.template.spec.containers).env }}
-{{- $host := get (dict "Coord__Voters" "orleans" "Coord__Members" "standalone") .name }}
+{{- $host := get (dict "Coord__Cluster" "orleans" "Coord__Voters" "orleans" "Coord__Members" "standalone") .name }}
 {{- $voters := .value | default "" | splitList "," | len }}
 {{- if and $host (or (ne $host $.Values.host) (ne $voters (int $.Values.voters))) }}
 {{- fail (printf "This ensemble began with host=%s and voters=%d. Keep both values. To change its voters, see docs/MEMBERSHIP.md." $host $voters) }}
@@ -22,6 +22,8 @@
 {{- fail (printf "Only %d of %d silos are ready, so a rolling update could cost the majority. Wait for them. Or set updateStrategy=OnDelete, and delete the pods one by one, the broken ones first." $ready (int .spec.replicas)) }}
 {{- end }}
 {{- end }}
+{{- $hasDatabase := include "coord.databaseSecret" . }}
+{{- $hasCluster := and (eq .Values.host "orleans") (not $hasDatabase) }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -30,7 +32,7 @@ metadata:
 spec:
   serviceName: {{ include "coord.name" . }}-silos
   replicas: {{ .Values.replicas }}
-  # The pods' numbers are the silos' ids, which start at 1.
+  # The pods' numbers are the first members' ids, which start at 1.
   ordinals:
     start: 1
   # All pods start at once, because an ensemble needs a majority to start.
@@ -82,7 +84,7 @@ spec:
       {{- with .Values.tolerations }}
       tolerations: {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- if eq .Values.host "orleans" }}
+      {{- if $hasDatabase }}
       initContainers:
         # Creates Orleans' tables, if they do not exist.
         - name: prepare
@@ -101,16 +103,27 @@ spec:
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           args: [up]
           env:
+            {{- if $hasCluster }}
+            - name: POD
+              valueFrom:
+                fieldRef: {fieldPath: metadata.name}
+            - {name: Coord__MemberAddress, value: "$(POD).{{ include "coord.name" . }}-silos.{{ .Release.Namespace }}.svc"}
+            - {name: Coord__Cluster, value: {{ include "coord.cluster" . | quote }}}
+            - {name: Coord__JoinIfUnlisted, value: "true"}
+            {{- else }}
             - name: Coord__ReplicaId
               valueFrom:
                 fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}
-            {{- if eq .Values.host "orleans" }}
+            {{- end }}
+            {{- if $hasDatabase }}
             {{- include "coord.databaseVariable" . | nindent 12 }}
+            - {name: Coord__Voters, value: {{ include "coord.voters" . | quote }}}
+            {{- end }}
+            {{- if eq .Values.host "orleans" }}
             - name: Coord__SiloAddress
               valueFrom:
                 fieldRef: {fieldPath: status.podIP}
             - {name: Coord__ClusterId, value: {{ include "coord.name" . }}}
-            - {name: Coord__Voters, value: {{ include "coord.voters" . | quote }}}
             - {name: Coord__SiloPort, value: "11111"}
             - {name: Coord__GrainClientPort, value: "30000"}
             - {name: Coord__LinkPort, value: "2888"}

@@ -28,11 +28,11 @@ public sealed class DependencyRuleTests
             "Primitives", "Jute", "Consensus", "Tree", "Replication", "Wal", "Gateway", "Tcp", "Grains",
             "Grains.Abstractions", "Membership", "Client", "Client.Grains", "Clustering",
         ],
-        ["Migration"] = ["Primitives", "Jute", "Consensus", "Tree", "Replication", "Wal", "Server", "Client"],
+        ["Migration"] = ["Primitives", "Jute", "Consensus", "Tree", "Replication", "Wal", "Server", "Client", "Cli"],
         ["SiloHost"] =
         [
             "Primitives", "Jute", "Consensus", "Tree", "Replication", "Wal", "Gateway", "Tcp", "Grains",
-            "Grains.Abstractions", "Server", "Migration",
+            "Grains.Abstractions", "Server", "Migration", "Cli",
         ],
         ["Testing"] = ["Primitives", "Consensus", "Tree", "Replication", "Gateway", "Server", "Client", "Recipes"],
         ["Aspire.Hosting"] = ["Server", "Client", "Client.Hosting"],

@@ -40,7 +40,7 @@ public sealed class DependencyRuleTests
         ["DistributedLock"] = ["Client", "Recipes"],
         ["RateLimiting"] = ["Primitives", "Client", "Recipes"],
         ["ServiceDiscovery"] = ["Client", "Recipes"],
-        ["Clustering"] = ["Primitives", "Client", "Membership"],
+        ["Clustering"] = ["Primitives", "Client", "Recipes", "Membership"],
         ["Client.Grains"] = ["Primitives", "Jute", "Client", "Grains.Abstractions", "Membership"],
         ["Recipes"] = ["Primitives", "Jute", "Client"],
         ["Client.Hosting"] = ["Primitives", "Client", "Recipes"],

@@ -311,6 +311,23 @@ public sealed class OwnSiloTests : IDisposable
         Assert.False(host.Services.GetRequiredService<CoordSilo>().Serving.IsCompleted);
     }
 
+    [Fact]
+    public void The_documented_lines_name_a_key_file_that_is_missing()
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
+        Exception ofSilo = Assert.Throws<CoordServerException>(() =>
+        {
+            builder.UseOrleans(silo => silo.UseCoordCluster("a.example,b.example,c.example", "ensemble.key", "data"));
+        });
+        builder = Host.CreateEmptyApplicationBuilder(new());
+        Exception ofClient = Assert.Throws<CoordServerException>(() =>
+        {
+            builder.UseOrleansClient(client => client.UseCoordCluster("a.example,b.example,c.example", "ensemble.key"));
+        });
+        Assert.All(
+            [ofSilo, ofClient], static e => Assert.Contains("key new ensemble.key", e.Message, StringComparison.Ordinal));
+    }
+
     private static IHost Build(params Action<ISiloBuilder>[] steps)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());

@@ -20,7 +20,6 @@ public sealed partial class SettingsTests
         { "RemoveObserversAfterMs", "60000" },
         { "LinkPort", "2888" },
         { "Members", "1=127.0.0.1:2888" },
-        { "Join", "true" },
         { "EnsembleName", "mine" },
     };
 

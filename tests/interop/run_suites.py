@@ -76,6 +76,7 @@ SUITES = {
     "mistakes": ("mistakes.py", 20),
     "lagging": ("lagging.py", 10),
     "floods": ("floods.py", 20),
+    "own-cluster": ("own_cluster.py", 60),
     "neighbours": ("neighbours.py", 40),
 }
 # Clients against three silos of an Orleans cluster.
@@ -96,7 +97,8 @@ LONG_ONLY = {"released-programs", "portable",
              "dashboard", "operating", "recovery", "backup", "chaos", "diskless", "dotnet-orleans", "kazoo-orleans",
              "clouds",
              "zkcli-orleans", "cclient-orleans", "neighbours", "crowds", "floods", "bursts", "disks", "lagging",
-             "mistakes", "conformance-orleans", "growth", "fulltrees", "herds", "prepared"}
+             "mistakes", "conformance-orleans", "growth", "fulltrees", "herds", "prepared",
+             "own-cluster"}
 # What `--long` adds.
 LONGER = {
     "kill9": ["--rounds", "100"],

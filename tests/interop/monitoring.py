@@ -142,11 +142,15 @@ def test_paused_voters():
     """a leader whose voters are paused does not send the operator to voters without a link, of which there are none"""
     with running(servers.ensemble(3)) as members:
         [leader] = [member for member in members if "\ncoord_is_leader 1\n" in figures(member)]
-        for member in members:
-            if member is not leader:
-                os.kill(member.pid, signal.SIGSTOP)
-        suite.eventually(lambda: "no longer leads" in leader.log.read_text(), "the leader to step down")
-        [line] = [line for line in leader.log.read_text().splitlines() if "no longer leads" in line]
+        paused = [member.pid for member in members if member is not leader]
+        try:
+            for pid in paused:
+                os.kill(pid, signal.SIGSTOP)
+            suite.eventually(lambda: "no longer leads" in leader.log.read_text(), "the leader to step down")
+        finally:
+            for pid in paused:
+                os.kill(pid, signal.SIGCONT)
+        line = next(line for line in leader.log.read_text().splitlines() if "no longer leads" in line)
         assert ("paused or overloaded" if "not linked: none" in line else "that are not linked") in line, line
 
 

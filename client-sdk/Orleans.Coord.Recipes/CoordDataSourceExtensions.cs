@@ -29,6 +29,9 @@ public static class CoordDataSourceExtensions
         this CoordDataSource source, string path, int places, string identifier = "") =>
         new(source, path, places, identifier);
 
+    /// <inheritdoc cref="CoordLease(CoordDataSource, string)"/>
+    public static CoordLease CreateLease(this CoordDataSource source, string path) => new(source, path);
+
     /// <inheritdoc cref="CoordElection(CoordDataSource, string, string, LockLayout)"/>
     public static CoordElection CreateElection(
         this CoordDataSource source, string path, string candidate, LockLayout layout = LockLayout.Kazoo) =>

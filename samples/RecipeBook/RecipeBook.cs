@@ -100,6 +100,23 @@ internal abstract class RecipeBook
         await seat.SetAsync("ann, back at noon"u8.ToArray());
     }
 
+    public async Task LeaseAsync(CoordDataSource coord)
+    {
+        CoordLease deploy = coord.CreateLease("/leases/deploy");
+        if (await deploy.TryAcquireAsync("pipeline 41", TimeSpan.FromMinutes(10)) is { } grant)
+        {
+            // Any process that knows the token can do these.
+            LeaseGrant? renewed = await deploy.TryRenewAsync(grant.FencingToken);   // null if somebody else has it
+            await deploy.ReleaseAsync(grant.FencingToken);
+        }
+    }
+
+    public void Jobs(IHostApplicationBuilder builder)
+    {
+        builder.Services.AddCoordClient();
+        builder.Services.AddCoordJob<Report>("0 3 * * *", job => job.TimeZone = "Europe/Berlin");
+    }
+
     public CoordQueue QueueWithRetries(CoordClient client)
     {
         var orders = new CoordQueue(client, "/queues/orders", new CoordQueueOptions
@@ -246,6 +263,17 @@ internal abstract class RecipeBook
     internal interface IOtherStore
     {
         Task WriteAsync(string row, long token);
+    }
+
+    internal interface IReports
+    {
+        Task WriteAsync(DateTimeOffset day, long token, CancellationToken cancellationToken);
+    }
+
+    public sealed class Report(IReports reports) : ICoordJob
+    {
+        public Task RunAsync(CoordJobRun run, CancellationToken cancellationToken) =>
+            reports.WriteAsync(run.ScheduledFor, run.FencingToken, cancellationToken);
     }
 
     internal sealed class Scheduler(CoordDataSource source) : LeaderBackgroundService(source, "/election/scheduler")

@@ -1,0 +1,35 @@
+namespace Orleans.Coord.Client.Hosting;
+
+/// <summary>One run of a job.</summary>
+public abstract class CoordJobRun
+{
+    /// <summary>For tests that replace it. The host creates its own.</summary>
+    protected CoordJobRun()
+    {
+    }
+
+    /// <summary>The occurrence: when the schedule wanted this run. A repeated run has the same one.</summary>
+    public abstract DateTimeOffset ScheduledFor { get; }
+
+    /// <summary>Which run of this occurrence it is, from 1.</summary>
+    public abstract int Attempt { get; }
+
+    /// <summary>Higher for each later run of the job. Other stores can use it to refuse a late write.</summary>
+    public abstract long FencingToken { get; }
+
+    /// <summary>
+    /// Starts a transaction that happens only while this run has the job. Its first two operations are that check.
+    /// </summary>
+    public abstract CoordTransaction CreateGuardedTransaction();
+
+    /// <summary>
+    /// Records the occurrence as finished, together with other writes: both happen or neither. So those writes happen
+    /// exactly once. Without this call the occurrence is finished when the job returns, and a crash between its last
+    /// write and that record repeats it.
+    /// </summary>
+    /// <param name="with">Adds the writes.</param>
+    /// <param name="cancellationToken">Stops waiting. The writes may still happen.</param>
+    /// <exception cref="TransactionFailedException">The run no longer has the job, or a write was refused.</exception>
+    /// <exception cref="SessionLostException">The session has expired.</exception>
+    public abstract Task CompleteAsync(Action<CoordTransaction> with, CancellationToken cancellationToken = default);
+}

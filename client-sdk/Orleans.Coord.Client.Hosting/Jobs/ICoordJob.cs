@@ -1,0 +1,14 @@
+namespace Orleans.Coord.Client.Hosting;
+
+/// <summary>
+/// Work that runs on a schedule, in one of all the processes that have added it with <c>AddCoordJob</c>. Each run gets
+/// an instance from a service scope of its own.
+/// </summary>
+public interface ICoordJob
+{
+    /// <summary>Does the work of one occurrence. An exception is logged, and the run is tried again.</summary>
+    /// <param name="run">Which occurrence this is, and the run's fencing token.</param>
+    /// <param name="cancellationToken">Cancelled when the host stops, when the run's time is over, or when this process
+    /// loses the job, before another can have it. Throw then: a run that returns has finished.</param>
+    Task RunAsync(CoordJobRun run, CancellationToken cancellationToken);
+}

@@ -1,0 +1,239 @@
+using System.Collections.Concurrent;
+using System.Globalization;
+using System.Text.Json.Nodes;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
+using Microsoft.Extensions.Time.Testing;
+using Orleans.Coord.Client.Hosting;
+
+namespace Orleans.Coord.Server.Tests;
+
+/// <summary>Jobs in real hosts, by a clock that the test moves.</summary>
+public sealed class JobTests : WithOneServer
+{
+    private const string Path = "/scheduled-jobs/Report";
+    private readonly FakeTimeProvider _clock = new(At("2030-03-29 12:00"));
+    private readonly Journal _journal = new();
+
+    [Theory]
+    // 02:30 does not exist in Berlin on 31 March, and exists twice on 27 October.
+    [InlineData("30 2 * * *", "2030-03-29 12:00", "2030-03-30 01:30", "2030-03-31 01:00", "2030-04-01 00:30")]
+    [InlineData("30 2 * * *", "2030-10-25 12:00", "2030-10-26 00:30", "2030-10-27 00:30", "2030-10-28 01:30")]
+    [InlineData("30 * * * *", "2030-10-26 23:45", "2030-10-27 00:30", "2030-10-27 01:30", "2030-10-27 02:30")]
+    public async Task Daylight_saving_neither_drops_nor_doubles_a_run(string cron, string start, params string[] runs)
+    {
+        _clock.SetUtcNow(At(start));
+        await using Running host = await StartAsync(cron, static job => job.TimeZone = "Europe/Berlin");
+        foreach (DateTimeOffset due in runs.Select(At))
+        {
+            await NextIsAsync(due);
+            _clock.SetUtcNow(due);
+            await RanAsync(due, "succeeded");
+        }
+
+        Assert.Equal(runs.Select(At), _journal.Runs.Select(static run => run.ScheduledFor));
+    }
+
+    [Theory]
+    [InlineData(MissedOccurrences.All, "15:30", 13, 14, 15, 16)]
+    [InlineData(MissedOccurrences.Once, "15:30", 15, 16)]
+    [InlineData(MissedOccurrences.Skip, "15:30", 16)]
+    [InlineData(MissedOccurrences.Skip, "15:01", 15, 16)]
+    public async Task Missed_occurrences_follow_the_rule(MissedOccurrences rule, string back, params int[] hours)
+    {
+        await using (await StartAsync("@hourly", job => job.Missed = rule))
+        {
+            await NextIsAsync(Hour(13));
+        }
+
+        _clock.SetUtcNow(At($"2030-03-29 {back}"));
+        await using Running host = await StartAsync("@hourly", job => job.Missed = rule);
+        await NextIsAsync(Hour(16));
+        _clock.SetUtcNow(Hour(16));
+        await RanAsync(Hour(16), "succeeded");
+        Assert.Equal(hours.Select(Hour), _journal.Runs.Select(static run => run.ScheduledFor));
+    }
+
+    [Fact]
+    public async Task A_new_schedule_has_missed_nothing()
+    {
+        await using (await StartAsync("0 3 * * *", static job => job.Missed = MissedOccurrences.All))
+        {
+            await NextIsAsync(At("2030-03-30 03:00"));
+        }
+
+        _clock.SetUtcNow(At("2030-03-29 15:30"));
+        await using Running host = await StartAsync("@hourly", static job => job.Missed = MissedOccurrences.All);
+        await NextIsAsync(Hour(16));
+        Assert.Empty(_journal.Runs);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Another_host_repeats_the_run_of_one_that_died_unless_that_is_forbidden(bool atMostOnce)
+    {
+        _journal.Work = static (run, lost) =>
+            run.Attempt == 1 ? Task.Delay(Timeout.Infinite, lost) : Task.CompletedTask;
+        await using Running first = await StartAsync("@hourly", job => job.AtMostOnce = atMostOnce);
+        await NextIsAsync(Hour(13));
+        await using Running second = await StartAsync("@hourly", job => job.AtMostOnce = atMostOnce);
+        await ChildrenAsync($"{Path}/runners", 2);
+        _clock.SetUtcNow(Hour(13));
+        await RanAsync(Hour(13), "running");
+        await Eventually.TrueAsync(() => !_journal.Runs.IsEmpty, "the run has begun");
+        await Server.ExpireSessionAsync(first.Source.Current);
+
+        await RanAsync(Hour(13), atMostOnce ? "abandoned" : "succeeded");
+        await NextIsAsync(Hour(14));
+        CoordJobRun[] runs = [.. _journal.Runs];
+        Assert.Equal(atMostOnce ? [1] : [1, 2], runs.Select(static run => run.Attempt));
+        Assert.True(atMostOnce || runs[1].FencingToken > runs[0].FencingToken);
+        foreach (CoordJobRun run in runs)
+        {
+            await Assert.ThrowsAnyAsync<CoordException>(
+                () => run.CreateGuardedTransaction().Create("/late").CommitAsync());
+        }
+    }
+
+    [Fact]
+    public async Task A_run_that_has_completed_with_its_writes_is_not_repeated()
+    {
+        _journal.Work = static async (run, lost) =>
+        {
+            await run.CompleteAsync(static with => with.Create("/done"), lost);
+            await Task.Delay(Timeout.Infinite, lost);
+        };
+        await using (await StartAsync("@hourly"))
+        {
+            await NextIsAsync(Hour(13));
+            _clock.SetUtcNow(Hour(13));
+            await RanAsync(Hour(13), "succeeded");
+        }
+
+        Assert.NotNull(await Other.ExistsAsync("/done"));
+        await using Running next = await StartAsync("@hourly");
+        _journal.Work = static (_, _) => Task.CompletedTask;
+        _clock.SetUtcNow(Hour(14));
+        await RanAsync(Hour(14), "succeeded");
+        Assert.Equal([Hour(13), Hour(14)], _journal.Runs.Select(static run => run.ScheduledFor));
+    }
+
+    [Fact]
+    public async Task An_exception_is_backed_off_and_is_neither_the_end_of_the_host_nor_a_lost_session()
+    {
+        _journal.Work = static (run, timeout) => run.Attempt switch
+        {
+            1 => throw new SessionLostException("/elsewhere"),
+            2 => throw new OperationCanceledException(),
+            _ => Task.Delay(Timeout.Infinite, timeout),
+        };
+        await using Running host = await StartAsync(
+            "@hourly",
+            static job => (job.RetryDelay, job.Timeout) = (TimeSpan.FromMinutes(1), TimeSpan.FromMinutes(5)));
+        await NextIsAsync(Hour(13));
+        LockContender? leader = await Source.CreateElection($"{Path}/runners", "").GetLeaderAsync();
+        foreach (int minute in (int[])[0, 1, 3])
+        {
+            await NextIsAsync(Hour(13).AddMinutes(minute));
+            _clock.SetUtcNow(Hour(13).AddMinutes(minute));
+        }
+
+        await Eventually.TrueAsync(() => _journal.Runs.Count == 3, "the third run has begun");
+        _clock.Advance(TimeSpan.FromMinutes(5));
+        await RanAsync(Hour(13), "failed");
+        await NextIsAsync(Hour(14));
+        Assert.StartsWith(
+            "TimeoutException: ", (string?)(await StateAsync())["last"]!["error"], StringComparison.Ordinal);
+        Assert.Equal(leader, await Source.CreateElection($"{Path}/runners", "").GetLeaderAsync());
+    }
+
+    [Theory]
+    [InlineData("0 3 * *", "UTC", 1, "'0 3 * *' is not a cron expression")]
+    [InlineData("0 25 * * *", "UTC", 1, "'0 25 * * *' is not a cron expression")]
+    [InlineData("H 3 * * *", "UTC", 1, "'H 3 * * *' is not a cron expression")]
+    [InlineData(null, "UTC", 1, "'' is not a cron expression")]
+    [InlineData("0 3 30 2 *", "UTC", 1, "'0 3 30 2 *' never occurs")]
+    [InlineData("0 3 * * *", "Europe/Atlantis", 1, "This machine does not know the time zone 'Europe/Atlantis'")]
+    [InlineData("0 3 * * *", "UTC", -1, "Timeout is -00:00:01")]
+    public async Task Bad_input_stops_the_start_and_names_the_job(string? cron, string zone, int seconds, string reason)
+    {
+        OptionsValidationException error = await Assert.ThrowsAsync<OptionsValidationException>(
+            () => StartAsync(cron!, job => (job.TimeZone, job.Timeout) = (zone, TimeSpan.FromSeconds(seconds))));
+        Assert.StartsWith($"The job 'Report' cannot start. {reason}", error.Message, StringComparison.Ordinal);
+    }
+
+    private static DateTimeOffset At(string utc) => DateTimeOffset.Parse($"{utc}Z", CultureInfo.InvariantCulture);
+
+    private static DateTimeOffset Hour(int hour) => At($"2030-03-29 {hour}:00");
+
+    private async Task<JsonNode> StateAsync() =>
+        JsonNode.Parse(await Other.TryGetAsync(Path) is { Data.Length: > 0 } node ? node.GetText() : "{}")!;
+
+    private Task NextIsAsync(DateTimeOffset due) =>
+        Eventually.TrueAsync(async () => (DateTimeOffset?)(await StateAsync())["next"] == due, $"{due} is next");
+
+    private Task RanAsync(DateTimeOffset occurrence, string outcome) => Eventually.TrueAsync(
+        async () => (await StateAsync())["last"] is { } last
+            && (DateTimeOffset?)last["scheduledFor"] == occurrence && (string?)last["outcome"] == outcome,
+        $"the run for {occurrence} is {outcome}");
+
+    private async Task<Running> StartAsync(string cron, Action<CoordJobOptions>? configure = null)
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddSingleton(_journal).AddSingleton<TimeProvider>(new Catching(_clock));
+        builder.Services.AddCoordClient(options =>
+        {
+            options.ConnectionString = Server.ConnectionString;
+            options.ConnectTimeout = options.OperationTimeout = Timeout.InfiniteTimeSpan;
+            options.AttemptTimeout = TimeSpan.FromDays(20);
+        });
+        builder.Services.AddCoordJob<Report>(cron, configure);
+        var host = new Running(builder.Build());
+        await host.Host.StartAsync();
+        return host;
+    }
+
+    internal sealed class Report(Journal journal) : ICoordJob
+    {
+        public Task RunAsync(CoordJobRun run, CancellationToken cancellationToken)
+        {
+            Func<CoordJobRun, CancellationToken, Task> work = journal.Work;
+            journal.Runs.Enqueue(run);
+            return work(run, cancellationToken);
+        }
+    }
+
+    internal sealed class Journal
+    {
+        public ConcurrentQueue<CoordJobRun> Runs { get; } = new();
+
+        public Func<CoordJobRun, CancellationToken, Task> Work { get; set; } = static (_, _) => Task.CompletedTask;
+    }
+
+    // The test may move the clock between a runner's look at it and the start of its timer. So the runner's waits
+    // of a minute end after a moment of real time. It then looks at the clock again.
+    private sealed class Catching(FakeTimeProvider clock) : TimeProvider
+    {
+        public override DateTimeOffset GetUtcNow() => clock.GetUtcNow();
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+            dueTime == TimeSpan.FromMinutes(1)
+                ? base.CreateTimer(callback, state, TimeSpan.FromMilliseconds(20), period)
+                : dueTime > TimeSpan.FromMinutes(1)
+                    ? clock.CreateTimer(callback, state, dueTime, period)
+                    : base.CreateTimer(callback, state, dueTime, period);
+    }
+
+    private sealed record Running(IHost Host) : IAsyncDisposable
+    {
+        public CoordDataSource Source => Host.Services.GetRequiredService<CoordDataSource>();
+
+        public async ValueTask DisposeAsync()
+        {
+            await Host.StopAsync();
+            await ((IAsyncDisposable)Host).DisposeAsync();
+        }
+    }
+}

@@ -23,6 +23,12 @@ internal static class EnsembleServices
             return new CoordDataSource(options);
         });
 
+    /// <summary>The application's own data source.</summary>
+    /// <exception cref="InvalidOperationException">It has none.</exception>
+    public static CoordDataSource GetApplicationSource(this IServiceProvider provider, string user) =>
+        provider.GetService<CoordDataSource>() ?? throw new InvalidOperationException(
+            $"{user} needs a CoordDataSource. Call UseCoordCluster, or services.AddCoordClient.");
+
     /// <summary>The root of everything that ends with the cluster.</summary>
     public static string GetClusterRoot(this IServiceProvider provider) =>
         "/orleans/" + provider.GetRequiredService<IOptions<ClusterOptions>>().Value.ClusterId;

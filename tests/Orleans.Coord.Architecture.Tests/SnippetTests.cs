@@ -12,7 +12,10 @@ public sealed class SnippetTests
     [MemberData(nameof(Pages))]
     public void Examples_of_a_recipes_page_are_compiled_in_a_sample(string page)
     {
-        int examples = CheckExamples($"docs/recipes/{page}", "samples/RecipeBook/RecipeBook.cs");
+        int examples = CheckExamples(
+            $"docs/recipes/{page}",
+            "samples/RecipeBook/RecipeBook.cs",
+            "tests/Orleans.Coord.Clustering.Tests/RecipeExamples.cs");
         Assert.True(examples > 0 || page == "README.md", $"{page} has no example");
     }
 

@@ -1,0 +1,47 @@
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Coord.Client;
+using Orleans.Coord.Recipes;
+using Orleans.Storage;
+
+namespace Orleans.Coord.Clustering;
+
+/// <summary>
+/// A singleton with a state that only the lock's holder can write. So a duplicate or frozen activation changes nothing.
+/// The state is one znode, as the silo's <see cref="IGrainStorageSerializer"/> writes it, so keep it small.
+/// </summary>
+/// <typeparam name="TState">The state's type.</typeparam>
+public abstract class SingletonGrain<TState> : SingletonGrain
+    where TState : new()
+{
+    /// <summary>
+    /// The state. It is read again each time that the work begins, and is current only while
+    /// <see cref="SingletonGrain.Hold"/> is set. In a call, await <see cref="SingletonGrain.WaitForHoldAsync"/> first.
+    /// </summary>
+    protected TState State { get; set; } = new();
+
+    private IGrainStorageSerializer Serializer => ServiceProvider.GetRequiredService<IGrainStorageSerializer>();
+
+    /// <summary>Stores <see cref="State"/>, if this activation still holds the lock.</summary>
+    /// <param name="cancellationToken">Stops waiting. The write may still happen.</param>
+    /// <exception cref="InvalidOperationException">This activation does not hold the lock.</exception>
+    /// <exception cref="CoordException">The lock was lost meanwhile, or the servers refuse or do not
+    /// answer.</exception>
+    protected Task WriteStateAsync(CancellationToken cancellationToken = default)
+    {
+        CoordHandle hold = Hold ?? throw new InvalidOperationException(
+            $"This activation of {this.GetGrainId()} does not hold its lock, so it cannot write its state.");
+        return hold.CreateGuardedTransaction()
+            .Set(Keeper.PathOf(this.GetGrainId()), Serializer.Serialize(State).ToMemory())
+            .CommitAsync(cancellationToken);
+    }
+
+    // The session that got the lock has seen all writes of earlier holders. If it is lost, nothing can be written.
+    private protected override async Task PrepareAsync(CancellationToken lost)
+    {
+        ZnodeData? stored =
+            await Keeper.Source.CreateValue(Keeper.PathOf(this.GetGrainId())).GetAsync(lost).ConfigureAwait(true);
+        State = stored is null || stored.Data.IsEmpty
+            ? new()
+            : Serializer.Deserialize<TState>(new BinaryData(stored.Data)) ?? new();
+    }
+}

@@ -1,0 +1,129 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.Logging;
+using Orleans.Coord.Client;
+using Orleans.Coord.Recipes;
+using Orleans.Metadata;
+
+namespace Orleans.Coord.Clustering;
+
+/// <summary>What <c>AddCoordSingleton</c> was called with.</summary>
+internal sealed record AddedSingleton(Type Class, string Key);
+
+/// <summary>
+/// Keeps the singletons active. Each silo watches their locks, and calls a grain while nobody holds its lock. Orleans
+/// then finds the activation or makes one. When the silo stops, this ends the work of its own activations first, while
+/// their sessions can still release the locks.
+/// </summary>
+internal sealed partial class SingletonKeeper : ILifecycleParticipant<ISiloLifecycle>, IDisposable
+{
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250);
+
+    // A call to a dead silo is not answered until the cluster knows. The next call may find another silo before that.
+    private static readonly TimeSpan CallPatience = TimeSpan.FromSeconds(1);
+
+    private readonly CancellationTokenSource _stop = new();
+    private readonly ConcurrentDictionary<Task, bool> _running = new();
+    private readonly HashSet<GrainId> _grains;
+    private readonly IGrainFactory _factory;
+    private readonly ILogger _log;
+    private readonly string _root;
+    private readonly string _silo;
+
+    public SingletonKeeper(
+        IEnumerable<AddedSingleton> added, GrainTypeResolver types, IGrainFactory factory, ILocalSiloDetails silo,
+        IServiceProvider services, ILogger<SingletonKeeper> log)
+    {
+        _grains = [.. added.Select(one => GrainId.Create(types.GetGrainType(one.Class), one.Key))];
+        (_factory, _log, _silo) = (factory, log, silo.SiloAddress.ToParsableString());
+        _root = $"{services.GetServiceRoot()}/singletons";
+        Source = services.GetApplicationSource("AddCoordSingleton");
+        Stopping = _stop.Token;
+    }
+
+    public CoordDataSource Source { get; }
+
+    /// <summary>Cancelled when the silo begins to stop.</summary>
+    public CancellationToken Stopping { get; }
+
+    public bool Keeps(GrainId grain) => _grains.Contains(grain);
+
+    /// <summary>The znode with a singleton's state.</summary>
+    public string PathOf(GrainId grain) => $"{_root}/{GrainNames.NameOf(grain)}";
+
+    public CoordElection ElectionOf(GrainId grain) => Source.CreateElection($"{PathOf(grain)}/lock", _silo);
+
+    /// <summary>Makes the silo's stop wait for a task that ends with <see cref="Stopping"/>.</summary>
+    public void Track(Task task)
+    {
+        _running[task] = true;
+        _ = task.ContinueWith(ended => _running.TryRemove(ended, out _), TaskScheduler.Default);
+    }
+
+    public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(
+        nameof(SingletonKeeper),
+        ServiceLifecycleStage.Active,
+        _ =>
+        {
+            foreach (GrainId grain in _grains)
+            {
+                Track(Task.Run(() => KeepAsync(grain), CancellationToken.None));
+            }
+
+            return Task.CompletedTask;
+        },
+        async limit =>
+        {
+            await _stop.CancelAsync().ConfigureAwait(false);
+            await Task.WhenAll(_running.Keys).WaitAsync(limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        });
+
+    // A silo that is disposed without a stop must end the loops too.
+    public void Dispose() => _ = _stop.CancelAsync();
+
+    private async Task KeepAsync(GrainId grain)
+    {
+        CoordElection election = ElectionOf(grain);
+        string? logged = null;
+        while (!Stopping.IsCancellationRequested)
+        {
+            try
+            {
+                await foreach (LockContender? holder in election.WatchLeaderAsync(Stopping).ConfigureAwait(false))
+                {
+                    if (holder is null)
+                    {
+                        await WakeAsync(grain).ConfigureAwait(false);
+                        break;
+                    }
+
+                    logged = null;
+                }
+            }
+            catch (Exception e) when (!Stopping.IsCancellationRequested)
+            {
+                LogNotWoken(e.GetType().Name == logged ? LogLevel.Debug : LogLevel.Warning, grain, e);
+                logged = e.GetType().Name;
+            }
+            catch (Exception) when (Stopping.IsCancellationRequested)
+            {
+                return;
+            }
+
+            await Task.Delay(Pause, Stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task WakeAsync(GrainId grain)
+    {
+        Task call = _factory.GetGrain<ISingletonGrain>(grain).WakeAsync();
+        call.Ignore();
+        await call.WaitAsync(CallPatience, Stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (call.IsCompleted)
+        {
+            await call.ConfigureAwait(false);
+        }
+    }
+
+    [LoggerMessage(EventId = 644, Message = "Could not activate the singleton {Grain}. This silo keeps trying")]
+    private partial void LogNotWoken(LogLevel level, GrainId grain, Exception error);
+}

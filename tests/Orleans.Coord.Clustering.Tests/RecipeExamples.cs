@@ -1,0 +1,45 @@
+using Orleans.Coord.Recipes;
+using Orleans.Hosting;
+
+namespace Orleans.Coord.Clustering.Tests.Examples;
+
+// The examples of docs/recipes that need Orleans, word for word. A test compares the two.
+public sealed class Importer : SingletonGrain<ImportState>
+{
+    protected override async Task RunAsync(CoordHandle hold, CancellationToken lost)
+    {
+        while (true)
+        {
+            State.Position = await Feed.ImportAsync(State.Position, hold.FencingToken, lost);
+            await WriteStateAsync(lost);             // refused once the lock is lost
+        }
+    }
+}
+
+public sealed class ImportState
+{
+    public long Position { get; set; }
+}
+
+public sealed class Printing : Grain
+{
+    public static void Configure(ISiloBuilder silo)
+    {
+        silo.AddCoordSingleton<Importer>();
+
+        silo.UseCoordLeaseProvider();
+        silo.AddMemoryStreams("events", streams => streams.UseLeaseBasedQueueBalancer());
+    }
+
+    public async Task<bool> ReserveAsync()
+    {
+        CoordHandle? printer = await this.TryAcquireLockAsync("/locks/printer");
+        return printer is not null;
+    }
+}
+
+internal static class Feed
+{
+    public static Task<long> ImportAsync(long position, long token, CancellationToken lost) =>
+        Task.FromResult(position + token).WaitAsync(lost);
+}

@@ -109,6 +109,29 @@ public sealed class RunningServersTests : IDisposable
     }
 
     [Fact]
+    public async Task Jobs_are_shown_with_their_last_and_next_run()
+    {
+        await using CoordTestServer server = await CoordTestServer.StartAsync();
+        await using CoordClient client = await server.ConnectAsync(_patient);
+        await new CoordValue(client, "/scheduled-jobs/junk").SetAsync("[1]"u8.ToArray());
+        await new CoordValue(client, "/scheduled-jobs/Report").SetAsync(Encoding.UTF8.GetBytes("""
+            {"schedule":"0 3 * * *","timeZone":"UTC","next":"2031-06-15T03:00:00+00:00","last":{"attempt":2,
+            "runner":"web-1:7","startedAt":"2030-06-15T03:00:00+00:00","outcome":"retrying","error":"full\u001b[2J"}}
+            """));
+        await new CoordLock(client, "/scheduled-jobs/Report/runners").AcquireAsync();
+        _coord.Environment["COORD_SERVERS"] = server.ConnectionString;
+
+        Assert.True(await RunAsync("jobs") == ExitCode.Ok, Said);
+        Assert.Matches(
+            @"Report\s+0 3 \* \* \* UTC\s+2030-06.*retrying \(attempt 2\)\s+web-1:7\s+2031-06.*\s1\s+full \[2J", Said);
+        Assert.Contains("/scheduled-jobs/junk does not hold the state of a job", Said, StringComparison.Ordinal);
+        _coord.Out.GetStringBuilder().Clear();
+        Assert.True(await RunAsync("jobs", "--json") == ExitCode.Ok, Said);
+        using JsonDocument answer = JsonDocument.Parse(_coord.Out.ToString());
+        Assert.Equal("retrying", Assert.Single(answer.RootElement.EnumerateArray()).GetProperty("outcome").GetString());
+    }
+
+    [Fact]
     public async Task Why_a_server_with_TLS_is_not_reached_is_told_with_a_remedy()
     {
         string mine = Path.Combine(_folder, "mine"), others = Path.Combine(_folder, "others");

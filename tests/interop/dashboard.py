@@ -35,7 +35,10 @@ AXE = "axe-core@4.14.1"
 # The clients say nothing while a page is looked at.
 SESSION_MS = 600_000
 VIEWS = {"overview": "Figures", "locks": "/locks/report", "sessions": "0x", "tree=%2Fapp": "host=db1",
-         "elections": " won"}
+         "jobs": "Report", "elections": " won"}
+REPORT = {"schedule": "0 3 * * *", "timeZone": "Europe/Berlin", "next": "2031-06-15T03:00:00+02:00",
+          "last": {"attempt": 2, "runner": "web-1:7", "startedAt": "2030-06-15T01:00:00.1234567+00:00",
+                   "outcome": "retrying", "error": "IOException: <b>full"}}
 JOBS = 12_000
 
 
@@ -91,6 +94,8 @@ def fill(server):
     for client, who in ((first, b"worker-1"), (second, b"worker-2")):
         client.must(zkwire.create(f"/locks/report/{LOCK}", who, 3))
     second.must(zkwire.get("/app", watch=True))
+    first.must(zkwire.create("/scheduled-jobs", b""))
+    first.must(zkwire.create("/scheduled-jobs/Report", json.dumps(REPORT).encode()))
     first.must(zkwire.create("/jobs", b""))
     for start in range(0, JOBS, 1000):
         first.must(zkwire.multi(*(zkwire.create(f"/jobs/job-{i:05}", b"") for i in range(start, start + 1000))))
@@ -155,6 +160,22 @@ def test_members_and_locks(group, axe):
         page.wait_for(f"document.body.innerText.includes('Session {name} is ended')", "the end of the session")
         show(page, "#locks", "nobody waits")
         assert "worker-2" in page.text() and "worker-1" not in page.text(), page.text()
+        assert page.complaints == [], page.complaints
+
+
+def test_jobs(group, _):
+    """a scheduled job: its last and next run, its runner, its outcome and its hosts"""
+    with Browser(1400, 1000) as page:
+        group.log_in(page, group.members[0])
+        show(page, "#jobs", "retrying (attempt 2): IOException: <b>full")
+        cells = page.run("[...document.querySelectorAll('main td')].map((one) => one.innerText)")
+        assert (cells[0], cells[1], cells[4], cells[6]) == ("Report", "0 3 * * * Europe/Berlin", "web-1:7", "0"), cells
+        assert "2030" in cells[2] and "2031" in cells[5], cells
+        group.second.must(zkwire.create("/scheduled-jobs/Report/runners", b""))
+        group.second.must(zkwire.create(f"/scheduled-jobs/Report/runners/{LOCK}0000000000", b"web-1:7", 1))
+        page.wait_for("document.querySelector('main td:last-child').innerText === '1'", "one host")
+        picture(page, "desktop-jobs")
+        group.second.must(zkwire.delete(f"/scheduled-jobs/Report/runners/{LOCK}0000000000"))
         assert page.complaints == [], page.complaints
 
 

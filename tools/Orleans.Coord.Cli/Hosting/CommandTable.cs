@@ -15,9 +15,9 @@ internal static class CommandTable
             new MoveCommand(), new AclCommand(), new DumpCommand(), new LoadCommand(),
         ]),
         ("Operate", [
-            new StatusCommand(), new TopCommand(), new SessionsCommand(), new LocksCommand(), new MemberCommand(),
-            new DoctorCommand(), new BenchCommand(), new DashboardCommand(), new SnapshotCommand(), new CertCommand(),
-            new SupportCommand(),
+            new StatusCommand(), new TopCommand(), new SessionsCommand(), new LocksCommand(), new JobsCommand(),
+            new MemberCommand(), new DoctorCommand(), new BenchCommand(), new DashboardCommand(), new SnapshotCommand(),
+            new CertCommand(), new SupportCommand(),
         ]),
         ("Terminal", [
             new ShellCommand(), new CompletionCommand(),

@@ -5,10 +5,11 @@ import { overview } from './overview.js';
 import { tree } from './tree.js';
 import { sessions } from './sessions.js';
 import { locks } from './locks.js';
+import { jobs } from './jobs.js';
 import { elections } from './elections.js';
 
 const PERIOD_MS = 2000;
-const views = { overview, locks, sessions, tree, elections };
+const views = { overview, locks, jobs, sessions, tree, elections };
 const main = document.getElementById('main');
 const state = document.getElementById('state');
 const tabs = document.getElementById('tabs');

@@ -1,0 +1,141 @@
+#!/usr/bin/env python3
+"""Three silo processes run a singleton, a job of one second and a lease (samples/ClusterDuties) through faults."""
+
+import base64
+import contextlib
+import os
+import re
+import signal
+import sys
+import tempfile
+from pathlib import Path
+
+import servers
+import suite
+import zkwire
+from samples import Sample
+
+SAMPLE = "ClusterDuties"
+LEASE_MS = 10_000
+
+
+class Cluster(contextlib.ExitStack):
+    """The three silos, and all processes that they have had."""
+
+    def __init__(self):
+        super().__init__()
+        self.folder = Path(self.enter_context(tempfile.TemporaryDirectory(prefix="duties-")))
+        self.key = self.folder / "cluster.key"
+        self.key.touch(mode=0o600)
+        self.key.write_bytes(base64.b64encode(os.urandom(32)))
+        self.addresses = [f"127.0.0.1:{servers.free_port()}" for _ in range(3)]
+        self.ports = [servers.free_port() for _ in range(3)]
+        self.silos = {}
+        self.processes = []
+
+    def start(self, number):
+        self.silos[number] = self.enter_context(Sample(
+            SAMPLE, ",".join(self.addresses), self.key, self.addresses[number], self.folder / f"data{number}",
+            self.ports[number]))
+        self.processes.append(self.silos[number])
+
+    def heal(self):
+        """Starts the silos that have ended, as a service manager would, and waits until all run."""
+        def all_run():
+            for number in range(3):
+                if number not in self.silos or self.silos[number].process.poll() is not None:
+                    assert len(self.processes) < 200, self.processes[-1].lines[-20:]
+                    self.start(number)
+            return all("the silo runs" in silo.lines for silo in self.silos.values())
+        suite.eventually(all_run, "three silos to run")
+
+    def printed(self, word, processes=None):
+        """The number and the token of each line that begins with the word."""
+        lines = [line for process in processes or self.processes for line in list(process.lines)]
+        found = (re.fullmatch(rf"{word} (\d+), token (\d+)", line) for line in lines)
+        return [(int(match[1]), int(match[2])) for match in found if match]
+
+    def next_to(self, word, but=None, heal=False):
+        """Waits until a silo prints a higher number than any before; that silo's number."""
+        before = max(self.printed(word), default=(0, 0))[0]
+
+        def found():
+            if heal:
+                self.heal()
+            return [number for number, silo in self.silos.items()
+                    if number != but and any(value > before for value, _ in self.printed(word, [silo]))]
+        try:
+            suite.eventually(found, f"a silo other than {but} to {word}")
+        except AssertionError as e:
+            raise AssertionError(f"{e}, after {[silo.lines[-12:] for silo in self.silos.values()]}") from None
+        return found()[0]
+
+
+def fault(cluster, round_number):
+    """Hits the silo of the singleton or of the job, and waits until the others have taken over both."""
+    kind = ("kill", "freeze", "restart")[round_number % 3]
+    victim = cluster.next_to(("count", "tick")[round_number % 2], heal=True)
+    silo = cluster.silos[victim]
+    if kind == "restart":
+        silo.stop()
+    else:
+        silo.signal(signal.SIGKILL if kind == "kill" else signal.SIGSTOP)
+    for word in ("count", "tick"):
+        cluster.next_to(word, but=victim)
+    # Orleans ends a silo that it has declared dead. Until then it tries to go on with its old token.
+    silo.signal(signal.SIGCONT)
+    cluster.heal()
+
+
+def ticks_of(cluster):
+    """The token that has finished each occurrence."""
+    client = zkwire.Client(cluster.ports[0])
+    client.must(zkwire.sync("/"))
+    names = zkwire.read_children(client.must(zkwire.children("/samples/ticks")))[0]
+    ticks = {int(name): int(zkwire.read_data(client.must(zkwire.get(f"/samples/ticks/{name}")))[0]) for name in names}
+    client.close()
+    return ticks
+
+
+def check(cluster):
+    # A write of an old activation would set the count back, and some number would be counted twice.
+    counts = sorted(cluster.printed("count"))
+    assert len({count for count, _ in counts}) == len(counts), f"a number was counted twice: {counts}"
+    assert [token for _, token in counts] == sorted(token for _, token in counts), f"an old token wrote: {counts}"
+
+    begun = cluster.printed("tick")
+    ticks = ticks_of(cluster)
+    seconds = sorted(ticks)
+    assert seconds == list(range(min(begun)[0], seconds[-1] + 1)), f"an occurrence is missing: {seconds}"
+    assert [ticks[second] for second in seconds] == sorted(ticks.values()), f"an old token finished a run: {ticks}"
+    again = [(second, token) for second, token in begun if token > ticks.get(second, token)]
+    assert not again, f"finished occurrences ran again: {again}"
+
+    leases = sorted(cluster.printed("notice until"), key=lambda lease: lease[1])
+    assert leases and all(b[0] - a[0] >= LEASE_MS for a, b in zip(leases, leases[1:])), f"leases overlap: {leases}"
+    return (f"{len(counts)} counts under {len({token for _, token in counts})} tokens, {len(seconds)} occurrences in "
+            f"{len(begun)} runs, {len(leases)} leases")
+
+
+def test_faults(rounds):
+    """Through kill -9, SIGSTOP and restarts no old token writes, and each occurrence finishes exactly once"""
+    with Cluster() as cluster:
+        cluster.heal()
+        for round_number in range(rounds):
+            fault(cluster, round_number)
+        cluster.next_to("tick", heal=True)
+        return f"{rounds} rounds: {check(cluster)}"
+
+
+def main():
+    parser = suite.arguments(__doc__)
+    parser.add_argument("--rounds", type=int, default=20)
+    options = parser.parse_args()
+    report = suite.Report("duties")
+    servers.build(servers.program_of(f"samples/{SAMPLE}"))
+    suite.run_tests(report, options.match, [test_faults], options.rounds)
+    return report.finish()
+
+
+if __name__ == "__main__":
+    sys.exit(main())

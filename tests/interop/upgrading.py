@@ -2,6 +2,7 @@
 """A rolling upgrade from the release before: two versions in one ensemble, under load, and the way back."""
 
 import base64
+import json
 import os
 import shutil
 import socket
@@ -62,9 +63,18 @@ class KeyedSilo(SiloOfCluster):
 class KeyedMembers(membership.Group):
     silo = KeyedMember
 
+    def is_whole(self):
+        return True
+
 
 class KeyedCluster(membership.Group):
     silo = KeyedSilo
+
+    def is_whole(self):
+        """Whether all three have joined Orleans' cluster. A silo joins only if it reaches each of the others."""
+        active = 3
+        table = json.loads((self.folder / "cluster/silos.json").read_text())
+        return sum(silo["Status"] == active for silo in table["Silos"]) == 3
 
 
 def program_of(commit):
@@ -190,6 +200,7 @@ def exchange_with_key(kind):
         key.write_bytes(base64.b64encode(os.urandom(32)) + b"\n")
         group.settings += (f"Coord:EnsembleKeyFile={key}",)
         begin(group, old)
+        group.wait(group.is_whole, "the cluster to form")
         holders = [Holder(silo) for silo in group.silos.values()]
         with membership.Load(group):
             first, second, last = followers_first(group)
@@ -197,6 +208,7 @@ def exchange_with_key(kind):
                 if silo is last:
                     assert all(map(answers_legacy_cipher, first.keyed_ports())), "an old member would be refused"
                 exchange(group, silo, program)
+                group.wait(group.is_whole, f"silo {silo.number} to join the cluster again")
                 for holder in holders:
                     holder.resume(group, silo)
             group.wait(lambda: all((level(silo) or 0) >= TLS_LEVEL for silo in group.silos.values()),
@@ -205,6 +217,7 @@ def exchange_with_key(kind):
             assert not any(map(answers_legacy_cipher, ports)), "the old cipher is still accepted"
             # Links that can only be TLS carry a restart too.
             exchange(group, first, new)
+            group.wait(group.is_whole, "the silo to join the cluster with TLS")
             for holder in holders:
                 holder.resume(group, first)
         return f"from {BEFORE_TLS}"

@@ -28,6 +28,11 @@ public sealed class CoordHealthCheck(CoordDataSource source, TimeSpan? timeout =
                 await client.ExistsAsync("/", ReadMode.Linearizable, limit.Token).ConfigureAwait(false);
                 return HealthCheckResult.Healthy($"Session 0x{client.SessionId:x}, zxid 0x{client.LastZxid:x}");
             }
+            catch (CoordException e) when (e.Code == CoordErrorCode.NoAuth)
+            {
+                // A refusal proves as much as a stat: a server with a quorum has answered this session.
+                return HealthCheckResult.Healthy("The server answers, though the root is not readable");
+            }
             catch (SessionLostException) when (!limit.IsCancellationRequested)
             {
                 // The time that is left may be enough for the next session.

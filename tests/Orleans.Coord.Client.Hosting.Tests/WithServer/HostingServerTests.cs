@@ -76,6 +76,9 @@ public sealed class HostingServerTests : IAsyncLifetime
         await AssertHealthyAsync();
         await source.Current.DisposeAsync();
         await AssertHealthyAsync();
+        await _client.SetAclAsync("/", [new Acl(Permissions.Admin, "world", "anyone")]);
+        await AssertHealthyAsync();
+        await _client.SetAclAsync("/", [new Acl(Permissions.All, "world", "anyone")]);
         await source.DisposeAsync();
         Assert.Equal(HealthStatus.Unhealthy, (await check.CheckHealthAsync(context)).Status);
         await using var nowhere = new CoordDataSource(new() { ConnectionString = "127.0.0.1:1" });

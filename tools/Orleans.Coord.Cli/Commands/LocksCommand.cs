@@ -37,7 +37,7 @@ internal sealed class LocksCommand : CliCommand
         // Starts first, because a server that hangs would delay it.
         Task<Dictionary<long, string>> asking =
             EphemeralPaths.ReadOriginsAsync(context.Link.Settings, context.Cancellation);
-        if (await context.AskAsync((client, limit) => client.ExistsAsync(root, limit)) is null)
+        if (await context.Link.StatOrBlankAsync(root, context.Cancellation) is null)
         {
             throw new CliException($"There is no znode {root}.");
         }
@@ -82,7 +82,7 @@ internal sealed class LocksCommand : CliCommand
                     named ? kind : "",
                     State(context.Paint, report, person),
                     person.Who,
-                    Units.Ago(person.SinceMs, now),
+                    person.SinceMs == 0 ? "(not readable)" : Units.Ago(person.SinceMs, now),
                     $"{person.FencingToken}",
                     Units.Hex(person.Session),
                     origins.GetValueOrDefault(person.Session, "?"));

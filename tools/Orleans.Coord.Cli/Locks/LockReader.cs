@@ -56,7 +56,7 @@ internal sealed class LockReader(CommandContext context)
         }
         catch (CoordException e) when (e.Code == CoordErrorCode.NoAuth)
         {
-            Stat? stat = await context.AskAsync((client, limit) => client.ExistsAsync(path, limit));
+            Stat? stat = await context.Link.StatOrBlankAsync(path, context.Cancellation);
             return stat is { } there ? Make(path, there, default) : null;
         }
     }
@@ -84,7 +84,7 @@ internal sealed class LockReader(CommandContext context)
         foreach (string[] some in wanted.Chunk(Batch))
         {
             Stat?[] stats = await Task.WhenAll(some.Select(
-                path => context.AskAsync((client, limit) => client.ExistsAsync(path, limit))));
+                path => context.Link.StatOrBlankAsync(path, context.Cancellation)));
             present.UnionWith(some.Where((_, i) => stats[i] is not null));
         }
 

@@ -135,7 +135,7 @@ internal sealed class InteractiveShell
         try
         {
             string folder = Znodes.Resolve(_runner.Folder, path);
-            if (await _context.AskAsync((client, limit) => client.ExistsAsync(folder, limit)) is null)
+            if (await _context.Link.StatOrBlankAsync(folder, _context.Cancellation) is null)
             {
                 throw new CliException($"There is no znode {folder}.");
             }

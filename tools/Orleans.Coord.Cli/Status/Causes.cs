@@ -33,7 +33,7 @@ internal static class Causes
     /// <summary>A finding if the servers were named with a chroot that does not exist; else null.</summary>
     public static async Task<Finding?> MissingChrootAsync(Link link, CancellationToken cancellation) =>
         link.Settings is { Root.Length: > 1 } settings
-        && await link.AskAsync((client, limit) => client.ExistsAsync("/", limit), cancellation) is null
+        && await link.StatOrBlankAsync("/", cancellation) is null
             ? new(
                 Severity.Bad, $"The chroot {settings.Root} that follows the servers' names does not exist.",
                 $"Create it with `coord create -p {settings.Root} --servers {settings.ServerNames}`.")

@@ -132,20 +132,8 @@ internal sealed class TreeReader(Link link, CancellationToken cancellation)
         }
         catch (CoordException e) when (e.Code == CoordErrorCode.NoAuth)
         {
-            return new(await StatOfDeniedAsync(path) is { } stat ? new(path, stat, default, true) : null, null);
-        }
-    }
-
-    private async Task<Stat?> StatOfDeniedAsync(string path)
-    {
-        try
-        {
-            return await link.AskAsync((client, limit) => client.ExistsAsync(path, limit), cancellation);
-        }
-        catch (CoordException e) when (e.Code == CoordErrorCode.NoAuth)
-        {
-            // Only older servers show the metadata of a znode that the caller may not read.
-            return default(Stat);
+            Stat? found = await link.StatOrBlankAsync(path, cancellation);
+            return new(found is { } stat ? new(path, stat, default, true) : null, null);
         }
     }
 

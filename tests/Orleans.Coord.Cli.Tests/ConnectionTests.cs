@@ -30,6 +30,9 @@ public sealed class ConnectionTests
     [InlineData("digest:ann:pass:word", "digest", "ann:pass:word")]
     [InlineData("ann:password", "digest", "ann:password")]
     [InlineData("super:pass:word", "digest", "super:pass:word")]
+    [InlineData("kerberos", "sasl", "zookeeper")]
+    [InlineData("kerberos=zk/host", "sasl", "zk/host")]
+    [InlineData("kerberos:password", "digest", "kerberos:password")]
     [InlineData("other:a:b", "other", "a:b")]
     public void Credentials_are_read(string text, string scheme, string secret)
     {

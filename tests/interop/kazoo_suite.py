@@ -202,19 +202,25 @@ def run_on_three(report, options, cluster, settings):
         cluster.destroy()
 
 
-def main():
+def take_over_harness():
+    """Returns the cluster that kazoo's tests use from here on. The caller puts the servers into it."""
     signal.signal(signal.SIGALRM, _too_long)
     # The tests break connections all the time, and kazoo warns each time.
     logging.getLogger("kazoo").addHandler(logging.NullHandler())
-    options = suite.arguments(__doc__).parse_args()
-    report = suite.Report("kazoo, three Orleans silos" if options.orleans else "kazoo")
-    # As kazoo's harness configures ZooKeeper: the password of `super` is `test`.
-    settings = {"super_digest": "super:D/InIHSb7yEEbrWz8b9l71RjZJU=", "sasl_users": {"jaasuser": "jaas_password"}}
     cluster = Cluster()
     kazoo.testing.harness.get_global_cluster = lambda: cluster
     kazoo.testing.harness.KazooClient = Client
     for module in (threading, gevent.event, eventlet.green.threading):
         module.Event = patient(module.Event)
+    return cluster
+
+
+def main():
+    options = suite.arguments(__doc__).parse_args()
+    report = suite.Report("kazoo, three Orleans silos" if options.orleans else "kazoo")
+    # As kazoo's harness configures ZooKeeper: the password of `super` is `test`.
+    settings = {"super_digest": "super:D/InIHSb7yEEbrWz8b9l71RjZJU=", "sasl_users": {"jaasuser": "jaas_password"}}
+    cluster = take_over_harness()
     if not options.orleans:
         run_on_one(report, options, cluster, settings)
     if options.server == "coord":

@@ -15,6 +15,8 @@ from pathlib import Path
 import ensemble
 import servers
 import suite
+import tools
+import zkwire
 
 HERE = Path(__file__).resolve().parent
 CURATOR = Path("/usr/share/java/curator-recipes.jar")
@@ -115,9 +117,32 @@ def curator(folder, server):
 
 
 def node(folder, server):
-    installed = subprocess.run(["npm", "install", "--silent", "--prefix", folder, NODE_CLIENT], capture_output=True)
-    assert installed.returncode == 0, installed.stderr.decode()
-    return under_load(server, ["node", HERE / "node_client.js"], {"NODE_PATH": str(folder / "node_modules")})
+    return under_load(server, ["node", HERE / "node_client.js"], {"NODE_PATH": tools.node_modules(NODE_CLIENT)})
+
+
+def tree_cache(options, folders, *settings):
+    """What Curator's TreeCache first reports about a tree with a thousand znodes in each folder."""
+    tools.need("java", "javac")
+    with servers.Server(options.server, [servers.WITHOUT_ORLEANS, *options.set, *settings]) as server:
+        client = zkwire.Client(server.port)
+        client.must(zkwire.create("/cached"))
+        for folder in (f"/cached/{number}" for number in range(folders)):
+            client.must(zkwire.multi(zkwire.create(folder), *(zkwire.create(f"{folder}/{n}") for n in range(999))))
+        client.close()
+        return subprocess.run(["java", "-Xmx1g", "-cp", CLASSES, HERE / "CuratorTreeCache.java", server.address],
+                              capture_output=True, text=True, check=True, timeout=2 * DEADLINE).stdout.split()
+
+
+def test_large_cache(options):
+    """Curator's TreeCache holds all of 205,000 znodes"""
+    said = tree_cache(options, 205)
+    assert said == ["INITIALIZED", "205001"], said
+
+
+def test_cache_without_room(options):
+    """Curator's TreeCache notices that its watches do not fit"""
+    said = tree_cache(options, 5, "Coord:MaxWatchBytes=1000000")
+    assert said[0] == ("CONNECTION_SUSPENDED" if options.server == "coord" else "INITIALIZED"), said
 
 
 def main():
@@ -131,15 +156,16 @@ def main():
         if kind is Three and options.server != "coord":
             continue
         tests = []
-        for what, (program, tools, needed) in programs.items():
+        for what, (program, wanted, needed) in programs.items():
             title = f"{what}, {how}"
-            if not all(map(shutil.which, tools)) or not needed.exists():
-                report.add("SKIP", title, f"wants {', '.join(tools)} and {needed.name}")
+            if not all(map(shutil.which, wanted)) or not needed.exists():
+                report.add("SKIP", title, f"wants {', '.join(wanted)} and {needed.name}")
                 continue
             tests.append(_test(title, program))
         if any(options.match.lower() in test.__doc__.lower() for test in tests):
             with kind(options) as server, tempfile.TemporaryDirectory(prefix="interop-") as folder:
                 suite.run_tests(report, options.match, tests, Path(folder), server)
+    suite.run_tests(report, options.match, suite.tests_of(sys.modules[__name__]), options)
     sys.exit(report.finish())
 
 

@@ -25,6 +25,17 @@ def libraries(package, platform):
     return _fetch(package, "lib", f"--platform={platform}")
 
 
+def node_modules(package):
+    """The NODE_PATH for an npm package, NAME@VERSION, which is installed into artifacts/tools if it is missing."""
+    need("node", "npm")
+    folder = FOLDER / package.replace("@", "-")
+    if not (folder / "package-lock.json").exists():
+        done = subprocess.run(["npm", "install", "--ignore-scripts", "--no-audit", "--prefix", folder, package],
+                              stdin=subprocess.DEVNULL, capture_output=True, text=True)
+        assert done.returncode == 0, done.stderr[-3000:]
+    return str(folder / "node_modules")
+
+
 def _fetch(package, wanted, *options):
     folder = FOLDER / "-".join([package, *(option.partition("=")[2] for option in options)])
     found = folder / wanted

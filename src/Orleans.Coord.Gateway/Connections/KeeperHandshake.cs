@@ -17,18 +17,25 @@ internal static class KeeperHandshake
     {
         var reader = new JuteReader(body);
         int version = reader.ReadInt();
-        // With 64-bit xids, a byte after the version says whether the client wants compression as well.
-        string? settings = version switch
+        // The later versions say in a byte each whether the client wants the earlier features as well.
+        List<string> settings = [];
+        if (version == WithTracing)
         {
-            WithCompression => "use_compression",
-            WithXid64 => reader.ReadBool() ? "use_xid_64 and use_compression" : "use_xid_64",
-            WithTracing => reader.ReadBool()
-                ? "pass_opentelemetry_tracing_context, use_xid_64 and use_compression"
-                : "pass_opentelemetry_tracing_context and use_xid_64",
-            _ => null,
-        };
-        return settings is null ? null
+            settings.Add("pass_opentelemetry_tracing_context");
+        }
+
+        if (version == WithXid64 || (version == WithTracing && reader.ReadBool()))
+        {
+            settings.Add("use_xid_64");
+        }
+
+        if (version == WithCompression || (version is WithXid64 or WithTracing && reader.ReadBool()))
+        {
+            settings.Add("use_compression");
+        }
+
+        return settings.Count == 0 ? null
             : $"it asked for version {version} of ClickHouse Keeper's protocol, which this server does not speak. In "
-                + $"the section <zookeeper> of ClickHouse's configuration, set {settings} to false";
+                + $"<zookeeper> of ClickHouse's configuration, set {string.Join(" and ", settings)} to false";
     }
 }

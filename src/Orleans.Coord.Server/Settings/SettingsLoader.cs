@@ -41,6 +41,7 @@ internal static class SettingsLoader
                 SettingNames.CheckFile(file, isNamed: configFile is not null, warn);
             }
 
+            SaslUserNames.Check(overrides.Select(static pair => SettingNames.Normalize(pair.Key)), file, warn);
             return WithPlace(all, () =>
             {
                 SettingNames.CheckLogging(all, warn);

@@ -160,6 +160,12 @@ internal sealed class MemberDigestCommand : CliCommand
 {
     private readonly Argument<string> _credentials = new("user:password") { Description = "For instance super:secret" };
 
+    private readonly Option<string> _algorithm = new Option<string>("--algorithm")
+    {
+        Description = "The hash, as in the setting Coord:DigestAlgorithm",
+        DefaultValueFactory = static _ => "SHA1",
+    }.AcceptOnlyFromAmong("SHA1", "SHA-256", "SHA-384", "SHA-512", "SHA3-256", "SHA3-384", "SHA3-512");
+
     /// <inheritdoc/>
     public override string Name => "digest";
 
@@ -171,12 +177,17 @@ internal sealed class MemberDigestCommand : CliCommand
         [("coord member digest super:secret", "the same on all members")];
 
     /// <inheritdoc/>
-    public override void Define(Command command) => command.Arguments.Add(_credentials);
+    public override void Define(Command command)
+    {
+        command.Arguments.Add(_credentials);
+        command.Options.Add(_algorithm);
+    }
 
     /// <inheritdoc/>
     public override Task<int> RunAsync(CommandContext context)
     {
-        context.Out.WriteLine(CallerIdentities.DigestId(context.Get(_credentials)!));
+        string hash = context.Get(_algorithm)!.Replace("SHA-", "SHA", StringComparison.Ordinal);
+        context.Out.WriteLine(CallerIdentities.DigestId(context.Get(_credentials)!, new(hash)));
         return Task.FromResult(ExitCode.Ok);
     }
 }

@@ -103,6 +103,15 @@ internal sealed record ConnectionSettings
     public static CoordAuth ParseAuth(string text)
     {
         string[] parts = text.Split(':', 2);
+        // This form has no colon, so it cannot be a user's name and password.
+        if (parts.Length == 1 && text.Split('=', 2) is ["kerberos", .. var service])
+        {
+            return service is [] ? CoordAuth.Kerberos()
+                : string.IsNullOrWhiteSpace(service[0]) || service[0].Contains('@', StringComparison.Ordinal)
+                    ? throw CliException.Usage("Write --auth kerberos=SERVICE[/HOST], without a realm.")
+                : CoordAuth.Kerberos(service[0]);
+        }
+
         if (parts.Length != 2 || parts[0].Length == 0 || parts[1].Length == 0)
         {
             throw CliException.Usage(

@@ -14,7 +14,8 @@ internal static class GlobalOptions
     /// <summary>The caller's credentials.</summary>
     public static readonly Option<string[]> Auth = Make<string[]>(
         "--auth", "SCHEME:CREDENTIALS",
-        "Credentials, for instance digest:USER:PASSWORD; can be repeated (or COORD_AUTH)");
+        "Credentials: digest:USER:PASSWORD, sasl:USER:PASSWORD, or kerberos[=SERVICE] for your ticket; can be repeated "
+        + "(or COORD_AUTH)");
 
     /// <summary>Encrypt, and trust the certificate authorities of this machine.</summary>
     public static readonly Option<bool> Tls = Make<bool>(

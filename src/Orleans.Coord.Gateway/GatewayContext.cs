@@ -12,14 +12,10 @@ internal sealed record GatewayContext(
     ConnectionTable Connections,
     FourLetterAnswers Words,
     TlsAcceptor? Tls,
-    SharedIntake Intake,
-    SharedMemory<IOutputOwner> Output,
-    CommonOutputs Common,
-    SharedMemory<UnfinishedRequests> Unfinished,
+    ClientBudgets Budgets,
     TokenBucket NewSessions)
 {
-    /// <summary>If all connections leave this much output unread, it takes a quarter of the limit.</summary>
-    public int OutputShare => Options.UnsentBytesOfAll == 0 ? int.MaxValue : (int)Math.Clamp(
-        Options.UnsentBytesOfAll / 4 / Math.Max(1, Connections.Count),
-        SharedMemory<IOutputOwner>.LittleBytes, int.MaxValue);
+    /// <summary>The window of each connection.</summary>
+    public ConnectionWindow Window { get; } = new(
+        Options.MaxOutstandingBytes, Options.MaxOutstandingRequestsOfConnection, Options.UnsentBytesToPause / 2);
 }

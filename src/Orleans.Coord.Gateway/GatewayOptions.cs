@@ -4,7 +4,7 @@ using System.Net.Sockets;
 namespace Orleans.Coord.Gateway;
 
 /// <summary>Settings of the client gateway. The defaults suit a server with thousands of clients.</summary>
-public sealed record GatewayOptions
+public sealed partial record GatewayOptions
 {
     /// <summary>Where clients connect. Port 0 takes a free one; see <see cref="GatewayServer.EndPoint"/>.</summary>
     public IPEndPoint EndPoint { get; init; } = new(IPAddress.Any, 2181);
@@ -64,21 +64,16 @@ public sealed record GatewayOptions
     /// </summary>
     public int MaxOutstandingBytes { get; init; } = 1024 * 1024;
 
-    /// <summary>The same limit as a number of requests. It is lower while replies are large.</summary>
+    /// <summary>The same limit as a number of requests.</summary>
     public int MaxOutstandingRequestsOfConnection { get; init; } = 4096;
 
     /// <summary>
-    /// While this many requests of all connections together wait to be executed, nothing more is read from any
+    /// While this many requests of all connections together wait to be executed, each may have only a few
     /// (ZooKeeper's <c>globalOutstandingLimit</c>); 0 for no limit.
     /// </summary>
     public int MaxOutstandingRequestsOfAll { get; init; } = 65_536;
 
-    /// <summary>
-    /// Requests of more bytes than this are large. At least <see cref="MinLargeRequestBytes"/>, or 0 for none.
-    /// </summary>
-    public int LargeRequestBytes { get; init; }
-
-    /// <summary>Bytes of all large requests under way. If there is no room for one, it waits for its turn.</summary>
+    /// <summary>The budget for all requests that are not executed yet. A large one waits for room.</summary>
     public long MaxLargeRequestsBytes { get; init; } = 100 * 1024 * 1024;
 
     /// <summary>Whether to free the spare buffers of large requests soon. Large writes are slower then.</summary>
@@ -87,21 +82,12 @@ public sealed record GatewayOptions
     /// <summary>Clients that may connect in a second, or all at once after a quiet second; 0 for no limit.</summary>
     public int MaxConnectsPerSecond { get; init; }
 
-    /// <summary>The lowest value for <see cref="LargeRequestBytes"/>. Such requests travel alone.</summary>
-    public const int MinLargeRequestBytes = 64 * 1024;
-
-    /// <summary>
-    /// While this many bytes of replies to a connection are unsent, nothing more is read from it. Above half of
-    /// this size, the silo also postpones the requests that it has already read.
-    /// </summary>
+    /// <summary>While half of this is unsent to a connection, its requests are not served.</summary>
     public int UnsentBytesToPause { get; init; } = 1024 * 1024;
 
-    /// <summary>A client that leaves this many bytes of replies and events unread is disconnected.</summary>
-    public int UnsentBytesToClose { get; init; } = 64 * 1024 * 1024;
-
     /// <summary>
-    /// Bytes of replies and events that all clients together may leave unread; 0 for no limit. Beyond it, the clients
-    /// with more than their share are disconnected.
+    /// The budget for replies and events that are not sent yet; 0 for no limit. From half of it on, large replies wait,
+    /// and clients that do not read are disconnected.
     /// </summary>
     public long UnsentBytesOfAll { get; init; } = 512L * 1024 * 1024;
 

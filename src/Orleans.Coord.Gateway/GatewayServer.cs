@@ -11,7 +11,7 @@ namespace Orleans.Coord.Gateway;
 /// Listens for clients and connects them to the replica. It binds nothing before
 /// <see cref="StartAsync"/>. The host calls that when the replica can serve, so no client is accepted too early.
 /// </summary>
-public sealed class GatewayServer : IAsyncDisposable
+public sealed partial class GatewayServer : IAsyncDisposable
 {
     private const int AcceptsInARow = 32;
     private static readonly TimeSpan _acceptRetryDelay = TimeSpan.FromMilliseconds(100);
@@ -47,18 +47,11 @@ public sealed class GatewayServer : IAsyncDisposable
         _logger = loggers.CreateLogger("Orleans.Coord.Gateway");
         var counters = new GatewayCounters();
         var connections = new ConnectionTable(options.MaxConnections, options.MaxConnectionsPerAddress);
-        if (options.LargeRequestBytes is > 0 and < GatewayOptions.MinLargeRequestBytes)
-        {
-            throw new ArgumentException(
-                $"LargeRequestBytes: it must be 0 or at least {GatewayOptions.MinLargeRequestBytes}.", nameof(options));
-        }
-
         (int, int) Ports() => (EndPoint.Port, TlsEndPoint?.Port ?? -1);
-        var intake = new SharedIntake(
-            options.MaxOutstandingRequestsOfAll, options.LargeRequestBytes, options.MaxLargeRequestsBytes);
-        var reports = new ReportSource(options, counters, connections, intake, new TraceMask(), report, Ports);
+        ClientBudgets budgets = (frontend as IBudgetedFrontend)?.Budgets
+            ?? new(options.MaxLargeRequestsBytes, options.UnsentBytesOfAll, options.MaxOutstandingRequestsOfAll);
+        var reports = new ReportSource(options, counters, connections, budgets, new TraceMask(), report, Ports);
         var pools = new BufferPools();
-        var output = new SharedMemory<IOutputOwner>(options.UnsentBytesOfAll);
         _context = new GatewayContext(
             options,
             frontend,
@@ -68,10 +61,7 @@ public sealed class GatewayServer : IAsyncDisposable
             connections,
             new FourLetterAnswers(reports),
             options.Tls is null ? null : new TlsAcceptor(options.Tls, why => GatewayLog.OldCertificates(_logger, why)),
-            intake,
-            output,
-            new CommonOutputs(output, pools),
-            new SharedMemory<UnfinishedRequests>(options.MaxLargeRequestsBytes, static one => one.Origin),
+            budgets,
             new TokenBucket(options.MaxConnectsPerSecond, static () => Environment.TickCount64));
         Reports = reports;
         if (options.AdminEndPoint is { } admin)
@@ -102,8 +92,8 @@ public sealed class GatewayServer : IAsyncDisposable
     /// <summary>Where clients connect. It has the real port once started.</summary>
     public IPEndPoint EndPoint { get; private set; }
 
-    /// <summary>The limits on the requests of all connections.</summary>
-    internal SharedIntake Intake => _context.Intake;
+    /// <summary>What all connections hold.</summary>
+    internal ClientBudgets Budgets => _context.Budgets;
 
     /// <summary>What reports are made from.</summary>
     internal ReportSource Reports { get; }
@@ -292,7 +282,12 @@ public sealed class GatewayServer : IAsyncDisposable
                 {
                     connection.EnforceDeadline(now);
                     connection.ReportReading();
-                    connection.ParkRequests();
+                }
+
+                if (_context.Frontend is not IBudgetedFrontend)
+                {
+                    // Otherwise the replica does it.
+                    _context.Budgets.Sweep(now);
                 }
 
                 _context.Log.NextSecond();

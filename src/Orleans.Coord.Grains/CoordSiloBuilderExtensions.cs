@@ -6,7 +6,6 @@ using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Grains.Znodes;
 using Orleans.Runtime.GrainDirectory;
 using Orleans.Runtime.Hosting;
-using Orleans.Serialization.Configuration;
 
 namespace Orleans.Coord.Grains;
 
@@ -35,12 +34,6 @@ public static class CoordSiloBuilderExtensions
             services.GetRequiredService<IClusterMembershipService>(), homes));
         silo.Services.AddSingleton<CallerSessions>();
         silo.AddIncomingGrainCallFilter<CallGuard>();
-        silo.Services.AddSingleton<IActivationWorkingSetObserver, UncalledGrains>();
-        silo.Services.Configure<TypeManifestOptions>(static options => options.FieldCodecs.UnionWith(
-        [
-            typeof(AnswerCodec<ZnodeValue>), typeof(AnswerCodec<ZnodeNames>), typeof(AnswerCodec<ZnodeReadings>),
-            typeof(AnswerCodec<ZnodeAccess>),
-        ]));
         var connections = new SiloConnections();
         silo.Services.AddSingleton(connections);
         silo.Configure<SiloConnectionOptions>(connections.Watch);

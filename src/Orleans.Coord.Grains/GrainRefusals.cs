@@ -32,24 +32,14 @@ public sealed partial class GrainRefusals
         Log(reason);
     }
 
-    /// <summary>Counts and logs a session that was disconnected for its unread replies.</summary>
-    internal void AddUnread(long limit)
+    /// <summary>Counts and logs a session that was disconnected because it kept a budget short.</summary>
+    internal void AddEvicted(string reason)
     {
         Add();
-        // A flood of refusals must not hide this line, or the one in AddUnanswered.
-        if (IsNews(nameof(Evicted), int.MaxValue))
+        // A flood of refusals must not hide this line.
+        if (IsNews(reason, int.MaxValue))
         {
-            Evicted(Logger, limit);
-        }
-    }
-
-    /// <summary>Counts and logs a session that was disconnected for its unanswered requests.</summary>
-    internal void AddUnanswered(long limit)
-    {
-        Add();
-        if (IsNews(nameof(TooManyRequests), int.MaxValue))
-        {
-            TooManyRequests(Logger, limit);
+            Evicted(Logger, reason);
         }
     }
 
@@ -88,15 +78,8 @@ public sealed partial class GrainRefusals
 
     [LoggerMessage(
         417, LogLevel.Warning,
-        "Disconnected a session over Orleans. It left replies unread, and all such sessions together left more than "
-        + "{Limit} bytes. Check whether a client hangs, or raise Coord:MaxUnsentBytes")]
-    private static partial void Evicted(ILogger logger, long limit);
-
-    [LoggerMessage(
-        418, LogLevel.Warning,
-        "Disconnected a session over Orleans. The unanswered requests of all such sessions take more than {Limit} "
-        + "bytes. Check whether a client sends without waiting, or raise Coord:MaxUnsentBytes")]
-    private static partial void TooManyRequests(ILogger logger, long limit);
+        "Disconnected a session over Orleans: {Reason}. Check whether that client hangs, or raise the setting")]
+    private static partial void Evicted(ILogger logger, string reason);
 
     [LoggerMessage(
         421, LogLevel.Warning,

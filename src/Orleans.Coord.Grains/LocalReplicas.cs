@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
-using Orleans.Coord.Grains.Sessions;
-using Orleans.Coord.Grains.Znodes;
+using Orleans.Coord.Replication;
 
 namespace Orleans.Coord.Grains;
 
@@ -10,20 +9,19 @@ namespace Orleans.Coord.Grains;
 /// those of silos that are gone. A host adds a replica once it owns the replica's storage; a message that activates a
 /// grain never makes one.
 /// </summary>
-public sealed class LocalReplicas
+public sealed partial class LocalReplicas
 {
     private const int CalledMs = 60_000;
 
     private readonly ConcurrentDictionary<ReplicaId, LocalReplica> _replicas = new();
     private readonly ConcurrentDictionary<ReplicaId, long> _calledAt = new();
-    private int _backlogs;
+    private readonly ClientBudgets _budgets;
 
     /// <summary>Makes an empty list.</summary>
     /// <param name="own">The member that this silo is named after.</param>
     public LocalReplicas(ReplicaId own)
     {
         OwnId = own;
-        (Lists, Batches) = (new ListAnswers(this), new ListAnswers(this));
         MaxUnreadBytes = 512L << 20;
     }
 
@@ -37,48 +35,22 @@ public sealed class LocalReplicas
     public int MaxFrameBytes { get; init; } = CoordLimits.DefaultMaxFrameBytes;
 
     /// <summary>
-    /// Bytes that the clients of all session grains may leave unread; 0 for no limit. All grain calls in progress may
-    /// take as many, and the sessions' unanswered requests half as many.
+    /// The silo's budget for unsent replies; 0 for no limit. The number of grains follows it. It is also the budget for
+    /// requests, if the replica's host keeps no budgets itself.
     /// </summary>
     public long MaxUnreadBytes
     {
-        get => Calls.MaxBytes;
-        [MemberNotNull(nameof(Unread), nameof(Unanswered), nameof(Unsent), nameof(Calls), nameof(Shares))]
-        [MemberNotNull(nameof(Sessions), nameof(Streams), nameof(Znodes))]
+        get;
+        [MemberNotNull(nameof(_budgets), nameof(Sessions), nameof(Streams), nameof(Znodes))]
         init
         {
-            Unread = new SharedMemory<OutputLog>(value);
-            Unanswered = new SharedMemory<ReplicaConnection>(value / 2);
-            Unsent = new UnsentAnswers(value / 2);
-            Calls = new CallMemory(value);
-            Shares = new ClientShares(Calls, Refusals) { Collect = Unsent.Collect, Unsent = Unsent };
-            (Sessions, Streams, Znodes) = (GrainPlaces.In(value), GrainPlaces.In(value), GrainPlaces.In(value));
+            (field, _budgets) = (value, new ClientBudgets(requestBytes: value, replyBytes: value));
+            (Sessions, Streams, Znodes) = (GrainPlaces.For(value), GrainPlaces.For(value), GrainPlaces.For(value));
         }
     }
 
-    /// <summary>Whether Orleans clients make more calls than the replica or a grain can answer soon.</summary>
-    public bool HasManyCalls => Unsent.HasManyCalls || Volatile.Read(ref _backlogs) > 0;
-
-    /// <summary>
-    /// Whether clients that do not read must be disconnected soon, because their answers take much memory.
-    /// </summary>
-    public bool HasManyUnsentAnswers => Unsent.IsHigh;
-
-    internal SharedMemory<OutputLog> Unread { get; private init; }
-
-    internal SharedMemory<ReplicaConnection> Unanswered { get; private init; }
-
-    internal UnsentAnswers Unsent { get; private init; }
-
-    /// <summary>Grain calls in progress. Sessions with unread output must not keep them out.</summary>
-    internal CallMemory Calls { get; private init; }
-
-    internal ClientShares Shares { get; private init; }
-
-    internal ListAnswers Lists { get; }
-
-    /// <summary>Batches of reads wait in their own line, because one of them can take long.</summary>
-    internal ListAnswers Batches { get; }
+    /// <summary>The budgets that grain callers share with the replica's other clients.</summary>
+    internal ClientBudgets Budgets => (Own.Frontend as IBudgetedFrontend)?.Budgets ?? _budgets;
 
     internal GrainPlaces Sessions { get; private init; }
 
@@ -109,10 +81,6 @@ public sealed class LocalReplicas
     {
         ArgumentNullException.ThrowIfNull(replica);
         _replicas[replica.Id] = replica;
-        if (replica.Id == OwnId)
-        {
-            Shares.Stopping = replica.Failed;
-        }
     }
 
     /// <summary>Removes a replica that no longer runs here.</summary>
@@ -120,7 +88,4 @@ public sealed class LocalReplicas
 
     /// <summary>Another member has sent a message to a replica that is not this silo's own.</summary>
     internal void NoteCalled(ReplicaId id) => _calledAt[id] = Environment.TickCount64;
-
-    /// <summary>Changes the number of grains for which many calls wait.</summary>
-    internal void AddBacklogs(int change) => Interlocked.Add(ref _backlogs, change);
 }

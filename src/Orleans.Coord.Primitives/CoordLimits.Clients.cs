@@ -21,6 +21,20 @@ public static partial class CoordLimits
     [Limit(LimitTopic.Clients, "bytes", "The connection is closed")]
     public const int MaxTlsHandshakeBytes = 32 * 1024;
 
+    /// <summary>
+    /// What each connection may hold of requests, and again of replies, outside the two budgets. So small requests go
+    /// on when a budget is short.
+    /// </summary>
+    [Limit(LimitTopic.Clients, "bytes", "While half of a budget is taken, the connection waits")]
+    public const int FreeConnectionBytes = 4 << 10;
+
+    /// <summary>
+    /// While half of a budget is taken, a client must read a quarter of its unread output in this time, or send a
+    /// quarter of a large request that it has begun.
+    /// </summary>
+    [Limit(LimitTopic.Clients, "ms", "Such connections are closed, the largest holder first, until there is room")]
+    public const int MaxStallMs = 3_000;
+
     /// <summary>Requests of one session that wait for the log, the leader or an earlier request.</summary>
     [Limit(LimitTopic.Clients, "", "Further requests of the session wait")]
     public const int MaxPendingRequests = 16_384;
@@ -34,20 +48,6 @@ public static partial class CoordLimits
     public const int MaxWaitingPings = 64;
 
     /// <summary>
-    /// Total size of the events, and of the answers to writes, that one turn sends to all clients. On a silo with
-    /// little memory, events that clients share count only in part.
-    /// </summary>
-    [Limit(LimitTopic.Clients, "bytes", "Connections with more than an equal share of its second half are closed")]
-    public const long MaxTurnOutputBytes = 256 << 20;
-
-    /// <summary>
-    /// Memory for all replies that take several turns, as a multiple of <c>MaxReplyBytes</c>. Above a quarter of it,
-    /// long lists of a similar length are made one after the other. A multiRead does not wait.
-    /// </summary>
-    [Limit(LimitTopic.Clients, "", "The connection with the largest product of bytes and time is closed")]
-    public const int MaxUnfinishedReplies = 8;
-
-    /// <summary>
     /// An unfinished list keeps the children that are deleted meanwhile. All of them may take <c>MaxTreeBytes</c>,
     /// divided by this number.
     /// </summary>
@@ -55,7 +55,7 @@ public static partial class CoordLimits
     public const int DepartedPart = 8;
 
     /// <summary>Connections to the admin port.</summary>
-    [Limit(LimitTopic.Clients, "", "The address with most of them loses its oldest one")]
+    [Limit(LimitTopic.Clients, "", "The oldest connection is closed")]
     public const int MaxAdminConnections = 100;
 
     /// <summary>Size of a request's body at the admin port, unless it is a snapshot.</summary>
@@ -87,21 +87,13 @@ public static partial class CoordLimits
     public const int MaxWatchedPathBytes = 1 << 20;
 
     /// <summary>
-    /// Grains of each kind that Orleans clients keep busy on one silo: sessions, streams of changes, and znodes. The
-    /// last eighth is for clients that have few. A small silo allows one for each 8 KiB of <c>MaxUnsentBytes</c>, and
-    /// at least 4,096. A stream with a large request context counts as several.
+    /// Grains of each kind that Orleans clients keep busy on one silo: sessions, streams of changes, and znodes. A
+    /// small silo allows one for each 8 KiB of <c>MaxUnsentBytes</c>, and at least 4,096.
     /// </summary>
     [Limit(
         LimitTopic.Clients, "",
         "Further sessions and streams are refused. Further grains of znodes end after each call")]
     public const int MaxGrains = 20_000;
-
-    /// <summary>
-    /// How often one connection over Orleans may open its stream of answers. Each stream takes memory until Orleans
-    /// drops it.
-    /// </summary>
-    [Limit(LimitTopic.Clients, "", "The stream is refused, and the client opens another connection")]
-    public const int MaxSessionStreams = 64;
 
     /// <summary>
     /// New sessions of one address in one period, after a flood of connects on a nearly full disk. As many sessions may
@@ -110,17 +102,6 @@ public static partial class CoordLimits
     [Limit(LimitTopic.Disk, "", "The connection is closed, and the client tries again")]
     public const int MaxFullDiskConnects = 8;
 
-    /// <summary>Unread output of one session over Orleans: the largest reply, and what a turn may add.</summary>
-    [Limit(LimitTopic.Clients, "bytes", "The connection is closed")]
-    public const long MaxGrainOutputBytes = 96 << 20;
-
-    /// <summary>
-    /// The request context of an Orleans client's call, with its credentials. A character counts as two bytes, and a
-    /// text in a collection as 32 more. A grain's key counts too, unless it is a path.
-    /// </summary>
-    [Limit(LimitTopic.Clients, "bytes", "`BADARGUMENTS`")]
-    public const int MaxCallContextBytes = 48 << 10;
-
     /// <summary>
     /// The secret of one credential in a call of a znode's grain. A call has at most 8 credentials, and their schemes
     /// have at most 64 characters.
@@ -128,60 +109,9 @@ public static partial class CoordLimits
     [Limit(LimitTopic.Clients, "bytes", "`BADARGUMENTS`")]
     public const int MaxCallSecretBytes = 4_096;
 
-    /// <summary>Levels of objects within objects in an Orleans client's call. A batch of writes has five.</summary>
-    [Limit(LimitTopic.Clients, "", "The silo program disconnects the client")]
-    public const int MaxCallDepth = 6;
-
-    /// <summary>
-    /// Objects, numbers and texts in an Orleans client's call. The length that an array announces counts for an eighth.
-    /// The request context may have a twentieth of this.
-    /// </summary>
-    [Limit(LimitTopic.Clients, "", "The silo program disconnects the client")]
-    public const int MaxCallValues = 2_000_000;
-
-    /// <summary>The path in an Orleans client's call of a znode's grain. Other keys may have 512 bytes.</summary>
-    [Limit(LimitTopic.Clients, "bytes", "The silo program disconnects the client")]
-    public const int MaxCallKeyBytes = 4 * MaxPathBytes;
-
-    /// <summary>
-    /// How full the heap may be, in percent of the silo's memory, when Orleans decodes a client's calls. Clients that
-    /// have sent much must leave up to an eighth of the memory to others.
-    /// </summary>
-    [Limit(LimitTopic.Clients, "", "The calls wait. After 20 s, the silo program disconnects the client")]
-    public const int MaxCallHeapPercent = 80;
-
-    /// <summary>
-    /// Streams that Orleans clients may start at one grain, and steps and cancellations that may wait there at a time.
-    /// </summary>
-    [Limit(LimitTopic.Clients, "", "The silo refuses the call, or drops the cancellation")]
-    public const int MaxStreamCalls = 2 * MaxSessionStreams;
-
-    /// <summary>Lists of Orleans clients that may wait for memory, and as many batches of reads.</summary>
-    [Limit(LimitTopic.Clients, "", "`THROTTLEDOP`. A list also gets it after it has waited for 20 s")]
-    public const int MaxWaitingLists = 64;
-
-    /// <summary>Orleans clients whose names have the same hash.</summary>
-    [Limit(LimitTopic.Clients, "", "The silo program closes the connection")]
-    public const int MaxClientsWithSameHash = 4;
-
-    /// <summary>
-    /// Callers of one silo's znode grains that have different credentials. The last eighth is for clients that have
-    /// few.
-    /// </summary>
+    /// <summary>Callers of one silo's znode grains that have different credentials.</summary>
     [Limit(LimitTopic.Clients, "", "A new one replaces the longest idle one. If none is idle, it gets `THROTTLEDOP`")]
     public const int MaxGrainCallers = 256;
-
-    /// <summary>Connections to Orleans' ports that have not identified themselves yet.</summary>
-    [Limit(LimitTopic.Clients, "", "The oldest connection of the address with the most connections is closed")]
-    public const int MaxOrleansStrangers = 1_000;
-
-    /// <summary>Addresses of silos that the calls of Orleans clients have named since this silo's start.</summary>
-    [Limit(LimitTopic.Clients, "", "A client that names a further one is disconnected")]
-    public const int MaxNamedGateways = 1_000;
-
-    /// <summary>Orleans clients that do not read their answers.</summary>
-    [Limit(LimitTopic.Clients, "", "They are disconnected after 5 s instead of 30")]
-    public const int MaxOrleansClientsNotReading = 1_000;
 
     /// <summary>Members that one <c>reconfig</c> request can name: those that join, and those that leave.</summary>
     [Limit(LimitTopic.Requests, "", "`BADARGUMENTS`")]
@@ -205,13 +135,6 @@ public static partial class CoordLimits
     /// </summary>
     [Limit(LimitTopic.Clients, "bytes", "The longest names have no metrics. Their quotas still apply")]
     public const int MaxQuotaLabelBytes = 32 << 10;
-
-    /// <summary>
-    /// Requests of all clients that the silo has read, and not executed yet. Each counts for at most 64 KiB. Reading
-    /// further ahead would gain little, and would take time from other clients.
-    /// </summary>
-    [Limit(LimitTopic.Clients, "bytes", "Connections with 16 KiB or more of them are not read until some are answered")]
-    public const int MaxReadAheadBytes = 8 << 20;
 
     /// <summary>Contenders for a lock that the silo searches to tell one of them who is before it.</summary>
     [Limit(LimitTopic.Requests, "", "`BADARGUMENTS`. The SDK then lists the contenders itself")]

@@ -13,7 +13,7 @@ public static partial class CoordLimits
 
     /// <summary>
     /// Total size of the messages from other members that wait in this one. Each counts for 128 bytes more. One sender
-    /// may have half of it.
+    /// may have half of it. A small silo allows less.
     /// </summary>
     [Limit(LimitTopic.Members, "bytes", "Further messages are dropped and counted, and the sender repeats them")]
     public const int MaxQueuedPeerBytes = 256 << 20;
@@ -34,7 +34,7 @@ public static partial class CoordLimits
     [Limit(LimitTopic.Members, "bytes", "All of them are dropped, and sent again later")]
     public const int MaxPieceQueueBytes = 128 << 20;
 
-    /// <summary>Large and heavy writes that wait at the leader for their turn in the log.</summary>
+    /// <summary>Large writes that wait at the leader for their turn in the log.</summary>
     [Limit(LimitTopic.Members, "bytes", "Further ones wait at their members")]
     public const int MaxWaitingWriteBytes = 128 << 20;
 
@@ -51,12 +51,12 @@ public static partial class CoordLimits
     /// </summary>
     [Limit(
         LimitTopic.Members, "bytes",
-        "Writes slow down to that member's speed, and small ones pass. A member that is silent for 1 s does not count")]
+        "Writes slow down to that member's speed. A member that is silent for 1 s does not count")]
     public const int MaxLeadBytes = 2 << 20;
 
     /// <summary>
-    /// What each member still accepts in a second while the group waits for a slow one. Writes of one znode and larger
-    /// writes each have this rate. All heavy writes of the group share a third one.
+    /// What each member still accepts in a second while the group waits for a slow one. A write counts for at
+    /// least 500 bytes for each znode.
     /// </summary>
     [Limit(LimitTopic.Members, "bytes", "Further writes wait. A member that is even slower falls behind")]
     public const int LeastWriteRate = 4 << 20;

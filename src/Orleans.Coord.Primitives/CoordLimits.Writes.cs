@@ -101,27 +101,6 @@ public static partial class CoordLimits
     public const long MaxTimeLagMs = 60_000;
 
     /// <summary>
-    /// Znodes that concurrent large writes of one member's clients may change together. Every 512 bytes of such a write
-    /// count as one znode. Other work counts too: watchers, deep paths, long lists, large answers, and large reads that
-    /// wait before the write. A removeRecursive counts for at least 200, or 1,300 in a multi, unless its own limit is
-    /// lower. In a group of several members, each has half of the limit. A write that counts for more than the whole
-    /// limit is heavy. A group runs one heavy write at a time, and rests after each for as long as it took.
-    /// </summary>
-    [Limit(LimitTopic.Clients, "", "Further such writes wait, and lighter ones pass them")]
-    public const int HeavyWriteZnodes = 4_000;
-
-    /// <summary>
-    /// Total size of concurrent small writes of one member's clients: those of a single znode and at most 4 KiB, with
-    /// the client's identities. A write counts for at least 256 bytes. Each read that waits before it adds 64 bytes.
-    /// Sessions with no write under way may use as much again. An idle session may send a burst of up to 8 KiB and 32
-    /// such writes. All bursts share a separate room as large as this limit. In a group of several members, each has
-    /// half of these rooms. Lone writes of up to 1 KiB have one more room, and those of up to 256 bytes need none.
-    /// If pipelines fill their room and delay other writes, they get a quarter of it for a second.
-    /// </summary>
-    [Limit(LimitTopic.Clients, "bytes", "Further writes wait")]
-    public const int MaxPendingWriteBytes = 512 << 10;
-
-    /// <summary>
     /// Watch events that one entry fires for the sessions of one member. An event with a long path counts once for
     /// every 64 bytes. Judging an access control list for a watcher counts too: as hundreds of events, if the watcher
     /// has kilobytes of identities. Each list after its first adds three. One that lets everybody read is free.
@@ -133,30 +112,4 @@ public static partial class CoordLimits
         LimitTopic.Clients, "",
         "Sessions with more than an equal share lose their connections, and set their watches again")]
     public const int MaxEntryEvents = 150_000;
-
-    /// <summary>
-    /// Watch events that a member sends without a pause while it applies writes later than the group decides them. The
-    /// writes of all its clients wait for that. Judging counts as for <c>MaxEntryEvents</c>. Every 256 bytes of a path
-    /// count as one more event, and so does a recursive watch that lies within another one of its session. Events
-    /// that <c>MaxEntryEvents</c> counts by their bytes count up to twice as much here. The count starts again when
-    /// the member has caught up, or has applied a backlog with at most a quarter of this number.
-    /// </summary>
-    [Limit(
-        LimitTopic.Clients, "",
-        "Sessions with more than an equal share lose their connections, and set their watches again")]
-    public const int MaxLateEvents = 500_000;
-
-    /// <summary>
-    /// Watch events that a member may have yet to send for the writes of one other member's clients, or for sessions
-    /// that close. Only writes with at least 1/256 of this number count. The leader has the same credit again for
-    /// expired sessions, empty containers and TTL znodes.
-    /// </summary>
-    [Limit(
-        LimitTopic.Clients, "",
-        "Further such writes wait in a line, and other writes pass. A slow member holds credit for at most 200 ms")]
-    public const int CreditEvents = 20_000;
-
-    /// <summary>How long expired sessions, empty containers and TTL znodes may wait for <c>CreditEvents</c>.</summary>
-    [Limit(LimitTopic.Clients, "ms", "They are deleted at full speed, and `MaxLateEvents` applies")]
-    public const int MaxCreditDelayMs = 10_000;
 }

@@ -12,6 +12,10 @@ namespace Orleans.Coord.Replication;
 public sealed class Replica
 {
     private const int WatchesPerTurn = 1000;
+    private const int ListsEndedPerTurn = 64;
+
+    private const string DepartedReason =
+        "its list of children took long, and too many of them were deleted meanwhile; it can list again";
 
     private readonly ReplicaCore _core;
     private readonly ILogStore _log;
@@ -30,6 +34,11 @@ public sealed class Replica
     private readonly MembershipSteering _membership;
     private readonly Reaping _reaping;
 
+    // Admission, see docs/ADMISSION.md.
+    private readonly Scheduler _scheduler;
+    private readonly WriteWindow _window;
+    private readonly ReplyRoom _replies;
+
     // The clients.
     private readonly ClientTable _table;
     private readonly RequestServer _server;
@@ -39,7 +48,7 @@ public sealed class Replica
     private readonly Heartbeats _heartbeats;
     private readonly Confirmations _confirmations;
     private readonly Resending _resending;
-    private readonly ClientOutput _output;
+    private readonly WatchEvents _events;
     private readonly ServiceGate _gate;
 
     // Snapshots.
@@ -55,26 +64,31 @@ public sealed class Replica
         _features = new FeatureAgreement(core, _links);
         _divergence = new DivergenceWatch(core, _links);
         var proposals = new Proposals(core, _features, _divergence, _forwarding);
-        var budget = new ReadBudget(core.Options.TurnWork);
-        _committed = new CommittedEntries(core, proposals, budget, Apply);
         _membership = new MembershipSteering(core, proposals, log.LastIndex);
+
+        _window = new WriteWindow(core.Options.WindowWork / (core.IsAlone ? 1 : 2), core.Pace);
+        _replies = new ReplyRoom(core.Options.Budgets ?? new ClientBudgets(requestBytes: 0, replyBytes: 0));
+        _scheduler = new Scheduler(core.Options.TurnWork, _window, _replies);
 
         var authenticator = new Authenticator(core.Options.Authentication, core.Options.PasswordSecret);
         var barriers = new Barriers(core);
-        _table = new ClientTable(core);
+        _table = new ClientTable(core, _window, _replies);
         core.Machine.Watches.Origins = _table.OriginOf;
         _table.NoteIdsInUse();
-        _output = new ClientOutput(core, _table, _links);
-        _reaping = new Reaping(core, proposals, _output.Credits);
-        _expiry = new SessionExpiry(core, _table, proposals, _output.Credits);
+        _events = new WatchEvents(core.Result, _table, _replies, core.Counters, core.Options);
+        _reaping = new Reaping(core, proposals);
+        _expiry = new SessionExpiry(core, _table, proposals);
         _heartbeats = new Heartbeats(core, _links, _table, _expiry.Leases, firstBatch);
         var limit = new SessionLimit(core, _table, _expiry);
         _local = new LocalSessions(core, _table, proposals, limit);
-        var writes = new SessionWrites(core, _table, proposals, _membership, _divergence, _output.Credits);
+        var writes = new SessionWrites(core, _window, proposals, _membership, _divergence);
         _resending = new Resending(core, _table, writes, barriers, _heartbeats, _links);
-        var answers = new Answers(core, _table, _local, _output, budget, authenticator, _membership, _expiry);
+        var answers = new Answers(
+            core, _table, _local, _events, _scheduler, _replies, authenticator, _membership, _expiry);
         _server = new RequestServer(
-            core, _table, writes, barriers, _heartbeats, _local, answers, _output, budget, authenticator, _resending);
+            core, _table, _scheduler, _replies, writes, barriers, _heartbeats, _local, answers, authenticator,
+            _resending);
+        _committed = new CommittedEntries(core, proposals, _server, _replies, Apply);
         _attaching = new Attaching(
             core, _table, _local, _expiry, proposals, _server, _heartbeats, authenticator, limit);
         var joining = new Joining(core, _heartbeats);
@@ -83,9 +97,9 @@ public sealed class Replica
 
         _reports = core.Options.PeerMemory is { } memory ? new CommitReports(memory) : null;
         _leader = new LeaderWatch(
-            core, _links, _expiry, _heartbeats, _attaching, _forwarding, _resending, _gate, _table.Writes);
+            core, _links, _expiry, _heartbeats, _attaching, _forwarding, _resending, _gate);
         _inbox = new PeerInbox(
-            core, _links, proposals, _membership, _expiry.Leases, _heartbeats, _divergence, _reports, _output.Credits);
+            core, _links, proposals, _membership, _expiry.Leases, _heartbeats, _divergence, _reports);
         _snapshots = new SnapshotDuty(core, _links, log, snapshots, _gate, _local);
         _restore = new RestoreDuty(
             core, proposals, _features, _table, _local, _expiry.Leases, _heartbeats, authenticator);
@@ -191,7 +205,7 @@ public sealed class Replica
 
     /// <summary>Whether the replica wants another turn soon, even without an event.</summary>
     public bool WantsTurn =>
-        _snapshots.WantsTurn || _server.HasReady || Machine.Watches.IsRemoving || _committed.WantsTurn;
+        _snapshots.WantsTurn || _scheduler.WantsTurn || Machine.Watches.IsRemoving || _committed.WantsTurn;
 
     /// <summary>Recovers a member from its storage.</summary>
     /// <param name="options">What the host decides.</param>
@@ -253,7 +267,8 @@ public sealed class Replica
     {
         _core.Now = now;
         _committed.BeginTurn();
-        _server.BeginTurn();
+        _window.BeginTurn(now.MonotonicMs);
+        _scheduler.BeginTurn();
     }
 
     /// <summary>
@@ -262,24 +277,24 @@ public sealed class Replica
     /// </summary>
     public void EndTurn()
     {
-        _server.ServeReady();
+        _server.ServeWaiting();
+        LimitDeparted();
         Machine.Watches.RemoveSome(WatchesPerTurn);
         do
         {
             _core.RaftHasWork = false;
             Work(Raft.TakeReady());
             _membership.Follow();
-            _output.Credits.Settle();
-            _server.ResumeStalled();
+            _server.ServeWaiting();
         }
         while (_core.RaftHasWork);
 
         _forwarding.EndTurn();
-        _output.Credits.EndTurn();
+        _replies.EndTurn();
         _heartbeats.SendTouches();
         _divergence.Send();
         _core.Disks.EndTurn(_links);
-        _core.Pace.Report(_links, hasClients: _table.Count + _table.Attaching.Count > 0);
+        _core.Pace.Report(_links, hasClients: _table.Count + _table.Attaching.Count > 0, _committed.Overload);
         _core.Peers?.Flush();
         _snapshots.StartIfDue();
         _snapshots.Continue();
@@ -292,11 +307,10 @@ public sealed class Replica
     public int TicksUntilDue(int most)
     {
         // What a lone member asks for cannot be lost.
-        bool waits = _snapshots.IsWriting || _expiry.IsBehind || _local.IsBehind || _committed.WantsTick || (!IsAlone
+        bool waits = _snapshots.IsWriting || _expiry.IsBehind || _local.IsBehind || _reaping.IsBehind || (!IsAlone
             && ((!_core.Leads && _heartbeats.HasUnacknowledged) || _table.Attaching.Count > 0
-                || _confirmations.PendingBarriers > 0 || _resending.IsDue || !CanServe
-                || _core.IsPaused || _core.Pace.IsAhead));
-        return waits || _reaping.IsBehind || _output.Credits.WantsTick ? 1
+                || _confirmations.PendingBarriers > 0 || _resending.IsDue || !CanServe));
+        return waits || _scheduler.WantsTick || _replies.WantsTick || _committed.AnyWait ? 1
             : IsAlone ? most : Math.Min(most, Raft.TicksUntilDue);
     }
 
@@ -312,6 +326,8 @@ public sealed class Replica
         Raft.Tick(ticks);
         _core.RaftHasWork = true;
         TickPeers();
+        _replies.Tick(_core.RanMs, _committed.AnyWait);
+        _scheduler.Retry();
         _local.Expire();
         if (_core.Governs)
         {
@@ -363,7 +379,11 @@ public sealed class Replica
 
     /// <summary>An envelope came from another member.</summary>
     /// <exception cref="DivergenceException">It shows that one of the members has lost writes.</exception>
-    public void PeerMessage(ReplicaId from, ReadOnlyMemory<byte> envelope) => _inbox.Take(from, envelope);
+    public void PeerMessage(ReplicaId from, ReadOnlyMemory<byte> envelope)
+    {
+        _inbox.Take(from, envelope);
+        _scheduler.Retry();
+    }
 
     /// <summary>The link to a member broke; what was on its way is lost.</summary>
     public void PeerUnreachable(ReplicaId peer) => _leader.Unreachable(peer);
@@ -397,9 +417,9 @@ public sealed class Replica
         ArgumentNullException.ThrowIfNull(connection);
         if (connection.Attachment is ClientSession { State: SessionState.Live, Kerberos: { } login } session)
         {
-            // The session has stalled at its SASL request, with its pings, and tries again when this turn ends.
             login.Answered(step);
             _heartbeats.KeepAlive(session);
+            _server.Answered(session);
         }
     }
 
@@ -444,6 +464,19 @@ public sealed class Replica
     /// <param name="bytes">One of <see cref="SnapshotParts.Cut"/>.</param>
     public PartVerdict OfferPart(long id, int part, int parts, ReadOnlySpan<byte> bytes) =>
         _restore.OfferPart(id, part, parts, bytes);
+
+    // A list in slices keeps the children that are deleted meanwhile.
+    private void LimitDeparted()
+    {
+        long most = _core.Options.MaxTreeBytes / CoordLimits.DepartedPart;
+        for (int left = ListsEndedPerTurn;
+            left > 0 && Machine.ShedDeparted(most, Now.MonotonicMs) is { } id
+                && _table.TryGet(id, out ClientSession? session);
+            left--)
+        {
+            _table.Close(session, DepartedReason, ClosingKind.Limit);
+        }
+    }
 
     private void TickPeers()
     {
@@ -501,6 +534,7 @@ public sealed class Replica
         foreach (ReadState read in readStates)
         {
             _confirmations.Take(read);
+            _scheduler.Retry();
         }
 
         _confirmations.PassApplied();
@@ -510,6 +544,7 @@ public sealed class Replica
 
     private void Apply(Entry entry)
     {
+        Machine.NoteTerm(entry.Term.Value);
         long zxid = entry.Index.Value;
         if (entry.Kind != EntryKind.Command)
         {
@@ -531,11 +566,6 @@ public sealed class Replica
             return;
         }
 
-        if (_committed.PutsOff(entry.Index, command, _server.HasAnswered))
-        {
-            return;
-        }
-
         Machine.Apply(zxid, command, _core.Result);
         _committed.Applied(entry.Payload.Length);
         _snapshots.Applied(entry.Payload.Length, command);
@@ -550,13 +580,13 @@ public sealed class Replica
         bool late = Plants.Built && _core.Has(ReplicaFaults.EventsLate);
         if (!late)
         {
-            _output.SendEvents(zxid);
+            _events.Send(zxid);
         }
 
         AfterApply(command, isRestored);
         if (late)
         {
-            _output.SendEvents(zxid);
+            _events.Send(zxid);
         }
     }
 
@@ -565,7 +595,6 @@ public sealed class Replica
         switch (command.Kind)
         {
             case CommandKind.Request:
-                _output.Credits.Applied(command, _output.EntryEvents);
                 _expiry.AfterRequest(command);
                 _server.AfterRequest(command);
                 break;

@@ -10,13 +10,8 @@ namespace Orleans.Coord.Replication;
 /// </summary>
 internal sealed class ReplicaCore
 {
-    // A member that cannot follow asks again in each turn. This is longer than a turn.
-    private const int PauseMs = 100;
-    private const int CarefulMs = 1000;
-
     private readonly GroupClock _clock = new();
     private ulong _lastTicket;
-    private long _pauseEndMs = long.MinValue / 2;
 
     /// <param name="options">What the host decides.</param>
     /// <param name="raft">The consensus core.</param>
@@ -129,15 +124,6 @@ internal sealed class ReplicaCore
     // A snapshot may keep this much, however large the state is.
     private long LeastAsideBytes => Options.SnapshotMemoryBytes / 8;
 
-    /// <summary>
-    /// Whether another member cannot follow and has asked for a pause. Meanwhile, only clients without a write under
-    /// way may write.
-    /// </summary>
-    public bool IsPaused => Now.MonotonicMs < _pauseEndMs;
-
-    /// <summary>Whether there was such a pause within the last second. Clients then begin with few writes.</summary>
-    public bool WasPausedLately => Now.MonotonicMs < _pauseEndMs + CarefulMs;
-
     /// <summary>Whether this member leads its group.</summary>
     public bool Leads => Raft.Role == RaftRole.Leader;
 
@@ -172,9 +158,6 @@ internal sealed class ReplicaCore
 
     /// <summary>Another member has shown its clock.</summary>
     public void HeardClock(ReplicaId member, long wallMs) => _clock.Heard(member, wallMs, Now.MonotonicMs);
-
-    /// <summary>Another member cannot follow, and asks for a pause.</summary>
-    public void Pause() => _pauseEndMs = Now.MonotonicMs + PauseMs;
 
     /// <summary>A number that no question has had since this replica was opened.</summary>
     public ulong NextTicket() => ++_lastTicket;

@@ -149,20 +149,23 @@ public sealed record ReplicaOptions
     /// <summary>The member gives up a leader's snapshot once its state takes more bytes of memory than this.</summary>
     public long MaxInboundStateBytes { get; init; } = long.MaxValue;
 
-    /// <summary>Lowers the fixed limits on this member's output and on kept results.</summary>
+    /// <summary>Lowers the fixed limit on kept results.</summary>
     public MemoryScale Memory { get; init; } = MemoryScale.Ample;
 
-    /// <summary>What a client may be sent in a turn besides its largest reply. For tests.</summary>
-    internal int OutputSlackBytes { get; init; } = 16 << 20;
+    /// <summary>What the host's connections hold; null if they do not report it.</summary>
+    internal ClientBudgets? Budgets { get; init; }
+
+    /// <summary>The size of the write window. A member of a group has half of it. Tests set less.</summary>
+    internal long WindowWork { get; init; } = 4_000_000;
+
+    /// <summary>A member whose waiting entries cost more, about 100 ms, is overloaded. Tests set less.</summary>
+    internal long OverloadWork { get; init; } = 100_000_000;
 
     /// <summary>What requests may take of a turn. For tests.</summary>
-    internal long TurnWork { get; init; } = ReadBudget.DefaultTurnWork;
+    internal long TurnWork { get; init; } = Cost.Turn;
 
     /// <summary>The most work of one turn for applying entries. For tests.</summary>
     internal long ApplyWork { get; init; } = 4_000_000;
-
-    /// <summary>Another <see cref="CoordLimits.HeavyWriteZnodes"/> for clients' writes. For tests only.</summary>
-    internal int HeavyWriteZnodes { get; init; } = CoordLimits.HeavyWriteZnodes;
 
     /// <summary>Other limits on what entries may do. For tests only.</summary>
     internal Tree.EntryLimits? EntryLimits { get; init; }
@@ -172,12 +175,6 @@ public sealed record ReplicaOptions
 
     /// <summary>Whether to read ahead in a small tree, too. For tests only.</summary>
     internal bool AlwaysPrefetch { get; init; }
-
-    /// <summary>See <see cref="CoordLimits.MaxLateEvents"/>. Tests set less.</summary>
-    internal int MaxLateEvents { get; init; } = CoordLimits.MaxLateEvents;
-
-    /// <summary>See <see cref="CoordLimits.CreditEvents"/>. Tests set less.</summary>
-    internal int CreditEvents { get; init; } = CoordLimits.CreditEvents;
 
     /// <summary>See <see cref="CoordLimits.MaxLeadBytes"/>. Tests set less.</summary>
     internal int MaxLeadBytes { get; init; } = CoordLimits.MaxLeadBytes;

@@ -104,40 +104,6 @@ public sealed class BackPressureTests
     }
 
     [Fact]
-    public async Task Reading_stops_while_too_many_replies_are_unread_and_goes_on_after()
-    {
-        await using GatewayFixture gateway = await GatewayFixture.StartAsync(
-            new GatewayOptions { UnsentBytesToPause = 100_000 });
-        gateway.Frontend.OnRequest = (connection, request) => Reply(connection, request, 50_000);
-        using TestClient client = await gateway.ConnectAsync(receiveBufferBytes: 64 * 1024);
-        const int count = 50_000;
-        Task sending = client.SendAsync(Wire.Requests(count));
-        await Eventually.TrueAsync(() => gateway.Server.Counters.SocketWrites > 0, "replies are on their way");
-        await Task.Delay(300);
-
-        // Without the pause 2.5 GB of replies would have been asked for by now.
-        Assert.True(gateway.Frontend.Requests < count);
-        await ReadRepliesAsync(client, count);
-        await sending;
-        Assert.Equal(count, gateway.Frontend.Requests);
-    }
-
-    [Fact]
-    public async Task A_deep_pipeline_of_small_requests_for_large_replies_is_served_in_small_helpings()
-    {
-        await using GatewayFixture gateway = await GatewayFixture.StartAsync();
-        gateway.Frontend.OnRequest = (connection, request) => Reply(connection, request, 900_000);
-        using TestClient client = await gateway.ConnectAsync();
-        const int count = 300;
-        await client.SendAsync(Wire.Requests(count));
-
-        // All replies together exceed what makes a client a lazy one, and it is none.
-        await ReadRepliesAsync(client, count);
-        Assert.True(gateway.Frontend.Batches.Max() <= 25);
-        Assert.True(gateway.Frontend.Batches.Last() <= 20);
-    }
-
-    [Fact]
     public async Task Output_that_fills_and_empties_all_the_time_never_leaves_the_client_waiting()
     {
         await using GatewayFixture gateway = await GatewayFixture.StartAsync(
@@ -178,13 +144,13 @@ public sealed class BackPressureTests
     public async Task A_client_that_never_reads_is_closed_with_a_reason()
     {
         await using GatewayFixture gateway = await GatewayFixture.StartAsync(
-            new GatewayOptions { UnsentBytesToClose = 8 * 1024 * 1024 });
+            new GatewayOptions { UnsentBytesOfAll = 16 * 1024 * 1024 });
         using TestClient lazy = await gateway.ConnectAsync();
         IClientConnection connection = Assert.Single(gateway.Frontend.Connections);
         byte[] announcement = Wire.Request(-1);
 
         // Events come without being asked for, so no pause of the reading can stop them.
-        for (int i = 0; i < 200 && gateway.Frontend.Gone.IsEmpty; i++)
+        for (int i = 0; i < 20; i++)
         {
             gateway.Frontend.Turn(() => Reply(connection, announcement, 1_000_000));
         }

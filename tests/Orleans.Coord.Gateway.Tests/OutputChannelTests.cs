@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using System.Reflection;
+using Orleans.Coord.Replication;
 
 namespace Orleans.Coord.Gateway.Tests;
 
@@ -12,9 +12,9 @@ public sealed class OutputChannelTests : IDisposable
     private readonly Socket _near;
     private readonly Socket _far;
     private readonly Owner _owner = new();
-    private readonly IntakeGate _gate = new(maxBytes: 1000, maxFrames: 10, new SharedIntake(0, 0, 0));
     private readonly BufferPools _pools = new();
-    private readonly SharedMemory<IOutputOwner> _shared = new(0);
+    private readonly ClientBudgets _budgets = new(0, 0);
+    private readonly ClientAccount _account;
     private readonly OutputChannel _channel;
 
     public OutputChannelTests()
@@ -26,7 +26,8 @@ public sealed class OutputChannelTests : IDisposable
         _far.Connect(listener.LocalEndPoint!);
         _near = listener.Accept();
         _near.SendBufferSize = 8 * 1024;
-        _channel = new(_owner, new SocketWire(new(_near)), _pools, _gate, _shared, new(_shared, _pools), Pause);
+        _account = _budgets.Open(_owner, new(RequestBytes: 1000, Requests: 10, Pause / 2, FreeBytes: 0));
+        _channel = new(_owner, new SocketWire(new(_near)), _pools, _account);
     }
 
     public void Dispose()
@@ -77,7 +78,8 @@ public sealed class OutputChannelTests : IDisposable
     public void Nothing_is_sent_before_the_flush()
     {
         Write(100, 1);
-        Assert.Equal(100, _channel.EndTurn(last: false));
+        _channel.EndTurn(last: false);
+        Assert.Equal(100, _budgets.Replies.Bytes);
         Assert.Equal(0, _far.Available);
         Assert.Equal(0, _owner.Writes);
     }
@@ -88,13 +90,15 @@ public sealed class OutputChannelTests : IDisposable
         Write(100, 1);
         _channel.EndTurn(last: false);
         Write(50, 2);
-        Assert.Equal(150, _channel.EndTurn(last: false));
+        _channel.EndTurn(last: false);
+        Assert.Equal(150, _budgets.Replies.Bytes);
         _channel.Flush();
 
         byte[] received = await ReceiveAsync(150);
         Assert.Equal([.. Enumerable.Repeat((byte)1, 100), .. Enumerable.Repeat((byte)2, 50)], received);
         Assert.Equal(1, _owner.Writes);
-        Assert.Equal(0, _channel.EndTurn(last: false));
+        _channel.EndTurn(last: false);
+        Assert.Equal(0, _budgets.Replies.Bytes);
     }
 
     [Fact]
@@ -120,14 +124,15 @@ public sealed class OutputChannelTests : IDisposable
         for (byte turn = 2; turn < 10; turn++)
         {
             Write(10, turn);
-            Assert.True(_channel.EndTurn(last: false) >= large, "the far side has read nothing yet");
+            _channel.EndTurn(last: false);
+            Assert.True(_budgets.Replies.Bytes >= large, "the far side has read nothing yet");
             _channel.Flush();
         }
 
         Assert.Equal(0, _owner.Writes);
         byte[] received = await ReceiveAsync(large + 80);
         Assert.All(Enumerable.Range(2, 8), turn => Assert.Equal(turn, received[large + ((turn - 2) * 10)]));
-        await Eventually.TrueAsync(() => _owner.Writes == 2, "the small turns left in one write");
+        await Eventually.TrueAsync(() => _owner.Writes == (large >> 18) + 2, "the small turns left in one write");
     }
 
     [Fact]
@@ -154,41 +159,17 @@ public sealed class OutputChannelTests : IDisposable
     }
 
     [Fact]
-    public async Task The_gate_closes_while_too_much_is_unsent()
-    {
-        Write(8_000_000, 1);
-        _channel.EndTurn(last: false);
-        _channel.Flush();
-        Task waiting = _gate.WaitAsync().AsTask();
-        Assert.False(waiting.IsCompleted);
-        await ReceiveAsync(8_000_000);
-        await waiting.WaitAsync(Eventually.Patience);
-    }
-
-    [Fact]
-    public void Replies_stop_before_the_gate_closes()
-    {
-        Write(Pause / 2, 1);
-        _channel.EndTurn(last: false);
-        Assert.False(_channel.IsFull);
-        Write(1, 1);
-        _channel.EndTurn(last: false);
-        Assert.True(_channel.IsFull);
-        Assert.True(_gate.WaitAsync().AsTask().IsCompleted);
-    }
-
-    [Fact]
     public async Task Whoever_saw_it_full_hears_that_it_is_drained()
     {
         Write(8_000_000, 1);
         _channel.EndTurn(last: false);
         _channel.Flush();
-        Assert.True(_channel.IsFull);
+        Assert.True(_account.IsOutputFull);
         Assert.Equal(0, _owner.DrainedTimes);
         await ReceiveAsync(8_000_000);
         await Eventually.TrueAsync(() => _owner.DrainedTimes == 1, "it is told once");
-        Assert.False(_channel.IsFull);
-        Assert.Equal(0, _shared.Bytes);
+        Assert.False(_account.IsOutputFull);
+        Assert.Equal(0, _budgets.Replies.Bytes);
     }
 
     [Fact]
@@ -204,9 +185,9 @@ public sealed class OutputChannelTests : IDisposable
             _channel.Flush();
         }
 
-        Assert.Equal(Buffer, _shared.Bytes);
+        Assert.Equal(Buffer, _budgets.Replies.Bytes);
         await ReceiveAsync(Reply + 20);
-        await Eventually.TrueAsync(() => _shared.Bytes == 0, "all is given back");
+        await Eventually.TrueAsync(() => _budgets.Replies.Bytes == 0, "all is given back");
     }
 
     [Fact]
@@ -215,9 +196,9 @@ public sealed class OutputChannelTests : IDisposable
         Write(8_000_000, 1);
         _channel.EndTurn(last: false);
         _channel.Flush();
-        Assert.True(_channel.IsStalled);
+        Assert.True(_account.IsSendBlocked);
         _far.Close(timeout: 0);
-        await Eventually.TrueAsync(() => !_channel.IsStalled, "the buffer to be dropped");
+        await Eventually.TrueAsync(() => _budgets.Replies.Bytes == 0, "the buffer to be dropped");
     }
 
     [Fact]
@@ -225,21 +206,10 @@ public sealed class OutputChannelTests : IDisposable
     {
         Write(100, 1);
         _channel.EndTurn(last: false);
-        Assert.Equal(100, _shared.Bytes);
+        Assert.Equal(100, _budgets.Replies.Bytes);
         _channel.Kill();
         _channel.Kill();
-        Assert.Equal(0, _shared.Bytes);
-    }
-
-    [Fact]
-    public void The_gate_stays_open_while_little_is_unsent()
-    {
-        Write(Pause, 1);
-        _channel.EndTurn(last: false);
-        Assert.True(_gate.WaitAsync().AsTask().IsCompletedSuccessfully);
-        Write(1, 1);
-        _channel.EndTurn(last: false);
-        Assert.False(_gate.WaitAsync().AsTask().IsCompleted);
+        Assert.Equal(0, _budgets.Replies.Bytes);
     }
 
     [Fact]
@@ -294,7 +264,7 @@ public sealed class OutputChannelTests : IDisposable
     public async Task A_fast_reader_does_not_keep_the_thread_that_flushes(int turns, int bytes)
     {
         using var wire = new FastWire(_far);
-        var channel = new OutputChannel(_owner, wire, _pools, _gate, _shared, new(_shared, _pools), Pause);
+        var channel = new OutputChannel(_owner, wire, _pools, _account);
         for (int turn = 1; turn <= turns; turn++)
         {
             channel.Turn.Reserve(bytes);
@@ -325,23 +295,6 @@ public sealed class OutputChannelTests : IDisposable
 
         Assert.Equal(0, _far.Available);
         Assert.Equal((0, 0, 0), (_owner.Writes, _owner.Finished, _owner.Failures));
-    }
-
-    [Fact]
-    public async Task The_queue_shrinks_although_its_last_piece_is_never_read()
-    {
-        const int Pieces = 100;
-        for (int i = 0; i <= Pieces; i++)
-        {
-            Write(i < Pieces ? 10_000 : 8 << 20, 1);
-            _channel.Share(..);
-        }
-
-        _channel.Flush();
-        await ReceiveAsync((10_000 * Pieces) + 1);
-        object queue = typeof(OutputChannel).GetField("_pieces", BindingFlags.Instance | BindingFlags.NonPublic)!
-            .GetValue(_channel)!;
-        Assert.InRange((int)queue.GetType().GetProperty(nameof(Queue<>.Capacity))!.GetValue(queue)!, 0, 16);
     }
 
     [Fact]
@@ -394,7 +347,7 @@ public sealed class OutputChannelTests : IDisposable
         public override void Dispose() => Connection.Dispose();
     }
 
-    private sealed class Owner : IOutputOwner
+    private sealed class Owner : IOutputOwner, IAccountOwner
     {
         private int _writes;
         private int _finished;
@@ -411,7 +364,9 @@ public sealed class OutputChannelTests : IDisposable
 
         public void Sent() => Interlocked.Increment(ref _writes);
 
-        public void Evict() => throw new NotSupportedException();
+        public void Evict(string reason) => throw new NotSupportedException();
+
+        public void Readable() => throw new NotSupportedException();
 
         public void Drained() => Interlocked.Increment(ref _drained);
 

@@ -69,12 +69,9 @@ public sealed class GrainPlacesTests(TestGrid grid) : IClassFixture<TestGrid>
     public async Task Grains_of_batches_take_places_and_those_of_long_paths_do_not_stay()
     {
         IGrainFactory grains = grid.Silo(1).GetRequiredService<IGrainFactory>();
-        string[] keys = ["/".PadRight(100_000, 'k'), new('k', 100_000), "/".PadRight(100_000, 'r')];
+        string[] keys = ["/".PadRight(100_000, 'k'), new('k', 100_000)];
         await grains.GetGrain<IZnodeGrain>(keys[0]).ExistsAsync();
         await Assert.ThrowsAsync<ZnodeException>(() => grains.GetGrain<IZnodeGrain>(keys[1]).SetAsync([]));
-        RequestContext.Set("large", new byte[CoordLimits.MaxCallContextBytes]);
-        await Assert.ThrowsAsync<ZnodeException>(() => grid.Client.GetGrain<IZnodeGrain>(keys[2]).ExistsAsync());
-        RequestContext.Clear();
         foreach (string key in keys)
         {
             await Eventually.TrueAsync(
@@ -87,23 +84,6 @@ public sealed class GrainPlacesTests(TestGrid grid) : IClassFixture<TestGrid>
         }
 
         Assert.InRange(grid.Silo(1).GetRequiredService<LocalReplicas>().Znodes.Taken, 500, int.MaxValue);
-    }
-
-    // Orleans drops a call that has expired, even if it has just activated a grain for it.
-    [Fact]
-    public async Task A_grain_that_no_call_reaches_does_not_stay()
-    {
-        IGrainFactory grains = grid.Silo(1).GetRequiredService<IGrainFactory>();
-        Type catalog = typeof(ISiloBuilder).Assembly.GetType("Orleans.Runtime.Catalog", throwOnError: true)!;
-        MethodInfo activate = catalog.GetMethod("GetOrCreateActivation")!;
-        object?[] arguments = new object?[activate.GetParameters().Length];
-        arguments[0] = grains.GetGrain<ISessionGrain>(Guid.NewGuid()).GetGrainId();
-        var session = (IGrainContext)activate.Invoke(grid.Silo(1).GetRequiredService(catalog), arguments)!;
-        await session.Deactivated.Soon();
-        var reason = (DeactivationReason)session.GetType()
-            .GetProperty(nameof(DeactivationReason), BindingFlags.Instance | BindingFlags.NonPublic)!
-            .GetValue(session)!;
-        Assert.Equal("No call has reached it.", reason.Description);
     }
 
     [Fact]
@@ -120,35 +100,6 @@ public sealed class GrainPlacesTests(TestGrid grid) : IClassFixture<TestGrid>
         await end.CancelAsync();
     }
 
-    [Fact]
-    public async Task A_client_that_leaks_sessions_leaves_places_for_others()
-    {
-        IGrainFactory careless = grid.Silo(2).GetRequiredService<IGrainFactory>();
-        List<GrainPlace> taken = TakeAllBut(grid.Silo(2).GetRequiredService<LocalReplicas>().Sessions, 900);
-        static Task OpenAsync(IGrainFactory client) =>
-            client.GetGrain<ISessionGrain>(Guid.NewGuid()).SendAsync(0, 0, []);
-        await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => OpenAsync(careless)));
-        await Assert.ThrowsAsync<ReplicaRefusedException>(() => OpenAsync(careless));
-
-        // This client spreads its calls over all silos.
-        await Task.WhenAll(Enumerable.Range(0, 60).Select(_ => OpenAsync(grid.Client)));
-        taken.ForEach(static place => place.Dispose());
-        await OpenAsync(careless);
-    }
-
-    [Fact]
-    public void Forty_clients_that_take_all_they_can_leave_a_place_for_another_one()
-    {
-        var places = new GrainPlaces(CoordLimits.MaxGrains);
-        int TakeAll(int client) => Enumerable.Repeat(client, int.MaxValue).TakeWhile(places.TryEnter).Count();
-        int[] got = [.. Enumerable.Range(0, 41).Select(TakeAll)];
-        Assert.Equal(CoordLimits.MaxGrains / 8 * 7, got[0]);
-        Assert.DoesNotContain(0, got);
-
-        places.Leave(40);
-        Assert.Equal((0, 1), (TakeAll(0), TakeAll(40)));
-    }
-
     [Theory]
     [InlineData(1, 4_096)]
     [InlineData(128, 16_384)]
@@ -157,68 +108,10 @@ public sealed class GrainPlacesTests(TestGrid grid) : IClassFixture<TestGrid>
     public void A_small_silo_has_fewer_places(long mebibytes, int places) =>
         Assert.Equal(places, new LocalReplicas(default) { MaxUnreadBytes = mebibytes << 20 }.Streams.Limit);
 
-    [Fact]
-    public void A_grain_gives_all_its_places_back()
-    {
-        var places = GrainPlaces.In(32 << 20);
-        using (var place = new GrainPlace(places))
-        {
-            Assert.True(place.TryTake(client: 1) && place.TryCover(80 << 10));
-            Assert.Equal(11, places.Taken);
-            Assert.False(place.TryCover(32 << 20));
-        }
-
-        Assert.Equal(0, places.Taken);
-    }
-
-    [Fact]
-    public async Task A_stream_with_a_large_context_or_path_needs_several_places()
-    {
-        IZnodeWatchGrain Watch() => grid.Client.GetGrain<IZnodeWatchGrain>(Guid.NewGuid());
-        long zxid = await grid.Client.GetGrain<IZnodeGrain>("/heavy").EnsureAsync([]);
-        async Task ReadAsync() => await Watch().ReadAsync("/heavy", ZnodeScope.Znode, zxid - 1, default).FirstAsync();
-        List<GrainPlace> taken = [.. grid.Members.SelectMany(static member => TakeAllBut(member.Replicas.Streams, 8))];
-        try
-        {
-            ZnodeException refused = await Assert.ThrowsAsync<ZnodeException>(
-                async () => await Watch().ReadAsync("/".PadRight(16_000, 'p'), ZnodeScope.Znode, zxid).FirstAsync());
-            Assert.Equal(CoordErrorCode.ThrottledOp, refused.Code);
-            await Eventually.TrueAsync(
-                () => grid.Members.All(static one => one.Replicas.Streams.Taken <= CoordLimits.MaxGrains - 8),
-                "the refused grain gives its place back");
-            RequestContext.Set("large", new byte[45_000]);
-            Assert.Contains("RequestContext", (await Assert.ThrowsAsync<ReplicaRefusedException>(ReadAsync)).Message);
-        }
-        finally
-        {
-            taken.ForEach(static place => place.Dispose());
-        }
-
-        await ReadAsync();
-        await Eventually.TrueAsync(
-            () => grid.Members.All(static one => one.Replicas.Streams.Taken == 0), "all places are given back");
-    }
-
-    [Fact]
-    public void The_empty_room_in_a_context_counts()
-    {
-        object[] values =
-        [
-            new List<int>(20_000), new List<string>(20_000), new List<KeyValuePair<string, string>>(20_000),
-            new HashSet<string>(20_000), new Dictionary<string, string>(20_000),
-        ];
-        Assert.All(values, static value =>
-        {
-            RequestContext.Set("empty", value);
-            Assert.True(CallGuard.SizeOfContext(serializer: null) > CoordLimits.MaxCallContextBytes);
-        });
-    }
-
     // Orleans' detailed statistics leave out stateless workers.
     private async Task<bool> IsActiveAsync(IAddressable grain) =>
         await grid.Client.GetGrain<IManagementGrain>(0).GetGrainActivationCount((GrainReference)grain) > 0;
 
-    // Each place goes to another client.
     private static List<GrainPlace> TakeAllBut(GrainPlaces places, int left)
     {
         List<GrainPlace> taken = [];

@@ -37,13 +37,11 @@ public sealed class GrainRefusalsTests : ILogger
 
         for (int i = 0; i < 1_000; i++)
         {
-            refusals.AddUnread(2);
-            refusals.AddUnanswered(1);
+            refusals.AddEvicted("it left replies unread");
         }
 
-        Assert.Equal(3_000, refusals.Count);
+        Assert.Equal(2_000, refusals.Count);
         Assert.InRange(_lines.Count(static line => line.Event == 417), 1, 20);
-        Assert.InRange(_lines.Count(static line => line.Event == 418), 1, 20);
     }
 
     [Theory]
@@ -55,43 +53,9 @@ public sealed class GrainRefusalsTests : ILogger
         var replica = new LocalReplica(
             new ReplicaId(1), DispatchProxy.Create<ICoordFrontend, Idle>(), null!, static (_, _) => true);
         var refusals = new GrainRefusals { Logger = this };
-        new ReplicaConnection(replica, new OutputLog(new(0), () => { }), refusals).Close("a good reason", kind);
+        new ReplicaConnection(replica, new(0, 0), new OutputLog(), refusals).Close("a good reason", kind);
         Assert.Equal(counted, refusals.Count);
         Assert.Equal(logged, _lines.SingleOrDefault(static line => line.Text.Contains("a good reason")).Event);
-    }
-
-    [Fact]
-    public void A_session_with_too_much_unread_output_is_logged_and_counted_once()
-    {
-        var replica = new LocalReplica(
-            new ReplicaId(1), DispatchProxy.Create<ICoordFrontend, Idle>(), null!, static (_, _) => true);
-        var refusals = new GrainRefusals { Logger = this };
-        var unread = new OutputLog(new(0), () => { });
-        unread.TryAdd(new byte[CoordLimits.MaxGrainOutputBytes]);
-        var connection = new ReplicaConnection(replica, unread, refusals);
-        for (int turn = 0; turn < 2; turn++)
-        {
-            connection.Output.WriteInt(0);
-            connection.EndTurn();
-        }
-
-        Assert.Equal((true, 1), (connection.IsClosed, refusals.Count));
-        Assert.Contains("MaxGrainOutputBytes", Assert.Single(_lines).Text, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public void A_huge_reply_is_neither_refused_nor_copied_in_the_turn()
-    {
-        var replica = new LocalReplica(
-            new ReplicaId(1), DispatchProxy.Create<ICoordFrontend, Idle>(), null!, static (_, _) => true);
-        var log = new OutputLog(new(0), () => { });
-        var connection = new ReplicaConnection(replica, log, new GrainRefusals { Logger = this });
-        connection.Output.Reserve(20 << 20).Fill(7);
-        long before = GC.GetAllocatedBytesForCurrentThread();
-        connection.EndTurn();
-        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 1 << 20);
-        connection.Output.WriteInt(0);
-        Assert.Equal(20 << 20, log.Read(1).Frames.AsSpan().Count((byte)7));
     }
 
     IDisposable? ILogger.BeginScope<TState>(TState state) => null;

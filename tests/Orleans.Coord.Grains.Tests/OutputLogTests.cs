@@ -5,11 +5,7 @@ namespace Orleans.Coord.Grains.Tests;
 /// <summary>The numbered outputs of a connection.</summary>
 public sealed class OutputLogTests
 {
-    private readonly SharedMemory<OutputLog> _all = new(16 * OutputLog.PauseBytes);
-    private readonly OutputLog _log;
-    private int _evicted;
-
-    public OutputLogTests() => _log = new OutputLog(_all, Evicted);
+    private readonly OutputLog _log = new();
 
     [Fact]
     public void An_output_that_was_dropped_is_never_reported_as_delivered()
@@ -54,85 +50,15 @@ public sealed class OutputLogTests
         _log.End();
         Assert.True(changed.IsCompleted);
         Assert.True(_log.After(1)!.Value.Ended);
-        Assert.False(_log.TryAdd([1]));
-    }
-
-    [Fact]
-    public void Too_much_unread_is_refused_until_it_is_confirmed()
-    {
-        var log = new OutputLog(new SharedMemory<OutputLog>(0), Evicted);
-        byte[] large = new byte[49 << 20];
-        Assert.True(log.TryAdd(large));
-        Assert.False(log.TryAdd(large));
-        log.Forget(1);
-        Assert.True(log.TryAdd(large));
-    }
-
-    [Fact]
-    public void Who_is_told_that_it_is_full_is_told_when_it_is_no_longer()
-    {
-        byte[] part = new byte[(OutputLog.PauseBytes / 2) + 1];
-        Assert.True(_log.TryAdd(part));
-        Assert.False(_log.IsFull);
-        Assert.True(_log.TryAdd(part));
-        Assert.True(_log.TryAdd(part));
-        Assert.True(_log.IsFull);
-        Assert.False(_log.Forget(1));
-        Assert.True(_log.Forget(3));
-        Assert.False(_log.IsFull || _log.Forget(3));
-        Assert.Equal(0, _all.Bytes);
-    }
-
-    [Fact]
-    public void Tiny_outputs_count_with_the_objects_that_keep_them()
-    {
-        Add(1_000);
-        Assert.InRange(_all.Bytes, 100_000, 200_000);
-        _log.Forget(999);
-        Assert.Equal([1_000L], Numbers(999));
-        _log.Forget(1_000);
-        Assert.Equal(0, _all.Bytes);
-    }
-
-    [Fact]
-    public void All_clients_share_a_limit()
-    {
-        var greedy = new OutputLog(_all, Evicted);
-        Assert.True(greedy.TryAdd(new byte[9 * OutputLog.PauseBytes]));
-        Assert.False(_log.IsFull);
-
-        // The client would not confirm so little.
-        Assert.True(_log.TryAdd(new byte[SessionOutput.ConfirmBytes - 1]));
-        Assert.False(_log.IsFull);
-        Assert.True(_log.TryAdd([1]));
-        Assert.True(_log.IsFull);
-        greedy.TryAdd(new byte[8 * OutputLog.PauseBytes]);
-        Assert.False(greedy.TryAdd([1]));
-        Assert.True(_log.TryAdd([1]));
-        Assert.Equal((1, SessionOutput.ConfirmBytes + 1L + (3 * OutputLog.OutputBytes)), (_evicted, _all.Bytes));
-    }
-
-    [Fact]
-    public void Many_sessions_with_one_unread_reply_each_stay_within_the_limit_and_keep_nobody_out()
-    {
-        byte[] reply = new byte[(1 << 20) - OutputLog.OutputBytes];
-        for (int i = 0; i < 1000; i++)
-        {
-            new OutputLog(_all, Evicted).TryAdd(reply);
-        }
-
-        Assert.True(_log.TryAdd(reply));
+        Add(1);
         Assert.Equal([1L], Numbers(0));
-        Assert.Equal((1001 - 64, 16 * OutputLog.PauseBytes), (_evicted, _all.Bytes));
     }
-
-    private void Evicted() => _evicted++;
 
     private void Add(int count)
     {
         for (int i = 0; i < count; i++)
         {
-            Assert.True(_log.TryAdd([(byte)i]));
+            _log.Add([(byte)i]);
         }
     }
 

@@ -83,87 +83,9 @@ public sealed class SessionGrainTests(TestGrid grid)
     }
 
     [Fact]
-    public async Task A_connection_has_only_so_many_streams()
-    {
-        ISessionGrain grain = NewGrain();
-        await grain.SendAsync(1, 0, ConnectFrame());
-        for (int i = 0; i < CoordLimits.MaxSessionStreams; i++)
-        {
-            await ReadFramesAsync(grain, 0, 1);
-        }
-
-        await Assert.ThrowsAsync<ReplicaRefusedException>(() => ReadFramesAsync(grain, 0, 1));
-        await grain.CloseAsync();
-    }
-
-    [Fact]
     public async Task A_connect_request_cannot_make_the_silo_keep_a_long_password() =>
         await Assert.ThrowsAsync<ReplicaRefusedException>(
             () => NewGrain().SendAsync(1, 0, ConnectFrame(password: new byte[100_000])));
-
-    [Fact]
-    public async Task A_client_that_neither_reads_nor_waits_for_room_is_disconnected()
-    {
-        ISessionGrain grain = NewGrain();
-        await grain.SendAsync(1, 0, ConnectFrame());
-        // The replies to the first of these fill the output, so the others wait.
-        byte[] list = Frame(writer =>
-        {
-            writer.WriteInt(1);
-            writer.WriteInt((int)OpCode.GetChildren);
-            WatchedPathRequest.Write(writer, "/", watch: false);
-        });
-        byte[] batch = [.. Enumerable.Repeat(list, (4 << 20) / list.Length).SelectMany(static frame => frame)];
-        Task[] sent = [.. Enumerable.Range(2, 10).Select(number => grain.SendAsync(number, 0, batch))];
-        await Task.WhenAll(sent).ConfigureAwait(
-            ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        var refusal = await Assert.ThrowsAsync<ReplicaRefusedException>(() => grain.SendAsync(12, 0, batch));
-        Assert.Equal("The connection is closed.", refusal.Message);
-        Assert.InRange(grid.Members[0].Replicas.Unanswered.Bytes, 0, batch.Length);
-        await grain.CloseAsync();
-    }
-
-    [Fact]
-    public async Task Few_calls_of_a_client_wait_for_room()
-    {
-        ISessionGrain grain = NewGrain();
-        await grain.SendAsync(1, 0, ConnectFrame());
-        var welcome = new Welcome(Assert.Single(await ReadFramesAsync(grain, 0, 1)));
-        await Factory(0).GetGrain<IZnodeGrain>("/few-wait").CreateAsync(new byte[500_000]);
-        byte[] get = Frame(writer =>
-        {
-            writer.WriteInt(1);
-            writer.WriteInt((int)OpCode.GetData);
-            WatchedPathRequest.Write(writer, "/few-wait", watch: false);
-        });
-        Task first = grain.SendAsync(2, 0, [.. Enumerable.Repeat(get, 40_000).SelectMany(static frame => frame)]);
-        Task[] sent = [.. Enumerable.Range(3, 100).Select(number => grain.SendAsync(number, 0, get))];
-        await Task.WhenAll(sent[20..]);
-        Assert.False(first.IsCompletedSuccessfully);
-
-        // This frees the waiting requests. Other tests count the memory of the same silo.
-        ISessionGrain next = NewGrain();
-        await next.SendAsync(1, 0, ConnectFrame(welcome.SessionId, welcome.Password));
-        await ReadFramesAsync(next, 0, 1);
-        await Task.WhenAll(grain.CloseAsync(), next.CloseAsync());
-    }
-
-    [Fact]
-    public async Task A_stream_that_nobody_reads_keeps_no_confirmed_output()
-    {
-        ISessionGrain grain = NewGrain();
-        await grain.SendAsync(1, 0, ConnectFrame());
-        // Orleans advances a stream early only if its first item is ready.
-        await ReadFramesAsync(grain, 0, 1);
-        await using IAsyncEnumerator<SessionOutput> parked = grain.ReceiveAsync(0).GetAsyncEnumerator();
-        Assert.True(await parked.MoveNextAsync());
-        await grain.SendAsync(2, 1, CreateFrame(1, "/parked-"));
-        await ReadFramesAsync(grain, 1, 1);
-        await grain.SendAsync(0, 2, []);
-        Exception? refusal = await Record.ExceptionAsync(() => parked.MoveNextAsync().AsTask());
-        Assert.True(refusal is ReplicaRefusedException || parked.Current.Number == 1);
-        await grain.CloseAsync();
-    }
 
     [Fact]
     public async Task The_output_can_be_read_again_from_any_number_not_confirmed()

@@ -127,92 +127,6 @@ public sealed class CrowdedTurnTests
     }
 
     [Fact]
-    public void A_crowd_that_has_asked_for_little_and_now_asks_for_much_lets_the_others_pass()
-    {
-        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 200_000 });
-        TestClient first = silo.Join();
-        first.AddCreate("/large", new string('x', 100_000));
-        first.Send();
-        var turn = new OpenTurn();
-        TestClient[] clients = turn.Join(silo);
-        void Get(Func<TestClient, string> path) => turn.Run(silo, clients, client =>
-        {
-            client.AddGet(path(client));
-            client.Send();
-        });
-        Get(static _ => "/");
-        Assert.All(clients, client => Assert.Equal(CoordErrorCode.Ok, client.Next().Code));
-
-        Get(client => client == clients[^1] ? "/" : "/large");
-        silo.RawTurn(static _ => { });
-        Assert.True(clients[^1].HasFrame);
-        silo.Sync();
-        Assert.All(clients, client => Assert.Equal(CoordErrorCode.Ok, client.Next().Code));
-    }
-
-    [Fact]
-    public void A_crowd_that_has_asked_for_little_and_now_begins_long_reads_lets_the_others_pass()
-    {
-        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 400_000 });
-        var turn = new OpenTurn();
-        TestClient[] clients = turn.Join(silo);
-        turn.Run(silo, clients, client =>
-        {
-            // The first ones use the turn up, so that the others have to wait before they have done anything.
-            _ = client == clients[^1] ? client.AddGet("/") : AddMultiRead(client, 4_000);
-            client.Send();
-        });
-        Assert.Equal(0, TurnsUntilAnswer(silo, clients[^1]));
-    }
-
-    [Fact]
-    public void A_read_of_middle_size_passes_a_crowd_whose_single_requests_take_a_whole_turn()
-    {
-        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 1_000_000 });
-        TestClient first = silo.Join();
-        first.AddCreate("/middle", new string('x', 100_000));
-        first.Send();
-        var turn = new OpenTurn();
-        TestClient[] clients = turn.Join(silo);
-        turn.Run(silo, clients, client =>
-        {
-            client.AddGet(client == clients[^1] ? "/middle" : "/" + new string('p', 150_000));
-            client.Send();
-        });
-        Assert.InRange(TurnsUntilAnswer(silo, clients[^1]), 1, clients.Length / 10);
-    }
-
-    [Fact]
-    public void Large_writes_that_have_to_wait_are_not_all_looked_at_in_one_turn()
-    {
-        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 10_000 });
-        var turn = new OpenTurn();
-        TestClient[] clients = turn.Join(silo);
-        long pauses = silo.Replica.Counters.Pauses;
-        turn.Run(silo, clients, client =>
-        {
-            client.AddSet("/", new string('x', CoordLimits.HeavyWriteZnodes * 512));
-            client.Send();
-        });
-        Assert.InRange(silo.Replica.Counters.Pauses - pauses, 50, 60);
-        silo.Sync();
-        Assert.All(clients, client => Assert.Equal(CoordErrorCode.Ok, client.Next().Code));
-    }
-
-    [Fact]
-    public void A_turn_weighs_only_a_few_multis_of_thousands_of_short_operations()
-    {
-        var silo = new TestSilo();
-        var turn = new OpenTurn();
-        TestClient[] clients = turn.Join(silo);
-        long pauses = silo.Replica.Counters.Pauses;
-        turn.Run(silo, clients, client => FairShareTests.SendChecks(client, 3_000));
-        Assert.InRange(silo.Replica.Counters.Pauses - pauses, 45, 60);
-        silo.Sync();
-        Assert.All(clients, client => Assert.Equal(CoordErrorCode.Ok, client.Next().Code));
-    }
-
-    [Fact]
     public void A_multi_read_that_is_longer_than_a_turn_still_ends_in_its_first_slice()
     {
         var silo = new TestSilo();
@@ -220,43 +134,6 @@ public sealed class CrowdedTurnTests
         AddMultiRead(client, 6_000);
         client.Send();
         Assert.Equal((CoordErrorCode.Ok, 0), (client.Next().Code, silo.Replica.Counters.Pauses));
-    }
-
-    [Fact]
-    public void A_large_reply_moves_to_a_larger_buffer_in_several_turns()
-    {
-        const int Reads = 66;
-        var silo = new TestSilo();
-        TestClient client = silo.Join();
-        client.AddSet("/", string.Concat(Enumerable.Range(100_000, 166_000)));
-        client.AddGet("/");
-        client.Send();
-        client.Next();
-        byte[] single = client.Next().Body;
-        silo.AutoSync = false;
-        client.Add(OpCode.MultiRead, static w =>
-        {
-            for (int i = 0; i < Reads; i++)
-            {
-                MultiHeader.Write(w, OpCode.GetData, done: false);
-                WatchedPathRequest.Write(w, "/", watch: false);
-            }
-
-            MultiHeader.Write(w, OpCode.Error, done: true);
-        });
-        client.Send();
-
-        // Each turn in which the reply stands still may have copied 2 MB.
-        JuteWriter reply = ((ClientSession)client.Attachment!).LongRead!.Reply;
-        for (int copied = 0; !client.HasFrame;)
-        {
-            (int length, int capacity) = (reply.Length, reply.Capacity);
-            silo.RawTurn(static _ => { });
-            copied = reply.Length == length ? copied + 2_000_000 : 0;
-            Assert.True(reply.Capacity <= capacity || length < 16 << 20 || copied >= length, $"{length} at once");
-        }
-
-        Assert.Equal(Reads, client.Next().Body.AsSpan().Count(single));
     }
 
     [Fact]
@@ -307,8 +184,7 @@ public sealed class CrowdedTurnTests
     [Fact]
     public void Lost_writes_that_need_several_turns_are_sent_again_only_once()
     {
-        // Only the smallest writes can be under way in such numbers.
-        var group = new TestGroup(3);
+        var group = new TestGroup(3, options: TestSilo.DefaultOptions with { WindowWork = 100_000_000 });
         TestMember leader = group.StartAll();
         TestMember follower = group.Follower(leader);
         TestClient[] clients = [.. Enumerable.Range(0, 16_000).Select(_ => new TestClient(follower).Hello())];

@@ -7,8 +7,8 @@ namespace Orleans.Coord.Replication.Tests;
 public sealed class EnvelopeFuzzTests
 {
     [Fact]
-    public void The_corpus_has_every_kind_of_envelope() => Assert.Equal(
-        Enum.GetValues<EnvelopeKind>(), Corpus.All.Select(static one => (EnvelopeKind)one.Bytes[0]).Distinct().Order());
+    public void The_corpus_has_every_kind_of_envelope() => Assert.Empty(
+        Enum.GetValues<EnvelopeKind>().Except(Corpus.All.Select(static one => (EnvelopeKind)one.Bytes[0])));
 
     [Theory]
     [InlineData(1)]
@@ -63,12 +63,11 @@ public sealed class EnvelopeFuzzTests
         // The last piece of a large envelope is short enough to keep.
         const int Offset = PieceSender.MaxWholeBytes / PieceSender.PieceBytes * PieceSender.PieceBytes;
         sent.Add(Made(EnvelopeKind.Piece, 1, Offset + PieceSender.PieceBytes, Offset + PieceSender.PieceBytes + 4, 7));
-        sent.AddRange([Made(EnvelopeKind.PieceAck, 1, Offset), Made(EnvelopeKind.Note, 1), Made(EnvelopeKind.Pause)]);
+        sent.AddRange([Made(EnvelopeKind.PieceAck, 1, Offset), Made(EnvelopeKind.Note, 1)]);
         sent.AddRange([Made(EnvelopeKind.Ended, 0, 1000, 1 << 24, 1), [.. Made(EnvelopeKind.Disk), 1]]);
-        sent.AddRange([Made(EnvelopeKind.Crowds, 7, 7, 16), Made(EnvelopeKind.CreditRequest, 0, 5)]);
         sent.AddRange([Made(EnvelopeKind.Needed), Made(EnvelopeKind.Applied, 0, 5)]);
         sent.AddRange([[.. Made(EnvelopeKind.VouchRequest), 2], [.. Made(EnvelopeKind.Vouch), 4]]);
-        sent.Add(Made(EnvelopeKind.Credit, 0, 5, 1 << 24, 1, 100));
+        sent.Add(Made(EnvelopeKind.Applied, -1, -5));
         Corpus.Update(sent.DistinctBy(static bytes => (bytes[0], bytes.Length))
             .Select(static bytes => (((EnvelopeKind)bytes[0]).ToString(), bytes)));
     }

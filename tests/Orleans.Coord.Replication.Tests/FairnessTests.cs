@@ -67,7 +67,7 @@ public sealed class FairnessTests
     public void A_client_whose_replies_have_filled_its_output_gets_no_more_until_it_reads(bool writesBetween)
     {
         const int Size = 100_000;
-        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 200_000, HeavyWriteZnodes = 20 });
+        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 200_000 });
         TestClient slow = silo.Join();
         slow.AddCreate("/large", new string('x', Size));
         slow.Send();
@@ -89,48 +89,13 @@ public sealed class FairnessTests
         slow.IsOutputFull = true;
         silo.Sync();
 
-        // The read behind a write that is already under way is still answered.
-        Assert.Equal(writesBetween ? 1 : 0, (slow.Output.Length - before) / Size);
+        // The reads between writes that are already under way are still answered.
+        Assert.Equal(writesBetween ? 2 : 0, (slow.Output.Length - before) / Size);
         slow.IsOutputFull = false;
         silo.Turn(replica => replica.Drained(slow));
         silo.Sync();
         Assert.Equal((0, null), (slow.Unreleased, slow.Closed));
         Assert.True(slow.Output.Length > 4 * Size);
-    }
-
-    [Fact]
-    public void A_client_that_asks_for_little_does_not_wait_in_the_line_of_a_crowd()
-    {
-        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 200_000 });
-        TestClient other = silo.Join();
-        other.AddCreate("/large", new string('x', 50_000));
-        other.Send();
-        other.Next();
-        other.AddGet("/");
-        other.Send();
-        other.Next();
-        TestClient[] crowd = [.. Enumerable.Range(0, 100).Select(_ => silo.Join())];
-        silo.AutoSync = false;
-        foreach (TestClient client in crowd)
-        {
-            Enumerable.Range(0, 30).ToList().ForEach(_ => client.AddGet("/large"));
-            client.Send();
-        }
-
-        for (int round = 0; round < 4; round++)
-        {
-            other.AddSync("/");
-            other.Send();
-            for (int turns = 0; !other.HasFrame || turns < round; turns++)
-            {
-                Assert.InRange(turns, 0, 3);
-                silo.RawTurn(_ => { });
-            }
-
-            Assert.Equal(CoordErrorCode.Ok, other.Next().Code);
-        }
-
-        Assert.True(silo.Replica.WantsTurn, "the crowd is done too early");
     }
 
     [Fact]
@@ -220,7 +185,7 @@ public sealed class FairnessTests
         var silo = new TestSilo(Small);
         TestClient client = silo.Join();
         // One turn has time to receive all of them, but not to answer them too.
-        int syncs = (int)(Small.TurnWork / ReadBudget.CostOfWaiting) * 9 / 10;
+        int syncs = (int)(Small.TurnWork / Cost.Keep) * 9 / 10;
         int[] xids = [.. Enumerable.Range(0, syncs).Select(_ => client.AddSync("/"))];
         int before = client.Output.Length;
         silo.AutoSync = false;
@@ -300,29 +265,6 @@ public sealed class FairnessTests
         Assert.Equal("data", client.Next().Text);
         Assert.Equal(1, silo.Replica.Counters.RefusedReplies);
         Assert.Contains("MaxReplyBytes", Assert.Single(client.Refusals), StringComparison.Ordinal);
-    }
-
-    [Theory]
-    [InlineData(4, false)]
-    [InlineData(40, true)]
-    public void Unfinished_replies_take_only_so_much_memory_together(int readers, bool isTooMuch)
-    {
-        var silo = new TestSilo(Small);
-        Fill(silo.Join(), 1);
-        TestClient[] clients = [.. Enumerable.Range(0, readers).Select(_ => silo.Join())];
-        silo.AutoSync = false;
-        foreach (TestClient client in clients)
-        {
-            client.Add(OpCode.MultiRead, w => w.WriteRaw(GetsOf("/a", 200)));
-            client.Send();
-        }
-
-        silo.Sync();
-        TestClient[] closed = [.. clients.Where(client => client.Closed is not null)];
-        Assert.Equal(isTooMuch, closed.Length > 0);
-        Assert.All(closed, client => Assert.Contains("unfinished replies", client.Closed));
-        Assert.All(clients.Except(closed), client => Assert.Equal(CoordErrorCode.Ok, client.Next().Code));
-        Assert.NotEqual(readers, closed.Length);
     }
 
     [Fact]
@@ -421,39 +363,6 @@ public sealed class FairnessTests
         other.Add(OpCode.SetWatches, w => w.WriteRaw(Watches(3)));
         other.Send();
         Assert.Contains("more watches", other.Closed);
-    }
-
-    [Fact]
-    public void Who_is_told_of_more_than_fits_a_turn_is_let_go()
-    {
-        var silo = new TestSilo(Small with { TurnWork = 1_000_000, OutputSlackBytes = 10_000 });
-        TestClient watcher = silo.Join();
-        TestClient neighbour = silo.Join();
-        watcher.Add(OpCode.AddWatch, w =>
-        {
-            w.WriteString("/");
-            w.WriteInt(1);
-        });
-        watcher.Send();
-        Assert.Equal(CoordErrorCode.Ok, watcher.Next().Code);
-        TestClient writer = silo.Join();
-        string path = "/" + new string('n', 700);
-        writer.AddCreate(path);
-        writer.Send();
-        silo.AutoSync = false;
-        // The events have the path, the answers have not: only the watcher is told of much.
-        for (int i = 0; i < 60; i++)
-        {
-            writer.AddSet(path, "x");
-        }
-
-        writer.Send();
-        silo.Sync();
-        Assert.Contains("of events", watcher.Closed);
-        Assert.Null(writer.Closed);
-        neighbour.AddGet("/");
-        neighbour.Send();
-        Assert.Equal(CoordErrorCode.Ok, neighbour.Next().Code);
     }
 
     [Fact]

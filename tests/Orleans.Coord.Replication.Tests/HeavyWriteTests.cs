@@ -8,164 +8,6 @@ namespace Orleans.Coord.Replication.Tests;
 public sealed class HeavyWriteTests
 {
     [Fact]
-    public void Others_pass_a_row_of_writes_that_take_long()
-    {
-        var silo = new TestSilo();
-        TestClient greedy = silo.Join();
-        TestClient other = silo.Join();
-        Fill(greedy, CoordLimits.HeavyWriteZnodes + 1);
-        other.AddCreate("/a");
-        other.Send();
-        Assert.Equal(CoordErrorCode.Ok, other.Next().Code);
-
-        // Each removes all, finds that it must not, and takes it back: much work for a few bytes.
-        const int Row = 5;
-        silo.AutoSync = false;
-        for (int i = 0; i < Row; i++)
-        {
-            greedy.Add(OpCode.Multi, RemoveInVain);
-        }
-
-        greedy.Send();
-        other.AddSet("/a", "1");
-        other.Send();
-        silo.AutoSync = true;
-        silo.Sync();
-
-        long[] row = [.. Enumerable.Range(0, Row).Select(_ => greedy.Next().Zxid)];
-        long passed = other.Next().Zxid;
-        Assert.Equal(row[0] + 1, passed);
-        Assert.Equal(row.Order(), row);
-        Assert.False(greedy.HasFrame);
-    }
-
-    [Fact]
-    public void Connections_that_hang_up_do_not_pile_up_in_the_line()
-    {
-        var silo = new TestSilo();
-        TestClient[] staying = [silo.Join(), silo.Join(), silo.Join()];
-        Fill(staying[0], CoordLimits.HeavyWriteZnodes + 1);
-        TestClient[] leaving = [.. Enumerable.Range(0, 500).Select(_ => silo.Join())];
-        WeakReference[] sessions = [.. leaving.Select(static client => new WeakReference(client.Attachment))];
-        silo.AutoSync = false;
-        foreach (TestClient client in staying.Concat(leaving))
-        {
-            client.Add(OpCode.Multi, RemoveInVain);
-            client.Send();
-            silo.RawTurn(static _ => { });
-            if (!staying.Contains(client))
-            {
-                silo.Turn(replica => replica.Disconnected(client));
-            }
-        }
-
-        GC.Collect();
-        Assert.InRange(sessions.Count(static session => session.IsAlive), 0, 100);
-        silo.Sync();
-        long[] row = [.. staying.Select(static client => client.Next().Zxid)];
-        Assert.Equal(row.Order(), row);
-    }
-
-    [Fact]
-    public void Who_hangs_up_gets_no_second_long_write_past_the_others()
-    {
-        var silo = new TestSilo();
-        TestClient greedy = silo.Join();
-        TestClient again = silo.Join();
-        TestClient other = silo.Join();
-        Fill(greedy, CoordLimits.HeavyWriteZnodes + 1);
-        other.AddCreate("/a");
-        other.Send();
-        other.Next();
-
-        silo.AutoSync = false;
-        greedy.Add(OpCode.Multi, RemoveInVain);
-        greedy.Send();
-        silo.Turn(replica => replica.Disconnected(greedy));
-        again.Add(OpCode.Multi, RemoveInVain);
-        again.Send();
-        other.AddSet("/a", "1");
-        other.Send();
-        silo.AutoSync = true;
-        silo.Sync();
-
-        long passed = other.Next().Zxid;
-        Assert.Equal(passed + 1, again.Next().Zxid);
-    }
-
-    [Fact]
-    public void Answers_leave_before_a_write_that_takes_long()
-    {
-        var silo = new TestSilo();
-        TestClient greedy = silo.Join();
-        TestClient other = silo.Join();
-        Fill(greedy, 2000);
-        silo.AutoSync = false;
-        other.AddCreate("/a");
-        other.Send();
-        greedy.Add(OpCode.Multi, RemoveInVain);
-        greedy.Send();
-
-        long token = silo.Store.Sync();
-        silo.RawTurn(replica => replica.Persisted(token));
-        Assert.Equal(CoordErrorCode.Ok, other.Next().Code);
-        Assert.False(greedy.HasFrame);
-        Assert.True(silo.Replica.WantsTurn);
-
-        // A read in the same turn does not put it off again.
-        other.AddGet("/a");
-        other.Send();
-        Assert.True(greedy.HasFrame);
-        Assert.Equal(CoordErrorCode.Ok, other.Next().Code);
-    }
-
-    [Fact]
-    public void The_others_hear_of_a_write_that_takes_long_before_the_leader_applies_it()
-    {
-        var group = new TestGroup(3);
-        TestMember leader = group.StartAll();
-        TestClient client = group.Join(leader);
-        Fill(client, 2000);
-        group.RunUntil(() => leader.Replica.Machine.ZnodeCount > 2000, "a subtree to remove");
-
-        bool hasLeft = false;
-        leader.Flushed = () => hasLeft |= leader.Replica.Raft.Log.Commit.Value > leader.Replica.Machine.LastApplied;
-        client.Add(OpCode.RemoveRecursive, w =>
-        {
-            w.WriteString("/f");
-            w.WriteInt(int.MaxValue);
-        });
-        client.Send();
-        group.RunUntil(() => leader.Replica.Machine.ZnodeCount < 2000, "the removal");
-        Assert.True(hasLeft);
-    }
-
-    [Fact]
-    public void Others_pass_a_row_of_large_writes()
-    {
-        var silo = new TestSilo();
-        TestClient greedy = silo.Join();
-        TestClient other = silo.Join();
-        greedy.AddCreate("/a");
-        greedy.Send();
-        greedy.Next();
-        silo.AutoSync = false;
-        string large = new('x', 1 << 20);
-        for (int i = 0; i < 8; i++)
-        {
-            greedy.AddSet("/a", large);
-        }
-
-        greedy.Send();
-        other.AddCreate("/b");
-        other.Send();
-        silo.AutoSync = true;
-        silo.Sync();
-        long passed = other.Next().Zxid;
-        Assert.Equal(1, Enumerable.Range(0, 8).Count(_ => greedy.Next().Zxid < passed));
-    }
-
-    [Fact]
     public void Others_pass_a_row_of_writes_of_which_many_are_told()
     {
         const int Watchers = 1_000;
@@ -195,14 +37,13 @@ public sealed class HeavyWriteTests
         silo.Sync();
         long passed = other.Next().Zxid;
         int before = row.Count(_ => greedy.Next().Zxid < passed);
-        Assert.InRange(before, 1, 8 * CoordLimits.HeavyWriteZnodes / Watchers);
+        Assert.InRange(before, 1, 8 * CoordLimits.MaxEndZnodes / Watchers);
     }
 
     [Fact]
     public void What_another_member_decided_is_told_to_thousands_in_several_turns()
     {
         var group = new TestGroup(3);
-        HideCrowds(group);
         TestMember leader = group.StartAll();
         TestMember follower = group.Follower(leader);
         TestClient[] watchers = [.. Enumerable.Range(0, 400).Select(_ => JoinAndWatch(group, follower))];
@@ -227,121 +68,6 @@ public sealed class HeavyWriteTests
         }
     }
 
-    [Theory]
-    [InlineData(100_000, false)]
-    [InlineData(10_000, true)]
-    public void Who_watches_what_others_change_too_fast_for_this_member_is_cut_and_others_are_not(int most, bool isCut)
-    {
-        var group = new TestGroup(3, options: TestSilo.DefaultOptions with { MaxLateEvents = most });
-        HideCrowds(group);
-        TestMember leader = group.StartAll();
-        TestMember follower = group.Follower(leader);
-        TestClient other = group.Join(follower);
-        TestClient[] watchers = [.. Enumerable.Range(0, 100).Select(_ => JoinAndWatch(group, follower))];
-        TestClient writer = group.Join(leader);
-        for (int i = 0; i < 800; i++)
-        {
-            writer.AddSet("/", "");
-        }
-
-        writer.Send();
-        group.RunUntil(
-            () => follower.Replica.Machine.LastApplied == leader.Replica.Machine.LastApplied
-                && leader.Replica.Raft.Log.LastIndex.Value == leader.Replica.Machine.LastApplied,
-            "the follower to follow");
-        Assert.All(watchers, watcher => Assert.Equal(isCut, watcher.Closed is not null));
-        Assert.Null(other.Closed);
-    }
-
-    [Fact]
-    public void Who_is_judged_at_length_for_changes_that_it_may_not_see_is_cut_and_others_are_not()
-    {
-        var group = new TestGroup(3, options: TestSilo.DefaultOptions with { MaxLateEvents = 10_000 });
-        TestMember leader = group.StartAll();
-        TestMember follower = group.Follower(leader);
-        TestClient plain = JoinAndWatch(group, follower);
-        TestClient costly = group.Join(follower);
-        costly.AddAuth("digest", new string('u', 15_000) + ":x");
-        Watch(group, costly);
-        TestClient writer = group.Join(leader);
-        writer.Add(OpCode.SetAcl, static w =>
-        {
-            w.WriteString("/");
-            w.WriteAcl([new Acl(Permissions.Write, "world", "anyone"), new Acl(Permissions.Read, "digest", "a:b")]);
-            w.WriteInt(-1);
-        });
-        for (int i = 0; i < 800; i++)
-        {
-            writer.AddSet("/", "");
-        }
-
-        writer.Send();
-        group.RunUntil(() => costly.Closed is not null, "the costly watcher to be cut");
-        Assert.Null(plain.Closed);
-    }
-
-    [Theory]
-    [InlineData(1, 1, false)]
-    [InlineData(1, 8_000, true)]
-    [InlineData(200, 1, true)]
-    public void Long_paths_and_nested_watches_count_as_several_late_events(int depth, int nameBytes, bool isCut)
-    {
-        var group = new TestGroup(3, options: TestSilo.DefaultOptions with { MaxLateEvents = 400 });
-        TestMember leader = group.StartAll();
-        TestClient other = group.Join(group.Follower(leader));
-        TestClient watcher = group.Join(group.Follower(leader));
-        TestClient writer = group.Join(leader);
-        string path = "";
-        for (int i = 0; i < depth; i++)
-        {
-            path += "/" + new string('n', nameBytes);
-            writer.AddCreate(path);
-        }
-
-        writer.Send();
-        group.Run(500);
-        for (int i = 1; i <= depth; i++)
-        {
-            Watch(group, watcher, path[..(i * (1 + nameBytes))]);
-        }
-
-        for (int i = 0; i < 100; i++)
-        {
-            writer.AddSet(path, "");
-        }
-
-        writer.Send();
-        group.Run(500);
-        Assert.Equal((isCut, null), (watcher.Closed is not null, other.Closed));
-    }
-
-    [Fact]
-    public void Writers_wait_for_a_member_that_cannot_tell_its_watchers_as_fast()
-    {
-        const int Writes = 5_000;
-        var group = new TestGroup(
-            3, options: TestSilo.DefaultOptions with { ApplyWork = 100_000, MaxLateEvents = 300_000 });
-        HideCrowds(group);
-        TestMember leader = group.StartAll();
-        TestMember follower = group.Follower(leader);
-        TestClient[] watchers = [.. Enumerable.Range(0, 100).Select(_ => JoinAndWatch(group, follower))];
-        TestClient writer = group.Join(leader);
-        for (int i = 0; i < Writes; i++)
-        {
-            writer.AddSet("/", "");
-        }
-
-        writer.Send();
-        for (int i = 0; i < Writes; i++)
-        {
-            group.Next(writer);
-        }
-
-        group.RunUntil(
-            () => follower.Replica.Machine.LastApplied == leader.Replica.Machine.LastApplied, "the follower to follow");
-        Assert.All(watchers, watcher => Assert.Null(watcher.Closed));
-    }
-
     [Fact]
     public void A_long_write_that_was_lost_with_its_client_stops_nobody()
     {
@@ -350,9 +76,9 @@ public sealed class HeavyWriteTests
         TestMember follower = group.Follower(leader);
         TestClient lost = group.Join(follower);
         TestClient next = group.Join(follower);
-        Fill(lost, CoordLimits.HeavyWriteZnodes + 1);
+        Fill(lost, CoordLimits.MaxEndZnodes + 1);
         group.RunUntil(
-            () => follower.Replica.Machine.ZnodeCount > CoordLimits.HeavyWriteZnodes, "a subtree to remove");
+            () => follower.Replica.Machine.ZnodeCount > CoordLimits.MaxEndZnodes, "a subtree to remove");
 
         group.Loses = (from, _, _) => from == follower.Id;
         lost.Add(OpCode.Multi, RemoveInVain);
@@ -521,10 +247,6 @@ public sealed class HeavyWriteTests
         other.Send();
         Assert.Equal(isCut, watcher.Closed is not null);
     }
-
-    // Otherwise credits would prevent the burst.
-    private static void HideCrowds(TestGroup group) =>
-        group.Loses = static (_, _, bytes) => bytes[0] == (byte)EnvelopeKind.Crowds;
 
     private static TestClient JoinAndWatch(TestGroup group, TestMember member) => Watch(group, group.Join(member));
 

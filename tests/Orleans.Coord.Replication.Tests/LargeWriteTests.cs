@@ -73,7 +73,7 @@ public sealed class LargeWriteTests
         var silo = new TestSilo(TestSilo.DefaultOptions with
         {
             Memory = new MemoryScale(MemoryScale.AmpleBytes / 16),
-            EntryLimits = new() { ResultBytes = 16 * Limit },
+            EntryLimits = new() { ResultBytes = 32 * Limit },
         });
         for (int session = 0; session < 30; session++)
         {

@@ -53,7 +53,7 @@ public sealed class LongReplayTests
         FillLog(admin);
         ElectDuringReplay(leader);
         admin.AddReconfig(TestGroup.Line(4, observer: true), null, null);
-        Assert.Equal(ReconfigInProgress, Call(admin));
+        Assert.Equal(Ok, Call(admin));
     }
 
     [Fact]

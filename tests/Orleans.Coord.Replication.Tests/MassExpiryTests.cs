@@ -6,7 +6,7 @@ namespace Orleans.Coord.Replication.Tests;
 public sealed class MassExpiryTests
 {
     private const int TimeoutMs = 4_000;
-    private const int Many = CoordLimits.HeavyWriteZnodes + 1;
+    private const int Many = CoordLimits.MaxEndZnodes + 1;
     private TestSilo _silo = new();
 
     [Fact]
@@ -34,53 +34,18 @@ public sealed class MassExpiryTests
         Assert.Equal(before + 1, _silo.Replica.Raft.Log.LastIndex.Value);
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void Sessions_with_a_few_very_long_paths_take_turns_too(bool close)
-    {
-        TestClient[] owners = [.. Enumerable.Range(0, 30).Select(_ => Owning(15, "/".PadRight(16_000, 'e')))];
-        long before = _silo.Replica.Raft.Log.LastIndex.Value;
-        _silo.AutoSync = false;
-        foreach (TestClient owner in close ? owners : [])
-        {
-            owner.Add(OpCode.CloseSession);
-            owner.Send();
-        }
-
-        _silo.Pass(close ? 100 : 4 * TimeoutMs);
-        Assert.InRange(_silo.Replica.Raft.Log.LastIndex.Value - before, 1, 10);
-    }
-
     [Fact]
-    public void A_close_that_came_before_its_ephemerals_existed_is_weighed_again()
+    public void Sessions_with_a_few_very_long_paths_take_turns_too()
     {
-        TestClient[] owners = [_silo.Join(), _silo.Join(), _silo.Join()];
-        foreach (TestClient owner in owners)
+        for (int i = 0; i < 30; i++)
         {
-            owner.Add(OpCode.Multi, w =>
-            {
-                for (int i = 0; i < Many; i++)
-                {
-                    MultiHeader.Write(w, OpCode.Create, done: false);
-                    TestClient.WriteCreate(w, "/e", mode: 3);
-                }
-
-                MultiHeader.Write(w, OpCode.Error, done: true);
-            });
-            owner.Add(OpCode.CloseSession);
-            _silo.RawTurn(owner.SendIn);
-            owner.IsOutputFull = true;
-            _silo.Pass(500);
+            Owning(15, "/".PadRight(16_000, 'e'));
         }
 
-        Assert.Equal(3 * Many, _silo.Replica.Machine.EphemeralCount);
         long before = _silo.Replica.Raft.Log.LastIndex.Value;
         _silo.AutoSync = false;
-        Array.ForEach(owners, static owner => owner.IsOutputFull = false);
-        _silo.Turn(replica => Array.ForEach(owners, replica.Drained));
-        _silo.Pass(100);
-        Assert.Equal(before + 1, _silo.Replica.Raft.Log.LastIndex.Value);
+        _silo.Pass(4 * TimeoutMs);
+        Assert.InRange(_silo.Replica.Raft.Log.LastIndex.Value - before, 1, 10);
     }
 
     [Fact]
@@ -107,28 +72,6 @@ public sealed class MassExpiryTests
 
         PassUntilOneEnds();
         Assert.Equal(1, _silo.Replica.TicksUntilDue(most: 25));
-    }
-
-    [Theory]
-    [InlineData(true, 3)]
-    [InlineData(false, 0)]
-    public void A_long_end_rests_between_its_parts_while_others_write(bool othersWrite, int partsLeft)
-    {
-        TestClient other = _silo.Join();
-        TestClient owner = Owning(5 * CoordLimits.MaxEndZnodes);
-        owner.Add(OpCode.CloseSession);
-        owner.Send();
-        Assert.Equal(1, _silo.Replica.TicksUntilDue(most: 25));
-        if (othersWrite)
-        {
-            other.AddSet("/", "");
-            other.Send();
-        }
-
-        _silo.Pass(100);
-        Assert.Equal(partsLeft * CoordLimits.MaxEndZnodes, _silo.Replica.Machine.EphemeralCount);
-        _silo.Pass(100);
-        Assert.Equal(0, _silo.Replica.Machine.EphemeralCount);
     }
 
     [Fact]

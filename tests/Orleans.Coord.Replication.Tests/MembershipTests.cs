@@ -457,6 +457,8 @@ public sealed class MembershipTests
     [InlineData(5, false, false)]
     [InlineData(5, true, false)]
     [InlineData(4, false, false)]
+    [InlineData(5, false, true)]
+    [InlineData(4, false, true)]
     public void A_removal_may_follow_the_answer_to_the_last_one(int members, bool atLeader, bool removesLeader)
     {
         for (ulong seed = 1; seed <= 10; seed++)

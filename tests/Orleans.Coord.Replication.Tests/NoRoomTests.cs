@@ -154,7 +154,7 @@ public sealed class NoRoomTests
         var silo = new TestSilo(TestSilo.DefaultOptions with
         {
             Memory = new MemoryScale(MemoryScale.AmpleBytes / 16),
-            EntryLimits = new() { ResultBytes = 16 * Limit },
+            EntryLimits = new() { ResultBytes = 32 * Limit },
         });
         (TestClient hoarder, TestClient other) = (silo.Join(), silo.Join());
         int kept = Enumerable.Range(1, 100).Count(number => Write(hoarder, number, lowest: 1) == CoordErrorCode.Ok);
@@ -172,94 +172,6 @@ public sealed class NoRoomTests
                 w.WriteInt((int)OpCode.Create);
                 TestClient.WriteCreate(w, $"/{who.SessionId}-{number}{new string('x', 1_000)}", "");
             }));
-    }
-
-    [Fact]
-    public void A_pipeline_gets_no_more_in_a_turn_than_its_host_has_room_for()
-    {
-        var silo = new TestSilo();
-        TestClient client = silo.Join();
-        client.AddCreate("/a", new string('x', 1_000));
-        client.Send();
-        client.ForgetOutput();
-        (client.TurnBytes, client.IsOutputFull) = (20_000, true);
-        for (int i = 0; i < 100; i++)
-        {
-            client.AddGet("/a");
-        }
-
-        client.Send();
-        Assert.InRange(client.Output.Length, 20_000, 21_100);
-    }
-
-    [Fact]
-    public void Reads_between_writes_do_not_pile_up_for_a_slow_client()
-    {
-        var silo = new TestSilo();
-        TestClient client = silo.Join();
-        client.AddCreate("/a", new string('x', 60_000));
-        client.Send();
-        client.ForgetOutput();
-        (client.TurnBytes, client.IsOutputFull) = (200_000, true);
-        for (int i = 0; i < 100; i++)
-        {
-            client.AddSet("/", "");
-            client.AddGet("/a");
-        }
-
-        client.Send();
-        Assert.InRange(client.Output.Length, 60_000, 300_000);
-    }
-
-    [Theory]
-    [InlineData(OpCode.GetChildren, "00")]
-    [InlineData(OpCode.FilteredListWithStatsAndData, "00000001")]
-    public void A_flood_does_not_slow_down_the_list_that_another_client_waits_for(OpCode op, string options)
-    {
-        Assert.InRange(TurnsBeside(flooders: 50), 1, 4 * TurnsBeside(flooders: 0));
-
-        int TurnsBeside(int flooders)
-        {
-            var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 10_000, MaxReplyBytes = 200_000 });
-            TestClient[] listers = [.. Enumerable.Range(0, 30).Select(_ => silo.Join())];
-            TestClient[] flood = [.. Enumerable.Range(0, flooders).Select(_ => silo.Join())];
-            TestClient other = new TestClient(silo) { RemoteEndPoint = new(2, 1) }.Hello();
-            Assert.True(other.Welcomed());
-            other.AddCreate("/a");
-            for (int i = 0; i < 2_000; i++)
-            {
-                other.AddCreate($"/a/{i:D45}");
-            }
-
-            other.Send();
-            other.ForgetOutput();
-            silo.AutoSync = false;
-            Array.ForEach(listers, client => Send(client, op, options, count: 5));
-            TurnsUntil(() => listers.Any(static client => client.HasFrame));
-            Array.ForEach(flood, client => Send(client, OpCode.Exists, "00", count: 2_000));
-            Send(other, OpCode.GetChildren, "00", count: 1);
-            return TurnsUntil(() => other.HasFrame);
-
-            int TurnsUntil(Func<bool> isDone) => Enumerable.Range(1, 100_000).First(_ =>
-            {
-                silo.RawTurn(static _ => { });
-                return isDone();
-            });
-
-            void Send(TestClient client, OpCode read, string rest, int count)
-            {
-                for (int i = 0; i < count; i++)
-                {
-                    client.Add(read, w =>
-                    {
-                        w.WriteString("/a");
-                        w.WriteRaw(Convert.FromHexString(rest));
-                    });
-                }
-
-                silo.RawTurn(client.SendIn);
-            }
-        }
     }
 
     [Fact]

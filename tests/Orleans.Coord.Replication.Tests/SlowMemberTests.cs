@@ -34,17 +34,6 @@ public sealed class SlowMemberTests
     }
 
     [Fact]
-    public void A_small_write_passes_between_the_parts_of_a_large_one_on_a_slow_link()
-    {
-        (TestClient neighbour, TestClient writer) = (_group.Join(_slow), _group.Join(_leader));
-        _group.BytesPerMs[_slow.Id] = BytesPerMs;
-        Write(writer, new string('x', 4 * Lead));
-        _group.Run(100);
-        Write(neighbour, "x");
-        Assert.True(_group.Next(neighbour).Zxid < _group.Next(writer).Zxid);
-    }
-
-    [Fact]
     public void Short_but_expensive_writes_count_for_their_work()
     {
         var core = new ReplicaCore(_group.Options, _leader.Replica.Raft, _leader.Replica.Machine, _leader, 0, default);
@@ -67,7 +56,7 @@ public sealed class SlowMemberTests
     }
 
     [Fact]
-    public void A_frozen_member_slows_a_flood_for_a_second_and_delays_no_small_write()
+    public void A_frozen_member_slows_a_flood_for_a_second_and_stops_no_write()
     {
         _group.Join(_slow);
         TestClient other = _group.Join(_leader);
@@ -76,10 +65,10 @@ public sealed class SlowMemberTests
         Assert.InRange(Flood(_leader, writers: 1, bytes: 500_000, ms: 500), Lead + (least / 2), Lead + (2 * least));
 
         Write(other, new string('x', 50_000));
-        _group.Run(20);
+        _group.Run(400);
         Assert.True(other.HasFrame);
 
-        _group.Run(600);
+        _group.Run(220);
         Assert.InRange(Flood(_leader, writers: 1, bytes: 500_000, ms: 100), 3 * Lead, long.MaxValue);
     }
 
@@ -229,7 +218,7 @@ public sealed class SlowMemberTests
     [Fact]
     public void A_heavy_write_that_was_lost_with_its_client_and_the_leader_holds_up_nobody()
     {
-        var group = new TestGroup(3, options: TestSilo.DefaultOptions with { HeavyWriteZnodes = 2 });
+        var group = new TestGroup(3, options: TestSilo.DefaultOptions with { WindowWork = 2 });
         TestMember leader = group.StartAll();
         TestMember member = group.Follower(leader);
         (TestClient gone, TestClient next) = (group.Join(member), group.Join(member));

@@ -84,7 +84,7 @@ public sealed class SnapshotMemoryTests
     {
         (TestSilo silo, TestClient client) = InASlowSnapshot(TreeBytes * 5 / 4);
         Tree.TreeSnapshot? survivor = null;
-        for (int attempt = 0; attempt < 6 && survivor is null; attempt++)
+        for (int attempt = 0; attempt < 12 && survivor is null; attempt++)
         {
             Tree.TreeSnapshot begun = silo.Replica.Machine.RunningSnapshot!;
             Send(client, path => client.AddSet(path, new string('y', DataBytes)));

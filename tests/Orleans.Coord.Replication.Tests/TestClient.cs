@@ -36,10 +36,6 @@ internal sealed class TestClient(ITurns silo) : IClientConnection
 
     public bool IsOutputFull { get; set; }
 
-    public int TurnBytes { get; set; } = int.MaxValue;
-
-    public bool SharesOutput { get; set; }
-
     /// <summary>Why the replica closed the connection, or null.</summary>
     public string? Closed { get; private set; }
 
@@ -59,16 +55,6 @@ internal sealed class TestClient(ITurns silo) : IClientConnection
 
     public void FlushAfterTurn()
     {
-    }
-
-    public bool TryShareOutput()
-    {
-        if (SharesOutput)
-        {
-            ForgetOutput();
-        }
-
-        return SharesOutput;
     }
 
     public void Close(string reason) => Closed ??= reason;
@@ -152,6 +138,13 @@ internal sealed class TestClient(ITurns silo) : IClientConnection
     {
         w.WriteString(path);
         w.WriteBool(watch);
+    });
+
+    /// <summary>Adds a persistent watch.</summary>
+    public int AddWatch(string path) => Add(OpCode.AddWatch, w =>
+    {
+        w.WriteString(path);
+        w.WriteInt(0);
     });
 
     public int AddDelete(string path) => Add(OpCode.Delete, w =>

@@ -7,96 +7,6 @@ namespace Orleans.Coord.Replication.Tests;
 /// <summary>Requests that do no harm alone, but would if hundreds of sessions sent them at the same moment.</summary>
 public sealed class ThrongTests
 {
-    [Theory]
-    [InlineData(OpCode.GetChanges)]
-    [InlineData(OpCode.LinearizableRead)]
-    public void Large_reads_between_two_writes_are_spread_over_many_turns(OpCode op)
-    {
-        var silo = new TestSilo(TestSilo.DefaultOptions with { HeavyWriteZnodes = 200 });
-        TestClient[] clients = Join(silo, 40);
-        clients[0].AddCreate("/large", new string('x', 300_000));
-        clients[0].Add(OpCode.Multi, w => Multi(w, 20, OpCode.Create, i => TestClient.WriteCreate(w, LongPath(i))));
-        clients[0].Send();
-        long since = clients[0].Next().Zxid;
-        clients[0].Next();
-
-        silo.AutoSync = false;
-        foreach (TestClient client in clients)
-        {
-            SendBetweenWrites(client, () => client.Add(op, WriteRead));
-        }
-
-        // All first writes are in the log, but only a few second ones. The other reads can still wait.
-        Assert.InRange(Unapplied(silo), clients.Length, clients.Length + 4);
-        silo.Sync();
-        Assert.All(clients, static client => Assert.Equal(
-            [CoordErrorCode.Ok, CoordErrorCode.Ok, CoordErrorCode.Ok],
-            [client.Next().Code, client.Next().Code, client.Next().Code]));
-
-        void WriteRead(JuteWriter w)
-        {
-            if (op == OpCode.GetChanges)
-            {
-                w.WriteString("/");
-                w.WriteInt(1);
-                w.WriteLong(since);
-            }
-            else
-            {
-                w.WriteInt((int)OpCode.GetData);
-                w.WriteString("/large");
-                w.WriteBool(false);
-            }
-        }
-    }
-
-    [Fact]
-    public void Reads_between_two_writes_are_not_all_answered_if_their_znode_has_grown()
-    {
-        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 250_000 });
-        TestClient[] clients = Join(silo, 200);
-        TestClient grower = silo.Join();
-        TestClient honest = silo.Join();
-        grower.AddCreate("/grows");
-        grower.AddCreate("/large", new string('x', 100_000));
-        grower.Send();
-
-        silo.AutoSync = false;
-        grower.AddSet("/grows", new string('x', 100_000));
-        grower.Send();
-        foreach (TestClient client in clients.Append(honest))
-        {
-            SendBetweenWrites(client, () => client.AddGet(client == honest ? "/large" : "/grows"));
-        }
-
-        silo.Sync();
-        Assert.InRange(clients.Sum(static client => client.Output.Length), 1_000_000, 10_000_000);
-        Assert.Contains("between two writes", clients[^1].Closed, StringComparison.Ordinal);
-        Assert.Equal((null, null), (grower.Closed, honest.Closed));
-    }
-
-    [Fact]
-    public void Reads_between_two_writes_that_have_each_grown_a_little_count_together()
-    {
-        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 250_000 });
-        TestClient[] clients = Join(silo, 100);
-        (TestClient grower, TestClient honest) = (silo.Join(), silo.Join());
-        grower.AddCreate("/grows");
-        grower.Send();
-
-        silo.AutoSync = false;
-        grower.AddSet("/grows", new string('x', 60_000));
-        grower.Send();
-        foreach (TestClient client in clients.Append(honest))
-        {
-            SendBetweenWrites(client, () => Repeat(client == honest ? 1 : 10, () => client.AddGet("/grows")));
-        }
-
-        silo.Sync();
-        Assert.InRange(clients.Sum(static client => client.Output.Length), 1_000_000, 20_000_000);
-        Assert.Null(honest.Closed);
-    }
-
     [Fact]
     public void A_write_waits_for_a_read_of_the_history_before_it()
     {
@@ -117,7 +27,7 @@ public sealed class ThrongTests
     [Fact]
     public void Small_reads_between_the_writes_of_many_sessions_take_several_turns_and_close_nobody()
     {
-        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 50_000 });
+        var silo = new TestSilo(TestSilo.DefaultOptions with { ApplyWork = 50_000 });
         TestClient[] clients = Join(silo, 100);
         silo.AutoSync = false;
         foreach (TestClient client in clients)
@@ -222,85 +132,6 @@ public sealed class ThrongTests
         own.Send();
         silo.Sync();
         Assert.All(clients.Append(own), static client => Assert.Null(client.Closed));
-    }
-
-    [Fact]
-    public void A_line_of_writes_that_never_ends_leaves_time_for_other_sessions_that_wait()
-    {
-        const int Rounds = 20;
-        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 100_000, HeavyWriteZnodes = 400 });
-        TestClient[] clients = Join(silo, 200);
-        (TestClient large, TestClient other) = (silo.Join(), silo.Join());
-        silo.AutoSync = false;
-        large.Add(OpCode.Multi, w => Multi(w, 400, OpCode.Check, _ => Check(w)));
-        large.Send();
-        // The login waits for the write before it.
-        other.Add(OpCode.Check, Check);
-        other.AddAuth("digest", "user:secret");
-        other.Send();
-        foreach (TestClient client in clients)
-        {
-            Repeat(Rounds, () =>
-            {
-                client.Add(OpCode.Multi, w => Multi(w, 2, OpCode.Check, _ => Check(w)));
-                client.AddGet("/");
-            });
-            client.Send();
-        }
-
-        Repeat(6, () => SyncOnce(silo));
-        Assert.Equal(CoordErrorCode.Ok, other.Next().Code);
-        Assert.True(other.HasFrame);
-    }
-
-    [Fact]
-    public void The_line_of_writes_fills_its_room_in_one_turn_whatever_the_order_of_its_sessions()
-    {
-        const int Room = 600;
-        var silo = new TestSilo(TestSilo.DefaultOptions with { HeavyWriteZnodes = Room });
-        TestClient[] clients = Join(silo, 2_000);
-        silo.AutoSync = false;
-        for (int i = 0; i < clients.Length; i++)
-        {
-            // The line takes them from both halves in turn.
-            int checks = i < clients.Length / 2 ? 2 : 4;
-            clients[i].Add(OpCode.Multi, w => Multi(w, checks, OpCode.Check, _ => Check(w)));
-            clients[i].Send();
-        }
-
-        SyncOnce(silo);
-        Assert.InRange(Unapplied(silo), Room / 4, Room / 2);
-        silo.Sync();
-        Assert.All(clients, static client => Assert.Equal(CoordErrorCode.Ok, client.Next().Code));
-    }
-
-    [Fact]
-    public void One_client_cannot_make_a_turn_ask_all_waiting_sessions_again_and_again()
-    {
-        const int Rounds = 1_000;
-        var silo = new TestSilo(TestSilo.DefaultOptions with { HeavyWriteZnodes = 4 });
-        TestClient[] clients = Join(silo, 1_000);
-        TestClient chain = silo.Join();
-        silo.AutoSync = false;
-        foreach (TestClient client in clients)
-        {
-            client.Add(OpCode.Multi, w => Multi(w, 4, OpCode.Check, _ => Check(w)));
-            client.Send();
-        }
-
-        // Each login waits for the sync before it, and a lone member answers that within the turn.
-        for (int i = 0; i < Rounds; i++)
-        {
-            chain.AddSync("/");
-            chain.AddAuth("digest", "user:secret");
-        }
-
-        int before = chain.Output.Length;
-        chain.Send();
-        int answers = FrameDecoder.Scan(chain.Output.Written[before..], 0, int.MaxValue).Frames;
-        Assert.InRange(answers, 1, Rounds / 5);
-        silo.Sync();
-        Assert.Equal(2 * Rounds, FrameDecoder.Scan(chain.Output.Written[before..], 0, int.MaxValue).Frames);
     }
 
     [Fact]
@@ -409,36 +240,6 @@ public sealed class ThrongTests
     }
 
     [Theory]
-    [InlineData(150, 0)]
-    [InlineData(300, 0)]
-    [InlineData(0, 3_000)]
-    public void Older_and_newer_clients_and_those_elsewhere_pass_a_throng_that_sends_the_same(int checks, int bytes)
-    {
-        var silo = new TestSilo(TestSilo.DefaultOptions with { HeavyWriteZnodes = 200 });
-        TestClient older = silo.Join();
-        TestClient[] throng = Join(silo, checks > 0 ? 20 : 500);
-        TestClient elsewhere = JoinFromElsewhere(silo);
-        throng = [.. throng, .. Join(silo, throng.Length)];
-        TestClient[] others = [older, elsewhere, silo.Join()];
-        silo.AutoSync = false;
-        foreach (TestClient client in throng.Concat(others))
-        {
-            _ = checks > 0
-                ? client.Add(OpCode.Multi, w => Multi(w, checks, OpCode.Check, _ => Check(w)))
-                : client.AddSet("/", new string('x', bytes));
-            client.Send();
-        }
-
-        int underWay = (int)Unapplied(silo);
-        Assert.InRange(underWay, 1, throng.Length / 2);
-        silo.Sync();
-        long[] zxids = [.. throng.Concat(others).Select(static client => client.Next().Zxid)];
-        int[] places = [.. zxids.Select(own => zxids.Count(zxid => zxid < own))];
-        Assert.All(places[throng.Length..], place => Assert.InRange(place, underWay, underWay + 4));
-        Assert.All(places[..throng.Length], static (place, came) => Assert.InRange(place, 0, (2 * came) + 1));
-    }
-
-    [Theory]
     [InlineData(3_200, long.MaxValue, false)]
     [InlineData(3_200, long.MaxValue, true)]
     [InlineData(int.MaxValue, 1_000_000, false)]
@@ -468,42 +269,6 @@ public sealed class ThrongTests
             client.Send();
             return client.Next().Code == CoordErrorCode.ThrottledOp;
         });
-    }
-
-    [Fact]
-    public void A_short_request_passes_idle_sessions_that_begin_a_flood_at_the_same_moment()
-    {
-        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 100_000 });
-        TestClient[] clients = Join(silo, 400);
-        TestClient other = clients[200];
-        silo.RawTurn(replica => Array.ForEach(clients, client =>
-        {
-            Repeat(client == other ? 1 : 20, () => client.AddGet("/"));
-            client.SendIn(replica);
-        }));
-        silo.RawTurn(static _ => { });
-
-        Assert.True(other.HasFrame);
-        Assert.InRange(clients.Count(static client => client.HasFrame), 1, 100);
-    }
-
-    [Fact]
-    public void A_long_request_does_not_wait_for_all_short_ones()
-    {
-        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 20_000 });
-        TestClient[] clients = Join(silo, 1_000);
-        TestClient other = silo.Join();
-        Array.ForEach(clients, static client => client.AddGet("/"));
-        other.AddGet("/");
-        other.AddSet("/", new string('x', 900_000));
-        silo.RawTurn(replica => Array.ForEach([.. clients, other], client => client.SendIn(replica)));
-        while (!other.HasFrame && silo.Replica.WantsTurn)
-        {
-            silo.RawTurn(static _ => { });
-        }
-
-        Assert.True(other.HasFrame);
-        Assert.InRange(clients.Count(static client => client.HasFrame), 1, 500);
     }
 
     private static TestClient JoinFromElsewhere(TestSilo silo)

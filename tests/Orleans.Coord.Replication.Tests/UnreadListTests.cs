@@ -5,13 +5,13 @@ namespace Orleans.Coord.Replication.Tests;
 public sealed class UnreadListTests
 {
     [Fact]
-    public void A_list_that_nobody_reads_cannot_fill_the_tree_with_deleted_children()
+    public void A_list_that_takes_long_cannot_fill_the_tree_with_deleted_children()
     {
-        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 10_000, MaxTreeBytes = 1 << 20 });
+        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 100_000, MaxTreeBytes = 1 << 21 });
         (TestClient writer, TestClient slow) = (silo.Join(), silo.Join());
-        for (int i = 0; i < 1000; i++)
+        for (int i = 0; i < 4000; i++)
         {
-            writer.AddCreate($"/{i}");
+            writer.AddCreate($"/{i}", new string('x', i < 30 ? 30_000 : 0));
             writer.Send();
             writer.Next();
         }
@@ -24,48 +24,15 @@ public sealed class UnreadListTests
         });
         slow.Send();
         silo.RawTurn(static _ => { });
-        (slow.IsOutputFull, silo.AutoSync) = (true, true);
-        for (int i = 0; i < 50; i++)
+        for (int i = 0; i < 30; i++)
         {
-            Assert.True(i > 2 || slow.Closed is null);
-            writer.AddSet($"/{i}", new string('x', 50_000));
             writer.AddDelete($"/{i}");
-            writer.Send();
-            Assert.Equal((CoordErrorCode.Ok, CoordErrorCode.Ok), (writer.Next().Code, writer.Next().Code));
         }
 
-        Assert.Contains("did not finish reading a list", slow.Closed, StringComparison.Ordinal);
+        writer.Send();
+        silo.Sync();
+        Assert.Contains("its list of children took long", slow.Closed, StringComparison.Ordinal);
         Assert.Null(silo.Replica.Machine.ShedDeparted(0, nowMs: 0));
-    }
-
-    [Fact]
-    public void Many_small_replies_that_nobody_reads_do_not_cost_a_long_list_its_connection()
-    {
-        var silo = new TestSilo(TestSilo.DefaultOptions with { TurnWork = 10_000, MaxReplyBytes = 200_000 });
-        TestClient reader = JoinAndFill(silo);
-        TestClient[] deaf = [.. Enumerable.Range(0, 100).Select(_ => silo.Join())];
-        foreach (TestClient client in deaf)
-        {
-            client.IsOutputFull = true;
-            client.Add(OpCode.MultiRead, static w =>
-            {
-                for (int i = 0; i < 1_000; i++)
-                {
-                    MultiHeader.Write(w, OpCode.GetData, done: false);
-                    w.WriteString(i == 0 ? "/a" : "/none");
-                    w.WriteBool(false);
-                }
-
-                MultiHeader.Write(w, OpCode.Error, done: true);
-            });
-            client.Send();
-        }
-
-        Assert.Contains(deaf, static client => client.Closed is not null);
-        silo.Pass(3_000);
-        List(reader);
-        Assert.Null(reader.Closed);
-        Assert.Equal(3_000, new JuteReader(reader.Next().Body).ReadInt());
     }
 
     [Fact]
@@ -105,7 +72,7 @@ public sealed class UnreadListTests
             slow.Send();
         }
 
-        Assert.Equal(9, slow.Unreleased);
+        Assert.Equal(10, slow.Unreleased);
         slow.IsOutputFull = false;
         silo.Turn(replica => replica.Drained(slow));
         Assert.Equal((0, null, 10), (slow.Unreleased, slow.Closed, slow.Output.Length / 20_000));

@@ -271,7 +271,7 @@ public sealed class UntrueMessageTests
         EnvelopeKind[] kinds =
         [
             EnvelopeKind.Touch, EnvelopeKind.TouchAck, EnvelopeKind.Ended, EnvelopeKind.Digest, EnvelopeKind.Disk,
-            EnvelopeKind.Credit, EnvelopeKind.CreditRequest, EnvelopeKind.Applied,
+            EnvelopeKind.Applied,
         ];
         foreach (EnvelopeKind kind in kinds)
         {

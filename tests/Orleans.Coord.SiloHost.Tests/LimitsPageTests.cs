@@ -17,7 +17,7 @@ public sealed partial class LimitsPageTests
 
         Everything has a limit. Names such as `Coord:MaxFrameBytes` are [settings](SETTINGS.md), which you can change.
         All other limits are fixed. The tables show them for a silo with 8 GiB of memory or more. With less, [some
-        shrink](#silos-with-little-memory).
+        shrink](#silos-with-little-memory). [ADMISSION](ADMISSION.md) explains how the limits on load work together.
 
         This page is generated from the code (`LimitAttribute`). To update it, run
         `COORD_UPDATE_LIMITS=1 dotnet test tests/Orleans.Coord.SiloHost.Tests --filter LimitsPageTests`.
@@ -32,17 +32,8 @@ public sealed partial class LimitsPageTests
         them at the start (event 424). A setting that you give keeps its value. A larger `MaxFrameBytes` raises the
         limits that such a request and its reply must pass. So raise it if you have imported very large znodes.
 
-        `MaxTurnOutputBytes`, `MaxReportBytes` and `MaxResultBytes` shrink too. So do `MaxUnfinishedReplies`, down to 2,
-        and `MaxUnsyncedBytes`, down to 32 MiB. A member enforces its limits on sessions and results for its own clients
-        only, so give all members the same memory.
-
-        In a container of 512 MiB, hundreds of clients can read the same megabyte, or write one, at the same moment.
-        [SECURITY](SECURITY.md#many-ordinary-clients-at-once) says which crowds still lose connections.
-
-        `tests/interop/memory.py` uses up these limits together, beside a nearly full tree. Its silos have the heaps of
-        containers of 512 MiB and 2 GiB. This is a test, not a proof: the sum of all worst cases still exceeds the
-        memory. The test does not cover TLS, Orleans clients or the kernel's buffers. With a full heap in 2 GiB, another
-        client waited for up to 440 ms.
+        `MaxReportBytes`, `MaxResultBytes`, `MaxUnsyncedBytes` and `MaxQueuedPeerBytes` shrink too. A member enforces
+        its limits on sessions and results for its own clients only, so give all members the same memory.
 
         | In a container of | 512 MiB | 2 GiB | 8 GiB |
         |---|---:|---:|---:|
@@ -53,27 +44,23 @@ public sealed partial class LimitsPageTests
 
         ## Memory in all
 
-        This bound does not hold for a hostile Orleans client. It can fill the heap up to `MaxCallHeapPercent`
-        ([SECURITY](SECURITY.md#what-a-client-can-do)).
-        Nor does it hold for a hostile leader, which can fill the log and the tree of every member.
-        Whatever other clients and members do, a silo with default settings needs at most this much memory besides its
-        tree. It needs all of it only if all limits are reached at the same time. The table is for the full
-        limits. With TLS for clients, add 200 KiB for each of `MaxConnections`. While a snapshot is written, the
-        silo also keeps the old data of the znodes that change meanwhile. Unfinished lists may keep an eighth of
-        `MaxTreeBytes` (`DepartedPart`).
+        All budgets are parts of `MemoryBytes`. With the default settings they add up to less, from a container of
+        512 MiB on. If yours do not, the silo warns at the start, with the sum (event 500). The rest is for the program
+        and for garbage. A silo needs the whole sum only if all budgets are full at the same moment.
+        `tests/interop/memory.py` tries that with the heap of a 512 MiB container.
 
-        The kernel's buffers come on top, and count towards a container's limit. Linux keeps up to 512 KiB of a
-        session's requests. For later connections the silo allows less, down to 128 KiB from the 1,024th on. The first
-        16 have no such limit, and neither have the other ports. Linux also keeps about 128 KiB of a session's unread
-        replies. It takes more once the silo holds half of `MaxUnsentBytes`. Answers to four-letter words and on the
-        admin port always have this limit.
+        Not in the sum: about 200 KiB for each connection with TLS, the identities of a connection
+        (`MaxIdentitiesBytes`), operators' lists (`MaxReportBytes`), children that unfinished lists keep
+        (`DepartedPart`), and Orleans' grains and queues.
 
-        Only `net.ipv4.tcp_mem` limits the sum. Near that limit, Linux drops packets of all connections, and writes
-        stall. So lower `MaxConnections` if you do not trust your clients. Raise `MaxUnsentBytes` if hundreds of clients
-        read different large znodes at the same moment.
+        The kernel's buffers come on top too, and count towards a container's limit. Linux keeps about 128 KiB of a
+        session's unread replies, and up to 512 KiB of its requests: less for later connections, down to 128 KiB from
+        the 1,024th on, and without a limit for the first 16. Only `net.ipv4.tcp_mem` limits the sum. Near that limit,
+        Linux drops packets of all connections, and writes stall. So lower `MaxConnections` if you do not trust your
+        clients.
 
-        | What | MiB |
-        |---|---:|
+        | MiB, in a container of | 512 MiB | 2 GiB | 8 GiB |
+        |---|---:|---:|---:|
 
         """;
 
@@ -127,14 +114,14 @@ public sealed partial class LimitsPageTests
             }
         }
 
-        AppendSmall(page);
-        AppendMemory(page, new CoordSettings());
+        CoordSettings[] silos = [.. ((int[])[512, 2048, 8192]).Select(size => MemoryDefaultsTests.With(size * 3 / 4))];
+        AppendSmall(page, silos);
+        AppendMemory(page, silos);
         return page.ToString();
     }
 
-    private static void AppendSmall(StringBuilder page)
+    private static void AppendSmall(StringBuilder page, CoordSettings[] silos)
     {
-        CoordSettings[] silos = [.. ((int[])[512, 2048, 8192]).Select(size => MemoryDefaultsTests.With(size * 3 / 4))];
         page.Append(SmallIntro.ReplaceLineEndings("\n"));
         Append(nameof(CoordSettings.MemoryBytes), static silo => silo.MemoryBytes);
         Append(nameof(CoordSettings.MaxTreeBytes), static silo => silo.UsableTreeBytes);
@@ -156,58 +143,21 @@ public sealed partial class LimitsPageTests
         }
     }
 
-    private static void AppendMemory(StringBuilder page, CoordSettings settings)
+    private static void AppendMemory(StringBuilder page, CoordSettings[] silos)
     {
-        (string What, long Bytes)[] parts =
-        [
-            ("the program on the Orleans host", 128L << 20),
-            ("output that clients have not read: `MaxUnsentBytes`", settings.MaxUnsentBytes),
-            ("the same for sessions over Orleans", settings.MaxUnsentBytes),
-            ("their unanswered requests", settings.MaxUnsentBytes / 2),
-            ("grain calls in progress", settings.MaxUnsentBytes),
-            ("answers to grain calls that clients have not read", settings.MaxUnsentBytes),
-            ("requests: 5 times `MaxLargeRequestsBytes`", settings.MaxLargeRequestsBytes * 5),
-            ("replies that take several turns", (long)CoordLimits.MaxUnfinishedReplies * settings.MaxReplyBytes),
-            ("watches: `MaxWatchBytes`", settings.MaxWatchBytes),
-            ("results of numbered writes: 4 times `MaxResultBytes`", 4 * CoordLimits.MaxResultBytes),
-            ("`MaxConnections`, 8 KiB each", settings.MaxConnections * (8L << 10)),
-            ("their requests that were read while others wait, 96 KiB each", settings.MaxConnections * (96L << 10)),
-            (
-                "their identities: `MaxIdentitiesBytes` each",
-                (long)settings.MaxConnections * CoordLimits.MaxIdentitiesBytes),
-            ("`MaxSessions`, 3 KiB each", settings.MaxSessions * (3L << 10)),
-            ("three kinds of grains: `MaxGrains`, 4 KiB each", 3 * CoordLimits.MaxGrains * (4L << 10)),
-            (
-                "what sessions and streams keep of a call: `MaxCallContextBytes` each",
-                2L * CoordLimits.MaxGrains * CoordLimits.MaxCallContextBytes),
-            ("two lists for operators: 12 times `MaxReportBytes` each", 2 * 12L * CoordLimits.MaxReportBytes),
-            ("messages from members that wait: `MaxQueuedPeerBytes`", CoordLimits.MaxQueuedPeerBytes),
-            ("`SureQueuedPeerBytes` of each possible sender", 256L * CoordLimits.SureQueuedPeerBytes),
-            ("incomplete messages: 4 times `MaxPeerMessageBytes`", 4L * CoordLimits.MaxPeerMessageBytes),
-            (
-                "incomplete frames of `MaxGuests` and 8 members: `MaxLinkFrameBytes` each",
-                (CoordLimits.MaxGuests + 8L) * CoordLimits.MaxLinkFrameBytes),
-            (
-                "messages to 8 members: `MaxPieceQueueBytes`, and the larger of the two other queues",
-                8L * (CoordLimits.MaxPieceQueueBytes + CoordLimits.MaxGrainQueueBytes)),
-            ("large writes that wait at the leader: `MaxWaitingWriteBytes`", CoordLimits.MaxWaitingWriteBytes),
-            (
-                "entries that wait for the disk (`MaxUnsyncedBytes`), or to be applied",
-                CoordLimits.MaxUnsyncedBytes + new Consensus.RaftOptions().MaxUnappliedBytes),
-            ("one write and one reply in progress", CoordLimits.MaxWriteBytes + settings.MaxReplyBytes),
-        ];
-        long sum = parts.Sum(part => part.Bytes);
+        (string What, long Bytes)[][] plans = [.. silos.Select(MemoryPlan.Parts)];
         page.Append(MemoryIntro.ReplaceLineEndings("\n"));
-        parts =
-        [
-            .. parts,
-            ("garbage that .NET has not collected yet: half of all this", sum / 2),
-            ("**all together**", sum + (sum / 2)),
-        ];
-        foreach ((string what, long bytes) in parts)
+        for (int i = 0; i < plans[0].Length; i++)
         {
-            page.Append(CultureInfo.InvariantCulture, $"| {what} | {bytes >> 20:N0} |\n");
+            Append(plans[0][i].What, plans.Select(plan => plan[i].Bytes));
         }
+
+        Append("**all together**", plans.Select(static plan => plan.Sum(static part => part.Bytes)));
+        Append("`MemoryBytes`", silos.Select(static silo => silo.MemoryBytes));
+
+        void Append(string what, IEnumerable<long> bytes) => page.Append("| ").Append(what).Append(" | ")
+            .AppendJoin(" | ", bytes.Select(static one => (one >> 20).ToString("N0", CultureInfo.InvariantCulture)))
+            .Append(" |\n");
     }
 
     private static IEnumerable<(LimitTopic Topic, string Text)> Rows()

@@ -18,6 +18,27 @@ public sealed class MemoryDefaultsTests
         Assert.DoesNotContain(MemoryDefaults.Settings, setting => setting.IsChanged(With(mebibytes)));
 
     [Fact]
+    public void The_default_budgets_add_up_to_less_than_the_memory()
+    {
+        for (long mebibytes = 384; mebibytes <= 1 << 16; mebibytes += mebibytes / 20)
+        {
+            CoordSettings settings = With(mebibytes);
+            Assert.InRange(MemoryPlan.Parts(settings).Sum(static part => part.Bytes), 1, settings.Memory.Bytes - 1);
+        }
+    }
+
+    [Theory]
+    [InlineData(32, false)]
+    [InlineData(512, true)]
+    public void Settings_that_cannot_fit_get_a_warning_with_their_sum(long unsentMebibytes, bool warns)
+    {
+        var log = new TestLog();
+        MemoryDefaults.Log(With(384, ("MaxUnsentBytes", unsentMebibytes << 20)), log);
+        Assert.Equal(warns, log.Has(500, "add up to 860 MiB, but it has 384 MiB"));
+        Assert.Equal(warns, log.Has(500, "The largest parts: 512 MiB for replies and events (MaxUnsentBytes)"));
+    }
+
+    [Fact]
     public void A_quarter_of_the_memory_gives_a_quarter_of_the_limits()
     {
         CoordSettings settings = With(1536);

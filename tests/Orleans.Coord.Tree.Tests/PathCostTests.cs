@@ -10,9 +10,8 @@ public sealed class PathCostTests
     [Fact]
     public void Events_of_a_path_of_250_bytes_count_nearly_twice_or_more()
     {
-        (long Weight, long Credit, long Work) brief = CostsOf("/a"), longer = CostsOf("/".PadRight(250, 'a'));
+        (long Weight, long Work) brief = CostsOf("/a"), longer = CostsOf("/".PadRight(250, 'a'));
         Assert.True(longer.Weight > 1.8 * brief.Weight);
-        Assert.True(longer.Credit > 1.8 * brief.Credit);
         Assert.True(longer.Work > 1.8 * brief.Work);
     }
 
@@ -42,34 +41,8 @@ public sealed class PathCostTests
         }
 
         int weight = grid.Machine.WeightOf(OpCode.RemoveRecursive, removal, identityBytes: 0);
-        for (int session = 1; session <= 16; session++)
-        {
-            grid.AddWatch("/", 1, session);
-        }
-
-        Assert.True(Credit() > 16 * 100 * folder.Length / 256);
         grid.Write(OpCode.RemoveRecursive, Body.PathInt("/r" + name, 20_000));
         Assert.InRange(grid.Machine.Budget.Znodes, weight / 2, 2 * weight);
-        Assert.Equal(16 * 2, Credit());
-
-        long Credit() => grid.Machine.Watches.Crowds.EventsOf(grid.Machine, OpCode.RemoveRecursive, removal, 1 << 30);
-    }
-
-    [Fact]
-    public void The_end_of_a_session_counts_the_crowd_of_its_only_long_path()
-    {
-        var grid = new Harness();
-        grid.Create("/services");
-        for (int session = 1; session <= 16; session++)
-        {
-            grid.Open(session);
-            grid.AddWatch("/services", 0, session);
-            grid.Create("/services/".PadRight(1100, 'a'), flags: 3, session);
-            grid.Create("/short", flags: 3, session);
-        }
-
-        Assert.All(Enumerable.Range(1, 16), session =>
-            Assert.Equal(16, grid.Machine.Watches.Crowds.EventsOfEnd(grid.Machine, session, most: 16)));
     }
 
     [Fact]
@@ -127,7 +100,7 @@ public sealed class PathCostTests
         return (grid, folder);
     }
 
-    private static (long Weight, long Credit, long Work) CostsOf(string path)
+    private static (long Weight, long Work) CostsOf(string path)
     {
         var grid = new Harness();
         grid.Create(path);
@@ -138,9 +111,6 @@ public sealed class PathCostTests
 
         byte[] write = Body.SetData(path, [], -1);
         grid.SetData(path, "");
-        return (
-            grid.Machine.WeightOf(OpCode.SetData, write, identityBytes: 0),
-            grid.Machine.Watches.Crowds.EventsOf(grid.Machine, OpCode.SetData, write, int.MaxValue),
-            grid.Result.Work);
+        return (grid.Machine.WeightOf(OpCode.SetData, write, identityBytes: 0), grid.Result.Work);
     }
 }

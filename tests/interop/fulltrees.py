@@ -12,7 +12,6 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 import admin
-import growth
 import hostile
 import memory
 import monitoring
@@ -23,6 +22,12 @@ import zkwire
 CONTAINER_MIB = 1024
 INSTALLED = "has installed the leader's snapshot"
 LARGE = bytes(500_000)
+
+
+def write(client, requests, at_once=1000):
+    requests = iter(requests)
+    while parts := list(itertools.islice(requests, at_once)):
+        assert client.must(zkwire.multi(*parts))[:4] != zkwire.integer(-1), "a multi failed"
 
 
 def long_name(path):
@@ -44,7 +49,7 @@ def fill(client, create):
         some = list(itertools.islice(paths, max(1, 100_000 // len(create("/")[1]))))
         reply = client.call(zkwire.multi(*map(create, some)))
         if reply.error or reply.body[:4] == zkwire.integer(-1):
-            growth.write(client, map(zkwire.delete, spare))
+            write(client, map(zkwire.delete, spare))
             return made
         made += some
 
@@ -87,11 +92,11 @@ def catch_up(members):
         for _ in range(2):
             before = late.log.read_text().count(INSTALLED)
             with hostile.paused(late):
-                growth.write(group.client(-1), [zkwire.put("/written", LARGE)] * 1600, at_once=1)
+                write(group.client(-1), [zkwire.put("/written", LARGE)] * 1600, at_once=1)
             suite.eventually(lambda: not late.running or hostile.takes_a_write(late), "the member to catch up")
             assert late.log.read_text().count(INSTALLED) > before, late.log_tail()
         group.check_alive()
-        return f"{group.neighbour.take_worst()}; {hostile.survived(group)}"
+        return hostile.survived(group)
 
 
 def test_members_catch_up(settings):
@@ -118,7 +123,7 @@ def test_lost_transfer(settings):
         late = first("follower", members)
         others = [member for member in members if member is not late]
         with hostile.paused(late):
-            growth.write(zkwire.Client(others[0].port), [zkwire.put("/written", LARGE)] * 1600, at_once=1)
+            write(zkwire.Client(others[0].port), [zkwire.put("/written", LARGE)] * 1600, at_once=1)
         suite.eventually(lambda: znodes() < len(paths), "the member to drop its state")
         with hostile.paused(others[0]), hostile.paused(others[1]):
             waits.clear()
@@ -133,7 +138,7 @@ def test_rewrites(settings):
     def rewrite(paths):
         client = group.client()
         for _ in range(6):
-            growth.write(client, (zkwire.put(path, LARGE) for path in reversed(paths)), at_once=2)
+            write(client, (zkwire.put(path, LARGE) for path in reversed(paths)), at_once=2)
 
     with full_group(small(servers.silos, 1, settings), large_data) as (group, crowd, paths):
         memory.watches(crowd)
@@ -141,7 +146,6 @@ def test_rewrites(settings):
         with ThreadPoolExecutor(24) as pool:
             list(pool.map(rewrite, (paths[number::24] for number in range(24))))
         group.neighbour.check()
-        return group.neighbour.take_worst()
 
 
 def test_restore(settings):
@@ -158,7 +162,7 @@ def test_restore(settings):
         for step in range(3, 11):
             assert "do not fit together" in answer["error"], answer
             keep = znodes * (10 - step) // 10
-            growth.write(group.client(), (zkwire.delete(path + "n" * 256) for path in paths[keep:]))
+            write(group.client(), (zkwire.delete(path + "n" * 256) for path in paths[keep:]))
             del paths[keep:]
             status, answer = admin.restore(first("leader", members), content)
             if status == 200:
@@ -178,7 +182,7 @@ def test_smallest_member(settings):
         follower.heap_limit = 192 << 20
         follower.start()
         client = zkwire.Client(leader.port)
-        growth.write(client, (large_data(f"/{number}") for number in range(120)), at_once=1)
+        write(client, (large_data(f"/{number}") for number in range(120)), at_once=1)
         # Members report their limits once a second.
         time.sleep(5)
         status, answer = admin.restore(leader, admin.take(leader)[0])
@@ -194,13 +198,13 @@ def test_too_small(settings):
         client, follower = zkwire.Client(first("leader", members).port), first("follower", members)
         follower.stop()
         paths = [f"/{number}" for number in range(700)]
-        growth.write(client, map(large_data, paths), at_once=1)
-        growth.write(client, (zkwire.put(path, LARGE) for path in paths), at_once=1)
+        write(client, map(large_data, paths), at_once=1)
+        write(client, (zkwire.put(path, LARGE) for path in paths), at_once=1)
         follower.heap_limit = 256 << 20
         follower.launch()
         suite.eventually(lambda: not follower.running or "snapshot needs more" in follower.log.read_text(), "a refusal")
         assert follower.running, follower.log_tail()
-        growth.write(client, map(zkwire.delete, paths[1:]), at_once=1)
+        write(client, map(zkwire.delete, paths[1:]), at_once=1)
         suite.eventually(lambda: not follower.running or hostile.takes_a_write(follower), "the member to catch up")
         assert follower.running, follower.log_tail()
 

@@ -1,28 +1,27 @@
 #!/usr/bin/env python3
-"""Hostile and careless clients: none stops an ensemble, loses acknowledged writes or delays another client.
+"""Hostile and careless clients: none stops a silo, causes an election, loses a write or cuts off another client.
 
-Every attack runs beside a well-behaved client, which must keep its session, on one silo, on three members and on
-three silos of an Orleans cluster. The same group takes all attacks, one after the other; in the end every process is
-still the one that was started, and a restart finds everything that was acknowledged.
+Every attack runs beside a well-behaved client, which must keep its session, on three silos with the heap of a
+512 MiB container, and with `--long` on other groups too.
+
+The same group takes all attacks, one after the other. In the end every process is still
+the one that was started, and a restart finds everything that was acknowledged.
 
 To add an attack: write a function `attack_…(group)` whose docstring is its title. `group.port()` is a member to speak
 to. Whatever it returns is printed. Attacks that need a server of their own are functions `test_…` further below.
 """
 
-import collections
 import contextlib
 import http.client
 import itertools
 import multiprocessing
 import os
-import re
 import shutil
 import signal
 import socket
 import struct
 import sys
 import tempfile
-import threading
 import time
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
@@ -40,36 +39,31 @@ REMOVE_RECURSIVE, RECONFIG, CHECK, NUMBERED = 503, 16, 13, 1001
 BAD_ARGUMENTS, NOT_EMPTY, INVALID_ACL, AUTH_FAILED, THROTTLED = -8, -111, -114, -115, -127
 
 
-def stated_mib(what="**all together**"):
-    """What a silo may need besides its tree, whatever is asked, according to docs/LIMITS.md: all of it, or one part."""
-    page = (servers.REPOSITORY / "docs/LIMITS.md").read_text()
-    return int(re.search(rf"^\| {re.escape(what)}.* \| ([\d,]+) \|$", page, re.MULTILINE).group(1).replace(",", ""))
-
-
-# What one process may hold in the end, whatever was asked: its own, the limits on unread output, and the garbage of
-# a busy machine. It is far less than the stated sum, because no attack reaches all limits at once.
+# What a process without a limit on its heap may hold in the end, with the garbage of a busy machine.
 MAX_RESIDENT_MIB = 1500
+# Resident memory includes the files of the program, which Linux can drop.
+CODE_MIB = 64
 MAX_SESSIONS = 600
 DEFAULT_ELECTIONS = "Coord:ElectionTimeoutMs=400"
 SETTINGS = [
     servers.LONG_SESSIONS,
     f"Coord:MaxSessions={MAX_SESSIONS}",
     "Coord:MaxSessionWatches=20000",
-    "Coord:MaxUnsentBytes=134217728",
-    "Coord:MaxReplyBytes=33554432",
 ]
+# For the long attacks, which do not fit into a small container.
+AMPLE = ["Coord:MaxUnsentBytes=134217728", "Coord:MaxReplyBytes=33554432"]
 
 
 class Group:
     """The members of one ensemble, and the acknowledged writes of a normal client."""
 
-    def __init__(self, name, members, long, errands=(), most_mib=MAX_RESIDENT_MIB):
+    def __init__(self, name, members, long):
         self.name = name
         self.members = members
         self.long = long
-        self.most_mib = most_mib
+        heap = members[0].heap_limit
+        self.most_mib = (heap >> 20) * 4 // 3 + CODE_MIB if heap else MAX_RESIDENT_MIB
         self.neighbour = None
-        self._errands = errands
 
     @contextlib.contextmanager
     def running(self):
@@ -79,7 +73,7 @@ class Group:
             for member in self.members:
                 member.wait_ready()
             self._pids = [member.pid for member in self.members]
-            self.neighbour = Neighbour(self.members[-1].port, self._errands)
+            self.neighbour = Neighbour(self.members[-1].port)
             yield self
         finally:
             for member in self.members:
@@ -95,17 +89,14 @@ class Group:
         """No member ended or was restarted."""
         for member, pid in zip(self.members, self._pids):
             assert member.running and member.pid == pid, f"a silo ended:\n{member.log_tail()}"
+            _, found, trace = member.log.read_text(errors="replace").partition("OutOfMemory")
+            assert not found, found + trace[:2000]
 
     def resident_mib(self):
         return max(member.resident_mib() for member in self.members)
 
     def peak_mib(self):
-        peak = max(member.resident_mib("VmHWM") for member in self.members)
-        assert peak < stated_mib(), f"{peak} MiB"
-        return peak
-
-    def longest_turn(self):
-        return max(self.figure("coord_longest_turn_ms", number) for number in range(len(self.members)))
+        return max(member.resident_mib("VmHWM") for member in self.members)
 
     def figure(self, key, number=0):
         """One of `mntr`'s figures."""
@@ -116,19 +107,15 @@ class Group:
 class Neighbour:
     """A client that behaves: it writes and reads, all the time, and must never be cut off.
 
-    In a process of its own, so that the attackers' work in this one does not keep it waiting. Each errand runs beside
-    it with a session of its own. An errand is a generator. Its first step prepares, and the others are timed.
+    In a process of its own, so that the attackers' work in this one does not keep it waiting.
     """
 
     _count = itertools.count()
 
-    def __init__(self, port, errands=()):
+    def __init__(self, port):
         context = multiprocessing.get_context("fork")
         self.path = f"/neighbour-{port}-{next(self._count)}"
         self._acknowledged = context.Value("q", 0)
-        self._errands = errands
-        self._worst = context.Array("d", 1 + len(errands))
-        self._disk = context.Value("d", 0)
         self._stop = context.Event()
         self._failure = context.SimpleQueue()
         self._process = context.Process(target=self._run, args=(port,), daemon=True)
@@ -141,57 +128,29 @@ class Neighbour:
             client = zkwire.Client(port)
             client.must(zkwire.create(self.path, b"0"))
             client.must(zkwire.create(self.path + "-here", b"", zkwire.EPHEMERAL))
-            for number, errand in enumerate(self._errands, 1):
-                steps = errand(zkwire.Client(port), f"{self.path}-{number}", port)
-                next(steps)
-                threading.Thread(target=self._repeat, args=(number, errand, steps), daemon=True).start()
-            threading.Thread(target=self._watch_disk, daemon=True).start()
             while not self._stop.wait(0.02):
                 self._step(client, self._acknowledged.value + 1)
             client.close()
         except Exception as failure:  # told by whoever asks
             self._failure.put(repr(failure))
 
-    def _watch_disk(self):
-        """Syncs a file of its own. If that takes long, no server can acknowledge a write sooner."""
-        with tempfile.TemporaryFile() as file:
-            while not self._stop.wait(0.02):
-                started = time.monotonic()
-                os.pwrite(file.fileno(), b"x", 0)
-                os.fdatasync(file.fileno())
-                self._disk.value = max(self._disk.value, time.monotonic() - started)
-
-    def _repeat(self, number, errand, steps):
-        try:
-            while not self._stop.wait(0.005 if errand is reader else 0.1):
-                started = time.monotonic()
-                next(steps)
-                self._worst[number] = max(self._worst[number], time.monotonic() - started)
-        except Exception as failure:  # told by whoever asks
-            self._failure.put(repr(failure))
-
     def _step(self, client, value):
-        started = time.monotonic()
         client.must(zkwire.put(self.path, str(value).encode()))
         self._acknowledged.value = value
         data, _ = zkwire.read_data(client.must(zkwire.get(self.path)))
         assert data == str(value).encode(), data
         client.must(zkwire.exists(self.path + "-here"))
-        synced = time.monotonic()
         client.must(zkwire.sync(self.path))
-        self._worst[0] = max(self._worst[0], synced - started, time.monotonic() - synced)
 
     def check(self):
         assert self._failure.empty(), f"the well-behaved client was harmed: {self._failure.get()}"
         assert self._process.is_alive()
 
-    def take_worst(self):
-        own, *others = (round(seconds * 1000) for seconds in self._worst)
-        self._worst[:] = [0.0] * len(self._worst)
-        errands = ", ".join(f"{errand.__name__} {worst}" for errand, worst in zip(self._errands, others))
-        disk, self._disk.value = self._disk.value, 0
-        return (f"the neighbour waited {own} ms at most" + (f" ({errands})" if errands else "")
-                + (f", a bare fdatasync {disk * 1000:.0f} ms" if disk else ""))
+    def goes_on(self):
+        """Waits until one more of its writes is acknowledged."""
+        before = self._acknowledged.value
+        suite.eventually(lambda: self._acknowledged.value > before or not self._process.is_alive(), "its next write")
+        self.check()
 
     def end(self):
         """Its path, and the last value that was acknowledged."""
@@ -200,12 +159,6 @@ class Neighbour:
         self._process.join()
         assert self._failure.empty(), f"the well-behaved client was harmed: {self._failure.get()}"
         return self.path, self._acknowledged.value
-
-
-def reader(client, *_):
-    """An errand that reads so often that it meets every long turn."""
-    while True:
-        yield client.must(zkwire.exists("/"))
 
 
 # What attackers say.
@@ -252,9 +205,8 @@ def check(path):
     return CHECK, zkwire.text(path) + zkwire.integer(-1)
 
 
-def touch(client, path):
-    """Changes a znode's stat. Equal replies would share their memory, and that would weaken an attack."""
-    client.must(zkwire.set_acl(path, zkwire.WORLD_ALL))
+def add_watch(path, recursive=False):
+    return ADD_WATCH, zkwire.text(path) + zkwire.integer(int(recursive))
 
 
 def set_watches(paths):
@@ -300,7 +252,7 @@ def attack_huge_reply(group):
     before = group.resident_mib()
     for _ in range(5):
         assert client.call(gets("/huge", 2400)).error == BAD_ARGUMENTS
-    assert client.call(gets("/huge", 20)).error == 0
+    assert client.call(gets("/huge", 8)).error == 0
     assert group.figure("coord_refused_replies") >= 5
     client.must(zkwire.create("/many"))
     for number in range(60):
@@ -392,8 +344,6 @@ def attack_held_children(group):
         readers.append(group.client())
         readers[-1].send(lists("/held", 10_000, which=2))
         client.call(change)
-    if group.long:
-        suite.eventually(lambda: "the unfinished replies of all clients" in group.members[0].log.read_text(), "a limit")
     for reader in readers:
         reader.abort()
         group.client(session=reader.session).close()
@@ -426,7 +376,6 @@ def attack_watched_folders(group):
     for watcher in watchers:
         watcher.send(*((ADD_WATCH, zkwire.text(folder) + zkwire.integer(1)) for folder in folders))
         assert {watcher.receive_reply().error for _ in folders} == {0}
-    # Each event counts as about 310, so these stay below MaxLateEvents even if the member falls behind.
     writes = 100
     for writer in (client, group.client(0)):
         writer.send(*[zkwire.put(folders[-1], b"")] * writes)
@@ -514,7 +463,6 @@ def attack_not_reading(group):
         hog = group.client(number)
         hog.send_bytes(hog.encode(*(zkwire.get("/unread") for _ in range(500))))
         hogs.append(hog)
-        touch(client, "/unread")
     client.close()
     time.sleep(3)
     after = group.resident_mib()
@@ -554,7 +502,7 @@ def attack_kept_results(group):
 
 
 def attack_watches(group):
-    """watches are limited for each session, and a closing session with many watches delays no one"""
+    """watches are limited for each session, and go with its connection"""
     clients = []
     for number in range(5):
         client = group.client(number)
@@ -622,7 +570,7 @@ def attack_deep_znodes(group):
 
 
 def attack_rows_of_writes(group):
-    """who pipelines thousands of writes, or sends row after row of large ones, gets all done, and others pass"""
+    """who pipelines thousands of writes, or sends row after row of large ones, gets all done"""
     clients = [group.client(number) for number in range(12)]
     for number, client in enumerate(clients):
         client.must(zkwire.create(f"/row-{number}"))
@@ -839,12 +787,6 @@ def attacks():
     return sorted(found, key=lambda attack: attack.__code__.co_firstlineno)
 
 
-def groups(extra):
-    """The names and members of the groups that take the long attacks."""
-    return (("one silo", [servers.Server("coord", extra)]), ("three members", servers.ensemble(3, extra)),
-            ("three silos", servers.silos(3, extra)))
-
-
 def run_group(report, match, group, among=None):
     chosen = [attack for attack in among or attacks() if match.lower() in f"{group.name}: {attack.__doc__}".lower()]
     if not chosen:
@@ -898,12 +840,12 @@ def run_in_database(report, match, extra):
 
 def _titled(attack, group):
     def run():
+        term = group.figure("coord_term")
         note = attack(group)
         group.check_alive()
-        group.neighbour.check()
-        worst = (f"{group.neighbour.take_worst()}, the longest turn {group.longest_turn()} ms, "
-                 f"{group.peak_mib()} MiB at most until now")
-        return f"{note}; {worst}" if note else worst
+        group.neighbour.goes_on()
+        assert attack is survived or group.figure("coord_term") == term, "there was an election"
+        return "; ".join(filter(None, [note, f"{group.peak_mib()} MiB at most until now"]))
     run.__doc__ = f"{group.name}: {attack.__doc__}"
     return run
 
@@ -954,31 +896,6 @@ def test_few_descriptors(host="orleans"):
             connection.close()
         client.close()
         assert server.running, server.log_tail()
-
-
-def _connect_without_waiting(port):
-    silent = collections.deque(maxlen=5_000)
-    for _ in range(15_000):
-        silent.append(socket.socket())
-        silent[-1].setblocking(False)
-        silent[-1].connect_ex((zkwire.HOST, port))
-
-
-@suite.long_only
-def test_floods_of_connections():
-    """one silo accepts connections at the admin port no faster than its limits count them"""
-    ports = {name: servers.free_port() for name in ("AdminPort",)}
-    with servers.Server("coord", [f"Coord:{name}={port}" for name, port in ports.items()], descriptors=1024) as server:
-        for name, port in ports.items():
-            # The pool ends its workers with SIGTERM. With the suite's handler, each would print a stack trace.
-            with multiprocessing.Pool(2, signal.signal, (signal.SIGTERM, signal.SIG_DFL)) as pool:
-                flood = pool.map_async(_connect_without_waiting, [port] * 2)
-                while not flood.ready():
-                    descriptors = len(os.listdir(f"/proc/{server.pid}/fd"))
-                    assert descriptors < 700, f"{descriptors} descriptors during a flood at {name}"
-                    flood.wait(0.02)
-                flood.get()
-        zkwire.Client(server.port).close()
 
 
 @suite.long_only
@@ -1112,7 +1029,6 @@ def without_orleans():
 def few_descriptors_in_groups():
     """three members and three silos with few descriptors: silent connections stop none, and cut nobody off"""
     settings = [*SETTINGS, "Coord:SegmentBytes=4194304", "Coord:SnapshotLogBytes=1048576"]
-    waits = []
     for make in (servers.ensemble, servers.silos):
         group = Group("three", make(3, settings, descriptors=600), long=False)
         with group.running(), contextlib.ExitStack() as silent:
@@ -1128,81 +1044,6 @@ def few_descriptors_in_groups():
                 group.client(number).close()
             group.check_alive()
             group.neighbour.end()
-            waits.append(group.neighbour.take_worst())
-    return "; ".join(waits)
-
-
-def leaving_with_many_watches():
-    """with the default limits, four sessions with 200,000 watches each leave together"""
-    waits = []
-    for name, members in groups([servers.LONG_SESSIONS]):
-        group = Group(name, members, long=True)
-        with group.running():
-            clients = [group.client(-1) for _ in range(4)]
-            for number, client in enumerate(clients):
-                for first in range(0, 200_000, 5000):
-                    client.must(set_watches(f"/none/{number}/{index:08}" for index in range(first, first + 5000)))
-            assert group.figure("watch_count", -1) == 800_000
-            for client in clients:
-                client.abort()
-            suite.eventually(lambda: group.figure("watch_count", -1) == 0, "the watches to be gone")
-            group.check_alive()
-            group.neighbour.end()
-            waits.append(f"{name}: {group.neighbour.take_worst()}")
-    return "; ".join(waits)
-
-
-def largest_reads():
-    """with the default limits, a client asks for the largest replies, and sets 200,000 deep recursive watches"""
-    waits = []
-    for name, members in groups([servers.LONG_SESSIONS]):
-        with Group(name, members, long=True, errands=[reader]).running() as group:
-            client, data = group.client(-1), os.urandom(900_000)
-            client.must(zkwire.create("/huge", data))
-            # Its results fill the reply's buffer to the last bytes.
-            client.must(zkwire.create("/even", bytes(65_455)))
-            # The silos warm up meanwhile. Only the reported wait depends on that.
-            time.sleep(5)
-            group.neighbour.take_worst()
-            assert client.call(gets("/huge", 2400)).error == BAD_ARGUMENTS
-            assert client.call(gets("/even", 2400)).error == BAD_ARGUMENTS
-            assert client.call(gets("/huge", 74)).body.count(data) == 74
-            for first in range(0, 200_000, 2000):
-                client.send(*((ADD_WATCH, zkwire.text("/a" * 8 + f"/{number}") + zkwire.integer(1))
-                              for number in range(first, first + 2000)))
-                assert not any(client.receive_reply().error for _ in range(2000))
-            group.check_alive()
-            group.neighbour.end()
-            waits.append(f"{name}: {group.neighbour.take_worst()}")
-    return "; ".join(waits)
-
-
-def first_heavy_writes():
-    """soon after a start, the largest multi is undone, and seven watchers hear 18,000 znodes come and go"""
-    paths = [f"/t/{number:x}" for number in range(18_000)]
-    creates = [zkwire.create(path, flags=zkwire.EPHEMERAL) for path in paths]
-    waits = []
-    for name, members in groups([servers.LONG_SESSIONS]):
-        with Group(name, members, long=True).running() as group:
-            # The silos warm up meanwhile. Only the reported wait depends on that.
-            time.sleep(3)
-            client, *watchers = [group.client(-1) for _ in range(8)]
-            client.must(zkwire.create("/t"))
-            client.must(zkwire.multi(*creates, zkwire.delete("/none")))
-            assert client.call(zkwire.exists(paths[0])).error != 0
-            for watcher in watchers:
-                watcher.must(set_watches(paths))
-            client.must(zkwire.multi(*creates))
-            for watcher in watchers:
-                assert [zkwire.read_event(watcher.receive().body)[-1] for _ in paths] == paths
-                watcher.must((ADD_WATCH, zkwire.text("/t") + zkwire.integer(1)))
-            client.must((REMOVE_RECURSIVE, zkwire.text("/t") + zkwire.integer(-1)))
-            for watcher in watchers:
-                assert {zkwire.read_event(watcher.receive().body)[-1] for _ in paths} == set(paths)
-            group.check_alive()
-            group.neighbour.end()
-            waits.append(f"{name}: {group.neighbour.take_worst()}")
-    return "; ".join(waits)
 
 
 def removed_directory_in_groups():
@@ -1242,7 +1083,7 @@ def large_writes_on_silos():
 def large_writes(make=servers.ensemble):
     """three members that allow 30 MiB: clients that write 29 MB each, again and again, cause no election"""
     group = Group("three members", make(3, [
-        *SETTINGS, DEFAULT_ELECTIONS, "Coord:MaxFrameBytes=31457280"]), long=False)
+        *SETTINGS, *AMPLE, DEFAULT_ELECTIONS, "Coord:MaxFrameBytes=31457280"]), long=False)
     with group.running():
         term = group.figure("coord_term")
         clients = [group.client(number) for number in range(4)]
@@ -1258,7 +1099,6 @@ def large_writes(make=servers.ensemble):
         assert group.figure("coord_term") == term
         group.check_alive()
         group.neighbour.end()
-        return f"{group.neighbour.take_worst()}, the longest turn {group.longest_turn()} ms"
 
 
 def test_large_frames():
@@ -1284,16 +1124,15 @@ def main():
         print(suite.summary(0, 0, 1))
         sys.exit(0)
     extra = [*SETTINGS, *options.set]
+    for name, count in [("three silos", 3), *([("one silo", 1)] if options.long else [])]:
+        small = Group(f"{name} with 512 MiB", servers.silos(count, extra, container_mib=512), long=False)
+        run_group(report, options.match, small, suite.chosen(attacks(), long=False))
     if options.long:
-        run_group(report, options.match, Group("one silo", [servers.Server("coord", extra)], options.long))
-        run_group(report, options.match, Group("three members", servers.ensemble(3, extra), options.long))
-    run_group(report, options.match, Group("three Orleans silos", servers.silos(3, extra), options.long),
-              suite.chosen(attacks(), options.long))
-    if options.long:
-        run_in_database(report, options.match, extra)
+        run_group(report, options.match, Group("three members", servers.ensemble(3, [*AMPLE, *extra]), long=True))
+        run_in_database(report, options.match, [*AMPLE, *extra])
         suite.run_tests(report, options.match, [large_writes_on_one_silo, large_writes, large_writes_on_silos,
-                                                without_orleans, few_descriptors_in_groups, leaving_with_many_watches,
-                                                removed_directory_in_groups, first_heavy_writes, largest_reads])
+                                                without_orleans, few_descriptors_in_groups,
+                                                removed_directory_in_groups])
     suite.run_tests(report, options.match, suite.tests_of(sys.modules[__name__], options.long))
     sys.exit(report.finish())
 

@@ -10,15 +10,12 @@ import resource
 import socket
 import sys
 
-import bursts
 import hostile
 import servers
 import suite
 import zkwire
 
 MEGABYTE = bytes(1_000_000)
-# Resident memory includes the files of the program, which Linux can drop.
-CODE_MIB = 64
 REFUSED = (zkwire.Disconnected, ConnectionError)
 
 
@@ -51,12 +48,7 @@ def offer(client, data):
 
 def unread_replies(crowd):
     """clients do not read large replies"""
-    def ask(client, number):
-        if number % 2:
-            hostile.touch(client, "/written")
-        client.send(*[zkwire.get("/written")] * 20)
-
-    crowd.each(600, ask)
+    crowd.each(600, lambda client, _: client.send(*[zkwire.get("/written")] * 20))
 
 
 def long_replies(crowd):
@@ -67,16 +59,14 @@ def long_replies(crowd):
 
 def unfinished_requests(crowd):
     """clients do not finish large requests"""
-    crowd.each(400, lambda client, _: client.send_bytes(client.encode(zkwire.put("/tree/0", MEGABYTE))[:-1]))
+    crowd.each(400, lambda client, _: offer(client, client.encode(zkwire.put("/tree/0", MEGABYTE))[:-1]))
 
 
 def large_writes(crowd):
     """clients send large writes at the same moment"""
     for size in (140_000, 530_000):
         write = zkwire.put("/written", bytes(size))
-        for client in crowd.each(400, lambda client, _: client.send_bytes(client.encode(write)[:-1])):
-            with contextlib.suppress(*REFUSED):
-                offer(client, b"\xff" + client.encode(write))
+        crowd.each(400, lambda client, _: offer(client, client.encode(write, write)))
 
 
 def watches(crowd):
@@ -122,7 +112,7 @@ def small_results(crowd):
     kept = []
     crowd.each(500, hoard)
     # Each takes 3,300 bytes, and the bound is four times MaxResultBytes.
-    assert 500 < sum(kept) < crowd.heap // 6 // 3300, sum(kept)
+    assert 500 < sum(kept) < crowd.heap // 12 // 3300, sum(kept)
 
 
 def connections(crowd):
@@ -219,10 +209,10 @@ def events(crowd):
 
 
 def different_events(crowd):
-    """watchers do not read events that differ, so they share no memory"""
+    """watchers do not read events that differ"""
     paths = [f"/{number}" + "e" * 2000 for number in range(200)]
     writer = crowd.group.client()
-    crowd.each(len(paths), lambda client, number: client.call(bursts.persistent(paths[number])))
+    crowd.each(len(paths), lambda client, number: client.call(hostile.add_watch(paths[number])))
     for _ in range(150):
         writer.must(zkwire.multi(*map(zkwire.create, paths), *map(zkwire.delete, paths)))
     writer.close()
@@ -246,9 +236,7 @@ def attack_of(*hoards):
 
 def check_memory(group):
     suite.eventually(lambda: not group.members[0].running or is_calm(group), "the crowd to be gone")
-    for member in group.members:
-        _, found, trace = member.log.read_text(errors="replace").partition("OutOfMemory")
-        assert not found, found + trace[:2000]
+    group.check_alive()
 
 
 def is_calm(group):
@@ -321,7 +309,7 @@ def main():
         # The attacks need the tree, so a match selects a whole group.
         if options.match.lower() in name.lower():
             members = make(count, [servers.LONG_SESSIONS, *options.set], container_mib=mib)
-            group = hostile.Group(name, members, options.long, most_mib=mib + CODE_MIB)
+            group = hostile.Group(name, members, options.long)
             hostile.run_group(report, "", group, [everyday, full_tree, growing_lists, *attacks])
     sys.exit(report.finish())
 

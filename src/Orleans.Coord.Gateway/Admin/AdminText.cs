@@ -164,7 +164,7 @@ internal static class AdminText
             ["min_latency"] = counters.Latency.MinMs,
             ["avg_latency"] = counters.Latency.AverageMs,
             ["server_state"] = server.Mode,
-            ["outstanding_requests"] = from.Intake.Outstanding,
+            ["outstanding_requests"] = from.Budgets.Outstanding,
             ["last_processed_zxid"] = server.LastZxid,
             ["data_dir_size"] = server.Configuration.DataDirectoryBytes,
             ["log_dir_size"] = server.Configuration.LogDirectoryBytes,

@@ -52,13 +52,6 @@ internal sealed class BufferPools
         }
     }
 
-    /// <summary>Does the same without its buffer. Otherwise its connection would rent that memory again.</summary>
-    public void ReturnShrunk(JuteWriter writer)
-    {
-        writer.Clear(FirstWriterBytes);
-        Return(writer);
-    }
-
     /// <summary>A batch without frames.</summary>
     public FrameBatch RentBatch() => _batches.TryTake(out FrameBatch? batch) ? batch : new FrameBatch(this);
 

@@ -12,16 +12,12 @@ internal sealed partial class ClientConnection
 
     private bool _flushAsked;
     private string? _closeReason;
-    private string? _overflown;
 
     // What the client had received at the last sweep; 0 if no send waited for it then.
     private long _delivered;
 
     /// <inheritdoc/>
-    public bool IsOutputFull => _output.IsFull;
-
-    /// <inheritdoc/>
-    public int TurnBytes => _gateway.Output.IsHigh ? _gateway.OutputShare : int.MaxValue;
+    public bool IsOutputFull => _account.IsOutputFull;
 
     /// <inheritdoc/>
     public JuteWriter Output => _output.Turn;
@@ -81,43 +77,20 @@ internal sealed partial class ClientConnection
     public void Refused(string reason) => _gateway.Log.RequestRefused(RemoteEndPoint, reason);
 
     /// <inheritdoc/>
-    public bool TryShareOutput() => CommonOutputs.AreManyEvents(_output.TurnBytes) && Share(Range.All);
-
-    /// <inheritdoc/>
     public void EndTurn()
     {
         _flushAsked = false;
-        if (_gateway.Output.IsShort && CommonOutputs.PartOf(_output.TurnBytes) is { } part)
-        {
-            Share(part);
-        }
-
         CountOutput();
         bool last = _closeReason is not null;
-        long unsent = _output.EndTurn(last);
+        _output.EndTurn(last);
         if (last && !_isClosing)
         {
             StartClosing(_gateway.Options.CloseTimeout);
         }
-
-        if (unsent > _gateway.Options.UnsentBytesToClose)
-        {
-            _overflown = $"it left more than {_gateway.Options.UnsentBytesToClose} bytes of replies unread";
-        }
     }
 
     /// <inheritdoc/>
-    public void Flush()
-    {
-        if (Interlocked.Exchange(ref _overflown, null) is { } reason)
-        {
-            _gateway.Counters.AddUnread();
-            Abort(reason);
-            return;
-        }
-
-        _output.Flush();
-    }
+    public void Flush() => _output.Flush();
 
     /// <summary>
     /// Tells the replica that a slow client still reads, or that a client waits for the silo with a long pipeline. Its
@@ -126,18 +99,23 @@ internal sealed partial class ClientConnection
     public void ReportReading()
     {
         long before = _delivered;
-        _delivered = _output.IsStalled ? KernelQueue.Delivered(_wire.Socket) : 0;
-        if ((before > 0 && _delivered > before) || (!_output.IsStalled && _gate.WaitsForSilo))
+        _delivered = _account.IsSendBlocked ? KernelQueue.Delivered(_wire.Socket) : 0;
+        if ((before > 0 && _delivered > before) || _account.WaitsForMember)
         {
             ((IOutputOwner)this).Drained();
         }
     }
 
-    void IOutputOwner.Evict()
+    void IAccountOwner.Readable() => _readable.Release();
+
+    void IAccountOwner.Evict(string reason)
     {
-        _gateway.Counters.AddUnread();
-        Abort("it left replies unread, and all clients together left more than "
-            + $"{_gateway.Options.UnsentBytesOfAll} bytes (Coord:MaxUnsentBytes)");
+        if (_account.IsSendBlocked)
+        {
+            _gateway.Counters.AddUnread();
+        }
+
+        Abort(reason);
     }
 
     void IOutputOwner.Sent() => _gateway.Counters.AddSocketWrite();
@@ -168,12 +146,6 @@ internal sealed partial class ClientConnection
         Stop();
     }
 
-    private bool Share(Range part)
-    {
-        CountOutput();
-        return _output.Share(part);
-    }
-
     private void CountOutput()
     {
         ReadOnlySpan<byte> written = _output.TurnBytes;
@@ -182,7 +154,6 @@ internal sealed partial class ClientConnection
             FrameScan scan = FrameDecoder.Scan(written, 0, int.MaxValue);
             Invariant.Check(scan.Bytes == written.Length);
             Statistics.NoteSent(scan.Frames, written, scan.LastFrame);
-            _gate.NoteReplies(scan.Bytes, scan.Frames, _gateway.Unfinished.IsShort ? _gateway.OutputShare : TurnBytes);
             _gateway.Counters.AddSent(scan.Frames, scan.Bytes);
         }
     }
@@ -191,6 +162,6 @@ internal sealed partial class ClientConnection
     {
         _isClosing = true;
         Volatile.Write(ref _deadline, Environment.TickCount64 + (long)patience.TotalMilliseconds);
-        _gate.Stop();
+        _readable.Release();
     }
 }

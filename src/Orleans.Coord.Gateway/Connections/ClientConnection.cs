@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
@@ -12,16 +13,14 @@ namespace Orleans.Coord.Gateway;
 /// One client's connection. Three parties use it: its read loop (in this file), the replica's turns
 /// (<c>ClientConnection.Output.cs</c>), and the gateway's sweep, which checks time-outs.
 /// </summary>
-internal sealed partial class ClientConnection : IClientConnection, ITurnOutput, IOutputOwner
+[SuppressMessage("Design", "CA1001", Justification = "The semaphore has no wait handle, so it holds no resource.")]
+internal sealed partial class ClientConnection : IClientConnection, ITurnOutput, IOutputOwner, IAccountOwner
 {
     // A handshake is 28 bytes plus the password. A client that announces much more speaks another protocol.
     private const int MinHandshakeBytes = 28;
 
     // This is more than one read of small requests brings. A larger single frame is a batch of its own.
     private const int MaxBatchBytes = 64 * 1024;
-
-    // The same while too many requests of all connections wait. Modest connections are still read then.
-    private const int SmallBatchBytes = 4 * 1024;
 
     // What a connection keeps for its next request. With TLS, it cannot take the rest of a burst without waiting.
     private const int IdleBytes = 256;
@@ -34,10 +33,12 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
     private readonly GatewayContext _gateway;
     private readonly ClientWire _wire;
     private readonly Admission _admission;
-    private readonly IntakeGate _gate;
+    private readonly ClientAccount _account;
     private readonly InputBuffer _input;
     private readonly OutputChannel _output;
-    private readonly UnfinishedRequests _unfinished;
+
+    // The read loop waits here while the account has no room, and TCP makes the client wait.
+    private readonly SemaphoreSlim _readable = new(0);
 
     private readonly TaskCompletionSource _lastByteSent = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -52,11 +53,8 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
         _wire = wire;
         _input = new InputBuffer(IsSecure ? IdleTlsBytes : IdleBytes) { SavesMemory = gateway.Options.SavesMemory };
         RemoteEndPoint = client;
-        _gate = new IntakeGate(
-            gateway.Options.MaxOutstandingBytes, gateway.Options.MaxOutstandingRequestsOfConnection, gateway.Intake);
-        _unfinished = new UnfinishedRequests(this, _gate, gateway.Intake, gateway.Unfinished);
-        _output = new OutputChannel(
-            this, wire, gateway.Pools, _gate, gateway.Output, gateway.Common, gateway.Options.UnsentBytesToPause);
+        _account = gateway.Budgets.Open(this, gateway.Window);
+        _output = new OutputChannel(this, wire, gateway.Pools, _account);
         _deadline = Environment.TickCount64 + (long)gateway.Options.HandshakeTimeout.TotalMilliseconds;
     }
 
@@ -70,7 +68,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
     public IReadOnlyList<(string Scheme, string Id)> TransportIdentities => _wire.Identities;
 
     /// <summary>Requests that the client waits for.</summary>
-    public int Outstanding => _gate.OutstandingFrames;
+    public int Outstanding => _account.Outstanding;
 
     /// <summary>What <c>cons</c> shows about this connection.</summary>
     public ConnectionStatistics Statistics { get; } = new();
@@ -80,8 +78,6 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
         ? Statistics.Established + _gateway.Options.HandshakeTimeout
         : DateTimeOffset.UtcNow.AddMilliseconds(
             Statistics.TimeoutMs - (Environment.TickCount64 - Statistics.LastResponseMs));
-
-    private int ArrivedBytes => _input.Length + _wire.Socket.Available;
 
     private int NextLength => BinaryPrimitives.ReadInt32BigEndian(_input.Bytes);
 
@@ -115,12 +111,11 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
             _gateway.Log.Fault(RemoteEndPoint, exception);
         }
 
-        _gate.Stop();
+        _account.Close();
         _output.Kill();
         // The replica may refer to this connection for a while, but no limit counts it any more.
         _input.Skip(_input.Length);
         _input.Shrink();
-        _unfinished.Close();
         if (connected)
         {
             _gateway.Frontend.Disconnected(this);
@@ -134,11 +129,8 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
         (hadWrites ? _gateway.Counters.Updates : _gateway.Counters.Reads).Add(now - receivedAt, scan.Frames);
         _gateway.Counters.Latency.Add(now - receivedAt, scan.Frames);
         Statistics.NoteExecuted(now, now - receivedAt, scan.Frames);
-        _gate.Leave(scan.Bytes, scan.Frames);
+        _account.RemoveRequests(scan.Bytes, scan.Frames);
     }
-
-    /// <summary>If the client does not read, counts its waiting requests as unfinished. Called by the sweep.</summary>
-    public void ParkRequests() => _unfinished.Sweep(_output.IsStalled);
 
     /// <summary>Ends the connection if its time is up. Called by the sweep.</summary>
     public void EnforceDeadline(long now)
@@ -170,7 +162,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
     public void Stop()
     {
         _output.Kill();
-        _gate.Stop();
+        _account.Close();
         _ = _admission.Eviction.CancelAsync();
         _wire.Abort();
         _lastByteSent.TrySetResult();
@@ -275,27 +267,29 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
 
     private async ValueTask ReadFramesAsync()
     {
-        ReadLine.Reader reader = _gateway.Intake.Line.NewReader(RemoteEndPoint.Address);
         for (int reads = 0, bytes = 0; ;)
         {
-            int posted;
-            while ((posted = Post() ?? await PostInTurnAsync(reader)) > 0)
-            {
-                _input.Shrink();
-                await _gate.WaitAsync();
-            }
-
-            if (posted < 0)
+            if (!TryPost(out bool hasPosted, out int unfinished))
             {
                 return;
+            }
+
+            _input.Shrink();
+            while ((hasPosted || unfinished > 0) && !_isClosing && !_account.MayRead(unfinished))
+            {
+                await _readable.WaitAsync();
+            }
+
+            if (hasPosted)
+            {
+                continue;
             }
 
             // This thread may poll other clients' sockets too. They wait neither for a flood nor for a long copy.
             if (reads >= ReadsInARow || bytes >= BytesInARow || (_input.IsFull && _input.Length >= BytesInARow))
             {
                 (reads, bytes) = (0, 0);
-                using ArrivalLine.HeldUp heldUp = new(_unfinished.Arrivals);
-                await reader.TurnFor(ArrivedBytes);
+                await Task.Yield();
             }
 
             ValueTask<int> read = _wire.ReceiveAsync(_input.Room());
@@ -309,15 +303,13 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
             }
 
             _input.Add(count);
-            _unfinished.Arrivals?.NoteArrived(count);
-            bool isStart = reads == 0 || count == _input.Length;
-            if (isStart && _input.IsFull && (_gateway.Intake.IsFull || _gateway.Intake.Line.IsLong))
+            if (unfinished > CoordLimits.FreeConnectionBytes)
             {
-                using ArrivalLine.HeldUp heldUp = new(_unfinished.Arrivals);
-                await reader.TurnFor(ArrivedBytes);
+                _account.Moved(count);
             }
 
-            if (_input.IsFull && _input.Length < BurstBytes && _wire is SocketWire plain)
+            if (_input.IsFull && _input.Length < BurstBytes && _wire is SocketWire plain
+                && !_gateway.Budgets.AreRequestsShort)
             {
                 // Requests that were sent together share a turn, and a sync of the log.
                 _input.Add(plain.ReceiveArrived(_input.Room(BurstBytes).Span));
@@ -325,24 +317,19 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
         }
     }
 
-    // Posts the whole frames at the start of the input as one batch, as many as there is room for. Returns their bytes,
-    // -1 to close, or null if the first one must wait for room.
-    private int? Post()
+    // Posts the whole frames at the start of the input as one batch, as many as there is room for. If the first one has
+    // arrived only in part, tells its size instead. Returns false if the connection must end.
+    private bool TryPost(out bool hasPosted, out int unfinished)
     {
-        if (_isClosing)
-        {
-            _input.Skip(_input.Length);
-            _unfinished.EndPart();
-        }
-
+        (hasPosted, unfinished) = (false, 0);
+        _input.Skip(_isClosing ? _input.Length : 0);
         if (_input.Length < FrameDecoder.PrefixBytes)
         {
-            _input.Shrink();
-            return 0;
+            return true;
         }
 
-        int length = NextLength;
-        if (!FrameDecoder.IsAllowed(length, FrameDecoder.MinRequestBytes, _gateway.Options.MaxFrameBytes))
+        (int max, int length) = (_gateway.Options.MaxFrameBytes, NextLength);
+        if (!FrameDecoder.IsAllowed(length, FrameDecoder.MinRequestBytes, max))
         {
             return BadLength(length);
         }
@@ -350,54 +337,29 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
         int needed = FrameDecoder.PrefixBytes + length;
         if (_input.Length < needed)
         {
-            _input.Shrink();
-            if (_unfinished.NeedsTurn(needed))
-            {
-                return null;
-            }
-
-            // The buffer doubles as the request arrives.
-            _unfinished.KeepPart(Math.Min(needed, 2 * _input.Length));
-            return 0;
+            unfinished = needed;
+            return true;
         }
 
-        return length <= IntakeGate.FewBytes || _gateway.Intake.TryAdmit(length, _gateway.Connections.Count)
-            ? PostAdmitted() : null;
-    }
-
-    private async ValueTask<int> PostInTurnAsync(ReadLine.Reader reader)
-    {
-        int needed = FrameDecoder.PrefixBytes + NextLength;
-        int? posted = _input.Length >= needed
-            ? await _unfinished.PostInTurnAsync(reader, NextLength, _input.Length, PostAdmitted)
-            : await _unfinished.WaitForTurnAsync(reader, needed, _input.Length) ? Post() : null;
-
-        // A connection that is closing reads on, and discards the request.
-        return posted ?? (_isClosing ? Post()!.Value : -1);
-    }
-
-    private int PostAdmitted()
-    {
-        _unfinished.EndPart();
-        (int max, int needed) = (_gateway.Options.MaxFrameBytes, FrameDecoder.PrefixBytes + NextLength);
-        int most = Math.Min(_input.Length, Math.Max(needed, _gateway.Intake.IsFull ? SmallBatchBytes : MaxBatchBytes));
-        FrameScan scan = FrameDecoder.Scan(_input.Bytes[..most], FrameDecoder.MinRequestBytes, max, _gate.Room);
+        int most = Math.Min(_input.Length, Math.Max(needed, MaxBatchBytes));
+        FrameScan scan = FrameDecoder.Scan(_input.Bytes[..most], FrameDecoder.MinRequestBytes, max, _account.Room);
         FrameBatch batch = _gateway.Pools.RentBatch();
         batch.Load(_input, scan);
         _gateway.Counters.AddReceived(scan.Frames, scan.Bytes);
         Statistics.NoteReceived(scan.Frames, batch.FrameAt(scan.LastFrame));
-        _gate.Enter(scan.Bytes, scan.Frames);
+        _account.AddRequests(scan.Bytes, scan.Frames);
         batch.Post(this);
         _gateway.Frontend.Receive(this, batch);
-        return scan.BadLength is { } bad ? BadLength(bad) : scan.Bytes;
+        hasPosted = true;
+        return scan.BadLength is not { } bad || BadLength(bad);
     }
 
-    private int BadLength(int length)
+    private bool BadLength(int length)
     {
         Malformed(
             $"it sent a frame of length {length}; " +
             $"{FrameDecoder.MinRequestBytes} to {_gateway.Options.MaxFrameBytes - 1} are allowed");
-        return -1;
+        return false;
     }
 
     private void NoConnectRequest(int length)

@@ -54,9 +54,6 @@ internal static class KernelQueue
     /// </summary>
     public static void Limit(Socket socket) => SetLimit(socket, MaxBytes);
 
-    /// <summary>Lets the queue grow as far as the system's settings allow.</summary>
-    public static void LiftLimit(Socket socket) => SetLimit(socket, 0);
-
     /// <summary>Sets whether closing the socket resets the connection, which frees the queue.</summary>
     public static void DropAtClose(Socket socket, bool drops)
     {
@@ -91,9 +88,6 @@ internal static class KernelQueue
 
         return true;
     }
-
-    /// <summary>Whether the queue has any bytes.</summary>
-    public static bool HasBytes(Socket socket) => Read(socket).Unsent > 0;
 
     /// <summary>How many bytes the client's machine has acknowledged so far; 0 if the system does not say.</summary>
     public static long Delivered(Socket socket) => Read(socket).Delivered;

@@ -1,4 +1,5 @@
 using static Orleans.Coord.Gateway.FigureKind;
+using Orleans.Coord.Replication;
 
 namespace Orleans.Coord.Gateway;
 
@@ -7,7 +8,7 @@ internal static class GatewayFigures
 {
     /// <summary>The clients and their requests.</summary>
     public static IEnumerable<Figure> OfClients(
-        GatewayCounters counters, ConnectionTable connections, SharedIntake intake)
+        GatewayCounters counters, ConnectionTable connections, ClientBudgets budgets)
     {
         LatencyMeter latency = counters.Latency;
         return
@@ -16,7 +17,7 @@ internal static class GatewayFigures
             new("avg_latency", Gauge, "Mean time of a request, milliseconds.", latency.AverageMs),
             new("min_latency", Gauge, "Shortest time of a request, milliseconds.", latency.MinMs),
             new("max_latency", Gauge, "Longest time of a request, milliseconds.", latency.MaxMs),
-            new("outstanding_requests", Gauge, "Requests that are not answered yet.", intake.Outstanding),
+            new("outstanding_requests", Gauge, "Requests that are not answered yet.", budgets.Outstanding),
             new("packets_sent", Counter, "Replies and events sent to clients.", counters.PacketsSent),
             new("packets_received", Counter, "Requests received from clients.", counters.PacketsReceived),
             new("response_bytes", Counter, "Bytes of replies and events sent to clients.", counters.BytesSent),
@@ -28,10 +29,10 @@ internal static class GatewayFigures
                 counters.ConnectionsMalformed),
             new(
                 "request_throttle_wait_count", Counter, "Times that a client had to wait because of too many requests.",
-                intake.Waits),
+                budgets.Waits),
             new(
-                "large_requests_rejected", Counter, "Large requests refused because of the limit on them.",
-                intake.RejectedLarge),
+                "large_requests_rejected", Counter, "Connections closed because their requests kept the budget short.",
+                budgets.ClosedForRequests),
             new("unsuccessful_handshake", Counter, "TLS handshakes that failed.", counters.FailedHandshakes),
             new("outstanding_tls_handshake", Gauge, "TLS handshakes in progress.", counters.Handshakes),
             new(

@@ -17,7 +17,7 @@ internal sealed class SiloReading
         Figure[] measured =
         [
             .. server is null ? [] : GatewayFigures.OfTree(server),
-            .. GatewayFigures.OfClients(source.Counters, source.Connections, source.Intake),
+            .. GatewayFigures.OfClients(source.Counters, source.Connections, source.Budgets),
             .. GatewayFigures.OfProcess(), .. server?.Figures ?? [],
         ];
         var values = new Dictionary<string, double>();

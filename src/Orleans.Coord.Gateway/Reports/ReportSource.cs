@@ -1,3 +1,5 @@
+using Orleans.Coord.Replication;
+
 namespace Orleans.Coord.Gateway;
 
 /// <summary>The data for reports: the gateway's own state, and the replica's if a report needs it.</summary>
@@ -5,7 +7,7 @@ internal sealed record ReportSource(
     GatewayOptions Options,
     GatewayCounters Counters,
     ConnectionTable Connections,
-    SharedIntake Intake,
+    ClientBudgets Budgets,
     TraceMask TraceMask,
     IServerReport? Replica,
     Func<(int Plain, int Tls)> Ports)

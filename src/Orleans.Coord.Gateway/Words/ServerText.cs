@@ -31,7 +31,7 @@ internal static class ServerText
         text.Append(plain, $"Received: {counters.PacketsReceived}\n");
         text.Append(plain, $"Sent: {counters.PacketsSent}\n");
         text.Append(plain, $"Connections: {connections.Count}\n");
-        text.Append(plain, $"Outstanding: {from.Intake.Outstanding}\n");
+        text.Append(plain, $"Outstanding: {from.Budgets.Outstanding}\n");
         text.Append(plain, $"Zxid: {JavaText.Hex(server.LastZxid)}\n");
         text.Append(plain, $"Mode: {server.Mode}\n");
         text.Append(plain, $"Node count: {server.ZnodeCount}\n");

@@ -9,26 +9,24 @@ namespace Orleans.Coord.Grains.Sessions;
 /// replica's turns write goes to an <see cref="IOutputSink"/>.
 /// </summary>
 /// <param name="replica">The replica.</param>
+/// <param name="budgets">Its budgets, with which the connection has an account as a socket has.</param>
 /// <param name="output">Takes the replies and events.</param>
 /// <param name="refusals">Learns what a limit has refused.</param>
-/// <param name="unanswered">Counts the requests that wait; null if the caller does that itself.</param>
 internal sealed class ReplicaConnection(
-    LocalReplica replica, IOutputSink output, GrainRefusals refusals,
-    SharedMemory<ReplicaConnection>? unanswered = null)
-    : IClientConnection, ITurnOutput
+    LocalReplica replica, ClientBudgets budgets, IOutputSink output, GrainRefusals refusals)
+    : IClientConnection, ITurnOutput, IAccountOwner
 {
     private const int KeptBufferBytes = 1 << 10;
-    private const int MaxOutstandingBytes = 4 << 20;
 
-    // What the replica needs for a request that waits, besides its frame.
-    private const int RequestBytes = 128;
+    // Grain calls take longer than a socket's round trip, and a client confirms its output only now and then.
+    private static readonly ConnectionWindow _window = new(
+        RequestBytes: 4 << 20, Requests: int.MaxValue, ReplyBytes: 4 << 20, FreeBytes: SessionOutput.ConfirmBytes);
 
     private readonly Lock _lock = new();
     private readonly JuteWriter _turn = new() { LargeBuffers = replica.LargeBuffers };
     private TaskCompletionSource? _room;
     private CancellationTokenRegistration _onFailure;
-    private long _outstanding;
-    private long _counted;
+    private long _unreadBytes;
     private bool _flushAsked;
     private bool _closed;
 
@@ -42,12 +40,28 @@ internal sealed class ReplicaConnection(
 
     public JuteWriter Output => _turn;
 
-    public bool IsOutputFull => output.IsFull;
+    public bool IsOutputFull => Account.IsOutputFull;
 
     public object? Attachment { get; set; }
 
     /// <summary>Whether the replica accepts no more requests.</summary>
     public bool IsClosed => Volatile.Read(ref _closed);
+
+    /// <summary>Whether the budget for requests is used up, and this connection has more than its window.</summary>
+    public bool IsOverBudget =>
+        budgets.Requests.Bytes >= budgets.Requests.Limit && Account.CountedRequestBytes > _window.RequestBytes;
+
+    // Opened at its first use, so that a grain that never becomes active leaves none behind.
+    private ClientAccount Account
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return field ??= budgets.Open(this, _window);
+            }
+        }
+    }
 
     /// <summary>Asks for a session.</summary>
     public void Connect(ConnectRequest request)
@@ -60,32 +74,46 @@ internal sealed class ReplicaConnection(
         }
     }
 
-    /// <summary>Posts whole frames. Completes when there is room for more.</summary>
+    /// <summary>Posts whole frames.</summary>
     /// <param name="frames">The frames.</param>
     /// <param name="count">How many they are.</param>
-    public Task PostAsync(ReadOnlyMemory<byte> frames, int count = 1)
+    /// <param name="extraBytes">What the caller keeps besides them until they are answered.</param>
+    public void Post(ReadOnlyMemory<byte> frames, int count = 1, int extraBytes = 0)
     {
-        long bytes = frames.Length + ((long)count * RequestBytes);
+        var batch = new Batch(Account, frames, frames.Length + extraBytes, count);
+        Account.AddRequests(frames.Length + extraBytes, count);
+        OffGrain.Run(() => replica.Frontend.Receive(this, batch));
+    }
+
+    /// <summary>Completes when the client may send more.</summary>
+    public Task WaitForRoomAsync()
+    {
         lock (_lock)
         {
-            Count(bytes);
-        }
-
-        OffGrain.Run(() => replica.Frontend.Receive(this, new Batch(this, frames, bytes)));
-        lock (_lock)
-        {
-            if (_outstanding <= MaxOutstandingBytes || IsClosed)
-            {
-                return Task.CompletedTask;
-            }
-
-            _room ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            return _room.Task;
+            return _room?.Task ?? (Account.MayRead() ? Task.CompletedTask
+                : (_room = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task);
         }
     }
 
-    /// <summary>Tells the replica that the output is not full. That keeps the session alive.</summary>
-    public void Drained() => OffGrain.Run(() => replica.Frontend.Drained(this));
+    /// <summary>The sink's <see cref="IOutputSink.UnreadBytes"/> have changed.</summary>
+    public void CountOutput()
+    {
+        bool isDrained = false;
+        lock (_lock)
+        {
+            if (output.UnreadBytes is var bytes && bytes != _unreadBytes)
+            {
+                Account.Moved(Math.Max(0, _unreadBytes - bytes));
+                Account.IsSendBlocked = bytes >= SessionOutput.ConfirmBytes;
+                (isDrained, _unreadBytes) = (Account.HoldReplies(bytes), bytes);
+            }
+        }
+
+        if (isDrained)
+        {
+            Drained();
+        }
+    }
 
     /// <summary>Tells the replica that the client is gone.</summary>
     public void Disconnect()
@@ -100,7 +128,7 @@ internal sealed class ReplicaConnection(
         Volatile.Write(ref _closed, true);
         Disconnect();
         output.End();
-        Release(0);
+        Account.Close();
     }
 
     public void FlushAfterTurn()
@@ -137,30 +165,23 @@ internal sealed class ReplicaConnection(
     public void EndTurn()
     {
         _flushAsked = false;
-        bool hasOutput = _turn.Length > 0;
-        bool kept = !hasOutput || output.TryTake(_turn);
-        _turn.Clear(KeptBufferBytes);
-        if (hasOutput && Volatile.Read(ref _room) is not null && !output.IsFull)
+        if (_turn.Length > 0)
         {
-            // The client hears answers, so it trusts its session. But it cannot send a ping until there is room.
-            Drained();
-        }
-
-        if (!kept)
-        {
-            if (!IsClosed)
+            output.Add(_turn.Written);
+            _turn.Clear(KeptBufferBytes);
+            CountOutput();
+            if (Volatile.Read(ref _room) is not null && !IsOutputFull)
             {
-                refusals.Add("its session has too much unread output (MaxGrainOutputBytes)");
+                // The client hears answers, so it trusts its session. But it cannot send a ping until there is room.
+                Drained();
             }
-
-            Abort();
         }
 
         if (IsClosed)
         {
             _onFailure.Unregister();
             output.End();
-            Release(0);
+            Account.Close();
         }
     }
 
@@ -169,32 +190,29 @@ internal sealed class ReplicaConnection(
     {
     }
 
-    private void Release(long bytes)
+    void IAccountOwner.Readable()
     {
         lock (_lock)
         {
-            Count(-bytes);
-            if (_outstanding <= MaxOutstandingBytes / 2 || IsClosed)
-            {
-                _room?.TrySetResult();
-                _room = null;
-            }
+            _room?.SetResult();
+            _room = null;
         }
     }
 
-    // The replica drops a closed connection's requests in its next turn. So they must not close another one.
-    private void Count(long bytes)
+    void IAccountOwner.Evict(string reason)
     {
-        _outstanding += bytes;
-        long counted = IsClosed ? 0 : _outstanding;
-        unanswered?.Change(this, _counted, counted);
-        _counted = counted;
+        refusals.AddEvicted(reason);
+        Abort();
+        output.Drop();
     }
 
-    private sealed class Batch(ReplicaConnection connection, ReadOnlyMemory<byte> frames, long bytes) : ClientFrames
+    // Tells the replica that the output is not full. That keeps the session alive.
+    private void Drained() => OffGrain.Run(() => replica.Frontend.Drained(this));
+
+    private sealed class Batch(ClientAccount account, ReadOnlyMemory<byte> frames, int bytes, int count) : ClientFrames
     {
         public override ReadOnlyMemory<byte> Bytes => frames;
 
-        public override void Release() => connection.Release(bytes);
+        public override void Release() => account.RemoveRequests(bytes, count);
     }
 }

@@ -15,50 +15,35 @@ namespace Orleans.Coord.Grains.Sessions;
 [PreferLocalPlacement]
 [GrainDirectory(EchoDirectory.Name)]
 [CollectionAgeLimit(Minutes = 2)]
-internal sealed class SessionGrain : IGrainBase, ISessionGrain, IStreamingGrain, IDisposable
+internal sealed class SessionGrain : IGrainBase, ISessionGrain, ICountedGrain, IDisposable
 {
-    // A waiting call keeps its whole message, which no limit counts. A client with more calls does not wait anyway.
-    private const int MostWaitingCalls = 16;
-
     // Shows the reader that the stream is alive. Orleans drops a stream that nobody has read for half a minute.
     private static readonly TimeSpan _keepAlive = TimeSpan.FromSeconds(10);
 
     private readonly LocalReplicas _replicas;
-    private readonly OutputLog _output;
+    private readonly OutputLog _output = new();
     private readonly ReplicaConnection _connection;
     private Guid? _secret;
     private long _taken;
-    private long _streams;
-    private int _waitingCalls;
 
     public SessionGrain(IGrainContext context, LocalReplicas replicas)
     {
         GrainContext = context;
         _replicas = replicas;
         Place = new GrainPlace(replicas.Sessions);
-        _output = new OutputLog(replicas.Unread, () =>
-        {
-            replicas.Refusals.AddUnread(replicas.MaxUnreadBytes);
-            _connection!.Abort();
-        });
-        _connection = new ReplicaConnection(replicas.Own, _output, replicas.Refusals, replicas.Unanswered);
+        _connection = new ReplicaConnection(replicas.Own, replicas.Budgets, _output, replicas.Refusals);
     }
 
     public IGrainContext GrainContext { get; }
 
     public GrainPlace Place { get; }
 
-    public ExtensionCalls Extensions { get; } = new();
-
     public Task SendAsync(long number, long received, byte[] frames)
     {
         RequirePlace();
         RequireOwner();
-        if (_output.Forget(received))
-        {
-            _connection.Drained();
-        }
-
+        _output.Forget(received);
+        _connection.CountOutput();
         if (number <= _taken)
         {
             return Task.CompletedTask;
@@ -83,19 +68,13 @@ internal sealed class SessionGrain : IGrainBase, ISessionGrain, IStreamingGrain,
 
         ReadOnlyMemory<byte> requests = number == 1 ? Connect(frames) : frames;
         _taken = number;
-        Task room = requests.IsEmpty ? Task.CompletedTask : _connection.PostAsync(requests, scan.Frames);
-        // A client need not wait for room, and there may be thousands of clients.
-        while (_replicas.Unanswered.TryEvict(out ReplicaConnection? hoarder))
+        if (!requests.IsEmpty)
         {
-            _replicas.Refusals.AddUnanswered(_replicas.MaxUnreadBytes / 2);
-            hoarder.Abort();
+            _connection.Post(requests, scan.Frames);
         }
 
-        return room.IsCompleted || _waitingCalls >= MostWaitingCalls ? Task.CompletedTask : WaitAsync(room);
+        return _connection.WaitForRoomAsync();
     }
-
-    public IAsyncEnumerable<SessionOutput> ReceiveAsync(long after, CancellationToken cancellationToken = default) =>
-        new LazyStream<SessionOutput>(FollowAsync(after, cancellationToken));
 
     public Task CloseAsync()
     {
@@ -114,26 +93,18 @@ internal sealed class SessionGrain : IGrainBase, ISessionGrain, IStreamingGrain,
     /// <summary>Orleans does this at the end of every grain, even if it never became active.</summary>
     public void Dispose() => Place.Dispose();
 
-    private async IAsyncEnumerable<Func<SessionOutput>> FollowAsync(
-        long after, [EnumeratorCancellation] CancellationToken cancellationToken)
+    public async IAsyncEnumerable<SessionOutput> ReceiveAsync(
+        long after, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         RequirePlace();
         RequireOwner();
-        if (++_streams > CoordLimits.MaxSessionStreams)
-        {
-            _replicas.Refusals.Add($"its stream has broken too often ({nameof(CoordLimits.MaxSessionStreams)})");
-            throw new ReplicaRefusedException("This connection's stream has broken too often. Open another one.");
-        }
-
-        Func<SessionOutput> read = () => _output.Read(after);
         while (true)
         {
             (long newest, bool ended, Task changed) = _output.After(after)
                 ?? throw new ReplicaRefusedException($"This silo does not have output {after}. Open another one.");
             if (after < newest)
             {
-                after++;
-                yield return read;
+                yield return _output.Read(++after);
                 continue;
             }
 
@@ -147,16 +118,9 @@ internal sealed class SessionGrain : IGrainBase, ISessionGrain, IStreamingGrain,
             cancellationToken.ThrowIfCancellationRequested();
             if (!changed.IsCompleted)
             {
-                yield return () => new SessionOutput(after, []);
+                yield return new SessionOutput(after, []);
             }
         }
-    }
-
-    private async Task WaitAsync(Task room)
-    {
-        _waitingCalls++;
-        await room;
-        _waitingCalls--;
     }
 
     private void RequirePlace()
@@ -165,8 +129,8 @@ internal sealed class SessionGrain : IGrainBase, ISessionGrain, IStreamingGrain,
         {
             _replicas.Refusals.Add($"this silo has too many sessions ({nameof(CoordLimits.MaxGrains)})");
             throw new ReplicaRefusedException(
-                $"This client has its share of the silo's {_replicas.Sessions.Limit} sessions. Close the sessions "
-                + "that it no longer needs, or ask another silo.");
+                $"This silo already has {_replicas.Sessions.Limit} sessions over Orleans. Close the sessions that "
+                + "you no longer need, or ask another silo.");
         }
     }
 

@@ -15,11 +15,9 @@ internal sealed class CallerSessions : IDisposable
     private const long MinIdleMs = 1_000;
     private const long MaxIdleMs = 120_000;
     private static readonly TimeSpan _sweep = TimeSpan.FromSeconds(30);
-    private static readonly AsyncLocal<int> _client = new();
 
     private readonly Lock _lock = new();
     private readonly Dictionary<string, CallerSession> _callers = [];
-    private readonly GrainPlaces _places = new(CoordLimits.MaxGrainCallers);
     private readonly LocalReplicas _replicas;
     private readonly CallerSession _anonymous;
     private readonly Timer _sweeper;
@@ -33,17 +31,7 @@ internal sealed class CallerSessions : IDisposable
     }
 
     /// <summary>How many callers with credentials there are.</summary>
-    public int Count => _places.Taken;
-
-    /// <summary>Notes which client makes the present grain call. New credentials count for its share.</summary>
-    public static void NoteClient(int client)
-    {
-        // Most calls have no credentials, and need not allocate.
-        if (RequestContext.Get(CallerCredentials.ContextKey) is not null)
-        {
-            _client.Value = client;
-        }
-    }
+    public int Count => _callers.Count;
 
     /// <summary>The credentials of the present grain call; empty if the caller is anonymous.</summary>
     /// <exception cref="ZnodeException">They are not valid credentials.</exception>
@@ -63,7 +51,7 @@ internal sealed class CallerSessions : IDisposable
         }
 
         string key = KeyOf(credentials);
-        List<CallerSession>? gone = null;
+        CallerSession? gone = null;
         try
         {
             lock (_lock)
@@ -71,13 +59,8 @@ internal sealed class CallerSessions : IDisposable
                 ObjectDisposedException.ThrowIf(_disposed, this);
                 if (!_callers.TryGetValue(key, out CallerSession? caller))
                 {
-                    int client = _client.Value;
-                    while (!_places.TryEnter(client))
-                    {
-                        (gone ??= []).Add(TakeIdle(client));
-                    }
-
-                    _callers.Add(key, caller = new CallerSession(_replicas, credentials) { Client = client });
+                    gone = _callers.Count < CoordLimits.MaxGrainCallers ? null : TakeIdle();
+                    _callers.Add(key, caller = new CallerSession(_replicas, credentials));
                 }
 
                 caller.Users++;
@@ -86,7 +69,7 @@ internal sealed class CallerSessions : IDisposable
         }
         finally
         {
-            gone?.ForEach(static caller => caller.Dispose());
+            gone?.Dispose();
         }
     }
 
@@ -140,30 +123,22 @@ internal sealed class CallerSessions : IDisposable
         return Convert.ToBase64String(SHA256.HashData(writer.Written));
     }
 
-    private CallerSession TakeIdle(int client)
+    private CallerSession TakeIdle()
     {
         long now = Environment.TickCount64;
         List<KeyValuePair<string, CallerSession>> idle =
             [.. _callers.Where(caller => caller.Value.Users == 0 && now - caller.Value.UsedMs >= MinIdleMs)];
-        if (idle.Count < _places.MissingFor(client))
-        {
-            // Other clients would lose their sessions in vain.
-            idle.RemoveAll(caller => caller.Value.Client != client);
-        }
-
         if (idle.Count == 0)
         {
             _replicas.Refusals.Add("too many callers with different credentials use this silo");
             throw new ZnodeException(
                 CoordErrorCode.ThrottledOp,
                 CallerCredentials.ContextKey,
-                $"this client has its share of the silo's {CoordLimits.MaxGrainCallers} callers with different "
-                + "credentials; try again");
+                $"this silo already has {CoordLimits.MaxGrainCallers} callers with different credentials; try again");
         }
 
         KeyValuePair<string, CallerSession> longest = idle.MinBy(static caller => caller.Value.UsedMs);
         _callers.Remove(longest.Key);
-        _places.Leave(longest.Value.Client);
         return longest.Value;
     }
 
@@ -178,7 +153,6 @@ internal sealed class CallerSessions : IDisposable
                 if (caller.Users == 0 && now - caller.UsedMs >= MaxIdleMs)
                 {
                     _callers.Remove(key);
-                    _places.Leave(caller.Client);
                     gone.Add(caller);
                 }
             }
@@ -214,9 +188,6 @@ internal sealed class CallerSession(LocalReplicas replicas, CallerCredential[] c
 
     /// <summary>For large writes, and deletions of subtrees.</summary>
     public SiloSession LongWrites { get; } = new(replicas, credentials);
-
-    /// <summary>The client that has shown these credentials first.</summary>
-    public int Client { get; init; }
 
     /// <summary>How many calls and streams use it. The pool's lock guards it.</summary>
     public int Users { get; set; }

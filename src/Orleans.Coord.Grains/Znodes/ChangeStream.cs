@@ -7,8 +7,7 @@ namespace Orleans.Coord.Grains.Znodes;
 /// watch says that something changed, and the history says what. So it does not matter what happened between two
 /// connections.
 /// </summary>
-internal sealed class ChangeStream(SiloSession session, UnsentAnswers unsent, string path, ZnodeScope scope, long since)
-    : IDisposable
+internal sealed class ChangeStream(SiloSession session, string path, ZnodeScope scope, long since) : IDisposable
 {
     private const int MinChangeBytes = 16;
 
@@ -20,10 +19,10 @@ internal sealed class ChangeStream(SiloSession session, UnsentAnswers unsent, st
     private long _since = since;
     private bool _mayBeBehind = true;
 
-    /// <summary>A function that returns the next changes. They are empty after some seconds without any.</summary>
+    /// <summary>The next changes. They are empty after some seconds without any.</summary>
     /// <exception cref="ZnodeException">The caller was refused, or the history no longer has the changes.</exception>
     /// <exception cref="ReplicaRefusedException">The replica does not serve now.</exception>
-    public async Task<Func<ZnodeChanges>> NextAsync(CancellationToken cancellationToken)
+    public async Task<ZnodeChanges> NextAsync(CancellationToken cancellationToken)
     {
         long due = Environment.TickCount64 + (long)_keepAlive.TotalMilliseconds;
         while (true)
@@ -35,12 +34,11 @@ internal sealed class ChangeStream(SiloSession session, UnsentAnswers unsent, st
             }
             else if (_mayBeBehind)
             {
-                long before = _since;
                 if (await ReadAsync(connection) is { Length: > 0 } changes)
                 {
                     // Orleans no longer disposes a stream whose step ends long after it was cancelled.
                     cancellationToken.ThrowIfCancellationRequested();
-                    return unsent.HasSpare ? Keep(changes) : KeepWeakly(new(changes), before);
+                    return new(changes, _since);
                 }
             }
             else
@@ -52,26 +50,13 @@ internal sealed class ChangeStream(SiloSession session, UnsentAnswers unsent, st
                 _since = Math.Max(_since, upTo);
                 if (!_mayBeBehind && !cancellationToken.IsCancellationRequested && Environment.TickCount64 >= due)
                 {
-                    return Keep([]);
+                    return new([], _since);
                 }
             }
         }
     }
 
     public void Dispose() => _connection?.Unwatch(_signal);
-
-    private Func<ZnodeChanges> Keep(ZnodeChange[] changes) => () => new ZnodeChanges(changes, _since);
-
-    // The client may never take these changes. If they are gone when it does, the stream reads them again.
-    private Func<ZnodeChanges> KeepWeakly(WeakReference<ZnodeChange[]> kept, long before) => () =>
-    {
-        if (!kept.TryGetTarget(out ZnodeChange[]? changes))
-        {
-            (changes, _since, _mayBeBehind) = ([], before, true);
-        }
-
-        return new ZnodeChanges(changes, _since);
-    };
 
     private async Task WatchAsync()
     {
@@ -100,7 +85,7 @@ internal sealed class ChangeStream(SiloSession session, UnsentAnswers unsent, st
         switch (answer.Code)
         {
             case CoordErrorCode.Ok:
-                return answer.Counted(Read(answer.Body.Span), growth: 3);
+                return Read(answer.Body.Span);
             case CoordErrorCode.ConnectionLoss:
                 return [];
             case CoordErrorCode.HistoryLost:

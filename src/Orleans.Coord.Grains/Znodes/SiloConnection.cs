@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Runtime.InteropServices;
 using Orleans.Coord.Grains.Sessions;
 using Orleans.Coord.Jute;
 
@@ -9,7 +8,7 @@ namespace Orleans.Coord.Grains.Znodes;
 internal sealed class SiloConnection : IOutputSink
 {
     // What Orleans and this class keep for a call, besides its arguments.
-    private const int CallBytes = 4096;
+    private const int CallBytes = 2048;
 
     private readonly ConcurrentDictionary<int, Question> _asked = [];
     private readonly TaskCompletionSource<int> _welcomed = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -17,16 +16,14 @@ internal sealed class SiloConnection : IOutputSink
     private readonly WatchSignals _signals = new();
     private readonly Lock _watching = new();
     private readonly ReplicaConnection _connection;
-    private readonly CallMemory _calls;
-    private readonly UnsentAnswers _unsent;
     private readonly GrainRefusals _refusals;
     private CoordErrorCode _endCode = CoordErrorCode.ConnectionLoss;
     private uint _asks;
 
     public SiloConnection(LocalReplicas replicas)
     {
-        _connection = new ReplicaConnection(replicas.Own, this, replicas.Refusals);
-        (_calls, _unsent, _refusals) = (replicas.Calls, replicas.Unsent, replicas.Refusals);
+        _connection = new ReplicaConnection(replicas.Own, replicas.Budgets, this, replicas.Refusals);
+        _refusals = replicas.Refusals;
         Welcomed = WelcomeAsync();
 
         async Task<int> WelcomeAsync()
@@ -67,7 +64,7 @@ internal sealed class SiloConnection : IOutputSink
                 ZnodeRequest.Auth(credential).WriteFrame(frames, ZnodeRequest.AuthXid);
             }
 
-            _ = _connection.PostAsync(frames.WrittenMemory);
+            _connection.Post(frames.WrittenMemory);
         }
 
         _started.SetResult();
@@ -75,14 +72,15 @@ internal sealed class SiloConnection : IOutputSink
 
     /// <summary>
     /// Sends a request. If no answer comes, the code says how the connection ended. The request is refused if the
-    /// silo's callers have too much under way, because Orleans puts no limit on calls that nobody awaits.
+    /// budget for requests is used up, because Orleans puts no limit on calls that nobody awaits.
     /// </summary>
     /// <param name="request">The operation and its body.</param>
-    public async Task<Answer> AskAsync(ZnodeRequest request)
+    public Task<Answer> AskAsync(ZnodeRequest request)
     {
-        if (_calls.IsOver || _unsent.IsOver)
+        if (_connection.IsOverBudget)
         {
-            return Refuse(zxid: 0);
+            _refusals.Add("the requests of all clients take too much memory (Coord:MaxLargeRequestsBytes)");
+            return Task.FromResult(new Answer(CoordErrorCode.ThrottledOp, 0, default));
         }
 
         // Always positive, however many there are: negative numbers have meanings of their own.
@@ -92,24 +90,13 @@ internal sealed class SiloConnection : IOutputSink
         var frames = new JuteWriter();
         request.WriteFrame(frames, xid);
         // The call's own arguments take as much.
-        int bytes = CallBytes + (2 * frames.Length);
-        _calls.Add(bytes);
-        _unsent.Expect();
-        try
+        _connection.Post(frames.WrittenMemory, extraBytes: CallBytes + frames.Length);
+        if (IsOver)
         {
-            await _connection.PostAsync(frames.WrittenMemory);
-            if (IsOver)
-            {
-                FailAsked();
-            }
+            FailAsked();
+        }
 
-            return await answer.Task;
-        }
-        finally
-        {
-            _unsent.Answered();
-            _calls.Add(-bytes);
-        }
+        return answer.Task;
     }
 
     /// <summary>Sets a watch, or joins others that wait for the same one.</summary>
@@ -163,19 +150,17 @@ internal sealed class SiloConnection : IOutputSink
         _connection.Abort();
     }
 
-    public bool TryAdd(ReadOnlySpan<byte> frames) => TakeAll(frames, owned: default);
-
-    public bool TryTake(JuteWriter turn)
+    public void Add(ReadOnlySpan<byte> frames)
     {
-        if (turn.Length <= IOutputSink.MostCopiedInTurn)
+        if (!_welcomed.Task.IsCompleted)
         {
-            return TryAdd(turn.Written);
+            _welcomed.TrySetResult(TimeoutOf(TakeFrame(ref frames)));
         }
 
-        // A huge answer stays in this buffer, so the buffer never returns to the pool.
-        var taken = new JuteWriter();
-        taken.Exchange(turn);
-        return TakeAll(taken.Written, taken.WrittenMemory);
+        while (!frames.IsEmpty)
+        {
+            Take(TakeFrame(ref frames));
+        }
     }
 
     public void End()
@@ -186,23 +171,7 @@ internal sealed class SiloConnection : IOutputSink
         _signals.End();
     }
 
-    // "owned" has the same bytes as "frames" if answers may keep them. Otherwise it is empty.
-    private bool TakeAll(ReadOnlySpan<byte> frames, ReadOnlyMemory<byte> owned)
-    {
-        if (!_welcomed.Task.IsCompleted)
-        {
-            _welcomed.TrySetResult(TimeoutOf(TakeFrame(ref frames)));
-        }
-
-        while (!frames.IsEmpty)
-        {
-            Take(TakeFrame(ref frames), owned);
-        }
-
-        return true;
-    }
-
-    private void Take(ReadOnlySpan<byte> frame, ReadOnlyMemory<byte> owned)
+    private void Take(ReadOnlySpan<byte> frame)
     {
         var reader = new JuteReader(frame);
         int xid = reader.ReadInt();
@@ -226,43 +195,17 @@ internal sealed class SiloConnection : IOutputSink
 
         if (_asked.TryRemove(xid, out Question? answer))
         {
-            answer.TrySetResult(Keep(new Answer(code, zxid, default, _unsent), reader.Rest, answer, owned));
+            // Data go straight into the array that the caller gets. A second copy would double the garbage.
+            byte[]? data = answer.GetsData && code == CoordErrorCode.Ok ? reader.ReadBuffer().ToArray() : null;
+            answer.TrySetResult(new Answer(code, zxid, reader.Rest.ToArray()) { Data = data });
         }
-    }
-
-    // Large data go straight into the array that the caller gets. A second copy would double the garbage.
-    private Answer Keep(Answer answer, ReadOnlySpan<byte> body, Question question, ReadOnlyMemory<byte> owned)
-    {
-        if (body.Length <= UnsentAnswers.LargeBytes)
-        {
-            return answer with { Body = body.ToArray() };
-        }
-
-        // A write has happened by now. If it were refused, its caller might repeat it.
-        if (!question.IsWrite && _unsent.IsFull)
-        {
-            return question.IsList
-                ? answer with { Code = CoordErrorCode.ThrottledOp, HadNoRoom = true }
-                : Refuse(answer.Zxid);
-        }
-
-        if (body.Length > owned.Length / 2 && owned.Span.Overlaps(body, out int at)
-            && MemoryMarshal.TryGetArray(owned, out ArraySegment<byte> buffer) && !question.GetsData)
-        {
-            return answer with { Body = owned.Slice(at, body.Length), Token = _unsent.NewToken(buffer.Array!.Length) };
-        }
-
-        var reader = new JuteReader(body);
-        byte[]? data = question.GetsData ? reader.ReadBuffer().ToArray() : null;
-        byte[] rest = reader.Rest.ToArray();
-        return answer with { Data = data, Body = rest, Token = _unsent.NewToken(body.Length) };
     }
 
     private void Post(ZnodeRequest request, int xid)
     {
         var frame = new JuteWriter();
         request.WriteFrame(frame, xid);
-        _ = _connection.PostAsync(frame.WrittenMemory);
+        _connection.Post(frame.WrittenMemory);
     }
 
     private void FailAsked()
@@ -291,22 +234,11 @@ internal sealed class SiloConnection : IOutputSink
         return reader.ReadInt();
     }
 
-    private Answer Refuse(long zxid)
-    {
-        _refusals.Add("all grain calls and their answers take too much memory (Coord:MaxUnsentBytes)");
-        return new Answer(CoordErrorCode.ThrottledOp, zxid, default);
-    }
-
     // The caller's code must not run in the replica's turn.
     private sealed class Question(ZnodeRequest request)
         : TaskCompletionSource<Answer>(TaskCreationOptions.RunContinuationsAsynchronously)
     {
         public bool GetsData { get; } = request.GetsData;
-
-        // ListAnswers repeats these reads, so they are not refused yet.
-        public bool IsList { get; } = !request.GetsData && request.Op is not (OpCode.GetChanges or OpCode.WhoAmI);
-
-        public bool IsWrite { get; } = Operation.Of(request.Op).Kind == OperationKind.Write;
     }
 }
 
@@ -314,29 +246,8 @@ internal sealed class SiloConnection : IOutputSink
 /// <param name="Code">ZooKeeper's code. If no reply came, it says how the connection ended.</param>
 /// <param name="Zxid">The newest zxid that the replica had applied; for a write, its own.</param>
 /// <param name="Body">The rest of the reply.</param>
-/// <param name="Unsent">Counts what is made of it.</param>
-internal readonly record struct Answer(
-    CoordErrorCode Code, long Zxid, ReadOnlyMemory<byte> Body, UnsentAnswers? Unsent = null)
+internal readonly record struct Answer(CoordErrorCode Code, long Zxid, ReadOnlyMemory<byte> Body)
 {
-    /// <summary>A znode's data if they are large; otherwise null. The body then has only what follows them.</summary>
+    /// <summary>A znode's data, if they were read. The body then has only what follows them.</summary>
     public byte[]? Data { get; init; }
-
-    /// <summary>Keeps a large answer counted while it waits for its grain.</summary>
-    public object? Token { get; init; }
-
-    /// <summary>Whether the reply was dropped, because unsent answers take too much memory.</summary>
-    public bool HadNoRoom { get; init; }
-
-    /// <summary>The size of the buffer that holds the body.</summary>
-    public int HeldBytes => MemoryMarshal.TryGetArray(Body, out ArraySegment<byte> buffer) ? buffer.Array!.Length : 0;
-
-    /// <summary>Counts what was read from the body, because Orleans will keep it until the client reads.</summary>
-    /// <param name="result">What the caller gets.</param>
-    /// <param name="growth">How many times larger than the body it is.</param>
-    public T Counted<T>(T result, int growth = 1)
-        where T : class
-    {
-        Unsent?.Add(result, ((long)growth * Body.Length) + (Data?.Length ?? 0));
-        return result;
-    }
 }

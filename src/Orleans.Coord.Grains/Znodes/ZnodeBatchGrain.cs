@@ -8,40 +8,16 @@ namespace Orleans.Coord.Grains.Znodes;
 [Reentrant]
 [CollectionAgeLimit(Minutes = 2)]
 internal sealed class ZnodeBatchGrain(IGrainContext context, CallerSessions callers, LocalReplicas replicas)
-    : IGrainBase, IZnodeBatchGrain, IIncomingGrainCallFilter, ICountedGrain, IDisposable
+    : IGrainBase, IZnodeBatchGrain, ICountedGrain, IDisposable
 {
     private const string Batch = "a batch";
-
-    // A reading with its stat, and the headers of its path and its array.
-    private const int ReadingBytes = 192;
-
-    private readonly GrainBacklog _backlog = new(replicas);
-    private int _answerBytes;
 
     public IGrainContext GrainContext { get; } = context;
 
     public GrainPlace Place { get; } = new(replicas.Znodes);
 
     /// <summary>Orleans does this at the end of every grain, even if it never became active.</summary>
-    public void Dispose()
-    {
-        Place.Dispose();
-        _backlog.Dispose();
-    }
-
-    /// <summary>Orleans calls this for each call of the methods below.</summary>
-    public async Task Invoke(IIncomingGrainCallContext context)
-    {
-        _backlog.Begin();
-        if (context.MethodName == nameof(ReadAsync))
-        {
-            _answerBytes = await replicas.Shares.ServeAsync(context, isLong: true, _answerBytes);
-        }
-        else
-        {
-            await replicas.Shares.ServeAsync(context);
-        }
-    }
+    public void Dispose() => Place.Dispose();
 
     public async Task<ZnodeBatch> WriteAsync(ZnodeWrite[] writes)
     {
@@ -57,14 +33,10 @@ internal sealed class ZnodeBatchGrain(IGrainContext context, CallerSessions call
     {
         CheckItems(reads);
         ZnodeArguments.CheckZxid(Batch, atLeast);
-        (ZnodeRequest[] parts, long bytes) = PartsOf(reads, RequestOf, static read => ZnodeArguments.SizeOf(read.Path));
+        (ZnodeRequest[] parts, _) = PartsOf(reads, RequestOf, static read => ZnodeArguments.SizeOf(read.Path));
         using CallerLease caller = callers.Lease();
-        return await replicas.Batches.ReadAsync(
-            Batch,
-            () => caller.ReadAsync(ZnodeRequest.Multi(OpCode.MultiRead, parts), atLeast, parts.Length),
-            reply => SizeOfReadings(reads, reply),
-            reply => ReadingsOf(reads, reply),
-            callBytes: (sizeof(char) * bytes) + ((long)ReadingBytes * parts.Length));
+        return ReadingsOf(
+            reads, Checked(await caller.ReadAsync(ZnodeRequest.Multi(OpCode.MultiRead, parts), atLeast, parts.Length)));
     }
 
     public async Task<Acl[]> WhoAmIAsync()
@@ -184,28 +156,6 @@ internal sealed class ZnodeBatchGrain(IGrainContext context, CallerSessions call
         }
 
         return written;
-    }
-
-    private static long SizeOfReadings(ZnodeRead[] reads, Answer answer)
-    {
-        var reader = new JuteReader(answer.Body.Span);
-        long bytes = 0;
-        foreach (ZnodeRead read in reads)
-        {
-            bytes += ReadingBytes + (sizeof(char) * read.Path.Length);
-            OpCode op = MultiHeader.ReadResult(ref reader, out _);
-            if (op == OpCode.Error)
-            {
-                continue;
-            }
-
-            bytes += op == OpCode.GetData ? reader.ReadBuffer().Length
-                : op == OpCode.GetChildren2 ? ListAnswers.SkipTexts(ref reader)
-                : 0;
-            reader.ReadStat();
-        }
-
-        return bytes;
     }
 
     private static ZnodeReadings ReadingsOf(ZnodeRead[] reads, Answer answer)

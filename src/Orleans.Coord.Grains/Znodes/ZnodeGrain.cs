@@ -7,32 +7,21 @@ namespace Orleans.Coord.Grains.Znodes;
 [StatelessWorker(1)]
 [Reentrant]
 [CollectionAgeLimit(Minutes = 2)]
-internal sealed class ZnodeGrain : IGrainBase, IZnodeGrain, IIncomingGrainCallFilter, ICountedGrain, IDisposable
+internal sealed class ZnodeGrain : IGrainBase, IZnodeGrain, ICountedGrain, IDisposable
 {
-    // A grain keeps its path twice, and any client may choose megabytes.
+    // A grain keeps its path twice.
     private const int MaxKeptPathChars = 1024;
-
-    // An entry of an access control list takes at most this many times its size in a reply.
-    private const int AclGrowth = 5;
 
     private readonly CallerSessions _callers;
     private readonly IGrainFactory _grains;
     private readonly int _maxFrameBytes;
-    private readonly ClientShares _shares;
-    private readonly ListAnswers _lists;
-    private readonly GrainBacklog _backlog;
     private readonly string _path;
-    private int _dataBytes;
-    private int _listBytes;
 
     public ZnodeGrain(IGrainContext context, CallerSessions callers, LocalReplicas replicas, IGrainFactory grains)
     {
         GrainContext = context;
         _callers = callers;
         _grains = grains;
-        _shares = replicas.Shares;
-        _lists = replicas.Lists;
-        _backlog = new GrainBacklog(replicas);
         _maxFrameBytes = replicas.MaxFrameBytes;
         _path = this.GetPrimaryKeyString();
         Place = new GrainPlace(_path.Length <= MaxKeptPathChars ? replicas.Znodes : null);
@@ -43,39 +32,12 @@ internal sealed class ZnodeGrain : IGrainBase, IZnodeGrain, IIncomingGrainCallFi
     public GrainPlace Place { get; }
 
     /// <summary>Orleans does this at the end of every grain, even if it never became active.</summary>
-    public void Dispose()
-    {
-        Place.Dispose();
-        _backlog.Dispose();
-    }
-
-    /// <summary>Orleans calls this for each call of the methods below.</summary>
-    public async Task Invoke(IIncomingGrainCallContext context)
-    {
-        _backlog.Begin();
-        switch (context.MethodName)
-        {
-            case nameof(GetAsync) or nameof(GetAclAsync):
-                _dataBytes = await _shares.ServeAsync(context, isLong: false, _dataBytes);
-                break;
-            case nameof(GetChildrenAsync) or nameof(GetEphemeralsAsync) or nameof(ListSubtreeAsync):
-                _listBytes = await _shares.ServeAsync(context, isLong: true, _listBytes);
-                break;
-            case nameof(DeleteSubtreeAsync):
-                await _shares.ServeAloneAsync(context);
-                break;
-            default:
-                await _shares.ServeAsync(context);
-                break;
-        }
-    }
+    public void Dispose() => Place.Dispose();
 
     public async Task<ZnodeValue> GetAsync(long? atLeast)
     {
         Answer answer = Checked(await ReadAsync(ZnodeRequest.Read(OpCode.GetData, _path), atLeast));
-        var reader = new JuteReader(answer.Body.Span);
-        byte[] data = answer.Data ?? reader.ReadBuffer().ToArray();
-        return answer.Counted(new ZnodeValue(data, reader.ReadStat(), answer.Zxid));
+        return new ZnodeValue(answer.Data!, StatOf(answer), answer.Zxid);
     }
 
     public async Task<Stat?> ExistsAsync(long? atLeast)
@@ -100,22 +62,16 @@ internal sealed class ZnodeGrain : IGrainBase, IZnodeGrain, IIncomingGrainCallFi
     {
         ZnodeArguments.CheckLimit(_path, limit);
         var request = ZnodeRequest.WithNumber(OpCode.ListRecursive, _path, limit);
-        return await _lists.ReadAsync(_path, () => ReadAsync(request, atLeast), ListAnswers.SizeOfTexts, static reply =>
-        {
-            var reader = new JuteReader(reply.Body.Span);
-            return reader.ReadTexts();
-        });
+        var reader = new JuteReader(Checked(await ReadAsync(request, atLeast)).Body.Span);
+        return reader.ReadTexts();
     }
 
-    public Task<ZnodeAccess> GetAclAsync(long? atLeast) => _lists.ReadAsync(
-        _path,
-        () => ReadAsync(ZnodeRequest.Of(OpCode.GetAcl, _path), atLeast),
-        static reply => AclGrowth * reply.Body.Length,
-        static reply =>
-        {
-            var reader = new JuteReader(reply.Body.Span);
-            return new ZnodeAccess(reader.ReadAcl(), reader.ReadStat(), reply.Zxid);
-        });
+    public async Task<ZnodeAccess> GetAclAsync(long? atLeast)
+    {
+        Answer answer = Checked(await ReadAsync(ZnodeRequest.Of(OpCode.GetAcl, _path), atLeast));
+        var reader = new JuteReader(answer.Body.Span);
+        return new ZnodeAccess(reader.ReadAcl(), reader.ReadStat(), answer.Zxid);
+    }
 
     public async Task<long> SyncAsync() => Checked(await ReadAsync(ZnodeRequest.Sync(_path), atLeast: null)).Zxid;
 
@@ -172,12 +128,12 @@ internal sealed class ZnodeGrain : IGrainBase, IZnodeGrain, IIncomingGrainCallFi
         return Task.FromResult(_grains.GetGrain<IZnodeWatchGrain>(stream));
     }
 
-    private Task<ZnodeNames> ReadNamesAsync(ZnodeRequest request, long? atLeast) =>
-        _lists.ReadAsync(_path, () => ReadAsync(request, atLeast), ListAnswers.SizeOfTexts, static reply =>
-        {
-            var reader = new JuteReader(reply.Body.Span);
-            return new ZnodeNames(reader.ReadTexts(), reader.ReadStat(), reply.Zxid);
-        });
+    private async Task<ZnodeNames> ReadNamesAsync(ZnodeRequest request, long? atLeast)
+    {
+        Answer answer = Checked(await ReadAsync(request, atLeast));
+        var reader = new JuteReader(answer.Body.Span);
+        return new ZnodeNames(reader.ReadTexts(), reader.ReadStat(), answer.Zxid);
+    }
 
     private async Task<Answer> ReadAsync(ZnodeRequest request, long? atLeast)
     {

@@ -12,7 +12,7 @@ namespace Orleans.Coord.Grains.Znodes;
 [GrainDirectory(EchoDirectory.Name)]
 [CollectionAgeLimit(Minutes = 2)]
 internal sealed class ZnodeWatchGrain(IGrainContext context, CallerSessions callers, LocalReplicas replicas)
-    : IGrainBase, IZnodeWatchGrain, IStreamingGrain, IDisposable
+    : IGrainBase, IZnodeWatchGrain, ICountedGrain, IDisposable
 {
     private bool _isUsed;
 
@@ -20,23 +20,21 @@ internal sealed class ZnodeWatchGrain(IGrainContext context, CallerSessions call
 
     public GrainPlace Place { get; } = new(replicas.Streams);
 
-    public ExtensionCalls Extensions { get; } = new();
-
     /// <summary>Orleans does this at the end of every grain, even if it never became active.</summary>
     public void Dispose() => Place.Dispose();
 
     public IAsyncEnumerable<ZnodeChanges> ReadAsync(
         string path, ZnodeScope scope, long since, CancellationToken cancellationToken)
     {
-        if (!_isUsed && !HasRoomFor(path))
+        if (!_isUsed && Place.Client is null)
         {
             replicas.Refusals.Add($"this silo has too many streams of changes ({nameof(CoordLimits.MaxGrains)})");
             this.DeactivateOnIdle();
             throw new ZnodeException(
                 CoordErrorCode.ThrottledOp,
                 path,
-                $"this client has its share of the silo's {replicas.Streams.Limit} streams of changes. End the "
-                + "streams that it no longer needs");
+                $"this silo already has {replicas.Streams.Limit} streams of changes. End the streams that you no "
+                + "longer need");
         }
 
         ZnodeArguments.CheckPath(path);
@@ -56,17 +54,10 @@ internal sealed class ZnodeWatchGrain(IGrainContext context, CallerSessions call
 
         _isUsed = true;
         // Read here, because the request context belongs to the call. Code that runs later may have another one.
-        return new LazyStream<ZnodeChanges>(ReadAsync(CallerSessions.Shown(), path, scope, since, cancellationToken));
+        return ReadAsync(CallerSessions.Shown(), path, scope, since, cancellationToken);
     }
 
-    // A path that is too long is refused, and not kept.
-    private bool HasRoomFor(string? path)
-    {
-        Extensions.ArgumentBytes = path?.Length <= CoordLimits.MaxPathBytes ? sizeof(char) * path.Length : 0;
-        return Place.Client is not null && Extensions.TryKeep(contextBytes: 0, Place);
-    }
-
-    private async IAsyncEnumerable<Func<ZnodeChanges>> ReadAsync(
+    private async IAsyncEnumerable<ZnodeChanges> ReadAsync(
         CallerCredential[] credentials,
         string path,
         ZnodeScope scope,
@@ -76,7 +67,7 @@ internal sealed class ZnodeWatchGrain(IGrainContext context, CallerSessions call
         try
         {
             using CallerLease caller = callers.Lease(credentials);
-            using var stream = new ChangeStream(caller.Watches, replicas.Unsent, path, scope, since);
+            using var stream = new ChangeStream(caller.Watches, path, scope, since);
             while (true)
             {
                 yield return await stream.NextAsync(cancellationToken);

@@ -1,5 +1,4 @@
 using Orleans.Coord.Consensus;
-using Orleans.Coord.Jute;
 using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Replication;
@@ -10,9 +9,11 @@ namespace Orleans.Coord.Replication;
 /// </summary>
 /// <param name="core">What the replica's parts share.</param>
 /// <param name="proposals">Goes on with large commands once their first parts are applied.</param>
-/// <param name="reads">Counts the reads that must be answered between two entries.</param>
-/// <param name="apply">Applies an entry, or puts it off.</param>
-internal sealed class CommittedEntries(ReplicaCore core, Proposals proposals, ReadBudget reads, Action<Entry> apply)
+/// <param name="server">Answers the reads that must come before the next entry.</param>
+/// <param name="replies">Entries wait while it is full.</param>
+/// <param name="apply">Applies an entry.</param>
+internal sealed class CommittedEntries(
+    ReplicaCore core, Proposals proposals, RequestServer server, ReplyRoom replies, Action<Entry> apply)
 {
     private const int BatchBytes = 1 << 20;
 
@@ -23,45 +24,45 @@ internal sealed class CommittedEntries(ReplicaCore core, Proposals proposals, Re
     // Applying more entries than this takes longer than sending what the turn has for the other members.
     private const int Few = 64;
 
-    // An entry that changes so many znodes takes about a millisecond. So does a multi with so many bytes.
-    private const int ManyZnodes = 1000;
-    private const int ManyBytes = 32 << 10;
-
     private LogIndex _last;
     private long _spent;
 
-    // Whether the last turn that applied entries was long. Then the next one will probably be long too.
-    private bool _wasLong;
+    // What the entries of the last turn that applied any have cost.
+    private (long Work, long Count) _recent;
 
-    // The last entry that was put off, and whether that was in this turn.
-    private LogIndex _putOff;
-    private bool _isPutOff;
+    // A snapshot can begin only between two large commands, and not in the middle of a turn.
+    private bool _hasEndedLargeCommand;
+
+    /// <summary>Whether entries wait, or reads that must be answered before them.</summary>
+    public bool AnyWait => IsAnyReady || server.HasDueRead;
 
     /// <summary>Whether another turn must follow at once.</summary>
-    public bool WantsTurn => IsAnyReady || proposals.Large.WantsTurn;
+    public bool WantsTurn => AnyWait && !replies.IsFull;
 
-    /// <summary>Whether a command waits for time to pass.</summary>
-    public bool WantsTick => proposals.Large.IsResting;
+    /// <summary>
+    /// The cost of one entry, if the waiting ones will take more than <see cref="ReplicaOptions.OverloadWork"/>;
+    /// otherwise 0. It assumes that they are like the last ones.
+    /// </summary>
+    public long Overload => _recent.Work / Math.Max(1, _recent.Count) is var each
+        && each * (_last.Value - core.Machine.LastApplied) > core.Options.OverloadWork ? each : 0;
 
     private bool IsAnyReady => _last.Value > core.Machine.LastApplied && !core.IsSnapshotBehind && !core.IsHollow;
 
     private bool IsFarBehind => _last.Value - core.Machine.LastApplied > MostLeft;
 
+    private bool HasRoom =>
+        !_hasEndedLargeCommand && _spent < core.Options.ApplyWork * (IsFarBehind ? LongerTurns : 1) && !replies.IsFull;
+
     /// <summary>A turn begins.</summary>
-    public void BeginTurn()
-    {
-        _wasLong = _spent == 0 ? _wasLong : _spent >= core.Options.ApplyWork / 2;
-        _spent = 0;
-        _isPutOff = false;
-        proposals.Large.BeginTurn();
-    }
+    public void BeginTurn() => (_spent, _hasEndedLargeCommand) = (0, false);
 
     /// <summary>Applies as many entries as this turn may.</summary>
     public void Apply()
     {
-        if (MayApply)
+        if (PrepareNext())
         {
             ApplySome();
+            server.Retry();
         }
         else if (core.Raft.Log.Applied < _last)
         {
@@ -73,26 +74,6 @@ internal sealed class CommittedEntries(ReplicaCore core, Proposals proposals, Re
         proposals.Continue();
     }
 
-    /// <summary>
-    /// Puts an entry off, once, if it takes long or begins a long run, and clients wait for what the turn has done
-    /// before it. Messages to other members leave before it in any case, because those members have to apply it too.
-    /// </summary>
-    /// <returns>Whether the entry has to wait for the next turn.</returns>
-    public bool PutsOff(LogIndex index, in Command command, bool hasAnswers)
-    {
-        // A flood of requests gets no turn of its own, because it would then have twice its share.
-        bool beginsLongRun = _wasLong && _spent == 0 && !reads.IsTurnSpent && !IsFarBehind;
-        if (!beginsLongRun && !TakesLong(command))
-        {
-            return false;
-        }
-
-        core.Peers?.Flush();
-        _isPutOff = index != _putOff && (hasAnswers || _spent > 0);
-        _putOff = index;
-        return _isPutOff;
-    }
-
     /// <summary>More entries are committed.</summary>
     public void Add(IndexRange committed) => _last = LogIndex.Max(_last, committed.Last);
 
@@ -101,17 +82,23 @@ internal sealed class CommittedEntries(ReplicaCore core, Proposals proposals, Re
     {
         core.Pace.Applied(bytes, core.Result.CommonWork);
         _spent += Plants.Built && core.Has(ReplicaFaults.ApplyAll) ? 0 : core.Result.Work;
-        // A snapshot can begin only between two large commands, and not in the middle of a turn.
-        _isPutOff |= !core.Machine.Joined.IsEmpty;
+        _hasEndedLargeCommand |= !core.Machine.Joined.IsEmpty;
     }
 
-    // Whether this turn applies the next entry.
-    private bool MayApply => IsAnyReady && !_isPutOff && !reads.IsMustSpent
-        && _spent < core.Options.ApplyWork * (IsFarBehind ? LongerTurns : 1);
+    // Answers the reads that the last entry has made due. Returns whether this turn applies the next entry.
+    private bool PrepareNext()
+    {
+        while (server.HasDueRead && HasRoom)
+        {
+            _spent += server.AnswerDueRead();
+        }
+
+        return IsAnyReady && HasRoom;
+    }
 
     private void ApplySome()
     {
-        long before = core.Machine.LastApplied;
+        (long before, long spentBefore) = (core.Machine.LastApplied, _spent);
         if (_last.Value - before > Few)
         {
             // Other members do not wait for what takes long here.
@@ -119,11 +106,11 @@ internal sealed class CommittedEntries(ReplicaCore core, Proposals proposals, Re
         }
 
         core.Options.ApplyMeter?.Begin();
-        while (MayApply)
+        for (bool goesOn = true; goesOn;)
         {
             ReadOnlySpan<Entry> entries =
                 core.Raft.Log.Read(new LogIndex(core.Machine.LastApplied + 1), _last, BatchBytes);
-            for (int i = 0; i < entries.Length && MayApply; i++)
+            for (int i = 0; i < entries.Length && goesOn; i++)
             {
                 if (i % Prefetch.MaxRequests == 0)
                 {
@@ -131,12 +118,14 @@ internal sealed class CommittedEntries(ReplicaCore core, Proposals proposals, Re
                 }
 
                 apply(entries[i]);
+                goesOn = PrepareNext();
             }
 
             core.Raft.Applied(new LogIndex(core.Machine.LastApplied));
         }
 
-        core.Options.ApplyMeter?.End((int)(core.Machine.LastApplied - before));
+        _recent = (_spent - spentBefore, core.Machine.LastApplied - before);
+        core.Options.ApplyMeter?.End((int)_recent.Count);
     }
 
     // Reads what the next entries need, if the tree is large. A single one gains nothing.
@@ -158,28 +147,5 @@ internal sealed class CommittedEntries(ReplicaCore core, Proposals proposals, Re
         }
 
         prefetch.Run();
-    }
-
-    // An estimate that costs nothing for ordinary writes.
-    private bool TakesLong(in Command command) => (command.Kind, command.Op) switch
-    {
-        (CommandKind.Request, OpCode.Multi or OpCode.Numbered) =>
-            command.Body.Length > ManyBytes || (MayRemoveMany(command.Body) && IsHeavy(command)),
-        (CommandKind.Request, OpCode.RemoveRecursive) => IsHeavy(command),
-        (CommandKind.Part, _) => command.Part == command.Parts,
-        (CommandKind.Request, OpCode.CloseSession) or (CommandKind.ExpireSession, _) =>
-            WriteShape.WeighEnd(core.Machine, command.SessionId) > ManyZnodes,
-        _ => false,
-    };
-
-    private bool IsHeavy(in Command command) =>
-        core.Machine.WeightOf(command.Op, command.Body, identityBytes: 0) > ManyZnodes;
-
-    // Looks for the operation's number anywhere, because reading all parts takes longer.
-    private static bool MayRemoveMany(ReadOnlySpan<byte> multi)
-    {
-        const int Op = (int)OpCode.RemoveRecursive;
-        ReadOnlySpan<byte> number = [0, 0, Op >> 8, Op & 0xFF];
-        return multi.IndexOf(number) >= 0;
     }
 }

@@ -12,7 +12,7 @@ internal sealed class Proposals(
     private byte[] _payloads = [];
     private int _payloadsUsed;
 
-    /// <summary>The commands that others may pass.</summary>
+    /// <summary>The commands that go in parts.</summary>
     public LargeCommands Large { get; } = new(core);
 
     /// <summary>
@@ -27,7 +27,7 @@ internal sealed class Proposals(
     /// If it returns false, the caller releases it.
     /// </summary>
     public bool TrySubmit(LargeBytes command) => divergence.WritesStopped is null
-        && (core.Leads ? Large.TryAdd(command, inParts: true) : forwarding.TryForward(command));
+        && (core.Leads ? Large.TryAdd(command) : forwarding.TryForward(command));
 
     /// <summary>
     /// Whether a client's request of this size goes to the log, or to the leader, in parts. It need not be copied then.
@@ -39,13 +39,12 @@ internal sealed class Proposals(
     /// <summary>Appends a command to this leader's log. Returns false if there is no room.</summary>
     public bool TryAppend(ReadOnlySpan<byte> command)
     {
-        bool inParts = GoesInParts(command.Length);
-        bool waits = (inParts || Command.IsHeavy(command))
+        bool inParts = GoesInParts(command.Length)
             && Command.TryRead(command, out Command read) && read.Kind == CommandKind.Request;
-        return waits ? Large.TryAdd(new LargeBytes([command.ToArray()]), inParts) : Propose(command).IsAccepted;
+        return inParts ? Large.TryAdd(new LargeBytes([command.ToArray()])) : Propose(command).IsAccepted;
     }
 
-    /// <summary>Goes on with large and heavy commands, as far as the log has applied the earlier ones.</summary>
+    /// <summary>Goes on with large commands, as far as the log has applied the earlier ones.</summary>
     public void Continue()
     {
         while (divergence.WritesStopped is null && Large.TryWriteNext(core.Command))

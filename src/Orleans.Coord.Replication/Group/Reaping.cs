@@ -4,7 +4,7 @@ using Orleans.Coord.Tree;
 namespace Orleans.Coord.Replication;
 
 /// <summary>The leader's search for empty containers and for znodes whose time to live is over.</summary>
-internal sealed class Reaping(ReplicaCore core, Proposals proposals, WriteCredits credits)
+internal sealed class Reaping(ReplicaCore core, Proposals proposals)
 {
     private const int ReapedPerCheck = 1024;
 
@@ -13,7 +13,6 @@ internal sealed class Reaping(ReplicaCore core, Proposals proposals, WriteCredit
 
     private readonly List<byte[]> _reapable = [];
     private int _proposed;
-    private long _waitsSinceMs;
     private long _nextReapMs = core.Now.MonotonicMs + core.Options.ContainerCheckMs;
 
     /// <summary>Whether some wait for the next tick.</summary>
@@ -37,7 +36,9 @@ internal sealed class Reaping(ReplicaCore core, Proposals proposals, WriteCredit
         }
 
         // The rest waits for a later tick. It may be out of date by then, but each entry checks its znode again.
-        while (_proposed < _reapable.Count && HasRoom && TryPropose(_reapable[_proposed]))
+        for (int left = core.Pace.IsOverloaded ? 1 : ReapedPerCheck;
+            left > 0 && _proposed < _reapable.Count && HasRoom && TryPropose(_reapable[_proposed]);
+            left--)
         {
             _proposed++;
         }
@@ -45,7 +46,6 @@ internal sealed class Reaping(ReplicaCore core, Proposals proposals, WriteCredit
 
     private void Collect()
     {
-        _waitsSinceMs = core.Now.MonotonicMs;
         _reapable.Clear();
         _proposed = 0;
         bool hasMore = core.Machine.CollectReapable(core.StampMs, ReapedPerCheck, _reapable)
@@ -58,11 +58,6 @@ internal sealed class Reaping(ReplicaCore core, Proposals proposals, WriteCredit
     {
         core.Body.Clear();
         core.Body.WriteBuffer(path);
-        if (!credits.TryBorrowForLeader(credits.EventsOf(OpCode.DeleteContainer, core.Body.Written), _waitsSinceMs))
-        {
-            return false;
-        }
-
         core.Command.Clear();
         CommandCodec.WriteRequest(
             core.Command, CommandOptions.None, core.StampMs, 0, 0, 0, OpCode.DeleteContainer, default,

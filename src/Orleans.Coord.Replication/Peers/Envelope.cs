@@ -8,6 +8,7 @@ namespace Orleans.Coord.Replication;
 /// sender knows. Its highest bit says whether the sender knows pieces. A member ignores kinds that it does not know.
 /// So a new kind is sent only once the group's level includes it, unless its loss does no harm.
 /// </summary>
+/// <remarks>Older versions send the kinds 10 and 13 to 16, so these numbers must not be used again.</remarks>
 internal enum EnvelopeKind : byte
 {
     /// <summary>A message of the consensus core.</summary>
@@ -37,30 +38,18 @@ internal enum EnvelopeKind : byte
     /// <summary>Something for the operators, see <see cref="IMemberNotes"/>.</summary>
     Note = 9,
 
-    /// <summary>The sender cannot follow. The other members' clients should write less for a moment.</summary>
-    Pause = 10,
-
     /// <summary>An entry's index, and the touched sessions that end with it or before it.</summary>
     Ended = 11,
 
     /// <summary>The sender's <see cref="DiskState"/>, and the limit of its tree if that is full.</summary>
     Disk = 12,
 
-    /// <summary>The sender's <see cref="Tree.WatchCrowds"/>. See <see cref="WriteCredits"/>.</summary>
-    /// <remarks>Earlier builds used 13 for another message.</remarks>
-    Crowds = 14,
-
-    /// <summary>An entry's index. Receivers report their progress until they have applied it.</summary>
-    CreditRequest = 15,
-
-    /// <summary>The sender's last applied index, then sessions with the events of their most expensive write.</summary>
-    Credit = 16,
-
     /// <summary>The leader cannot commit. The receiver must take entries, even if that fills its disk.</summary>
     Needed = 17,
 
     /// <summary>
-    /// The sender's last applied index, or the largest number if nobody need wait. See <see cref="GroupPace"/>.
+    /// The sender's last applied index, or the largest number if nobody need wait. An overloaded member sends the cost
+    /// of one entry as a negative number, which older versions read as far behind. See <see cref="GroupPace"/>.
     /// </summary>
     Applied = 18,
 
@@ -122,9 +111,8 @@ internal sealed class Envelope(byte level)
     public static bool IsWellFormed(EnvelopeKind kind, ReadOnlySpan<byte> body) => kind switch
     {
         EnvelopeKind.Touch or EnvelopeKind.Ended => !body.IsEmpty && body.Length % sizeof(long) == 0,
-        EnvelopeKind.TouchAck or EnvelopeKind.Applied or EnvelopeKind.CreditRequest => body.Length == sizeof(long),
+        EnvelopeKind.TouchAck or EnvelopeKind.Applied => body.Length == sizeof(long),
         EnvelopeKind.Digest => !body.IsEmpty && body.Length % (2 * sizeof(long)) == 0,
-        EnvelopeKind.Credit => body.Length % (sizeof(long) + sizeof(int)) == sizeof(long),
         EnvelopeKind.Disk => body is [<= (byte)DiskState.Spent, ..] && body.Length is 1 or 1 + sizeof(long),
         EnvelopeKind.VouchRequest or EnvelopeKind.Vouch => body is [> 0],
         _ => true,

@@ -7,7 +7,7 @@ namespace Orleans.Coord.Replication;
 /// </summary>
 internal sealed class LeaderWatch(
     ReplicaCore core, PeerLinks links, SessionExpiry expiry, Heartbeats heartbeats, Attaching attaching,
-    Forwarding forwarding, Resending resending, ServiceGate gate, WritesUnderWay writes)
+    Forwarding forwarding, Resending resending, ServiceGate gate)
 {
     private Term _term;
 
@@ -36,7 +36,6 @@ internal sealed class LeaderWatch(
         heartbeats.LeaderChanged();
         resending.Lost();
         forwarding.Clear();
-        writes.ForgetLeft();
         if (core.Leads && !core.IsAlone)
         {
             expiry.TakeOverExpiries();

@@ -8,7 +8,7 @@ namespace Orleans.Coord.Replication;
 /// <summary>Reads what other members send. A message that cannot be true is reported, and changes nothing.</summary>
 internal sealed class PeerInbox(
     ReplicaCore core, PeerLinks links, Proposals proposals, MembershipSteering membership, SessionLeases leases,
-    Heartbeats heartbeats, DivergenceWatch divergence, CommitReports? reports, WriteCredits credits)
+    Heartbeats heartbeats, DivergenceWatch divergence, CommitReports? reports)
 {
     private readonly Guests _guests = new(core, links);
 
@@ -104,18 +104,6 @@ internal sealed class PeerInbox(
                 break;
             case EnvelopeKind.Applied when isMember:
                 core.Pace.Take(from, body.Span);
-                break;
-            case EnvelopeKind.Pause when isMember:
-                core.Pause();
-                break;
-            case EnvelopeKind.Credit when isMember:
-                credits.TakeProgress(from, body.Span);
-                break;
-            case EnvelopeKind.Crowds when isMember:
-                credits.TakeCrowds(from, body.Span);
-                break;
-            case EnvelopeKind.CreditRequest when isMember:
-                credits.Reports.TakeRequest(body.Span);
                 break;
             case EnvelopeKind.VouchRequest when links.IsKnown(from):
                 _guests.TakeQuestion(from, new ReplicaId(body.Span[0]));
@@ -250,6 +238,11 @@ internal sealed class PeerInbox(
             CommandCodec.Stamp(core.Command, core.StampMs);
             if (command.Op == OpCode.Reconfig && command.Options.HasFlag(CommandOptions.ReconfigAllowed))
             {
+                if (membership.IsTooEarlyToJudge)
+                {
+                    return;
+                }
+
                 CommandOptions view = membership.LeadersView(command.Body, command.Identities);
                 CommandCodec.SetOptions(core.Command, command.Options | view);
             }

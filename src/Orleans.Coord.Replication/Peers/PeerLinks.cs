@@ -93,13 +93,6 @@ internal sealed class PeerLinks
         }
     }
 
-    /// <summary>Asks all linked members for a pause, see <see cref="ReplicaCore.IsPaused"/>.</summary>
-    public void AskForPause()
-    {
-        Begin(EnvelopeKind.Pause);
-        SendToLinked();
-    }
-
     /// <summary>Sends the envelope that was begun last to all linked members.</summary>
     public void SendToLinked()
     {

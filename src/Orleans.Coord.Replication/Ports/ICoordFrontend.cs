@@ -37,16 +37,23 @@ public interface ICoordFrontend
     void FlushLater(ITurnOutput output);
 }
 
+/// <summary>A frontend whose replica obeys budgets, so that its connections should open accounts there.</summary>
+internal interface IBudgetedFrontend : ICoordFrontend
+{
+    /// <summary>See <see cref="ReplicaOptions.Budgets"/>.</summary>
+    ClientBudgets Budgets { get; }
+}
+
 /// <summary>
 /// One client's connection, as the replica sees it. Only the replica's turn may use it, except for the addresses.
 /// </summary>
-public interface IClientConnection
+public partial interface IClientConnection
 {
     /// <summary>The client's address.</summary>
     IPEndPoint RemoteEndPoint { get; }
 
     /// <summary>
-    /// Who the client is. If sessions, watches or time are short, connections with equal origins have one share.
+    /// Who the client is. If sessions or watches are short, connections with equal origins have one share.
     /// </summary>
     object Origin => RemoteEndPoint.Address;
 
@@ -70,12 +77,6 @@ public interface IClientConnection
     /// </summary>
     bool IsOutputFull => false;
 
-    /// <summary>
-    /// After this many bytes in <see cref="Output"/>, further requests wait for another turn. The host lowers this when
-    /// its memory is short. The replica may write a few kilobytes in any case.
-    /// </summary>
-    int TurnBytes => int.MaxValue;
-
     /// <summary>The replica's own state for this connection, kept here to save a look-up.</summary>
     object? Attachment { get; set; }
 
@@ -83,12 +84,6 @@ public interface IClientConnection
     /// Something was appended to <see cref="Output"/>: send it when the turn ends. Repeated calls cost little.
     /// </summary>
     void FlushAfterTurn();
-
-    /// <summary>
-    /// Other clients may have the same events in <see cref="Output"/>. The host may take them out now, to keep one copy
-    /// for all. The caller must not use the old writer afterwards. Returns whether the host had such a copy already.
-    /// </summary>
-    bool TryShareOutput() => false;
 
     /// <summary>
     /// Sends what is in <see cref="Output"/>, then closes the connection. The reason goes to the log.

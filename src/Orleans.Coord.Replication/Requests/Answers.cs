@@ -7,64 +7,76 @@ namespace Orleans.Coord.Replication;
 /// Answers requests from this member's tree. If answering a request fails in any way, only its own connection ends.
 /// </summary>
 internal sealed class Answers(
-    ReplicaCore core, ClientTable table, LocalSessions local, ClientOutput events, ReadBudget budget,
-    Authenticator authenticator, MembershipSteering membership, SessionExpiry expiry)
+    ReplicaCore core, ClientTable table, LocalSessions local, WatchEvents events, Scheduler scheduler,
+    ReplyRoom replies, Authenticator authenticator, MembershipSteering membership, SessionExpiry expiry)
 {
     private const int KeptReplyBytes = 1 << 15;
+
+    // The tree weighs a reply by this many bytes, and a list by eight names. Those have about an eighth of this size.
+    private const int BytesPerWeight = 4096;
+    private const int BytesPerListWeight = 512;
+
+    // A multiRead shows one moment only if it ends in its first slice. So that slice may take several turns' time.
+    private const int MultiReadTurns = 4;
 
     private JuteWriter? _spareReply;
 
     /// <summary>Whether a request is answered in slices.</summary>
-    public bool IsLong(OpCode op, ReadOnlySpan<byte> body)
+    public bool IsLong(in PendingRequest request)
     {
-        if (op == OpCode.LinearizableRead)
-        {
-            var reader = new JuteReader(body);
-            op = (OpCode)reader.ReadInt();
-            body = reader.Rest;
-        }
-
-        if (op is not (OpCode.GetChildren or OpCode.GetChildren2))
-        {
-            return LongRead.IsLong(op);
-        }
-
-        long before = core.Machine.ExtraWork;
-        bool isLong = core.Machine.IsLongList(op, body);
-        SpendSince(before);
-        return isLong;
+        OpCode op = request.Op == OpCode.LinearizableRead ? request.Read.Op : request.Op;
+        return request.Code == CoordErrorCode.Ok && (op is OpCode.GetChildren or OpCode.GetChildren2
+            ? core.Machine.IsLongList(op, request.Read.Body.Span)
+            : LongRead.IsLong(op));
     }
 
-    /// <summary>What a read weighs now, in znodes.</summary>
-    public int Weigh(ClientSession session, OpCode op, ReadOnlySpan<byte> body)
+    /// <summary>Whether a reply, if it is built now, may exceed what a connection holds outside the budget.</summary>
+    public bool MayBeLarge(ClientSession session, in PendingRequest request)
     {
-        long before = core.Machine.ExtraWork;
-        int weight = core.Machine.WeightOfRead(op, body, session.Identities.Encoded.Length);
-        SpendSince(before);
-        return weight;
+        (OpCode op, ReadOnlyMemory<byte> body) = request.Read;
+        if (Operation.Of(op).Kind != OperationKind.Read || op == OpCode.GetAllChildrenNumber)
+        {
+            return false;
+        }
+
+        long unit = op is OpCode.GetChildren or OpCode.GetChildren2 or OpCode.GetTurn
+            ? BytesPerListWeight : BytesPerWeight;
+        return session.LongRead is not null || IsLong(request)
+            || unit * Weigh(session, op, body.Span) >= CoordLimits.FreeConnectionBytes;
     }
 
-    /// <summary>Counts the look-ups since <see cref="CoordStateMachine.ExtraWork"/> had this value.</summary>
-    public void SpendSince(long extraWork)
+    /// <summary>
+    /// About how large a reply will be once the session's earlier writes are applied. Null for lists and the like,
+    /// which other writes can make grow without bound. A znode's data can grow only to the size of one request.
+    /// </summary>
+    public int? KnownReplyBytes(ClientSession session, in PendingRequest request)
     {
-        if (core.Machine.ExtraWork - extraWork is > 0 and long work)
+        (OpCode op, ReadOnlyMemory<byte> body) = request.Read;
+        return op switch
         {
-            budget.Spend(work);
-        }
+            OpCode.GetData => Math.Max(session.LargestWrite, BytesPerWeight * Weigh(session, op, body.Span)),
+            OpCode.GetTurn =>
+                BytesPerListWeight * Math.Min(Weigh(session, op, body.Span), CoordLimits.MaxLockContenders),
+            OpCode.WhoAmI => session.Identities.Encoded.Length,
+            OpCode.Exists => 0,
+            _ => Operation.Of(op).Kind == OperationKind.Read || LongRead.IsLong(op) ? null : 0,
+        };
     }
+
+    private int Weigh(ClientSession session, OpCode op, ReadOnlySpan<byte> body) =>
+        core.Machine.WeightOfRead(op, body, session.Identities.Encoded.Length);
 
     /// <summary>Answers a request at once.</summary>
-    public void Answer(ClientSession session, in PendingRequest request, ReadOnlySpan<byte> frame)
+    public void Answer(ClientSession session, in PendingRequest request)
     {
+        ReadOnlySpan<byte> body = request.Body.Span;
         JuteWriter output = session.Connection.Output;
         CoordStateMachine machine = core.Machine;
         int start = output.Length;
         long before = machine.ExtraWork;
         try
         {
-            AnsweredRequest.Tell(
-                core, session, request, frame[WireFrames.RequestHeaderBytes..],
-                AnswerUnguarded(session, request, frame));
+            AnsweredRequest.Tell(core, session, request, body, AnswerUnguarded(session, request, body));
         }
 #pragma warning disable CA1031 // Whatever went wrong, only the client that asked may be affected.
         catch (Exception e)
@@ -74,30 +86,19 @@ internal sealed class Answers(
             Fail(session, request.Op, e);
         }
 
-        budget.Spend(ReadBudget.CostOf(frame.Length, output.Length - start) + machine.ExtraWork - before);
-        if (session.PendingWrites == 0)
-        {
-            // Reads between two writes cannot wait. Counting more for them would close connections, not shorten turns.
-            budget.Spend(ReadBudget.CostOfMemory(output.Length - start));
-        }
+        replies.Wrote(output.Length - start);
+        scheduler.Spend(Cost.OfRead(request.Length, output.Length - start) + machine.ExtraWork - before);
     }
 
     /// <summary>
     /// Continues a request that is answered in slices. Returns true once it is answered, or if the connection was
     /// closed.
     /// </summary>
-    public bool ContinueLong(ClientSession session, in PendingRequest request, bool mustEnd)
+    public bool ContinueLong(ClientSession session, in PendingRequest request)
     {
-        ReadOnlyMemory<byte> body = request.Body;
-        OpCode op = request.Op;
-        if (op == OpCode.LinearizableRead)
-        {
-            op = (OpCode)new JuteReader(body.Span).ReadInt();
-            body = body[sizeof(int)..];
-        }
-
-        long allowance = mustEnd ? long.MaxValue
-            : op == OpCode.MultiRead && session.LongRead is null ? budget.LeftForMultiRead : budget.Left;
+        (OpCode op, ReadOnlyMemory<byte> body) = request.Read;
+        long allowance = op == OpCode.MultiRead && session.LongRead is null
+            ? MultiReadTurns * core.Options.TurnWork : scheduler.SliceLeft;
         long before = session.LongRead?.Work ?? 0;
         LongRead read = session.LongRead ??= new LongRead(
             op, body, session.Id, session.Identities, BeginReply(), core.Options.MaxReplyBytes);
@@ -105,7 +106,7 @@ internal sealed class Answers(
         bool isDone;
         try
         {
-            isDone = !TryGrow(session, read, mustEnd) && read.Run(core.Machine, allowance);
+            isDone = read.Run(core.Machine, allowance);
             SendMissed(session, read);
         }
 #pragma warning disable CA1031 // Whatever went wrong, only the client that asked may be affected.
@@ -116,13 +117,8 @@ internal sealed class Answers(
             return true;
         }
 
-        budget.Spend(read.Work - before);
-        int held = isDone ? 0 : read.HeldBytes + (session.Unfinished.Growth?.HeldBytes ?? 0);
-        if (!events.KeepUnfinished(session, held))
-        {
-            return true;
-        }
-
+        scheduler.Spend(read.Work - before);
+        replies.Hold(session, isDone ? 0 : Math.Max(1, read.HeldBytes));
         if (isDone)
         {
             session.LongRead = null;
@@ -134,21 +130,10 @@ internal sealed class Answers(
         return isDone;
     }
 
-    // Returns whether this slice was used to move the reply into a larger buffer.
-    private bool TryGrow(ClientSession session, LongRead read, bool mustEnd)
-    {
-        ReplyGrowth? growth = mustEnd ? null
-            : session.Unfinished.Growth ?? ReplyGrowth.BeginIfDue(read.Reply, core.Options.MaxReplyBytes);
-        session.Unfinished.Growth = growth is null || growth.Continue(budget) ? null : growth;
-        return growth is not null;
-    }
-
     // Returns the code in the answer.
-    private CoordErrorCode AnswerUnguarded(
-        ClientSession session, in PendingRequest request, ReadOnlySpan<byte> frame)
+    private CoordErrorCode AnswerUnguarded(ClientSession session, in PendingRequest request, ReadOnlySpan<byte> body)
     {
         JuteWriter output = session.Connection.Output;
-        ReadOnlySpan<byte> body = frame[WireFrames.RequestHeaderBytes..];
         long zxid = core.Machine.LastApplied;
         CoordErrorCode code = request.Code;
         switch (Operation.Of(request.Op).Kind)
@@ -218,7 +203,7 @@ internal sealed class Answers(
         core.Result.Reset();
         CoordErrorCode code = core.Machine.WatchOperation(
             request.Op, body, session.Id, session.Identities, core.Result.Body, core.Result.Events);
-        events.SendEvents(WireFrames.NoZxid);
+        events.Send(WireFrames.NoZxid);
         NoteRefusedWatch(session, code);
         WireFrames.Reply(
             session.Connection.Output, request.Xid, core.Machine.LastApplied, code, core.Result.Body.Written);
@@ -237,7 +222,7 @@ internal sealed class Answers(
     private CoordErrorCode AnswerAuth(ClientSession session, int xid, JuteWriter output, ReadOnlySpan<byte> body)
     {
         CoordErrorCode code = authenticator.Authenticate(session, body, out bool tooMany);
-        budget.Spend(ReadBudget.CostOfLogin(session.Identities.Encoded.Length));
+        scheduler.Spend(Cost.OfLogin(session.Identities.Encoded.Length));
         if (code == CoordErrorCode.MarshallingError)
         {
             // ZooKeeper closes the connection without an answer.
@@ -268,7 +253,7 @@ internal sealed class Answers(
     private CoordErrorCode AnswerSasl(ClientSession session, int xid, JuteWriter output, ReadOnlySpan<byte> body)
     {
         CoordErrorCode code = authenticator.Sasl(session, body, out SaslStep step);
-        budget.Spend(ReadBudget.CostOfLogin(session.Identities.Encoded.Length));
+        scheduler.Spend(Cost.OfLogin(session.Identities.Encoded.Length));
         if (code == CoordErrorCode.MarshallingError)
         {
             table.Close(session, "its SASL request cannot be read");
@@ -352,6 +337,7 @@ internal sealed class Answers(
         NoteRefusedWatch(session, read.Code);
         JuteWriter output = session.Connection.Output;
         AnsweredRequest.Tell(core, session, request, request.Body.Span, read.Code);
+        replies.Wrote(read.Reply.Length);
         WireFrames.Move(read.Reply, output, request.Xid, read.Zxid, read.Code);
         if (read.Changed is { } change)
         {

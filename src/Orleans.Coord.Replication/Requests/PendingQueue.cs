@@ -27,21 +27,6 @@ internal struct PendingRequest
     public int Xid;
     public CoordErrorCode Code;
 
-    /// <summary>Whether it is a read in slices. Later writes are proposed only after it is answered.</summary>
-    public bool IsLong;
-
-    /// <summary>Whether it is a write that takes turns with all such writes of the group.</summary>
-    public bool IsHeavy;
-
-    /// <summary>Whether it is a write that uses the room for short bursts.</summary>
-    public bool IsInBurst;
-
-    /// <summary>Whether it is a write that uses the extra room for lone, tiny ones.</summary>
-    public bool IsTiny;
-
-    /// <summary>Whether it is a write that was proposed while its session had another one under way.</summary>
-    public bool IsPipelined;
-
     /// <summary>Whether its frame has a trace parent before it.</summary>
     public bool IsTraced;
     public ulong Ticket;
@@ -49,18 +34,17 @@ internal struct PendingRequest
     public int Offset;
     public int Length;
 
-    /// <summary>What a small write counts for, in bytes; otherwise 0.</summary>
-    public int Bytes;
+    /// <summary>What a write takes of the <see cref="WriteWindow"/>.</summary>
+    public int WindowShare;
 
-    /// <summary>What a large write counts for, in znodes; otherwise 0.</summary>
-    public int Znodes;
+    /// <summary>How large the reply to a read is expected to be; <see cref="int.MaxValue"/> if nobody knows.</summary>
+    public int ReplyBytes;
 
-    /// <summary>What a read weighed when it came, in znodes; otherwise 0.</summary>
-    public int ReadWeight;
-
-    /// <summary>Whether it is a getChanges.</summary>
-    public readonly bool ReadsHistory => OpCode.GetChanges
-        == (Op == OpCode.LinearizableRead ? (OpCode)new JuteReader(Body.Span).ReadInt() : Op);
+    /// <summary>The read within a linearizable one; otherwise its own operation and record.</summary>
+    public readonly (OpCode Op, ReadOnlyMemory<byte> Body) Read =>
+        Op == OpCode.LinearizableRead && Body.Length >= sizeof(int)
+            ? ((OpCode)new JuteReader(Body.Span).ReadInt(), Body[sizeof(int)..])
+            : (Op, Body);
 
     /// <summary>Its record, without the header.</summary>
     public readonly ReadOnlyMemory<byte> Body => Frames.Bytes.Slice(
@@ -86,11 +70,8 @@ internal struct PendingQueue
     /// <summary>Requests waiting.</summary>
     public int Count { get; private set; }
 
-    /// <summary>What the reads among them weighed when they came, in znodes.</summary>
-    public long ReadWeight { get; private set; }
-
-    /// <summary>How many of them are a getChanges.</summary>
-    public int HistoryReads { get; private set; }
+    /// <summary>The sum of their <see cref="PendingRequest.ReplyBytes"/>.</summary>
+    public long ReplyBytes { get; private set; }
 
     /// <summary>How many requests fit into the ring.</summary>
     public readonly int Capacity => _ring?.Length ?? 0;
@@ -122,8 +103,7 @@ internal struct PendingQueue
 
         _ring[(_head + Count) & (_ring.Length - 1)] = request;
         Count++;
-        ReadWeight += request.ReadWeight;
-        HistoryReads += request.ReadsHistory ? 1 : 0;
+        ReplyBytes += request.ReplyBytes;
     }
 
     /// <summary>Takes the oldest request away.</summary>
@@ -133,8 +113,7 @@ internal struct PendingQueue
         _ring![_head] = default;
         _head = (_head + 1) & (_ring.Length - 1);
         _taken++;
-        ReadWeight -= request.ReadWeight;
-        HistoryReads -= request.ReadsHistory ? 1 : 0;
+        ReplyBytes -= request.ReplyBytes;
         if (--Count == 0)
         {
             Rings.Return(_ring);

@@ -5,57 +5,30 @@ using Orleans.Coord.Tree;
 namespace Orleans.Coord.Replication;
 
 /// <summary>
-/// Serves the clients' requests, in each session's order and in slices. So no request of one client, and no number of
-/// them, makes others wait long.
+/// Serves each session's requests in their order, for as long as the <see cref="Scheduler"/> allows. A request that
+/// cannot go on says what it waits for, and stays at the front of its session's backlog.
 /// </summary>
 internal sealed class RequestServer(
-    ReplicaCore core, ClientTable table, SessionWrites writes, Barriers barriers, Heartbeats heartbeats,
-    LocalSessions local, Answers answers, ClientOutput output, ReadBudget budget, Authenticator authenticator,
+    ReplicaCore core, ClientTable table, Scheduler scheduler, ReplyRoom replies, SessionWrites writes,
+    Barriers barriers, Heartbeats heartbeats, LocalSessions local, Answers answers, Authenticator authenticator,
     Resending resending)
 {
     private const string ForgedReason =
         "the log has a write in its name that it has not sent. Somebody may pose as a member";
 
-    // Reads between two writes of a session are answered at once, between the writes' entries. More reads than this
-    // delay the second write.
-    private const int MaxReadsBeforeWrite = 2048;
+    // What one turn writes to one client before the host reports whether the client has taken it.
+    private const int TurnOutputBytes = 1 << 20;
 
-    private const string TooManyReads = "it sent too many or too large reads between two writes";
-
-    private readonly StalledSessions _stalled = new(budget, writes);
-    private readonly PausedSessions _paused = new(core, budget, answers);
     private readonly bool _refusesEphemerals =
         core.Options is { LocalSessions: true, LocalSessionsUpgrading: false };
 
-    private long _turn;
-    private Action<ClientSession>? _serveReady;
-    private Action<ClientSession>? _resume;
+    private Action<ClientSession>? _run;
 
-    private enum Step
-    {
-        /// <summary>There is no room, or something before it must be answered first. The caller tries again.</summary>
-        Wait,
+    // The session whose write was applied last, while reads stand between that write and its next one.
+    private ClientSession? _due;
 
-        /// <summary>The leader was asked. The answer has no place in the session's order.</summary>
-        Asked,
-
-        /// <summary>It is answered when its turn comes.</summary>
-        Answer,
-    }
-
-    /// <summary>Whether sessions continue in the next turn.</summary>
-    public bool HasReady => _paused.AnyReady || _stalled.AnyReady;
-
-    /// <summary>Whether this turn has done something for clients.</summary>
-    public bool HasAnswered => budget.Spent > 0;
-
-    /// <summary>A turn begins.</summary>
-    public void BeginTurn()
-    {
-        _turn++;
-        budget.BeginTurn();
-        output.BeginTurn();
-    }
+    /// <summary>Whether a read must be answered before the next entry, which may be its session's next write.</summary>
+    public bool HasDueRead => _due is { Pending.Count: > 0 } due && due.Pending.Head.Kind == PendingKind.Local;
 
     /// <summary>Request frames arrived.</summary>
     public void Receive(IClientConnection connection, ClientFrames frames)
@@ -68,30 +41,24 @@ internal sealed class RequestServer(
             return;
         }
 
-        if (session.State == SessionState.Live)
-        {
-            // Not earlier, because a client that only claims a session must not keep it alive.
-            heartbeats.KeepAlive(session);
-        }
-
-        if (session.State == SessionState.Attaching || !session.Backlog.IsEmpty)
+        if (session.State == SessionState.Attaching)
         {
             session.Backlog.Add(frames);
             return;
         }
 
-        SessionWrites.NoteBurst(session, frames.Bytes.Length);
-        if (budget.IsCrowded)
+        // Not earlier, because a client that only claims a session must not keep it alive.
+        heartbeats.KeepAlive(session);
+        if (session.Wait == Wait.None && scheduler.IsIdle && !connection.IsOutputFull)
+        {
+            scheduler.BeginSlice();
+            Park(session, ServeFrames(session, frames, 0));
+        }
+        else if (!TryPing(session, frames))
         {
             session.Backlog.Add(frames);
-            _paused.Pause(session);
-            return;
+            Resume(session, from: Wait.None);
         }
-
-        budget.BeginSlice(session);
-        ServeFrames(session, frames, 0);
-        // Requests that come one by one never use up a slice, and not every host holds them back.
-        _paused.WaitsForClient(session);
     }
 
     /// <summary>A connection's client has read some or all of the output that had filled up.</summary>
@@ -102,30 +69,32 @@ internal sealed class RequestServer(
         {
             // The client reads, so it is alive.
             heartbeats.KeepAlive(session);
-            if (session.Pause == SessionPause.Output)
-            {
-                _paused.MakeReady(session);
-            }
+            Resume(session, from: Wait.Client);
         }
     }
 
-    /// <summary>Serves the sessions that used up their share of an earlier turn, as far as this one allows.</summary>
-    public void ServeReady() => _paused.Serve(_serveReady ??= ServeReady);
+    /// <summary>Serves the sessions that have waited, as far as this turn allows.</summary>
+    public void ServeWaiting() => scheduler.Serve(_run ??= Run);
 
-    /// <summary>
-    /// Entries were applied. Sessions that waited for room, or for an earlier answer, try again, as far as this turn
-    /// allows. What they ask may be answered in the same turn. Then this runs again.
-    /// </summary>
-    public void ResumeStalled() => _stalled.Resume(_turn, _resume ??= ContinueWithBacklog);
+    /// <inheritdoc cref="Scheduler.Retry"/>
+    public void Retry() => scheduler.Retry();
+
+    /// <summary>A session is attached. What its client has sent meanwhile can be served.</summary>
+    public void Attached(ClientSession session) => Answered(session);
+
+    /// <summary>The log or the leader has answered a session's request, so the next ones may follow.</summary>
+    public void Answered(ClientSession session)
+    {
+        if (!session.Backlog.IsEmpty || HasAnswerable(session))
+        {
+            Resume(session, from: Wait.None);
+            Resume(session, from: Wait.EarlierAnswer);
+        }
+    }
 
     /// <summary>A session's write is applied.</summary>
     public void AfterRequest(in Command command)
     {
-        if (core.Result.Code != CoordErrorCode.ConnectionLoss)
-        {
-            table.Writes.Applied(command);
-        }
-
         if (!table.TryGet(command.SessionId, out ClientSession? session) || session.Generation != command.Generation)
         {
             return;
@@ -152,7 +121,7 @@ internal sealed class RequestServer(
         }
 
         PendingRequest request = session.Pending.Dequeue();
-        table.Writes.End(session, request);
+        writes.Leave(session, request);
         session.ProgressMs = core.Now.MonotonicMs;
         if (core.Result.Refusal is { } refusal)
         {
@@ -164,6 +133,7 @@ internal sealed class RequestServer(
             core, session, request, command.Body, core.Result.Code, core.Machine.LastApplied);
         WireFrames.Reply(
             session.Connection.Output, request.Xid, core.Result.Zxid, core.Result.Code, core.Result.Body.Written);
+        replies.Wrote(WireFrames.ReplyHeaderBytes + core.Result.Body.Length);
         session.Connection.FlushAfterTurn();
         ClientSession.Finished(request.Frames);
         if (command.Op == OpCode.CloseSession && core.Result.Code == CoordErrorCode.Ok)
@@ -172,187 +142,180 @@ internal sealed class RequestServer(
             return;
         }
 
-        output.JudgeOutput(session, core.Result.Body.Length);
-        if (session.Pending.Count > 0)
+        _due = session.PendingWrites > 0 ? session : null;
+        Answered(session);
+    }
+
+    /// <summary>Answers one read for which <see cref="HasDueRead"/> is true, and returns its cost.</summary>
+    public long AnswerDueRead()
+    {
+        long before = scheduler.Spent;
+        PendingRequest request = _due!.Pending.Dequeue();
+        answers.Answer(_due, request);
+        ClientSession.Finished(request.Frames);
+        return scheduler.Spent - before;
+    }
+
+    // Requests before a write under way are due reads instead.
+    private static bool HasAnswerable(ClientSession session) =>
+        session is { PendingWrites: 0, Pending.Count: > 0 } && session.Pending.Head.Kind == PendingKind.Local;
+
+    private void Resume(ClientSession session, Wait from)
+    {
+        if (session.Wait == from)
         {
-            ContinueIfTime(session);
+            Park(session, Wait.Round);
         }
     }
 
-    /// <summary>
-    /// A session's request was answered, so the next ones may follow. They do so in the next turn if this one is used
-    /// up and no write of the session waits for them.
-    /// </summary>
-    public void ContinueIfTime(ClientSession session)
+    private void Park(ClientSession session, Wait wait)
     {
-        if (budget.IsTurnSpent && session.PendingWrites == 0)
+        if (wait != Wait.None && session.State == SessionState.Live)
         {
-            _paused.Pause(session);
-        }
-        else
-        {
-            Continue(session);
+            scheduler.Park(session, wait);
         }
     }
 
-    /// <summary>
-    /// A session is attached. What its client has sent meanwhile is served, as far as this turn allows.
-    /// </summary>
-    public void Attached(ClientSession session)
+    // One slice of a session that has waited.
+    private void Run(ClientSession session)
     {
-        if (!budget.IsCrowded)
-        {
-            ContinueWithBacklog(session);
-        }
-        else if (!session.Backlog.IsEmpty)
-        {
-            _paused.Pause(session);
-        }
-    }
-
-    /// <summary>Continues with what a session had to postpone while it was stalled.</summary>
-    public void ContinueWithBacklog(ClientSession session)
-    {
-        if (session.State == SessionState.Live && !_paused.WaitsForClient(session))
-        {
-            budget.BeginSlice(session);
-            ServeBacklog(session);
-        }
-    }
-
-    private void Continue(ClientSession session)
-    {
-        budget.BeginSlice(session);
-        ServePending(session);
-    }
-
-    private void ServeReady(ClientSession session)
-    {
-        session.Pause = SessionPause.None;
-        if (session.State == SessionState.Live && !_paused.WaitsForClient(session))
-        {
-            Continue(session);
-            ServeBacklog(session);
-        }
-    }
-
-    private void ServeBacklog(ClientSession session)
-    {
-        while (!session.Backlog.IsEmpty && session is { State: SessionState.Live, Stalled: false, IsPaused: false })
+        // A reply in slices has a buffer of its own, which is free again only once the reply is finished.
+        Wait wait = session.LongRead is null && session.Connection.IsOutputFull ? Wait.Client : ServePending(session);
+        while (wait == Wait.None && !session.Backlog.IsEmpty)
         {
             (ClientFrames frames, int offset) = session.Backlog.Take();
-            ServeFrames(session, frames, offset);
+            wait = ServeFrames(session, frames, offset);
         }
+
+        Park(session, wait);
     }
 
-    // Answers the local requests at the head of the queue, up to the next one that waits for the log. Requests before a
-    // write cannot wait for another turn, because the write may be applied at any time.
-    private void ServePending(ClientSession session)
+    // Clients send a ping on its own, and expect no order for its answer. So it passes all that waits.
+    private bool TryPing(ClientSession session, ClientFrames frames)
     {
-        (long start, long growth) = (budget.Spent, 0);
-        while (session.Pending.Count > 0 && session.Pending.Head.Kind == PendingKind.Local)
+        const int Start = sizeof(int);
+        ReadOnlySpan<byte> bytes = frames.Bytes.Span;
+        if (bytes.Length != Start + WireFrames.RequestHeaderBytes
+            || BinaryPrimitives.ReadInt32BigEndian(bytes) != WireFrames.RequestHeaderBytes
+            || (OpCode)BinaryPrimitives.ReadInt32BigEndian(bytes[^sizeof(int)..]) != OpCode.Ping
+            || authenticator.Refuses(session, OpCode.Ping) || session.Connection.IsOutputFull)
         {
-            bool must = session.PendingWrites > 0;
-            PendingRequest head = session.Pending.Head;
-            if (!must && (session.IsPaused || _paused.MustPause(session)
-                || _paused.PutsOff(session, head.Op, head.Body.Span)))
+            return false;
+        }
+
+        if (!PingsLeader(session))
+        {
+            answers.Answer(session, Parse(frames, Start, bytes[Start..]));
+        }
+        else if (AskPing(session) != Wait.None)
+        {
+            return false;
+        }
+
+        ClientSession.Finished(frames);
+        return true;
+    }
+
+    private bool PingsLeader(ClientSession session) => !core.IsAlone && !session.IsUnlogged;
+
+    // It is answered once the leader has confirmed it.
+    private Wait AskPing(ClientSession session)
+    {
+        scheduler.Spend(Cost.Keep);
+        return session.WaitingPings < CoordLimits.MaxWaitingPings && heartbeats.AskPing(session, 1)
+            ? Wait.None : Wait.Log;
+    }
+
+    // What ends the slice of the session being served, if anything does.
+    private Wait EndOfSlice(ClientSession session)
+    {
+        Wait wait = scheduler.SliceLeft == 0 && !(Plants.Built && core.Has(ReplicaFaults.ReadAll)) ? Wait.Round
+            : session.Connection.OutputLength is >= CoordLimits.FreeConnectionBytes and int written
+                && (written >= TurnOutputBytes || replies.IsShort) ? Wait.NextTurn
+            : Wait.None;
+        core.Counters.Pauses += wait == Wait.None ? 0 : 1;
+        return wait;
+    }
+
+    // Answers the requests that have waited for earlier ones, up to the next one that waits for the log or the leader.
+    private Wait ServePending(ClientSession session)
+    {
+        while (HasAnswerable(session))
+        {
+            if (EndOfSlice(session) is var end and not Wait.None)
             {
-                _paused.Pause(session);
-                return;
+                return end;
             }
 
-            (long before, int written) = (budget.Spent, session.Connection.OutputLength);
-            if (must
-                && budget.HasGrownTooMuch(head.ReadWeight, answers.Weigh(session, head.Op, head.Body.Span), ref growth))
-            {
-                table.Close(session, TooManyReads, ClosingKind.Limit);
-                return;
-            }
-
-            if (!must && head is { IsLong: false, Code: CoordErrorCode.Ok } && answers.IsLong(head.Op, head.Body.Span))
-            {
-                // The list has grown while the request waited.
-                session.Pending.Head.IsLong = true;
-                session.LongReads++;
-            }
-
-            if (session.Pending.Head.IsLong && !ContinueLong(session, session.Pending.Head, mustEnd: must))
-            {
-                _paused.Pause(session);
-                return;
-            }
-
-            if (session.Pending.Count == 0)
-            {
-                // The connection was closed meanwhile.
-                return;
-            }
-
-            PendingRequest request = session.Pending.Dequeue();
-            if (request.IsLong)
-            {
-                session.LongReads--;
-            }
-            else
-            {
-                answers.Answer(session, request, request.Frames.Bytes.Span.Slice(request.Offset, request.Length));
-            }
-
+            // The answer may close the connection, which gives back the frames of all pending requests.
+            PendingRequest request = session.Pending.Head;
+            request.Frames.Unfinished++;
+            Wait wait = TryAnswer(session, request);
             ClientSession.Finished(request.Frames);
-            if (must && session.State == SessionState.Live)
+            if (wait != Wait.None || session.State == SessionState.Dead)
             {
-                JudgeMust(
-                    session, budget.Spent - before, budget.Spent - start, session.Connection.OutputLength - written);
+                return wait;
             }
+
+            ClientSession.Finished(session.Pending.Dequeue().Frames);
         }
+
+        return Wait.None;
     }
 
-    private bool ContinueLong(ClientSession session, in PendingRequest read, bool mustEnd)
+    private Wait TryAnswer(ClientSession session, in PendingRequest request)
     {
-        bool isDone = (mustEnd || !_paused.WaitsForMemory(session, read, output.HasMuchUnfinished))
-            && answers.ContinueLong(session, read, mustEnd);
-        if (isDone)
+        if (!scheduler.MayReadMuch && answers.MayBeLarge(session, request) && !scheduler.TryAdmit(session))
         {
-            _paused.EndRead(session);
+            return Wait.ReplyBudget;
         }
 
-        return isDone;
+        if (session.LongRead is null && !answers.IsLong(request))
+        {
+            answers.Answer(session, request);
+        }
+        else if (!answers.ContinueLong(session, request))
+        {
+            core.Counters.Pauses++;
+            return Wait.Round;
+        }
+
+        replies.Hold(session, 0);
+        return Wait.None;
     }
 
-    private void ServeFrames(ClientSession session, ClientFrames frames, int offset)
+    private Wait ServeFrames(ClientSession session, ClientFrames frames, int offset)
     {
         ReadOnlySpan<byte> bytes = frames.Bytes.Span;
         int notRead = core.Machine.Prefetch.IsWorthwhile ? offset : int.MaxValue;
         while (offset < bytes.Length && session is { State: SessionState.Live, HasSentLast: false })
         {
-            if (session.IsPaused || _paused.MustPause(session))
-            {
-                session.Backlog.Interrupt(frames, offset);
-                _paused.Pause(session);
-                return;
-            }
-
-            notRead = offset == notRead ? ReadAhead(bytes, offset) : notRead;
             int length = BinaryPrimitives.ReadInt32BigEndian(bytes[offset..]);
-            ReadOnlySpan<byte> frame = bytes.Slice(offset + sizeof(int), length);
             if (length < WireFrames.RequestHeaderBytes)
             {
                 table.Close(session, $"it sent a request of {length} bytes, which is too short for xid and operation");
                 break;
             }
 
-            if (session.Pending.Count >= CoordLimits.MaxPendingRequests
-                || !Serve(session, frames, offset + sizeof(int), frame))
+            Wait wait = session.Pending.Count >= CoordLimits.MaxPendingRequests
+                ? Wait.EarlierAnswer : EndOfSlice(session);
+            if (wait == Wait.None)
+            {
+                notRead = offset == notRead ? ReadAhead(bytes, offset) : notRead;
+                wait = Serve(session, Parse(frames, offset + sizeof(int), bytes.Slice(offset + sizeof(int), length)));
+            }
+
+            if (wait != Wait.None)
             {
                 session.Backlog.Interrupt(frames, offset);
-                _stalled.Add(session);
-                return;
+                return wait;
             }
 
             offset += sizeof(int) + length;
         }
 
         ClientSession.Finished(frames);
+        return Wait.None;
     }
 
     // Looks up what the next reads need, and returns where the request after them begins. Reads behind a write are
@@ -378,195 +341,161 @@ internal sealed class RequestServer(
         return offset;
     }
 
-    // False if the request has to wait for room in the log, or for an earlier one. The caller keeps it and tries again.
-    private bool Serve(ClientSession session, ClientFrames frames, int offset, ReadOnlySpan<byte> frame)
+    private static PendingRequest Parse(ClientFrames frames, int offset, ReadOnlySpan<byte> frame)
     {
         int xid = BinaryPrimitives.ReadInt32BigEndian(frame);
         int traceBytes = TracedRequest.Unwrap(ref frame);
         var op = (OpCode)BinaryPrimitives.ReadInt32BigEndian(frame[sizeof(int)..]);
-        // The end of a session has no record. Padding would go into the log without being weighed.
-        frame = op == OpCode.CloseSession ? frame[..WireFrames.RequestHeaderBytes] : frame;
-        var reader = new JuteReader(frame[WireFrames.RequestHeaderBytes..]);
-        var request = new PendingRequest
+        return new PendingRequest
         {
             Kind = PendingKind.Local,
             Xid = xid,
             Op = op,
             Frames = frames,
             Offset = offset + traceBytes,
-            Length = frame.Length,
+            // The end of a session has no record. Padding would go into the log past the write window.
+            Length = op == OpCode.CloseSession ? WireFrames.RequestHeaderBytes : frame.Length,
             IsTraced = traceBytes > 0,
         };
+    }
+
+    // Answers a request, or keeps it among the pending ones. If it must wait, the caller tries again.
+    private Wait Serve(ClientSession session, PendingRequest request)
+    {
+        ReadOnlySpan<byte> body = request.Body.Span;
         if (authenticator.Refuses(session, request.Op))
         {
             // Nothing of this session can be pending, because nothing was let through.
             const CoordErrorCode Code = CoordErrorCode.SessionClosedRequireSaslAuth;
-            AnsweredRequest.Tell(core, session, request, reader.Rest, Code);
+            AnsweredRequest.Tell(core, session, request, body, Code);
             WireFrames.Reply(session.Connection.Output, request.Xid, 0, Code);
             table.Close(session, "it did not authenticate with a required scheme");
-            return true;
+            return Wait.None;
         }
 
-        request.Code = RefusalOf(session, request.Op, reader.Rest);
+        OperationKind kind = Operation.Of(request.Op).Kind;
+        if (kind == OperationKind.Ping && PingsLeader(session))
+        {
+            return AskPing(session);
+        }
+
         // A read needs neither the log nor the leader.
-        bool asks = request.Code == CoordErrorCode.Ok && Operation.Of(request.Op).Kind != OperationKind.Read;
-        Step step = asks ? Begin(session, ref request, reader.Rest) : Step.Answer;
-        session.NextWrite.HasWaited = step == Step.Wait;
-        if (step != Step.Answer)
+        if (kind != OperationKind.Read && (request.Code = RefusalOf(session, request.Op, body)) == CoordErrorCode.Ok
+            && Begin(session, ref request, body) is var wait and not Wait.None)
         {
-            return step == Step.Asked;
+            return wait;
         }
 
-        bool early = Plants.Built && core.Has(ReplicaFaults.ReadEarly)
-            && Operation.Of(request.Op).Kind == OperationKind.Read;
-        request.IsLong = request.Code == CoordErrorCode.Ok && answers.IsLong(request.Op, reader.Rest);
-        if (request.Kind == PendingKind.Local && (session.Pending.Count == 0 || (early && !request.IsLong))
-            && !_paused.PutsOff(session, request.Op, reader.Rest))
+        bool early = Plants.Built && core.Has(ReplicaFaults.ReadEarly) && kind == OperationKind.Read
+            && !answers.IsLong(request);
+        if (request.Kind == PendingKind.Local && (session.Pending.Count == 0 || early))
         {
-            if (!request.IsLong)
-            {
-                answers.Answer(session, request, frame);
-                return true;
-            }
-
-            if (ContinueLong(session, request, mustEnd: false))
-            {
-                return true;
-            }
-
-            _paused.Pause(session);
-        }
-
-        if (session.Pending.Count == 0)
-        {
-            (session.ProgressMs, session.NextWrite.ReadsBefore) = (core.Now.MonotonicMs, default);
+            return TryAnswer(session, request);
         }
 
         if (request.Kind == PendingKind.Write)
         {
-            table.Writes.Begin(session, request);
+            scheduler.Spend(writes.Enter(session, ref request, body));
         }
         else
         {
-            budget.Spend(ReadBudget.CostOfWaiting);
-            request.ReadWeight = answers.Weigh(session, request.Op, reader.Rest);
-            session.NextWrite.ReadsBefore.Count++;
-            session.NextWrite.ReadsBefore.Weight += request.ReadWeight;
+            scheduler.Spend(Cost.Keep);
+            request.ReplyBytes = answers.KnownReplyBytes(session, request) ?? int.MaxValue;
+            session.ReadsSinceWrite += Cost.OfRead(request.Length, request.ReplyBytes);
         }
 
-        session.LongReads += request.IsLong ? 1 : 0;
-        frames.Unfinished++;
+        session.ProgressMs = session.Pending.Count == 0 ? core.Now.MonotonicMs : session.ProgressMs;
+        request.Frames.Unfinished++;
         session.Pending.Enqueue(request);
-        return true;
+        return Wait.None;
     }
 
     // Asks the log or the leader, whichever a request needs. The answer comes in the session's order.
-    private Step Begin(ClientSession session, ref PendingRequest request, ReadOnlySpan<byte> body)
+    private Wait Begin(ClientSession session, ref PendingRequest request, ReadOnlySpan<byte> body)
     {
         switch (Operation.Of(request.Op).Kind)
         {
-            case OperationKind.Write when session.Barriers > 0 || HasLongReadsBefore(session):
-                // Reads between a sync and this write must be answered between them, and so must reads that take long.
-                return Step.Wait;
-            case OperationKind.Write when session.IsLocal && request.Op == OpCode.CloseSession:
-                session.HasSentLast = true;
-                break;
-            case OperationKind.Write when session.IsLocal && writes.AreStopped:
-                request.Code = CoordErrorCode.SystemError;
-                break;
-            case OperationKind.Write when session.IsLocal && local.IsRefused(session):
-                request.Code = CoordErrorCode.ThrottledOp;
-                break;
-            case OperationKind.Write when session.IsLocal:
-                local.Upgrade(session);
-                return Step.Wait;
-            case OperationKind.Write when MustWaitItsTurn(session, request.Op, body):
-                return Step.Wait;
             case OperationKind.Write:
-                request.Kind = PendingKind.Write;
-                if (writes.TryRefuse(session, ref request, body))
-                {
-                    session.NextWrite.Znodes = 0;
-                }
-                else if (!writes.TryPropose(session, ref request, body))
-                {
-                    return Step.Wait;
-                }
-
-                session.HasSentLast = request.Op == OpCode.CloseSession;
-                break;
+                return writes.WaitOf(session, request.Op, body) is var wait and not Wait.None ? wait
+                    : session.IsLocal ? BeginLocalWrite(session, ref request)
+                    : BeginWrite(session, ref request, body);
             case OperationKind.Sync when session.Barriers > 0 && barriers.Count >= CoordLimits.MaxWaitingSyncs:
-                return Step.Wait;
+                return Wait.EarlierAnswer;
             case OperationKind.Sync when !(Plants.Built && core.Has(ReplicaFaults.SyncAtOnce))
                 && !(request.Op == OpCode.LinearizableRead && Plants.Built && core.Has(ReplicaFaults.ReadLocally)):
                 request.Kind = PendingKind.Barrier;
                 request.Ticket = core.NextTicket();
                 if (!barriers.TryAsk(session, request.Ticket))
                 {
-                    return Step.Wait;
+                    return Wait.Log;
                 }
 
                 session.Barriers++;
                 break;
-            case OperationKind.Ping when !core.IsAlone && !session.IsUnlogged:
-                // Answered once the leader confirms it, and out of order: clients expect no order for heartbeats.
-                budget.Spend(ReadBudget.CostOfWaiting);
-                return session.WaitingPings < CoordLimits.MaxWaitingPings && heartbeats.AskPing(session, 1)
-                    ? Step.Asked : Step.Wait;
             case OperationKind.Auth or OperationKind.Sasl when session.Pending.Count > 0:
                 // Earlier requests must not gain rights by it, and later ones must not miss them. So it is handled
                 // alone.
-                return Step.Wait;
+                return Wait.EarlierAnswer;
             case OperationKind.Sasl when authenticator.WaitsForKerberos(session, body):
                 // The host checks the token on another thread, and brings the result with Replica.KerberosAnswered.
-                return Step.Wait;
+                return Wait.EarlierAnswer;
             case OperationKind.Unknown:
                 session.HasSentLast = true;
                 break;
         }
 
-        return Step.Answer;
+        return Wait.None;
     }
 
-    // A read of the history cannot be weighed in advance, because writes under way may add long access control lists.
-    private bool HasLongReadsBefore(ClientSession session) =>
-        session.LongReads > 0 || session.Pending.HistoryReads > 0
-        || session.Pending.Count - session.PendingWrites > MaxReadsBeforeWrite
-        || (session.Pending.ReadWeight > 0
-            && !budget.FitsBetweenWrites(session.Pending.ReadWeight, session.Connection.TurnBytes));
-
-    private bool MustWaitItsTurn(ClientSession session, OpCode op, ReadOnlySpan<byte> body)
+    // The log must know a session before its first write.
+    private Wait BeginLocalWrite(ClientSession session, ref PendingRequest request)
     {
-        // The first look at a large write takes time, even if the write has to wait.
-        (int znodes, int events) = (session.NextWrite.Znodes, session.NextWrite.Events);
-        long before = core.Machine.ExtraWork;
-        bool mustWait = writes.MustWaitItsTurn(session, op, body);
-        answers.SpendSince(before);
-        bool hasLooked = (znodes == 0 && session.NextWrite.Znodes > 0) || session.NextWrite.Events > events;
-        budget.Spend(hasLooked ? ReadBudget.CostOfWrite(body.Length, session.NextWrite.Znodes) : 0);
-        return mustWait;
+        session.HasSentLast = request.Op == OpCode.CloseSession;
+        request.Code = session.HasSentLast ? CoordErrorCode.Ok
+            : writes.AreStopped ? CoordErrorCode.SystemError
+            : local.IsRefused(session) ? CoordErrorCode.ThrottledOp
+            : CoordErrorCode.Ok;
+        if (session.HasSentLast || request.Code != CoordErrorCode.Ok)
+        {
+            return Wait.None;
+        }
+
+        local.Upgrade(session);
+        return Wait.Log;
+    }
+
+    private Wait BeginWrite(ClientSession session, ref PendingRequest request, ReadOnlySpan<byte> body)
+    {
+        bool isEnd = request.Op == OpCode.CloseSession;
+        request.Kind = PendingKind.Write;
+        if (writes.TryRefuse(session, ref request, body))
+        {
+            session.HasSentLast = isEnd;
+            return Wait.None;
+        }
+
+        // The end of a session releases locks, so it does not wait for other sessions' writes.
+        if (!isEnd && !scheduler.MayWrite)
+        {
+            return Wait.WriteWindow;
+        }
+
+        if (!writes.TryPropose(session, ref request, body))
+        {
+            return Wait.Log;
+        }
+
+        session.HasSentLast = isEnd;
+        return Wait.None;
     }
 
     // The code for a request that this session may never send, or not now.
     private CoordErrorCode RefusalOf(ClientSession session, OpCode op, ReadOnlySpan<byte> body) =>
         session.IsReadOnly && NeedsQuorum(session, op) ? CoordErrorCode.NotReadOnly
-        : _refusesEphemerals && !session.NextWrite.HasWaited && WriteShape.CreatesEphemeral(op, body)
-            ? CoordErrorCode.EphemeralOnLocalSession
+        : _refusesEphemerals && WriteShape.CreatesEphemeral(op, body) ? CoordErrorCode.EphemeralOnLocalSession
         : CoordErrorCode.Ok;
 
     private static bool NeedsQuorum(ClientSession session, OpCode op) =>
         Operation.Of(op).Kind is OperationKind.Write or OperationKind.Sync
         && !(session.IsLocal && op == OpCode.CloseSession);
-
-    private void JudgeMust(ClientSession session, long work, long ofSession, int bytes)
-    {
-        if (budget.IsTooMuch(work, ofSession) || session.Connection.OutputLength > output.MaxOutputBytes)
-        {
-            table.Close(session, TooManyReads, ClosingKind.Limit);
-        }
-        else
-        {
-            output.JudgeOutput(session, bytes);
-        }
-    }
 }

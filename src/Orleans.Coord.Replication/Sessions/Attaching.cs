@@ -11,7 +11,6 @@ internal sealed class Attaching(
     RequestServer server, Heartbeats heartbeats, Authenticator authenticator, SessionLimit limit)
 {
     private readonly ClientsAhead _ahead = new(core);
-    private long _connections;
 
     /// <summary>Why an older connection of a session is closed.</summary>
     public const string MovedReason = "the session has moved to another connection";
@@ -56,10 +55,7 @@ internal sealed class Attaching(
             return;
         }
 
-        var session = new ClientSession(connection, request, authenticator.IdentitiesOf(connection))
-        {
-            Number = ++_connections,
-        };
+        var session = new ClientSession(connection, request, authenticator.IdentitiesOf(connection));
         connection.Attachment = session;
         if (core.Machine.Sessions.TryGet(request.SessionId, out Tree.Session? known)
             && !known.HasPassword(request.Password.Span))

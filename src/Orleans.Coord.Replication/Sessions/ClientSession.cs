@@ -16,29 +16,13 @@ internal enum SessionState : byte
     Dead,
 }
 
-/// <summary>What a session waits for between two slices.</summary>
-internal enum SessionPause : byte
-{
-    /// <summary>Nothing.</summary>
-    None,
-
-    /// <summary>It is in one of the replica's lines for the next turns.</summary>
-    Turn,
-
-    /// <summary>It continues once its client has read the unsent output.</summary>
-    Output,
-}
-
 /// <summary>
 /// One client's session, as seen by the replica that has its connection. It owns the order of the client's requests and
 /// the stream of output. Everything that outlives the connection (password, time-out, ephemerals) is in the replicated
 /// session table.
 /// </summary>
 internal sealed class ClientSession(IClientConnection connection, ConnectRequest request, CallerIdentities identities)
-    : IWaiting
 {
-    private NextWrite _nextWrite;
-
     /// <summary>The client.</summary>
     public IClientConnection Connection { get; } = connection;
 
@@ -48,10 +32,7 @@ internal sealed class ClientSession(IClientConnection connection, ConnectRequest
     /// <summary>The caller's proven identities. They go with each write.</summary>
     public CallerIdentities Identities { get; } = identities;
 
-    /// <summary>Its connection's number at this replica. Later connections have higher ones.</summary>
-    public long Number { get; init; }
-
-    /// <inheritdoc/>
+    /// <inheritdoc cref="IClientConnection.Origin"/>
     public object Origin => Connection.Origin;
 
     /// <summary>The SASL exchange, once one has begun.</summary>
@@ -90,35 +71,32 @@ internal sealed class ClientSession(IClientConnection connection, ConnectRequest
     /// </summary>
     public bool HasSentLast { get; set; }
 
-    /// <summary>Whether it is on the replica's list of sessions to serve again after the next entries.</summary>
-    public bool Stalled { get; set; }
+    /// <summary>What its next request waits for.</summary>
+    public Wait Wait { get; set; }
 
-    /// <summary>What its last slice took, in the units of <see cref="ReadBudget"/>.</summary>
-    public long SliceWork { get; set; }
+    /// <summary>Its place in one of the <see cref="Scheduler"/>'s queues, while it has one.</summary>
+    public LinkedListNode<ClientSession> Place => field ??= new(this);
 
-    /// <summary>What it waits for after its last slice.</summary>
-    public SessionPause Pause { get; set; }
-
-    /// <summary>Whether none of its requests can be served just now.</summary>
-    public bool IsPaused => Pause != SessionPause.None;
+    /// <summary>The <see cref="Cost"/> by which it has overdrawn its last slice.</summary>
+    public long Debt { get; set; }
 
     /// <summary>The number of writes among the pending requests. Each is in the log or on its way there.</summary>
     public int PendingWrites { get; set; }
 
-    /// <summary>The number of reads in slices among the pending requests.</summary>
-    public int LongReads { get; set; }
+    /// <summary>The size of the largest write since it last had none under way.</summary>
+    public int LargestWrite { get; set; }
 
-    /// <summary>The oldest of them, once it has begun.</summary>
+    /// <summary>The <see cref="Cost"/> of the reads that have had to wait since its last write.</summary>
+    public long ReadsSinceWrite { get; set; }
+
+    /// <summary>A numbered write up to this number repeats one that this connection has sent to the log.</summary>
+    public long LastNumber { get; set; }
+
+    /// <summary>The read that is being answered in slices, if there is one.</summary>
     public LongRead? LongRead { get; set; }
 
-    /// <summary>Its unfinished reply: the bytes as last counted, its move to a larger buffer, and its age.</summary>
-    public (int Bytes, ReplyGrowth? Growth, ReplyAge Age) Unfinished;
-
-    /// <summary>The newest row of events that <see cref="LateEvents"/> has counted, and how many it had.</summary>
-    public (long Row, int Count) LateEvents { get; set; }
-
-    /// <summary>What is known about the weight of its next write.</summary>
-    public ref NextWrite NextWrite => ref _nextWrite;
+    /// <summary>What that read holds of the budget for replies.</summary>
+    public int UnfinishedBytes { get; set; }
 
     /// <summary>Syncs among the pending requests.</summary>
     public int Barriers { get; set; }
@@ -140,13 +118,11 @@ internal sealed class ClientSession(IClientConnection connection, ConnectRequest
     /// <summary>What was received and is not read yet.</summary>
     public Backlog Backlog { get; } = new();
 
-    /// <summary>Whether a session's connection is closed or closing.</summary>
-    public static bool IsDead(ClientSession session) => session.State == SessionState.Dead;
-
     /// <summary>Drops everything that waits, because the connection is gone.</summary>
     public void Abandon()
     {
         State = SessionState.Dead;
+        Place.List?.Remove(Place);
         LongRead?.Abandon();
         LongRead = null;
         while (Pending.Count > 0)
@@ -171,32 +147,4 @@ internal sealed class ClientSession(IClientConnection connection, ConnectRequest
             frames.Release();
         }
     }
-}
-
-/// <summary>What is known about a session's next write.</summary>
-internal struct NextWrite
-{
-    /// <summary>About how many znodes it changes; 0 until that is known.</summary>
-    public int Znodes;
-
-    /// <summary>The reads that have come since the last write, and have had to wait.</summary>
-    public (long Count, long Weight) ReadsBefore;
-
-    /// <summary>A numbered write up to this number repeats one that this connection has sent to the log.</summary>
-    public long RepeatsUpTo;
-
-    /// <summary>How many more writes belong to the short burst that the session sent when it was idle.</summary>
-    public int BurstLeft;
-
-    /// <summary>Whether it came when no other request of the session was under way.</summary>
-    public bool CameAlone;
-
-    /// <summary>Whether it has had to wait. A retry then does not search it for ephemerals again.</summary>
-    public bool HasWaited;
-
-    /// <summary>What it waits to borrow from <see cref="WriteCredits"/>; 0 if it does not wait there.</summary>
-    public int Events;
-
-    /// <summary>The events of an earlier write at another member, and when that member reported them.</summary>
-    public (int Events, long AtMs) Reported;
 }

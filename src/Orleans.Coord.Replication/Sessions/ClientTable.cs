@@ -6,7 +6,7 @@ using Orleans.Coord.Tree;
 namespace Orleans.Coord.Replication;
 
 /// <summary>The connections that have a session here or are about to get one, and the ids of new sessions.</summary>
-internal sealed class ClientTable(ReplicaCore core)
+internal sealed class ClientTable(ReplicaCore core, WriteWindow window, ReplyRoom replies)
 {
     private const int CountAgainMs = 1000;
 
@@ -37,12 +37,6 @@ internal sealed class ClientTable(ReplicaCore core)
     /// they live. Each has the ticket of the newest proposal that creates it.
     /// </summary>
     public Dictionary<long, ulong> Upgrading { get; } = new(IdComparer.Instance);
-
-    /// <summary>Bytes that the unfinished replies of all sessions take.</summary>
-    public long UnfinishedBytes { get; set; }
-
-    /// <summary>Their writes on the way into the log.</summary>
-    public WritesUnderWay Writes { get; } = new(core);
 
     /// <summary>Connections that have a session here.</summary>
     public int Count => _live.Count;
@@ -229,15 +223,13 @@ internal sealed class ClientTable(ReplicaCore core)
 
         // An unfinished reply may have a large buffer, which others can use.
         session.LongRead?.Reply.Clear(0);
-        session.Unfinished.Growth?.Release();
-        UnfinishedBytes -= session.Unfinished.Bytes;
-        session.Unfinished = default;
-        Writes.Leave(session, core.Now.MonotonicMs);
+        replies.Hold(session, 0);
         for (int i = 0; i < session.Pending.Count; i++)
         {
-            // Otherwise a client could hide a write from the audit log by hanging up.
             if (session.Pending[i] is { Kind: PendingKind.Write } write)
             {
+                window.Leave(write.WindowShare);
+                // Otherwise a client could hide a write from the audit log by hanging up.
                 AnsweredRequest.Tell(core, session, write, write.Body.Span, CoordErrorCode.ConnectionLoss);
             }
         }

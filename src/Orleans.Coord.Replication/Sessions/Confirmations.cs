@@ -61,7 +61,7 @@ internal sealed class Confirmations(
         }
         else if (barriers.Pass(ticket) is { } session)
         {
-            server.ContinueIfTime(session);
+            server.Answered(session);
         }
         else
         {

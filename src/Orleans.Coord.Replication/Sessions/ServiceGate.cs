@@ -76,7 +76,6 @@ internal sealed class ServiceGate(
         core.CanServe = false;
         core.IsReadOnly = false;
         table.CloseAll(why);
-        table.Writes.ForgetLeft();
         attaching.Drop();
     }
 }

@@ -8,28 +8,18 @@ namespace Orleans.Coord.Replication;
 /// Ends sessions whose clients are silent, while this member leads. Each session has a lease. When a lease runs out, an
 /// entry ends the session.
 /// </summary>
-internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposals proposals, WriteCredits credits)
+internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposals proposals)
 {
     /// <summary>The most sessions that one tick ends, so that a mass expiry is spread over time.</summary>
     public const int ExpiriesPerTick = 256;
 
     private const int ReadBytes = 1 << 20;
-    private const int FewEphemerals = CoordLimits.HeavyWriteZnodes / ExpiriesPerTick;
-
-    // The first tick may come at once, so only the second one ensures a pause.
-    private const int RestTicks = 2;
-
-    // Up to this many remaining ephemerals go without a rest, because the client may soon create them again.
-    private const int MostWithoutRest = 2 * CoordLimits.MaxEndZnodes;
+    private const int FewEphemerals = CoordLimits.MaxEndZnodes / ExpiriesPerTick;
 
     private readonly List<(long SessionId, int Generation)> _expired = [];
 
     // Sessions whose time is up and whose entry is not in the log yet, by the weight of their ephemerals.
     private readonly PriorityQueue<long, int> _overdue = new();
-
-    // Sessions whose ephemerals have many watchers wait here first, by their events.
-    private readonly PriorityQueue<long, int> _watched = new();
-    private long _watchedSinceMs;
 
     // The newest entry that ends a large session, and the weight of the ephemerals that are to be deleted up to it.
     private (long Index, long Znodes) _large;
@@ -38,10 +28,6 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
     // entries.
     private readonly Queue<long> _ending = [];
     private long _endingNow;
-
-    // The index of the last such entry, and the ticks until the next one may follow.
-    private long _lastPart;
-    private int _restTicks;
 
     private readonly long _logAtStart = core.Raft.Log.LastIndex.Value;
     private long _lastTickMs = core.Now.MonotonicMs;
@@ -52,7 +38,7 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
 
     /// <summary>Whether the next tick has more sessions to end.</summary>
     public bool IsBehind =>
-        core.Leads && (_overdue.Count + _watched.Count + _restTicks > 0 || _expired.Count == ExpiriesPerTick);
+        core.Leads && (_overdue.Count + _ending.Count > 0 || _expired.Count == ExpiriesPerTick);
 
     /// <summary>
     /// This member was just elected. It answers pings at once, but its log may hold expiries of earlier leaders. Those
@@ -83,10 +69,9 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
     public void BeginLeading()
     {
         _overdue.Clear();
-        _watched.Clear();
         _large = default;
         _ending.Clear();
-        (_endingNow, _restTicks) = (0, 0);
+        _endingNow = 0;
         foreach (Session session in core.Machine.Sessions.All)
         {
             int granted = Plants.Built && core.Has(ReplicaFaults.GrantLittle) ? 1 : session.TimeoutMs;
@@ -139,44 +124,25 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
 
     /// <summary>
     /// Ends the sessions whose time is up. Sessions with many ephemerals take turns, so that no write waits for all of
-    /// them. Sessions with few pass them, so that a dead client's lock is released in time. If a crowd watches a
-    /// session's ephemerals, it may wait for credit, up to <see cref="CoordLimits.MaxCreditDelayMs"/>.
+    /// them. Sessions with few pass them, so that a dead client's lock is released in time. While a member is
+    /// overloaded, one session ends in each tick.
     /// </summary>
     public void ProposeExpiries()
     {
-        if (_restTicks > 0 && --_restTicks == 0)
-        {
-            ProposeNextPart();
-        }
-
-        _watchedSinceMs = _watched.Count > 0 ? _watchedSinceMs : core.Now.MonotonicMs;
+        ProposeNextPart();
         _expired.Clear();
         Leases.CollectExpired(core.Now.MonotonicMs, ExpiriesPerTick, _expired);
         foreach ((long id, _) in _expired)
         {
-            if (credits.EventsOfEnd(id) is > 0 and int events)
-            {
-                _watched.Enqueue(id, events);
-            }
-            else
-            {
-                _overdue.Enqueue(id, WriteShape.WeighEnd(core.Machine, id));
-            }
-        }
-
-        // Estimates again, because earlier ends may have spent the watches.
-        for (int left = ExpiriesPerTick;
-            left > 0 && _watched.TryPeek(out long id, out _) && TryBorrow(id, _watchedSinceMs);
-            left--)
-        {
-            _overdue.Enqueue(_watched.Dequeue(), WriteShape.WeighEnd(core.Machine, id));
+            _overdue.Enqueue(id, WriteShape.WeighEnd(core.Machine, id));
         }
 
         long znodes = core.Machine.LastApplied < _large.Index ? _large.Znodes : 0;
-        for (int left = ExpiriesPerTick; left > 0 && _overdue.TryPeek(out long id, out int weight); left--)
+        int most = core.Pace.IsOverloaded ? 1 : ExpiriesPerTick;
+        for (int left = most; left > 0 && _overdue.TryPeek(out long id, out int weight); left--)
         {
             bool isLarge = weight > FewEphemerals;
-            if ((isLarge && znodes > CoordLimits.HeavyWriteZnodes) || !TryExpire(id))
+            if ((isLarge && znodes > CoordLimits.MaxEndZnodes) || !TryExpire(id))
             {
                 return;
             }
@@ -186,9 +152,6 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
             _large = isLarge ? (core.Raft.Log.LastIndex.Value, znodes) : _large;
         }
     }
-
-    private bool TryBorrow(long sessionId, long sinceMs) =>
-        credits.TryBorrowForLeader(credits.EventsOfEnd(sessionId), sinceMs);
 
     // Returns false if there is no room in the log.
     private bool TryExpire(long sessionId)
@@ -244,25 +207,14 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
             }
         }
 
-        if (_restTicks > 0 || (_endingNow != sessionId && core.Machine.Sessions.FindEnding(_endingNow) is not null))
+        if (_endingNow == sessionId || core.Machine.Sessions.FindEnding(_endingNow) is null)
         {
-            return;
-        }
-
-        // Without a rest, a follower's write would wait for two parts: the one being applied, and the next one.
-        bool othersWrite = core.Raft.Log.LastIndex.Value > _lastPart + 1;
-        (_endingNow, _lastPart) = (0, core.Machine.LastApplied);
-        if (othersWrite && _ending.TryPeek(out long next) && core.Machine.EphemeralCountOf(next) > MostWithoutRest)
-        {
-            _restTicks = RestTicks;
-        }
-        else
-        {
+            _endingNow = 0;
             ProposeNextPart();
         }
     }
 
-    // A part waits for credit and for room in the log. If that takes long, the session's lease runs out.
+    // If the log has no room, each tick tries again.
     private void ProposeNextPart()
     {
         for (; _endingNow == 0 && _ending.TryPeek(out long next); _ending.Dequeue())
@@ -272,9 +224,8 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
                 continue;
             }
 
-            if (!TryBorrow(next, core.Now.MonotonicMs) || !TryEnd(session))
+            if (!TryEnd(session))
             {
-                _restTicks = 1;
                 return;
             }
 
@@ -290,12 +241,6 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
     {
         if (command.Op == OpCode.CloseSession && core.Result.Code == CoordErrorCode.Ok)
         {
-            if (core.Leads && core.Result.IsEndUnfinished)
-            {
-                // This part had the credit of its client's member. The next one must wait for it all the same.
-                TryBorrow(command.SessionId, core.Now.MonotonicMs);
-            }
-
             Leases.Remove(command.SessionId);
             ContinueEnds(command.SessionId);
         }

@@ -61,35 +61,30 @@ internal sealed partial class CoordSettings
     public long MaxWatchBytes { get; set; } = 512L << 20;
 
     [Setting(
-        "Replies and events that the clients of this silo have not read yet, in total. Above half of this limit, the "
-        + "silo does not serve clients that do not read. Above the limit, it disconnects those that have left much "
-        + "unread for long. From a quarter of the limit on, equal large replies may share memory. Answers to grain "
-        + "calls may take as much again. 0 means no limit",
+        "The budget for replies and events that the clients of this silo have not read yet. From half of it on, large "
+        + "replies wait, and clients that do not read are disconnected. If it is full, writes are not applied until "
+        + "there is room. 0 means no limit",
         Min = 0, Max = 1L << 40, Unit = "bytes")]
-    [Limit(LimitTopic.Clients, "bytes", "Connections that have left much unread for long are closed")]
+    [Limit(LimitTopic.Clients, "bytes", "See `MaxStallMs`")]
     public long MaxUnsentBytes { get; set; } = 512L << 20;
 
     [Setting(
         "Requests of all clients that wait to be executed. Beyond this limit, the silo reads more slowly. 0 means no "
         + "limit on their number",
         Min = 0, Max = int.MaxValue, ZooKeeper = "globalOutstandingLimit")]
-    [Limit(LimitTopic.Clients, "", "Connections with 16 or more of them are not read until some are answered")]
+    [Limit(LimitTopic.Clients, "", "Each connection may have only `FreeConnectionBytes` of them")]
     public int MaxOutstandingRequests { get; set; } = 65_536;
 
     [Setting(
-        "Requests above this size count as large, for `MaxLargeRequestsBytes`. 0 means that none does",
-        Min = 0, Max = int.MaxValue, Unit = "bytes", ZooKeeper = "largeRequestThreshold")]
+        "All requests share one budget, `MaxLargeRequestsBytes`",
+        Min = 0, Max = int.MaxValue, Unit = "bytes", ZooKeeper = "largeRequestThreshold", Retired = true)]
     public int LargeRequestBytes { get; set; } = 256 << 10;
 
     [Setting(
-        "The total size of all large requests in progress. Requests that wait for room or for their client may take "
-        + "as much again. Small requests in progress may take twice as much. Above a quarter or "
-        + "MaxReadAheadBytes, they are read more slowly. At least twice MaxFrameBytes",
+        "The budget for all requests that are not executed yet. From half of it on, the silo reads only a little ahead "
+        + "of each client, so the other half is for large requests. At least twice MaxFrameBytes",
         Min = 1, Unit = "bytes", ZooKeeper = "largeRequestMaxBytes")]
-    [Limit(
-        LimitTopic.Requests, "bytes",
-        "Requests above an equal share wait for their turn. If too many wait, or their senders are slow, the "
-        + "connection that has held the most for the longest is closed")]
+    [Limit(LimitTopic.Requests, "bytes", "Large requests wait for room, the oldest first. See `MaxStallMs`")]
     public long MaxLargeRequestsBytes { get; set; } = 256 << 20;
 
     [Setting("New connections per second. 0 means no limit", Min = 0, Max = 1000000, ZooKeeper = "connectionMaxTokens")]

@@ -36,7 +36,7 @@ internal static class MemoryDefaults
         }
     }
 
-    /// <summary>Tells the operator of a silo with little memory which values it uses.</summary>
+    /// <summary>Tells the operator of a silo with little memory which values it uses, and if they cannot fit.</summary>
     public static void Log(CoordSettings settings, ILogger logger)
     {
         if (settings.Memory is { IsSmall: true, Bytes: long bytes })
@@ -45,6 +45,8 @@ internal static class MemoryDefaults
             string limits = string.Join(", ", Settings.Select(setting => $"{setting.Path}={setting.In(settings)}"));
             SiloLog.LittleMemory(logger, mebibytes, limits);
         }
+
+        MemoryPlan.WarnIfTooLarge(settings, logger);
     }
 
     // The largest request and its reply must still pass. No default may undercut a limit that the operator has chosen.

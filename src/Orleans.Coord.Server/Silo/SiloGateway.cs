@@ -43,8 +43,6 @@ internal static class SiloGateway
         EndPoint = listenOn,
         MaxConnections = settings.UsableConnections,
         UnsentBytesOfAll = settings.MaxUnsentBytes,
-        // Room for any single reply, and for what the replica lets a turn add.
-        UnsentBytesToClose = settings.MaxReplyBytes + (32 << 20),
         AdminHosts = Words(settings.AdminHosts),
         Dashboard = settings.Dashboard,
         AdminSnapshotInterval = TimeSpan.FromMilliseconds(settings.AdminSnapshotIntervalMs),
@@ -55,7 +53,6 @@ internal static class SiloGateway
         AlsoOnIPv6Loopback = settings.ClientAddress == "localhost",
         MaxFrameBytes = settings.MaxFrameBytes,
         MaxOutstandingRequestsOfAll = settings.MaxOutstandingRequests,
-        LargeRequestBytes = settings.LargeRequestBytes,
         MaxLargeRequestsBytes = settings.MaxLargeRequestsBytes,
         SavesMemory = settings.Memory.IsSmall,
         MaxConnectsPerSecond = settings.MaxConnectsPerSecond,

@@ -6,7 +6,7 @@ namespace Orleans.Coord.Tree;
 /// The watches of the sessions whose connections this replica serves. Their paths need not exist. One session may set
 /// several kinds at one path.
 /// </summary>
-public sealed class WatchTable
+public sealed partial class WatchTable
 {
     internal const WatchKinds DataKinds = WatchKinds.Data | WatchKinds.Persistent | WatchKinds.PersistentRecursive;
     internal const WatchKinds ChildKinds = WatchKinds.Child | WatchKinds.Persistent;
@@ -51,9 +51,6 @@ public sealed class WatchTable
 
     /// <summary>How many watches there may be.</summary>
     public WatchLimits Limits { get; set; } = new();
-
-    /// <summary>The paths that many sessions watch.</summary>
-    public WatchCrowds Crowds { get; } = new();
 
     /// <summary>Bytes that all watches take, estimated.</summary>
     public long Bytes => _room.Bytes;
@@ -405,7 +402,6 @@ public sealed class WatchTable
         }
 
         CountChange(watched, before, after);
-        Crowds.Note(_paths, watched, before, after);
         if (after != WatchKinds.None)
         {
             _paths.Set(watcher, watched, after);

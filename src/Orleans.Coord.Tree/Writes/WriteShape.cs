@@ -200,8 +200,9 @@ public static class WriteShape
             // Each operation may compare all identities with another list.
             int judgement = identityBytes / OrdinaryIdentityBytes;
 
-            // What weighs more is heavy, however much it is.
-            while (weight <= CoordLimits.HeavyWriteZnodes && MultiHeader.TryReadNext(ref reader, out OpCode part)
+            // What weighs more fills the write window, however much it is.
+            const int Enough = 4_000;
+            while (weight <= Enough && MultiHeader.TryReadNext(ref reader, out OpCode part)
                 && Operation.Of(part).MayStandInMulti)
             {
                 weight += WeighPart(tree, watches, part, reader) + WeighNames(reader) + judgement;
@@ -292,9 +293,8 @@ public static class WriteShape
         const int CachedWatchers = 512;
         const int EventsOfFetch = 3;
         (long znodes, int pathBytes, int names) = ZnodesOf(tree, op, reader);
-        long unnamed = watches.Crowds.UnnamedWatchersOf(op, reader);
         long watchers = op is OpCode.Check or OpCode.SetAcl ? 0
-            : unnamed + watches.WatchersOf(reader.ReadString(), withParent: op != OpCode.SetData);
+            : watches.WatchersOf(reader.ReadString(), withParent: op != OpCode.SetData);
         long fetches = Math.Max(0, watchers - CachedWatchers);
         long events = WatchTable.CostOf(pathBytes, (znodes * watchers) + (EventsOfFetch * fetches));
         return 1 + ((znodes - 1) * EntryBudget.Weigh(pathBytes, names)) + (events / EventsPerZnode);
@@ -304,7 +304,7 @@ public static class WriteShape
     /// How many znodes an operation would change now, and the mean bytes of their paths. For a subtree, also the mean
     /// number of names. The reader is a copy.
     /// </summary>
-    internal static (long Count, int PathBytes, int Names) ZnodesOf(ZnodeTree tree, OpCode op, JuteReader reader)
+    private static (long Count, int PathBytes, int Names) ZnodesOf(ZnodeTree tree, OpCode op, JuteReader reader)
     {
         long limit = LimitOf(op, reader);
         ReadOnlySpan<byte> path = reader.ReadString();

@@ -294,24 +294,6 @@ public sealed class ClientPartsTests
     }
 
     [Fact]
-    public void A_session_that_comes_into_a_turn_that_is_used_up_gets_a_little()
-    {
-        PartsOfOne parts = PartsOfOne.Follower();
-        (ClientSession session, _) = parts.Join();
-        var budget = new ReadBudget(1_000);
-        budget.BeginTurn();
-        budget.BeginSlice(session);
-        budget.Spend(1_000);
-        Assert.True(budget.IsSliceSpent && budget.IsTurnSpent);
-        budget.BeginSlice(session);
-        Assert.Equal(100, budget.Left);
-        Assert.False(budget.IsTooMuch(work: 12_000, ofSession: 12_000));
-        Assert.True(budget.IsTooMuch(work: 1, ofSession: 12_001));
-        budget.BeginTurn();
-        Assert.False(budget.IsTooMuch(work: 1, ofSession: 600));
-    }
-
-    [Fact]
     public void A_snapshot_is_fed_to_its_end_and_each_piece_as_often_as_it_is_wanted()
     {
         using var feed = new SnapshotFeed(

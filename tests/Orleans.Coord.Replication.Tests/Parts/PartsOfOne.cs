@@ -24,7 +24,7 @@ internal sealed class PartsOfOne : IPeerTransport
             options with { Id = Me, Voters = group }, new RaftNode(start, options.Raft, new SplitMix64(1)),
             new CoordStateMachine(), this, firstTicket: 100, new TurnTime(1_600_000_000_000, 1_000));
         Links = new PeerLinks(Core);
-        Table = new ClientTable(Core);
+        Table = new ClientTable(Core, new WriteWindow(1, Core.Pace), new ReplyRoom(new ClientBudgets(0, 0)));
     }
 
     public ReplicaCore Core { get; }

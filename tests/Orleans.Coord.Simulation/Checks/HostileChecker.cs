@@ -51,7 +51,7 @@ internal sealed class HostileChecker
     /// <summary>Checks what one turn has written to one client.</summary>
     public static void OnOutput(ReadOnlySpan<byte> frames)
     {
-        // Its own slice, and the reads that could not wait because a write followed them.
+        // Its own slice, the reads between its writes, and events.
         const int MostTurns = 18;
         const int LeastWork = 600;
         int count = FrameDecoder.Scan(frames, 0, int.MaxValue).Frames;
@@ -124,6 +124,11 @@ internal sealed class HostileChecker
         {
             Unmet.Remove(SimHostile.TurnWork);
         }
+
+        // The last reply may overdraw the budget, and so may what the last entry sends.
+        Unless(
+            process.Budgets.Replies.Bytes <= 3 * SimOptions.TinyReplyBytes,
+            $"member {process.Id} holds {process.Budgets.Replies.Bytes} bytes of replies");
 
         // A full store, and then an equal share of it for each; and each may go beyond its share once.
         const int OneResult = 1000;

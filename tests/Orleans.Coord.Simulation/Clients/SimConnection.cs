@@ -6,10 +6,15 @@ namespace Orleans.Coord.Simulation;
 
 /// <summary>
 /// One connection between a client and a process: bytes come in order in both directions, until the link is cut;
-/// from then on none of that direction come, and neither side is told.
+/// from then on none of that direction come, and neither side is told. Like a socket of the gateway, it has an account
+/// with the member's budgets: output counts until it has arrived, and requests are read only while there is room.
 /// </summary>
-internal sealed class SimConnection(SimWorld world, ISimClient client, SimProcess process) : IClientConnection
+internal sealed class SimConnection(SimWorld world, ISimClient client, SimProcess process)
+    : IClientConnection, IAccountOwner
 {
+    private readonly Queue<byte[]> _unread = [];
+    private bool _waitsForRoom;
+    private long _unsent;
     private bool _queued;
     private bool _serverClosed;
     private bool _stalledUp;
@@ -24,6 +29,8 @@ internal sealed class SimConnection(SimWorld world, ISimClient client, SimProces
 
     public object? Attachment { get; set; }
 
+    public bool IsOutputFull => Account.IsOutputFull;
+
     public int MemberId => process.Id;
 
     public SimProcess Process => process;
@@ -31,13 +38,35 @@ internal sealed class SimConnection(SimWorld world, ISimClient client, SimProces
     /// <summary>Whether the process at the other end is still there.</summary>
     public bool HasPeer => process.IsAlive;
 
+    private ClientAccount Account => field ??= process.Budgets.Open(this, WindowOf(client is SimHostile));
+
+    /// <summary>The client reads nothing more, and goes on sending.</summary>
+    public void StopReading() => _stalledDown = true;
+
     /// <summary>Asks for a session.</summary>
     public void Connect(ConnectRequest request) =>
         Up(() => process.Post(replica => replica.Connect(this, request)));
 
     /// <summary>Sends whole frames.</summary>
-    public void Send(byte[] frames) =>
-        Up(() => process.Post(replica => replica.Receive(this, new Frames(frames))));
+    public void Send(byte[] frames) => Up(() =>
+    {
+        _unread.Enqueue(frames);
+        Read();
+    });
+
+    public void Readable() => world.Time.After(0, () =>
+    {
+        _waitsForRoom = false;
+        Read();
+    });
+
+    public void Evict(string reason)
+    {
+        SimViolationException.Unless(
+            _stalledDown, "admission", $"client {client.Id} reads its replies, but is closed: {reason}");
+        world.Harm?.OnLimit(reason);
+        Close(reason);
+    }
 
     /// <summary>The client leaves; the member hears of it, perhaps much later, or never.</summary>
     public void Leave(long delayUs)
@@ -107,7 +136,14 @@ internal sealed class SimConnection(SimWorld world, ISimClient client, SimProces
                 HostileChecker.OnOutput(bytes);
             }
 
-            Down(() => client.Receive(this, bytes));
+            Down(() =>
+            {
+                Account.Moved(bytes.Length);
+                CountUnsent(-bytes.Length);
+                client.Receive(this, bytes);
+            });
+            Account.IsSendBlocked = _stalledDown;
+            CountUnsent(bytes.Length);
         }
 
         if (_closing is { } reason)
@@ -121,7 +157,38 @@ internal sealed class SimConnection(SimWorld world, ISimClient client, SimProces
     /// <summary>The process has ended: the client's machine is told, if anything reaches it.</summary>
     public void Broken() => Down(() => client.Closed(this, "the member is gone"));
 
-    private void Disconnected() => process.Post(replica => replica.Disconnected(this));
+    // An ordinary client's requests never wait here, because no sweep keeps its session alive meanwhile.
+    private static ConnectionWindow WindowOf(bool isHostile) => isHostile
+        ? new(RequestBytes: 4_000, Requests: 100, ReplyBytes: 16_000, FreeBytes: 200)
+        : new(RequestBytes: int.MaxValue, Requests: int.MaxValue, ReplyBytes: 1_000, FreeBytes: 200);
+
+    private void Read()
+    {
+        while (!_waitsForRoom && _unread.TryPeek(out byte[]? bytes))
+        {
+            _waitsForRoom = client is SimHostile && !Account.MayRead(bytes.Length);
+            if (!_waitsForRoom)
+            {
+                var frames = new Frames(_unread.Dequeue(), Account);
+                Account.AddRequests(bytes.Length, count: 1);
+                process.Post(replica => replica.Receive(this, frames));
+            }
+        }
+    }
+
+    private void CountUnsent(int more)
+    {
+        if (Account.HoldReplies(_unsent += more))
+        {
+            process.Post(replica => replica.Drained(this));
+        }
+    }
+
+    private void Disconnected()
+    {
+        Account.Close();
+        process.Post(replica => replica.Disconnected(this));
+    }
 
     private void Up(Action arrive)
     {
@@ -143,7 +210,7 @@ internal sealed class SimConnection(SimWorld world, ISimClient client, SimProces
         }
     }
 
-    private sealed class Frames(byte[] bytes) : ClientFrames
+    private sealed class Frames(byte[] bytes, ClientAccount account) : ClientFrames
     {
         private bool _released;
 
@@ -153,6 +220,7 @@ internal sealed class SimConnection(SimWorld world, ISimClient client, SimProces
         {
             SimViolationException.Unless(!_released, "buffers", "frames were given back twice");
             _released = true;
+            account.RemoveRequests(bytes.Length, count: 1);
         }
     }
 }

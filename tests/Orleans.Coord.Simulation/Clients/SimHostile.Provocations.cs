@@ -40,7 +40,7 @@ internal sealed partial class SimHostile
         ("more watches", hostile => hostile.WatchMany()),
         ("identities", hostile => hostile.NameLongIdentity()),
         ("too many of its watches", hostile => hostile.FireMany()),
-        ("between two writes", hostile => hostile.ReadLongPathBetweenWrites()),
+        ("replies unread", hostile => hostile.StopReading()),
         (TurnWork, hostile => hostile.ReadMuch(isBetweenWrites: false)),
         (ApplyWork, hostile => hostile.SetOften()),
     ];
@@ -65,17 +65,10 @@ internal sealed partial class SimHostile
         }
     }
 
-    // Many reads would take several turns, and a fast disk finishes the first write meanwhile. Longer paths
-    // would weigh so much that the second write waits for them.
-    private void ReadLongPathBetweenWrites()
+    private void StopReading()
     {
-        Send(OpCode.SetData, RequestBody.Set(Calm, "", -1));
-        for (int i = 0; i < 8; i++)
-        {
-            Send(OpCode.Exists, RequestBody.Read(Long((i == 0 ? 8_180 : 1_015) - Limits.PathBytes), watch: false));
-        }
-
-        Send(OpCode.SetData, RequestBody.Set(Calm, "", -1));
+        _connection!.StopReading();
+        ReadMuch(isBetweenWrites: _random.OneIn(2));
     }
 
     private void JudgeMany()

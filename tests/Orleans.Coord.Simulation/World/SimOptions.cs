@@ -165,8 +165,8 @@ public sealed record SimOptions
     /// <summary>Clients that mean harm; with some of them, what entries may do is limited to very little.</summary>
     public int Hostiles { get; init; }
 
-    /// <summary>Whether a single watcher at another member slows a writer down.</summary>
-    public bool HasTinyCredits { get; init; }
+    /// <summary>Whether a few writes fill the write window, and overload a member.</summary>
+    public bool HasTinyWindow { get; init; }
 
     /// <summary>A bug planted in the code under test, to prove that the checkers bite.</summary>
     public PlantedBug Bug { get; init; }
@@ -267,6 +267,10 @@ public sealed record SimOptions
     /// <summary>The watches of one session, where hostile clients are.</summary>
     internal static int TinyWatches => 60;
 
+    /// <summary>Budgets that a few requests fill, and a patience that is short beside a session.</summary>
+    internal static ClientBudgets TinyBudgets(int replyBytes) =>
+        new(requestBytes: 30_000, replyBytes) { PatienceMs = 200 };
+
     /// <summary>How much history a member has: small blocks, so that they are used again and again.</summary>
     internal ChangeLimits HistoryLimits => new()
     {
@@ -306,13 +310,14 @@ public sealed record SimOptions
         AlwaysPrefetch = true,
         // A session that is a member's only watcher may have one more, and a write has at most 16.
         MaxEntryEvents = Hostiles > 0 ? 14 : null,
-        CreditEvents = HasTinyCredits ? 3 : CoordLimits.CreditEvents,
-        MaxLeadBytes = HasTinyCredits ? 512 : CoordLimits.MaxLeadBytes,
+        WindowWork = HasTinyWindow ? 8_000 : 4_000_000,
+        OverloadWork = HasTinyWindow ? 10_000 : 100_000_000,
+        MaxLeadBytes = HasTinyWindow ? 512 : CoordLimits.MaxLeadBytes,
         ApplyWork = Hostiles > 0 ? TinyApplyWork : long.MaxValue,
-        TurnWork = Hostiles > 0 ? TinyTurnWork : ReadBudget.DefaultTurnWork,
+        TurnWork = Hostiles > 0 ? TinyTurnWork : Cost.Turn,
         MaxReplyBytes = Hostiles > 0 ? TinyReplyBytes : 64 << 20,
         Watches = Hostiles > 0 ? new() { MaxOfSession = TinyWatches } : new(),
-        HeavyWriteZnodes = Hostiles > 0 ? 6 : CoordLimits.HeavyWriteZnodes,
+        Budgets = Hostiles > 0 ? TinyBudgets(replyBytes: TinyReplyBytes) : new(requestBytes: 0, replyBytes: 0),
         DigestEvery = 8,
         MaxEntryBytes = EntryBytes,
         SnapshotSliceZnodes = SnapshotSlice,

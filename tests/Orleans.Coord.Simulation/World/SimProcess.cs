@@ -56,8 +56,10 @@ internal sealed class SimProcess : ILogStoreObserver, IPeerTransport, IPeerMemor
             _log = new ObservedLog(_directory.Log, OnAppended);
             var id = new ReplicaId((byte)member.Id);
             ReplicaOptions usual = world.Options.ReplicaOptions(id, voters, world.NewSecret());
+            ReplicaOptions options = world.IsStrained ? SimStrain.Add(usual, world.Seed) : usual;
+            Budgets = options.Budgets!;
             Replica = Replica.Open(
-                (world.IsStrained ? SimStrain.Add(usual, world.Seed) : usual) with { PeerMemory = this },
+                options with { PeerMemory = this },
                 _log,
                 _directory.Snapshots,
                 world.Options.Members == 1 && !world.Options.HasOperator ? null : this,
@@ -77,6 +79,8 @@ internal sealed class SimProcess : ILogStoreObserver, IPeerTransport, IPeerMemor
     public int Id => _member.Id;
 
     public Replica Replica { get; }
+
+    public ClientBudgets Budgets { get; }
 
     public ulong Incarnation { get; }
 

@@ -28,11 +28,12 @@ internal static class SimStrain
             SnapshotLogBytes = group.OneIn(3) ? 1 << 30 : usual.SnapshotLogBytes,
             LowDiskLogBytes = group.OneIn(3) ? 1000 : usual.LowDiskLogBytes,
             MaxEntryBytes = group.OneIn(4) ? 150 : usual.MaxEntryBytes,
-            CreditEvents = group.OneIn(3) ? 3 : usual.CreditEvents,
+            WindowWork = group.OneIn(3) ? 4_000 : usual.WindowWork,
             MaxLeadBytes = group.OneIn(3) ? 512 : usual.MaxLeadBytes,
             TurnWork = group.OneIn(3) ? SimOptions.TinyTurnWork : usual.TurnWork,
             ApplyWork = member.OneIn(3) ? usual.ApplyWork : 1,
             SnapshotMemoryBytes = member.OneIn(2) ? 0 : long.MaxValue,
+            Budgets = member.OneIn(3) ? SimOptions.TinyBudgets(replyBytes: 400) : usual.Budgets,
         };
     }
 

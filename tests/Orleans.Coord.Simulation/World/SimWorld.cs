@@ -68,7 +68,7 @@ public sealed class SimWorld
         {
             Hostiles = HostileClients,
             AppendBytes = Math.Max(drawn.AppendBytes, LeastHostileAppend),
-            HasTinyCredits = seed % 3 == 0,
+            HasTinyWindow = seed % 3 == 0,
         };
     }
 

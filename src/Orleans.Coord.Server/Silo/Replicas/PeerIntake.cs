@@ -18,6 +18,9 @@ internal sealed partial class PeerIntake(ILogger logger)
     private long _dropped;
     private bool _isReported;
 
+    /// <summary>The limit.</summary>
+    public long MaxBytes { get; set; } = CoordLimits.MaxQueuedPeerBytes;
+
     /// <summary>How many messages were dropped.</summary>
     public long Dropped => Volatile.Read(ref _dropped);
 
@@ -27,7 +30,7 @@ internal sealed partial class PeerIntake(ILogger logger)
         bytes += LetterBytes;
         (long own, long all) = Add(from, bytes);
         if (own <= CoordLimits.SureQueuedPeerBytes
-            || (own <= CoordLimits.MaxQueuedPeerBytes / 2 && all <= CoordLimits.MaxQueuedPeerBytes))
+            || (own <= MaxBytes / 2 && all <= MaxBytes))
         {
             return true;
         }

@@ -33,7 +33,6 @@ internal sealed class ReplicaHost : IAsyncDisposable
     private const int LongestSleep = 10;
     private const int LongestSleepAlone = 25;
     private const int SecretBytes = 32;
-    private const int LeastUnsyncedBytes = 32 << 20;
 
     // A database takes long for a megabyte. Small writes pass what is larger than this.
     private const int StoredEntryBytes = 320 << 10;
@@ -63,7 +62,11 @@ internal sealed class ReplicaHost : IAsyncDisposable
         PeerSettings = new PeerSettings(settings, loggers.CreateLogger("Orleans.Coord.Replica"));
         _notes = new MemberNotes(Elections, _witness, PeerSettings);
         Pump = new ReplicaPump(
-            loggers.CreateLogger("Orleans.Coord.Storage"), directory, meters, Watch, Elections, _witness, _notes);
+            loggers.CreateLogger("Orleans.Coord.Storage"), directory, meters, Watch, Elections, _witness, _notes)
+        {
+            Budgets = MemoryPlan.Budgets(settings),
+            PeerQueueBytes = MemoryPlan.PeerQueueBytes(settings),
+        };
         Sockets = new SocketPoller(Pump);
     }
 
@@ -152,8 +155,8 @@ internal sealed class ReplicaHost : IAsyncDisposable
         Task<CoordStateMachine?> tree = _tree!;
         _tree = null;
         Replica replica = Replica.Open(
-            options with { ApplyMeter = Meters, Witness = _witness, Notes = _notes }, Directory.Log,
-            Directory.Snapshots, links is null ? null : Pump.BehindReplies(links),
+            options with { ApplyMeter = Meters, Witness = _witness, Notes = _notes, Budgets = Pump.Budgets },
+            Directory.Log, Directory.Snapshots, links is null ? null : Pump.BehindReplies(links),
             new SplitMix64(BinaryPrimitives.ReadUInt64LittleEndian(seed)), _clock.Now(),
             () => tree.GetAwaiter().GetResult());
         if (joins && options.Voters.Count == 1 && replica.Raft.Configuration.Equals(QuorumConfig.Create([options.Id])))
@@ -254,8 +257,7 @@ internal sealed class ReplicaHost : IAsyncDisposable
         LargeBuffers = LargeBuffers.Shared,
         MaxSessions = settings.MaxSessions,
         MaxTreeBytes = settings.UsableTreeBytes,
-        // The other half is for clients, buffers and garbage.
-        SnapshotMemoryBytes = settings.Memory.Bytes / 2,
+        SnapshotMemoryBytes = MemoryPlan.SnapshotBytes(settings),
         MaxInboundStateBytes = TreeMemory.InboundLimitFor(settings.UsableTreeBytes),
         Watches = new WatchLimits
         {
@@ -281,21 +283,13 @@ internal sealed class ReplicaHost : IAsyncDisposable
             () => Replica.ReadTree(directory.Snapshots), CancellationToken.None, TaskCreationOptions.LongRunning,
             TaskScheduler.Default);
 
-    private static RaftOptions RaftOptionsOf(CoordSettings settings)
+    private static RaftOptions RaftOptionsOf(CoordSettings settings) => MemoryPlan.LogOptions(settings) with
     {
-        // A leader must not hand over because of one large write.
-        long leastUnsynced = Math.Max(LeastUnsyncedBytes, 4L * settings.MaxFrameBytes);
-        var full = new RaftOptions();
-        return full with
-        {
-            ElectionTicks = settings.ElectionTimeoutMs / TickMsOf(settings),
-            HeartbeatTicks = settings.HeartbeatIntervalMs / TickMsOf(settings),
-            // Another owner may take over the records at any time.
-            ConfirmReadsByWrite = settings.IsInGrainStorage,
-            MaxUnsyncedBytes = settings.Memory.Fit(full.MaxUnsyncedBytes, leastUnsynced),
-            MaxUnappliedBytes = settings.Memory.Fit(full.MaxUnappliedBytes, full.MaxInflightBytes),
-        };
-    }
+        ElectionTicks = settings.ElectionTimeoutMs / TickMsOf(settings),
+        HeartbeatTicks = settings.HeartbeatIntervalMs / TickMsOf(settings),
+        // Another owner may take over the records at any time.
+        ConfirmReadsByWrite = settings.IsInGrainStorage,
+    };
 
     private static WalOptions WalOptionsOf(CoordSettings settings) => new()
     {

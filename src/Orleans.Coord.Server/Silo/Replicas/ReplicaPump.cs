@@ -27,7 +27,7 @@ namespace Orleans.Coord.Server.Silo;
 internal sealed partial class ReplicaPump(
     ILogger logger, DataDirectory directory, SiloMeters meters, GroupWatch watch, ElectionWatch elections,
     RequestWitness witness, MemberNotes notes)
-    : ICoordFrontend, IPeerObserver, ILogStoreObserver, IRoundObserver, IThreadPoolWorkItem
+    : IBudgetedFrontend, IPeerObserver, ILogStoreObserver, IRoundObserver, IThreadPoolWorkItem
 {
     // Every client waits while a turn runs, so turns above this are counted.
     private const int LongTurnMs = 50;
@@ -63,6 +63,12 @@ internal sealed partial class ReplicaPump(
     private bool _stopped;
     private bool _frozen;
     private readonly PeerIntake _peers = new(logger);
+
+    /// <summary>What the replica's connections hold.</summary>
+    public ClientBudgets Budgets { get; init; } = new(requestBytes: 0, replyBytes: 0);
+
+    /// <summary>The bytes of messages from other members that may wait.</summary>
+    public long PeerQueueBytes { init => _peers.MaxBytes = value; }
 
     /// <summary>
     /// The number of turns above 50 ms, and the longest turn in milliseconds. Read it in one of the replica's turns.
@@ -304,7 +310,7 @@ internal sealed partial class ReplicaPump(
 
         if (isFull)
         {
-            // Thousands of sockets may wait, unseen by the replica's fair lines. So this thread only reads.
+            // Thousands of sockets may wait, unseen by the replica's scheduler. So this thread only reads.
             _standby.Post(this);
         }
         else if (isSmall && directory.TryBorrowWriter())

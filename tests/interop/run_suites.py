@@ -23,6 +23,7 @@ SUITES = {
     "kazoo": ("kazoo_suite.py", 20),
     "hostile": ("hostile.py", 40),
     "hostile-peers": ("hostile_peers.py", 25),
+    "admission": ("admission.py", 20),
     "diskless": ("diskless.py", 20),
     "dotnet": ("dotnet_client.py", 20),
     "import": ("importing.py", 40),
@@ -58,7 +59,9 @@ SUITES = {
     "tls": ("tls.py", 10),
     "zkcli": ("zkcli.py", 10),
     "cclient": ("cclient.py", 10),
-    "others": ("others.py", 10),
+    "others": ("others.py", 20),
+    "secured": ("secured.py", 10),
+    "clickhouse": ("clickhouse.py", 20),
     "kazoo-orleans": ("kazoo_suite.py", 30, "--orleans"),
     "upgrade": ("upgrading.py", 30),
     "portable": ("portable.py", 40),
@@ -66,18 +69,10 @@ SUITES = {
     "kubernetes": ("kubernetes.py", 60),
     "production": ("production.py", 60),
     "site": ("docs_site.py", 30),
-    "crowds": ("crowds.py", 20),
-    "bursts": ("bursts.py", 20),
-    "prepared": ("prepared.py", 30),
-    "herds": ("herds.py", 20),
-    "growth": ("growth.py", 40),
     "fulltrees": ("fulltrees.py", 40),
     "disks": ("disks.py", 20),
     "mistakes": ("mistakes.py", 20),
-    "lagging": ("lagging.py", 10),
-    "floods": ("floods.py", 20),
     "own-cluster": ("own_cluster.py", 60),
-    "neighbours": ("neighbours.py", 40),
 }
 # Clients against three silos of an Orleans cluster.
 ORLEANS = [name for name, (_, _, *options) in SUITES.items() if "--orleans" in options]
@@ -85,8 +80,7 @@ ORLEANS = [name for name, (_, _, *options) in SUITES.items() if "--orleans" in o
 AT_ONCE = 4
 LONG_AT_ONCE = 3
 # With `--long` these report waits. So silos must run as they do for users, without the shortcuts of `tests/run`.
-MEASURING = {"hostile", "crowds", "floods", "neighbours", "bursts", "memory", "lagging", "growth", "fulltrees",
-             "herds", "prepared"}
+MEASURING = {"hostile", "admission", "memory", "fulltrees"}
 SHORTCUTS = {"DOTNET_TieredPGO", "DOTNET_EnableWriteXorExecute"}
 # With `--long` these have the machine to themselves. They measure, or they build and so change the others' programs.
 ALONE = MEASURING | {"import", "released-programs", "packages", "shipping", "portable", "production",
@@ -95,15 +89,15 @@ ALONE = MEASURING | {"import", "released-programs", "packages", "shipping", "por
 LONG_ONLY = {"released-programs", "portable",
              "others", "applications", "upgrade", "shipping", "kubernetes", "production", "site", "packages", "samples",
              "dashboard", "operating", "recovery", "backup", "chaos", "diskless", "dotnet-orleans", "kazoo-orleans",
-             "clouds",
-             "zkcli-orleans", "cclient-orleans", "neighbours", "crowds", "floods", "bursts", "disks", "lagging",
-             "mistakes", "conformance-orleans", "growth", "fulltrees", "herds", "prepared",
+             "clouds", "secured", "clickhouse",
+             "zkcli-orleans", "cclient-orleans", "disks", "mistakes", "conformance-orleans", "fulltrees",
              "own-cluster"}
 # What `--long` adds.
 LONGER = {
     "kill9": ["--rounds", "100"],
     "malformed": ["--connections", "5000"],
     "hostile": ["--long"],
+    "admission": ["--long"],
     "hostile-peers": ["--long"],
     "ensemble": ["--long"],
     "grid": ["--long"],
@@ -125,6 +119,8 @@ LONGER = {
 KAZOO = ("zookeeper", "python3-kazoo")
 NEEDS = {
     "kazoo_suite.py": ("python3-kazoo", "python3-pytest", "python3-mock", "python3-objgraph"),
+    "secured.py": ("zookeeper", "python3-kazoo", "python3-pytest", "python3-mock", "python3-objgraph", "krb5-kdc",
+                   "krb5-admin-server", "krb5-user", "python3-kerberos", "python3-pure-sasl", "default-jdk-headless"),
     "zkcli.py": ("zookeeper",),
     "cclient.py": ("zookeeper-bin", "libzookeeper-mt-dev", "gcc", "libc6-dev"),
     "importing.py": KAZOO,

@@ -4,7 +4,7 @@
     - name: Quick start
       href: QUICKSTART.md
     - name: From ZooKeeper
-      href: FROM-ZOOKEEPER.md
+      href: MIGRATING.md
     - name: From Orleans
       href: FROM-ORLEANS.md
     - name: Glossary
@@ -74,8 +74,8 @@
       href: STORAGE.md
     - name: Security
       href: SECURITY.md
-    - name: Migrating from ZooKeeper
-      href: MIGRATING.md
+    - name: Logins and Kerberos
+      href: LOGINS.md
 - name: Reference
   expanded: true
   items:
@@ -87,8 +87,12 @@
       href: SETTINGS.md
     - name: Limits
       href: LIMITS.md
+    - name: Admission
+      href: ADMISSION.md
     - name: Messages
       href: MESSAGES.md
+    - name: Clients that were tested
+      href: CLIENTS.md
     - name: Differences from ZooKeeper
       href: DIVERGENCE.md
     - name: Extensions of the protocol

@@ -24,7 +24,7 @@ if (args is not [("silo" or "count" or "znodes") and var role, .. var options])
 
 HostApplicationBuilder builder = Host.CreateApplicationBuilder(options);
 builder.Logging.SetMinimumLevel(LogLevel.Warning);
-IConfiguration given = builder.Configuration;
+ConfigurationManager given = builder.Configuration;
 if (role == "silo")
 {
     builder.UseOrleans(silo => silo.UseCoordCluster(cluster =>

@@ -85,7 +85,8 @@ internal static class UpCommand
         if (parsed.GetValue(Address) is { } address)
         {
             // In a cluster, the address for clients follows from the member's.
-            bool namesMember = address != "*" && !string.IsNullOrWhiteSpace(configuration["Coord:Cluster"]);
+            bool namesMember = address is not ("*" or "0.0.0.0" or "::")
+                && !string.IsNullOrWhiteSpace(configuration["Coord:Cluster"]);
             configuration[namesMember ? "Coord:MemberAddress" : "Coord:ClientAddress"] = address;
         }
 

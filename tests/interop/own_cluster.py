@@ -403,6 +403,16 @@ def follow_the_page(kind):
         site.check_writes(d)
         assert "--key" in finish(CLI, "member", "remove", 4, "--servers", "a.example:2181", codes=range(1, 256))
 
+        # Any group can become a cluster without a database, with one stop of all members.
+        if kind is not Cluster:
+            for machine in (a, b, d):
+                machine.stop()
+            for machine in (a, b, d):
+                machine.up("--cluster", "a.example,b.example,4=d.example", "--key", site.key)
+            site.await_config("server.1=a.example:2888", "server.2=b.example:2888", "server.4=d.example:2888")
+            site.check_writes(d)
+            cluster.call()
+
 
 def test_page_with_cluster():
     """the procedures of MEMBERSHIP.md work with Cluster"""
@@ -435,8 +445,8 @@ def test_bad_input():
         d.up("--cluster", LIST, *key).await_refusal(r"cannot tell which member it is.*10\.8\.0\.4.*--join")
         d.up("--join", "a.example", "--key", other).await_refusal("key is not that of a.example")
         assert "key is not that of" in finish(SAMPLE, "znodes", "--members", LIST, "--key", other, codes=None)
-        assert "--key must be" in finish(CLI, "member", "remove", 3, "--servers", "a.example:2181", "--key", other,
-                                         codes=range(1, 256))
+        assert "must be the key" in finish(CLI, "member", "remove", 3, "--servers", "a.example:2181", "--key", other,
+                                           codes=range(1, 256))
         with contextlib.closing(a.client()) as stranger:
             assert stranger.call(zkwire.put("/zookeeper/orleans/coord/silos", b"")).error == -102
 

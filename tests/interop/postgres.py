@@ -184,6 +184,22 @@ def test_silos(database):
 
 
 @suite.long_only
+def test_no_primary(database):
+    """a silo on its own disk serves while none of its database's hosts is the primary, and joins later"""
+    hosts = database.setting().replace("Host=127.0.0.1", "Host=127.0.0.1,localhost")
+    settings = [hosts + ";Target Session Attributes=read-write", "Coord:ClusterId=standbys"]
+    database.query("ALTER DATABASE postgres SET default_transaction_read_only = on")
+    with servers.Server("coord", settings).launched() as silo:
+        try:
+            suite.eventually(lambda: "No suitable host" in silo.log_tail(), "the silo to try the hosts")
+            suite.eventually(lambda: not silo.running or answers(silo), "the silo to serve")
+            assert silo.running, silo.log_tail()
+        finally:
+            database.query("BEGIN READ WRITE; ALTER DATABASE postgres RESET default_transaction_read_only; COMMIT")
+        silo.wait_ready()
+
+
+@suite.long_only
 def test_cold_start(database):
     """three silos restart while their database is down or read-only: they serve, end dead sessions, and join later"""
     def joined():

@@ -42,7 +42,7 @@ internal static class Failures
                 + "shows who has access.",
             CoordErrorCode.AuthFailed =>
                 "The server refuses the credentials in --auth (or COORD_AUTH). Write SCHEME:CREDENTIALS, for instance "
-                + "digest:USER:PASSWORD.",
+                + "digest:USER:PASSWORD. If you use --key, it must be the key of these members.",
             CoordErrorCode.SessionClosedRequireSaslAuth =>
                 "The server accepts only authenticated sessions. Pass credentials with --auth or COORD_AUTH.",
             CoordErrorCode.InvalidAcl =>

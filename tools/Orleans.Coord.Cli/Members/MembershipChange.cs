@@ -48,9 +48,6 @@ internal static class MembershipChange
         CoordErrorCode.ReconfigDisabled =>
             "That server lets only the holder of the ensemble's key change the members: pass --key FILE. To let a "
             + "super user do it, start the silos with Coord:ReconfigEnabled=true.",
-        CoordErrorCode.AuthFailed =>
-            "The server refuses the credentials. --key must be the key of these members, which must all run this "
-            + "release.",
         CoordErrorCode.NoAuth =>
             "Only the super user may do that: --key FILE with the ensemble's key, or --auth super:PASSWORD. The silos' "
             + "setting Coord:SuperDigest holds that digest, which `coord member digest super:PASSWORD` prints.",

@@ -16,6 +16,11 @@ internal static class HeapPages
     /// <summary>Has no effect if the system has no such pages, or does not show where the heap is.</summary>
     public static void Enlarge()
     {
+        if (!OperatingSystem.IsLinux())
+        {
+            return;
+        }
+
         byte[] sample = GC.AllocateUninitializedArray<byte>(1, pinned: true);
         nint address = Marshal.UnsafeAddrOfPinnedArrayElement(sample, 0);
         try
@@ -25,7 +30,7 @@ internal static class HeapPages
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // Some containers hide /proc. Other systems have none.
+            // Some containers hide /proc.
         }
     }
 

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Logging;
 using Orleans.Coord.Replication;
 
 namespace Orleans.Coord.Gateway;
@@ -8,7 +9,7 @@ internal sealed record GatewayContext(
     ICoordFrontend Frontend,
     BufferPools Pools,
     GatewayCounters Counters,
-    ConnectionLog Log,
+    ILogger Log,
     ConnectionTable Connections,
     FourLetterAnswers Words,
     TlsAcceptor? Tls,

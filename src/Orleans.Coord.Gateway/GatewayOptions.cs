@@ -100,12 +100,6 @@ public sealed partial record GatewayOptions
     /// <summary>How long a closed connection's last bytes, or a word's long answer, may take to send.</summary>
     internal TimeSpan DrainTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>
-    /// The most lines per second about closed connections. The rest is only counted, so nobody can flood the log.
-    /// A quarter of them is kept for reasons that are new in that second.
-    /// </summary>
-    public int MaxLogLinesPerSecond { get; init; } = 20;
-
     /// <summary>The four-letter words that are answered; <c>*</c> means all.</summary>
     public IReadOnlyList<string> FourLetterWords { get; init; } =
         ["ruok", "srvr", "stat", "mntr", "conf", "cons", "envi", "isro", "wchs", "dump"];

@@ -57,7 +57,7 @@ public sealed partial class GatewayServer : IAsyncDisposable
             frontend,
             pools,
             counters,
-            new ConnectionLog(_logger, options.MaxLogLinesPerSecond),
+            _logger,
             connections,
             new FourLetterAnswers(reports),
             options.Tls is null ? null : new TlsAcceptor(options.Tls, why => GatewayLog.OldCertificates(_logger, why)),
@@ -289,8 +289,6 @@ public sealed partial class GatewayServer : IAsyncDisposable
                     // Otherwise the replica does it.
                     _context.Budgets.Sweep(now);
                 }
-
-                _context.Log.NextSecond();
             }
         }
         catch (OperationCanceledException)

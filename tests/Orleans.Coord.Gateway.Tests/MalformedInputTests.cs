@@ -178,21 +178,4 @@ public sealed class MalformedInputTests
         await Eventually.TrueAsync(() => gateway.Log.Has(114, "planted"), "the fault is logged");
         await gateway.AssertHealthyAsync();
     }
-
-    [Fact]
-    public async Task The_log_cannot_be_flooded()
-    {
-        await using GatewayFixture gateway = await GatewayFixture.StartAsync(
-            new GatewayOptions { MaxLogLinesPerSecond = 5 });
-        for (int round = 0; round < 100; round++)
-        {
-            using TestClient client = await gateway.OpenAsync();
-            await client.TrySendAsync(Wire.Length(-1));
-            await client.ReadToEndAsync();
-        }
-
-        await Eventually.TrueAsync(() => gateway.Log.Count(115) > 0, "the lines left out are reported");
-        Assert.Equal(100, gateway.Server.Counters.ConnectionsMalformed);
-        Assert.True(gateway.Log.Count(MalformedEvent) < 100);
-    }
 }

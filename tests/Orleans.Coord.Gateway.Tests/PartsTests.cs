@@ -1,5 +1,4 @@
 using System.Net;
-using Microsoft.Extensions.Logging;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Replication;
 
@@ -196,69 +195,6 @@ public sealed class PartsTests
         // From now on it makes no room for others.
         table.Spoke(admission);
         return admission;
-    }
-
-    [Fact]
-    public void The_log_writes_so_many_lines_a_second_and_counts_the_rest()
-    {
-        var lines = new TestLog();
-        var log = new ConnectionLog(lines, maxLinesPerSecond: 2);
-        log.Malformed(_client, "one");
-        log.Closed(_client, "two");
-        log.Refused(_client, "three");
-        log.Fault(_client, new InvalidOperationException("four"));
-        Assert.Equal([111, 112], lines.Lines.Select(line => line.Id));
-        log.NextSecond();
-        Assert.True(lines.Has(115, "2 more lines"));
-        log.NextSecond();
-        Assert.Equal(1, lines.Count(115));
-        log.Refused(_client, "five");
-        Assert.True(lines.Has(110, "five"));
-    }
-
-    [Fact]
-    public void A_flood_of_one_reason_hides_no_other_reason()
-    {
-        var lines = new TestLog();
-        var log = new ConnectionLog(lines, maxLinesPerSecond: 20);
-        for (int i = 0; i < 1000; i++)
-        {
-            log.HandshakeFailed(_client, $"it hung up after {i} bytes");
-        }
-
-        log.HandshakeFailed(_client, "its certificate has expired");
-        log.RequestRefused(_client, "too many watches");
-        log.NextSecond();
-        Assert.True(lines.Has(121, "has expired"));
-        Assert.True(lines.Has(124, "too many watches"));
-        Assert.True(lines.Has(115, "985 more lines"));
-    }
-
-    [Fact]
-    public void Refused_requests_are_logged_once_in_a_row_and_leave_lines_for_faults()
-    {
-        var lines = new TestLog();
-        var log = new ConnectionLog(lines, maxLinesPerSecond: 4);
-        foreach (string reason in (string[])["one", "one", "two", "one", "two", "one"])
-        {
-            log.RequestRefused(_client, reason);
-        }
-
-        log.Fault(_client, "a defect");
-        Assert.Equal([124, 124, 118], lines.Lines.Select(line => line.Id));
-        Assert.True(lines.Has(124, "two"));
-    }
-
-    [Fact]
-    public void Lines_that_nobody_wants_take_no_room_and_are_not_told_of()
-    {
-        var lines = new TestLog { Least = LogLevel.Information };
-        var log = new ConnectionLog(lines, maxLinesPerSecond: 1);
-        log.Closed(_client, "one");
-        log.Closed(_client, "two");
-        log.Refused(_client, "three");
-        log.NextSecond();
-        Assert.Equal([110], lines.Lines.Select(line => line.Id));
     }
 
     [Fact]

@@ -6,6 +6,7 @@ using System.Security.Cryptography.X509Certificates;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.Logging;
 
 namespace Orleans.Coord.Gateway;
 
@@ -20,7 +21,7 @@ namespace Orleans.Coord.Gateway;
 /// Called with the reason if changed files cannot be used. The old ones then stay in use.
 /// </param>
 internal sealed class AdminWire(
-    GatewayOptions options, ConnectionLog log, GatewayCounters counters, Action<string> complain)
+    GatewayOptions options, ILogger log, GatewayCounters counters, Action<string> complain)
 {
     // An HTTP client cannot guess from a closed connection that it should have used TLS.
     private static readonly byte[] _useTls =

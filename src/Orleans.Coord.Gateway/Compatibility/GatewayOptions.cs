@@ -19,4 +19,9 @@ public sealed partial record GatewayOptions
     [Obsolete("All unsent output shares one budget, UnsentBytesOfAll.")]
     [EditorBrowsable(EditorBrowsableState.Never)]
     public int UnsentBytesToClose { get; init; } = 64 * 1024 * 1024;
+
+    /// <summary>Has no effect.</summary>
+    [Obsolete("A server limits all its log lines in one place. Without one, limit them in the logger.")]
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int MaxLogLinesPerSecond { get; init; } = 20;
 }

@@ -63,7 +63,7 @@ internal sealed partial class ClientConnection
         else if (kind == ClosingKind.Fault && _closeReason is null)
         {
             _gateway.Counters.AddFault();
-            _gateway.Log.Fault(RemoteEndPoint, reason);
+            _gateway.Log.ReplicaFault(RemoteEndPoint, reason);
         }
         else if (kind == ClosingKind.Mismatch && _closeReason is null)
         {

@@ -822,7 +822,7 @@ def test_orleans_key():
         coord("key", "new", other)
         late = group.silos[3] = group.silo(group, 3)
         late.start(f"Coord:EnsembleKeyFile={other}")
-        group.wait(lambda: re.search("Orleans' connection .* key is not the same", late.log.read_text()), "its refusal")
+        group.wait(lambda: late.says("key is not the same"), "its refusal")
         late.kill()
         late.start()
         group.wait(lambda: _tried_again(group) and late.mode() in ("leader", "follower"), "the silo with the right key")

@@ -10,6 +10,7 @@ import itertools
 import json
 import os
 import re
+import select
 import shutil
 import signal
 import socket
@@ -449,6 +450,12 @@ def test_bad_input():
                                            codes=range(1, 256))
         with contextlib.closing(a.client()) as stranger:
             assert stranger.call(zkwire.put("/zookeeper/orleans/coord/silos", b"")).error == -102
+
+        with contextlib.ExitStack() as ends:
+            idle = [ends.enter_context(socket.create_connection((a.address, 30000), DEADLINE)) for _ in range(200)]
+            suite.eventually(lambda: select.select(idle, [], [], 0)[0], "the first idle connections to be closed")
+            assert idle[-1] not in select.select(idle, [], [], 0)[0], "they were kept until their time was over"
+            Cluster(site).call()
 
 
 def test_addresses():

@@ -17,26 +17,52 @@ namespace Orleans.Coord.Server.Clustered;
 /// <param name="serverName">What a dialling side sends as the server's name. Nobody checks it.</param>
 internal sealed class OrleansTls(PeerCertificates certificates, string serverName = EnsembleCertificate.HostName)
 {
+    // Orleans accepts any number of connections. Idle ones must not use up the descriptors that the log needs.
+    private const int MaxHandshakes = 128;
+
     /// <summary>Protects the connections between silos.</summary>
     public void ProtectSilos(SiloConnectionOptions connections)
     {
-        connections.ConfigureSiloInboundConnection(AcceptSilo);
+        connections.ConfigureSiloInboundConnection(port => LimitHandshakes(port, AcceptSilo));
         connections.ConfigureSiloOutboundConnection(Dial);
     }
 
     /// <summary>Does the same in a cluster that may still have silos without TLS for a key.</summary>
     public void ProtectSilos(SiloConnectionOptions connections, LegacyLinks legacy, ILogger logger)
     {
-        connections.ConfigureSiloInboundConnection(port => legacy.Accept(port, AcceptSilo, logger));
+        connections.ConfigureSiloInboundConnection(
+            port => LimitHandshakes(port, inner => legacy.Accept(inner, AcceptSilo, logger)));
         connections.ConfigureSiloOutboundConnection(port => legacy.Dial(port, Dial, logger));
     }
 
     /// <summary>Protects the port for Orleans clients.</summary>
-    public void ProtectGateway(SiloConnectionOptions connections) => connections.ConfigureGatewayInboundConnection(
-        port => port.UseServerTls(Options((shown, chain) => certificates.Current.Trust.RefuseClient(shown, chain))));
+    public void ProtectGateway(SiloConnectionOptions connections) =>
+        connections.ConfigureGatewayInboundConnection(port => LimitHandshakes(port, AcceptClient));
 
     /// <summary>Protects a connection that a silo or an Orleans client opens to a silo.</summary>
     public void Dial(IConnectionBuilder connection) => connection.UseClientTls(Options(RefuseSilo));
+
+    private static void LimitHandshakes(IConnectionBuilder port, Action<IConnectionBuilder> authenticate)
+    {
+        var unauthenticated = new Strangers<ConnectionContext>(MaxHandshakes);
+        port.Use(next => async connection =>
+        {
+            unauthenticated.Add(connection, connection.RemoteEndPoint)?.Abort();
+            try
+            {
+                await next(connection);
+            }
+            finally
+            {
+                unauthenticated.Remove(connection);
+            }
+        });
+        authenticate(port);
+        port.Use(next => connection => unauthenticated.Remove(connection) ? next(connection) : Task.CompletedTask);
+    }
+
+    private void AcceptClient(IConnectionBuilder port) =>
+        port.UseServerTls(Options((shown, chain) => certificates.Current.Trust.RefuseClient(shown, chain)));
 
     private void AcceptSilo(IConnectionBuilder port) => port.UseServerTls(Options(RefuseSilo));
 

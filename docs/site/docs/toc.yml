@@ -51,6 +51,12 @@
           href: recipes/tree-cache.md
         - name: Hosting
           href: recipes/hosting.md
+        - name: Singleton grain
+          href: recipes/singleton.md
+        - name: Jobs
+          href: recipes/jobs.md
+        - name: Lease
+          href: recipes/lease.md
     - name: Orleans
       href: ORLEANS.md
     - name: Packages

@@ -209,6 +209,12 @@ def add_watch(path, recursive=False):
     return ADD_WATCH, zkwire.text(path) + zkwire.integer(int(recursive))
 
 
+def as_sdk(client):
+    """After this read, a watch beyond a limit is refused with a code, as for our SDK. Other clients are closed."""
+    client.must(zkwire.get("/zookeeper/coord"))
+    return client
+
+
 def set_watches(paths):
     return zkwire.SET_WATCHES, (struct.pack(">q", 0) + zkwire.vector([])
                                 + zkwire.vector([zkwire.text(path) for path in paths]) + zkwire.vector([]))
@@ -505,7 +511,7 @@ def attack_watches(group):
     """watches are limited for each session, and go with its connection"""
     clients = []
     for number in range(5):
-        client = group.client(number)
+        client = as_sdk(group.client(number))
         for first in range(0, 20_000, 5000):
             client.must(set_watches(f"/none/{number}/{index:08}" for index in range(first, first + 5000)))
         assert client.call(zkwire.exists("/one/more", watch=True)).error == THROTTLED

@@ -72,6 +72,7 @@ def large_writes(crowd):
 def watches(crowd):
     """clients set watches with long and short paths"""
     def watch(client, number):
+        hostile.as_sdk(client)
         length, count = (16_000, 50) if number < 8 else (1, 5000)
         for first in range(0, count * 100, count):
             client.send(*(zkwire.exists(f"/{number}-{first + index}" + "w" * length, watch=True)

@@ -381,7 +381,7 @@ def test_keyboard(coord, server, folder):
         assert shell.finish() == 0, shell.shown
     with coord.on_terminal("shell", environment=state) as shell:
         shell.expect("/> ")
-        shell.type("\x10\x10\r")
+        shell.type("\x10\x1bOA\r")
         shell.expect("hidden")
     assert (folder / "coord/history").read_text().splitlines()[:2] == ["get /keys-only ", "pwd "]
 
@@ -429,6 +429,7 @@ def test_million(coord, server, folder):
         large = Coord(silo, "--timeout", "3m")
         with large.on_terminal("load", given, environment=heap) as screen:
             screen.expect("loading")
+            suite.eventually(lambda: large.run("stat", "/big/n0001000")[0] == 0, "the first znodes")
             screen.type("\x03")
             assert screen.finish() == 130 and "run the same command with --skip" in screen.shown, screen.shown[-1000:]
         run("load", given, "--skip", result="left as they were")

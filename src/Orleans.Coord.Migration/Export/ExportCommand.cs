@@ -128,7 +128,8 @@ internal static class ExportCommand
         }
 
         string[] auth = LiveZooKeeper.Credentials(parsed.GetValue(Auth));
-        var live = new LiveImport(source, auth, null, 0, new ProgressBar(Console.Error)) { Top = top };
+        using var progress = new ProgressBar(Console.Error);
+        var live = new LiveImport(source, auth, null, 0, progress) { Top = top };
         TreeImport tree = live.ReadTree();
         if (!tree.Contains(System.Text.Encoding.UTF8.GetBytes(top)))
         {

@@ -96,9 +96,10 @@ internal static class ImportCommand
     {
         bool isCheck = parsed.GetValue(Check);
         var data = NewData.Of(parsed, isCheck);
-        var progress = new ProgressBar(Console.Error);
+        using var progress = new ProgressBar(Console.Error);
         string? spool = isCheck ? null : data.Beside(".import");
         ImportedTree tree = Read(parsed, spool, progress);
+        progress.Dispose();
         if (ForeignTree.FaultOf(tree.Machine) is { } fault)
         {
             throw new StartupException(fault);

@@ -1,15 +1,13 @@
+using Orleans.Coord.Cli;
+
 namespace Orleans.Coord.Migration.Import;
 
-/// <summary>Shows how far an import is, on one line of the terminal if there is one.</summary>
-internal sealed class ProgressBar(TextWriter output)
+/// <summary>Shows how far an import is, on a terminal if there is one, and prints lines in between.</summary>
+internal sealed class ProgressBar(TextWriter output) : IDisposable
 {
-    private const int Width = 30;
-    private const long ShowEveryMs = 200;
-
     private readonly bool _isTerminal = output == Console.Error && !Console.IsErrorRedirected;
-
-    private long _shownMs;
-    private bool _onLine;
+    private readonly Lock _gate = new();
+    private ProgressLine? _line;
 
     /// <summary>Reports progress.</summary>
     /// <param name="znodes">How many znodes were read.</param>
@@ -17,28 +15,32 @@ internal sealed class ProgressBar(TextWriter output)
     /// <param name="whole">The amount of work; 0 if it is unknown.</param>
     public void Show(long znodes, long done, long whole)
     {
-        long now = Environment.TickCount64;
-        if (!_isTerminal || now - _shownMs < ShowEveryMs)
+        if (!_isTerminal)
         {
             return;
         }
 
-        _shownMs = now;
-        _onLine = true;
-        int filled = whole > 0 ? (int)(Math.Min(done, whole) * Width / whole) : 0;
-        string bar = new string('#', filled).PadRight(Width, '.');
-        output.Write($"\r[{bar}] {znodes} znodes ");
+        lock (_gate)
+        {
+            _line ??= new ProgressLine(Cli.Terminal.OfProcess().RichError, "reading znodes");
+            _line.Show(znodes, done, whole);
+        }
     }
 
     /// <summary>Prints a line of its own.</summary>
     public void Say(string line)
     {
-        if (_onLine)
-        {
-            output.WriteLine();
-            _onLine = false;
-        }
-
+        Dispose();
         output.WriteLine("coord: " + line);
+    }
+
+    /// <summary>Removes the bar, until there is progress again.</summary>
+    public void Dispose()
+    {
+        lock (_gate)
+        {
+            _line?.Dispose();
+            _line = null;
+        }
     }
 }

@@ -79,7 +79,7 @@ internal sealed class CopyCommand : CliCommand
         {
             var writer = new TreeWriter(other ?? context.Link, to, existing, context.Cancellation);
             using ProgressLine progress = context.Progress("copying", persistent.Count);
-            await writer.WriteAsync(persistent, progress);
+            await writer.WriteAsync(persistent, persistent.FirstHidden, progress);
             progress.Dispose();
             TreeExport.WarnOfCounters(context, to, persistent);
             Report(context, writer);

@@ -69,11 +69,10 @@ internal sealed class DumpCommand : CliCommand
             await WriteFileAsync(file, heading, znodes);
         }
 
-        int hidden = spool.Count(static znode => TreeExport.IsHidden(znode.Acl));
         progress.Dispose();
         context.Note(Units.Count(spool.Count, "znode") + " written"
             + (leftOut > 0 ? $", {Units.Count(leftOut, "ephemeral znode")} left out" : ""));
-        if (hidden > 0)
+        if (spool.HiddenCount is > 0 and var hidden)
         {
             context.Note($"{Units.Count(hidden, "list")} with hidden password hashes cannot be loaded again. "
                 + "To include them, pass credentials with the permission `admin`.");

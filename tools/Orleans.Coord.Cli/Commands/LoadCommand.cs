@@ -74,7 +74,7 @@ internal sealed class LoadCommand : CliCommand
 
         var writer = new TreeWriter(context.Link, target, existing, context.Cancellation);
         using ProgressLine progress = context.Progress("loading", tree.Count);
-        await writer.WriteAsync(znodes, progress);
+        await writer.WriteAsync(znodes, context.Get(_noAcl) ? null : tree.FirstHidden, progress);
         progress.Dispose();
         TreeExport.WarnOfCounters(context, target, znodes);
         CopyCommand.Report(context, writer);

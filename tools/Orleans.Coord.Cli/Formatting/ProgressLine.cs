@@ -14,15 +14,23 @@ internal sealed class ProgressLine(Func<IAnsiConsole>? console, string what) : I
 
     private readonly TaskCompletionSource _ended = new();
     private Thread? _drawing;
+    private long _count;
     private long _done;
+    private long _whole;
 
     /// <summary>The number of items to process; 0 while it is unknown.</summary>
     public long Total { get; set; }
 
     /// <summary>Shows how many items are done.</summary>
-    public void Show(long done)
+    public void Show(long done) => Show(done, done, Total);
+
+    /// <summary>Shows how many items are done, with a bar for another measure, such as the bytes of a file.</summary>
+    /// <param name="count">The number of items.</param>
+    /// <param name="done">How much of the work is done.</param>
+    /// <param name="whole">The amount of work; 0 if it is unknown.</param>
+    public void Show(long count, long done, long whole)
     {
-        Volatile.Write(ref _done, done);
+        (_count, _done, _whole) = (count, done, whole);
         if (console is not null && _drawing is null)
         {
             // On its own thread, the bar also moves while the work waits for a server.
@@ -57,17 +65,20 @@ internal sealed class ProgressLine(Func<IAnsiConsole>? console, string what) : I
             return;
         }
 
-        Progress progress = console!().Progress().AutoClear(true).AutoRefresh(false)
+        IAnsiConsole terminal = console!();
+        Progress progress = terminal.Progress().AutoClear(true).AutoRefresh(false)
             .Columns(new ProgressBarColumn { Width = 24 }, new TaskDescriptionColumn(), new ElapsedTimeColumn());
         progress.Start(screen =>
         {
+            // A process that is killed would leave the cursor hidden.
+            terminal.Cursor.Show();
             ProgressTask task = screen.AddTask(Markup.Escape(what));
             do
             {
-                (long done, long total) = (Volatile.Read(ref _done), Total);
-                (task.IsIndeterminate, task.MaxValue) = (total == 0, Math.Max(total, done + 1));
+                (long done, long whole) = (Volatile.Read(ref _done), Volatile.Read(ref _whole));
+                (task.IsIndeterminate, task.MaxValue) = (whole == 0, Math.Max(whole, done + 1));
                 task.Value = done;
-                task.Description = Markup.Escape($"{what}: {done:N0}" + (total > 0 ? $" of {total:N0}" : ""));
+                task.Description = Markup.Escape($"{what}: {_count:N0}" + (Total > 0 ? $" of {Total:N0}" : ""));
                 screen.Refresh();
             }
             while (!_ended.Task.Wait(_every));

@@ -24,6 +24,9 @@ internal sealed class LoadedTree : IReadOnlyCollection<DumpedZnode>, IDisposable
     /// <inheritdoc/>
     public int Count { get; private set; }
 
+    /// <inheritdoc cref="Spool.FirstHidden"/>
+    public string? FirstHidden => _spool.FirstHidden;
+
     /// <summary>Whether it has a znode with this path below the root.</summary>
     public bool Contains(string below) => PlaceOf(below) != Awaited;
 

@@ -21,6 +21,12 @@ internal sealed class Spool : IReadOnlyCollection<DumpedZnode>, IDisposable
     /// <inheritdoc/>
     public int Count { get; private set; }
 
+    /// <summary>How many znodes have an ACL whose password hash the server has hidden.</summary>
+    public int HiddenCount { get; private set; }
+
+    /// <summary>The path of the first of them, below the root; null if there is none.</summary>
+    public string? FirstHidden { get; private set; }
+
     /// <summary>Adds a znode at the end.</summary>
     /// <returns>Its place, for <see cref="ReadAt"/>.</returns>
     /// <exception cref="CliException">The temporary file cannot be written.</exception>
@@ -39,6 +45,11 @@ internal sealed class Spool : IReadOnlyCollection<DumpedZnode>, IDisposable
             Write(znode);
             _length = _stream.Position;
             Count++;
+            if (TreeExport.IsHidden(znode.Acl))
+            {
+                (HiddenCount, FirstHidden) = (HiddenCount + 1, FirstHidden ?? znode.Below);
+            }
+
             return place;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -47,17 +47,18 @@ internal sealed class TreeWriter(Link link, string root, Existing existing, Canc
     }
 
     /// <summary>Writes them.</summary>
-    /// <param name="znodes">Parents before children. They are read twice.</param>
+    /// <param name="znodes">Parents before children.</param>
+    /// <param name="hidden">See <see cref="Spool.FirstHidden"/>.</param>
     /// <param name="progress">Shows the progress.</param>
     /// <exception cref="CliException">A znode already exists and must not, a list has a hidden hash, or the
     /// work stops half-way.</exception>
-    public async Task WriteAsync(IEnumerable<DumpedZnode> znodes, ProgressLine progress)
+    public async Task WriteAsync(IEnumerable<DumpedZnode> znodes, string? hidden, ProgressLine progress)
     {
         progress.Show(0);
-        if (znodes.FirstOrDefault(static znode => TreeExport.IsHidden(znode.Acl)) is { } hidden)
+        if (hidden is not null)
         {
             throw new CliException(
-                $"The server has hidden a password hash in the list for {Znodes.Under(root, hidden.Below)}, so its "
+                $"The server has hidden a password hash in the list for {Znodes.Under(root, hidden)}, so its "
                 + "owner would lose access. Nothing was written. Read the znodes again with credentials that have the "
                 + "permission `admin`, or use `coord load --no-acl`.",
                 ExitCode.Denied);

@@ -17,7 +17,7 @@ public sealed class FilesTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        _server = await CoordTestServer.StartAsync();
+        _server = await CoordTestServer.StartAsync(static options => options.Settings["MaxReplyBytes"] = "2000000");
         _client = await _server.ConnectAsync(
             static options => options.ConnectTimeout = options.OperationTimeout = Eventually.Patience);
         _coord.Environment["COORD_SERVERS"] = _server.ConnectionString;
@@ -183,9 +183,9 @@ public sealed class FilesTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Children_whose_names_fill_several_pages_are_all_listed_and_walked()
+    public async Task Children_whose_names_fit_into_no_reply_are_all_listed_and_walked()
     {
-        string[] names = [.. Enumerable.Range(0, 500).Select(static i => $"{i:000}".PadRight(10_000, 'x'))];
+        string[] names = [.. Enumerable.Range(0, 300).Select(static i => $"{i:000}".PadRight(10_000, 'x'))];
         await _client.CreateAsync("/wide");
         await Task.WhenAll(names.Select(name => _client.CreateAsync("/wide/" + name)));
         Assert.True((await _client.GetChildrenPageAsync("/wide", limit: int.MaxValue)).HasMore);

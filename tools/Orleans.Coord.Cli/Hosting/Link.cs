@@ -77,7 +77,11 @@ internal sealed class Link(ConnectionSettings settings) : IAsyncDisposable
 
     private async Task<CoordClient> ConnectAsync(CancellationToken cancellation)
     {
-        var client = new CoordClient(settings.ToClientOptions());
+        CoordClientOptions options = settings.ToClientOptions();
+        // The library's own limit must not end a request before --timeout does.
+        options.OperationTimeout = TimeSpan.FromMilliseconds(
+            Math.Min(int.MaxValue, (options.OperationTimeout + settings.Timeout).TotalMilliseconds));
+        var client = new CoordClient(options);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         limit.CancelAfter(settings.Timeout);
         bool connected = false;

@@ -2,17 +2,25 @@ using System.Runtime.CompilerServices;
 
 namespace Orleans.Coord.Cli;
 
-/// <summary>Lists children by name, in pages, so that no reply has to hold all names of a large znode.</summary>
+/// <summary>
+/// Lists children by name, however many there are. A server looks at all children for each page, so one plain list is
+/// far cheaper than all pages. Pages are for a part of the children, and for more names than one reply can hold.
+/// </summary>
 internal static class ChildPages
 {
-    /// <summary>The first children after a name; null if the znode does not exist.</summary>
+    // Sorting a larger page out of a million names takes a server seconds.
+    private const int PageNames = 20_000;
+
+    /// <summary>The first children after a name, or all children; null if the znode does not exist.</summary>
     public static async Task<ZnodeChildrenPage?> ReadAsync(
         Link link, string path, string? after, int most, CancellationToken cancellation)
     {
         try
         {
-            return await link.AskAsync(
-                (client, limit) => client.GetChildrenPageAsync(path, after, most, limit), cancellation);
+            return (after is null && most > PageNames ? await TryAllAsync(link, path, cancellation) : null)
+                ?? await link.AskAsync(
+                    (client, limit) => client.GetChildrenPageAsync(path, after, Math.Min(most, PageNames), limit),
+                    cancellation);
         }
         catch (CoordException e) when (e.Code == CoordErrorCode.NoNode)
         {
@@ -32,6 +40,23 @@ internal static class ChildPages
             }
 
             page = page.HasMore ? await ReadAsync(link, path, last, int.MaxValue, cancellation) : null;
+        }
+    }
+
+    private static async Task<ZnodeChildrenPage?> TryAllAsync(Link link, string path, CancellationToken cancellation)
+    {
+        try
+        {
+            ZnodeChildren all =
+                await link.AskAsync((client, limit) => client.GetChildrenAsync(path, limit), cancellation);
+            string[] names = [.. all.Names];
+            Array.Sort(names, StringComparer.Ordinal);
+            return new ZnodeChildrenPage(names, all.Stat, false);
+        }
+        catch (CoordException e) when (e.Code == CoordErrorCode.BadArguments)
+        {
+            // The names do not fit into one reply.
+            return null;
         }
     }
 }

@@ -37,6 +37,7 @@ internal sealed class TreeReader(Link link, CancellationToken cancellation)
     {
         long found = 0;
         string? gone = null;
+        Progress?.Show(found);
         await foreach (List<TreeNode> batch in Batches.Of(ListAsync(root), BytesToRead))
         {
             TreeNode?[] read = await Task.WhenAll(batch.Select(CompleteAsync));

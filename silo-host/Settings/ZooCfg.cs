@@ -183,8 +183,7 @@ internal sealed partial class ZooCfg
             case var _ when setting is null or { Declared.Retired: true } || line.Key == "myid":
                 Note(line, $"has no counterpart{(AdviceFor(line.Key) is { } advice ? ": " + advice : "")}.");
                 break;
-            case "minSessionTimeout" or "maxSessionTimeout" or "snapSizeLimitInKb" or "largeRequestThreshold"
-                when line.AsNumber() <= 0:
+            case "minSessionTimeout" or "maxSessionTimeout" or "snapSizeLimitInKb" when line.AsNumber() <= 0:
                 // That asks for ZooKeeper's default, or turns something off that a silo always does.
                 Note(line, $"is not positive, so {setting.Path} keeps its default.");
                 break;

@@ -90,6 +90,11 @@ internal sealed class Ensemble
 
         RefuseBusyPorts(settings, count);
         string data = Path.GetFullPath(settings.DataDirectory);
+        if (!Wal.DataDirectory.Exists(Path.Combine(data, "1")) && Wal.ZooKeeperData.Refusal(data) is { } refusal)
+        {
+            throw new StartupException(refusal);
+        }
+
         RefuseOtherCount(data, count);
         string host = Hosts.Choose(settings);
         Terminal.Print($"coord: {count} silos of one ensemble, {host} host; data in {data}/1 to {data}/{count}");

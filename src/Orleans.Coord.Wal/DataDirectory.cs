@@ -132,9 +132,9 @@ public sealed class DataDirectory : IDisposable
     {
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(disk);
-        if (disk is NativeDisk)
+        if (disk is NativeDisk && ZooKeeperData.Refusal(path) is { } refusal)
         {
-            ZooKeeperData.Refuse(path);
+            throw new StorageException(refusal);
         }
 
         IDisposable? ownership = null;

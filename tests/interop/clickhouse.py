@@ -37,7 +37,7 @@ def run(server, statements, more=""):
 
 def children(server, path):
     client = zkwire.Client(server.port)
-    names = zkwire.read_children(client.must(zkwire.children(path)))
+    names, _ = zkwire.read_children(client.must(zkwire.children(path)))
     client.close()
     return names
 

@@ -82,11 +82,10 @@ def test_serial_ids(server):
 
 def test_replicated_table(server):
     """replicas of a ReplicatedMergeTree table are created and dropped"""
-    # They stay read-only, because chdb has no port for other servers.
-    create = "CREATE TABLE {0} (n UInt32) ENGINE = ReplicatedMergeTree('/tables/{1}', '{0}') ORDER BY n"
-    note = check(server, create.format("one", "kept"), create.format("two", "kept"), create.format("three", "gone"),
-                 "DROP TABLE one SYNC", "DROP TABLE three SYNC")
-    assert (len(children(server, "/tables")), len(children(server, "/tables/kept/replicas"))) == (1, 1)
+    # They stay read-only, because chdb has no port for other servers. It cannot exit while one of them is left.
+    create = "CREATE TABLE {0} (n UInt32) ENGINE = ReplicatedMergeTree('/tables/r', '{0}') ORDER BY n"
+    note = check(server, create.format("one"), create.format("two"), "DROP TABLE one SYNC", "DROP TABLE two SYNC")
+    assert not children(server, "/tables")
     return note
 
 
@@ -105,8 +104,9 @@ def test_other_framings(server):
     tracing, xid, compression = "pass_opentelemetry_tracing_context", "use_xid_64", "use_compression"
     for names in ([compression], [xid], [xid, compression], [tracing, xid], [tracing, xid, compression]):
         more = "".join(f"<{name}>true</{name}>" for name in names)
-        (result,), _ = run(server, ["SELECT generateSerialID('never')"], more)
-        assert result.startswith("ERROR"), result
+        (result,), _ = run(server, ["SELECT generateSerialID('framed')"], more)
+        # Only from compression does ClickHouse fall back by itself.
+        assert result.startswith("ERROR") == (names != [compression]), result
         advice = f"set {' and '.join(names)} to false"
         suite.eventually(lambda: server.kind == "zookeeper" or advice in server.log_tail(), advice)
 

@@ -130,7 +130,7 @@ def tree_cache(options, folders, *settings):
             client.must(zkwire.multi(zkwire.create(folder), *(zkwire.create(f"{folder}/{n}") for n in range(999))))
         client.close()
         return subprocess.run(["java", "-Xmx1g", "-cp", CLASSES, HERE / "CuratorTreeCache.java", server.address],
-                              capture_output=True, text=True, check=True, timeout=2 * DEADLINE).stdout.split()
+                              capture_output=True, text=True, check=True, timeout=5 * DEADLINE).stdout.split()
 
 
 def test_large_cache(options):

@@ -3,8 +3,8 @@ using Orleans.Coord.Jute;
 namespace Orleans.Coord.Gateway;
 
 /// <summary>
-/// Recognises the handshakes with which ClickHouse asks a Keeper for another framing. We serve only ZooKeeper's, and
-/// ClickHouse does not fall back to it. Its own error does not name the cause, so our log does.
+/// Recognises the handshakes with which ClickHouse asks a Keeper for another framing. We serve only ZooKeeper's.
+/// ClickHouse falls back to it only from compression, and its own error does not name the cause, so our log does.
 /// </summary>
 internal static class KeeperHandshake
 {

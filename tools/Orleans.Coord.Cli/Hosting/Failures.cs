@@ -19,6 +19,10 @@ internal static class Failures
             "The server refused the changes as a whole. Nothing was changed.", ExitCode.Failed),
         TransactionFailedException refused => (
             $"Nothing was changed: {Explain(refused.Code, refused.Path)}", CodeOf(refused.Code)),
+        // The client knows which side has refused the login, and what to check.
+        CoordException { Code: CoordErrorCode.AuthFailed } login
+            when login.Message.Contains("Kerberos", StringComparison.Ordinal) =>
+            (login.Message + ".", CodeOf(login.Code)),
         CoordException coord => (Explain(coord.Code, coord.Path), CodeOf(coord.Code)),
         ArgumentException { ParamName: "path" } path => (path.Message, ExitCode.Usage),
         IOException io => (io.Message, ExitCode.Failed),

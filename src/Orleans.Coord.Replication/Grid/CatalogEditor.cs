@@ -1,0 +1,196 @@
+namespace Orleans.Coord.Replication.Grid;
+
+/// <summary>Judges an operator's request, and makes the catalog that grants it.</summary>
+/// <param name="catalog">The present catalog.</param>
+/// <param name="status">The silos' reports.</param>
+/// <param name="busyPorts">Ports that are known to be in use, each with a silo on which it is.</param>
+/// <param name="newId">Draws the id of a namespace.</param>
+internal sealed class CatalogEditor(
+    Catalog catalog, GridStatus status, IReadOnlyDictionary<int, int> busyPorts, Func<long> newId)
+{
+    /// <summary>The least memory of a member. Its log, snapshots and links take half of it.</summary>
+    public const long LeastMemoryBytes = 128L << 20;
+
+    /// <summary>The catalog and the status must each fit into one znode.</summary>
+    public const int MostMembers = 3000;
+
+    private const int LongestName = 40;
+    private const int MostStripes = 256;
+    private const int FirstPort = 2200;
+
+    // Leaves room for the silos of one machine, which each add an offset.
+    private const int PortStep = 10;
+
+    private int LargestOffset => status.Silos.Select(static silo => silo.PortOffset).DefaultIfEmpty().Max();
+
+    /// <summary>The catalog after a request.</summary>
+    /// <exception cref="GridRefusedException">It cannot be granted.</exception>
+    public Catalog Apply(GridRequest request) => request.Action switch
+    {
+        GridAction.Create => Create(request),
+        GridAction.Delete => Delete(request.Name),
+        GridAction.Move => Move(request),
+        GridAction.Drain => Drain(request.Silo),
+        GridAction.Undrain when catalog.Drained.Contains(request.Silo) =>
+            catalog with { Drained = [.. catalog.Drained.Except([request.Silo])] },
+        GridAction.Undrain => throw new GridRefusedException($"Silo {request.Silo} is not drained."),
+        GridAction.Rebalance => catalog with { IsRebalancing = true },
+        _ => throw new GridRefusedException("The silos do not know this kind of request."),
+    };
+
+    /// <summary>The refusal of a name that no namespace has.</summary>
+    public static GridRefusedException Unknown(string name) =>
+        new($"There is no namespace {name}. `coord namespace list` shows those that exist.");
+
+    private static void Require(bool holds, string refusal)
+    {
+        if (!holds)
+        {
+            throw new GridRefusedException(refusal);
+        }
+    }
+
+    private Catalog Create(GridRequest request)
+    {
+        (string name, int count) = (request.Name, request.Stripes ?? 1);
+        Require(
+            name.Length is > 0 and <= LongestName && name[0] != '-'
+            && name.All(static c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c is '-' or '_'),
+            $"'{name}' cannot be a name. Use 1 to {LongestName} of the characters a-z, 0-9, - and _.");
+        Require(catalog.Named(name).Length == 0, $"The name {name} is in use.");
+        Require(
+            request.Members is 1 or 3 or 5 or 7, $"A namespace has 1, 3, 5 or 7 members, not {request.Members}.");
+        Require(count is >= 1 and <= MostStripes, $"A pool has 1 to {MostStripes} stripes, not {count}.");
+        Require(
+            request.MemoryBytes >= LeastMemoryBytes,
+            $"A member needs at least {LeastMemoryBytes >> 20} MiB of memory.");
+        Require(
+            catalog.Namespaces.Sum(static space => space.Size) + (count * request.Members) <= MostMembers,
+            $"The catalog has room for {MostMembers} members of all namespaces together.");
+        int usable = status.Silos.Count(silo => !catalog.Drained.Contains(silo.Id));
+        Require(
+            usable >= request.Members,
+            $"Too few silos: {request.Members} members need one each, and the cluster has {usable} that can take "
+            + "members. Start more silos, or ask for fewer members.");
+
+        Catalog next = catalog;
+        for (int stripe = 0; stripe < count; stripe++)
+        {
+            int port = request.Port is { } first ? CheckedPort(next, first + (stripe * PortStep)) : FreePort(next);
+            next = Found(next, new Space(
+                request.Stripes is null ? name : $"{name}.{stripe}", newId(), port, request.MemoryBytes,
+                request.Members, NextMember: request.Members + 1, Members: [],
+                Pool: request.Stripes is null ? null : name));
+        }
+
+        return next;
+    }
+
+    private Catalog Found(Catalog next, Space space)
+    {
+        for (int id = 1; id <= space.Size; id++)
+        {
+            SiloReport silo = Placement.Choose(next, status, space, replaced: null)
+                ?? throw new GridRefusedException(
+                    $"Too little memory: {space.Name} needs {space.MemoryBytes >> 20} MiB on each of {space.Size} "
+                    + $"silos, but {Placement.Explain(next, status, space with { Members = [] }, null)}. Ask for less "
+                    + "memory, add silos, or raise their Coord:NamespaceMemoryBytes.");
+            space = space with { Members = [.. space.Members, new SpaceMember(id, silo.Id, MemberRole.Voter)] };
+        }
+
+        return next.With(space);
+    }
+
+    private int FreePort(Catalog next)
+    {
+        int port = FirstPort;
+        while (port < ushort.MaxValue && RefusePort(next, port) is not null)
+        {
+            port += PortStep;
+        }
+
+        return CheckedPort(next, port);
+    }
+
+    private int CheckedPort(Catalog next, int port) =>
+        RefusePort(next, port) is { } refusal ? throw new GridRefusedException(refusal) : port;
+
+    private string? RefusePort(Catalog next, int port)
+    {
+        int offset = LargestOffset;
+        return port < 1 || port > ushort.MaxValue - offset ? $"A port is a number from 1 to {ushort.MaxValue - offset}."
+            : Array.Find(next.Namespaces, other => Math.Abs(other.Port - port) <= offset) is { } owner
+                ? $"Port {port} is in use: namespace {owner.Name} has "
+                    + (offset == 0 ? "it." : $"{owner.Port} to {owner.Port + offset}, one for each silo.")
+            : busyPorts.TryGetValue(port, out int silo) ? $"Port {port} is in use, or not allowed, on silo {silo}."
+            : null;
+    }
+
+    private Catalog Delete(string name)
+    {
+        Space[] named = catalog.Named(name);
+        if (named.Length == 0)
+        {
+            throw Unknown(name);
+        }
+
+        // With another number of stripes, a lock's name would lead to another stripe, and the lock have two holders.
+        Require(
+            named[0].Pool is null || named[0].Pool == name,
+            $"{name} is a stripe of the pool {named[0].Pool}. A pool can be deleted only as a whole.");
+        return catalog with
+        {
+            Namespaces = [.. catalog.Namespaces.Except(named)],
+            Deleted = [.. catalog.Deleted, .. named.Select(static space => space.Id)],
+        };
+    }
+
+    private Catalog Move(GridRequest request)
+    {
+        Space space = catalog.Find(request.Name) ?? throw Unknown(request.Name);
+        SpaceMember member = Array.Find(space.Members, m => m.Silo == request.Silo && m.Role == MemberRole.Voter)
+            ?? throw new GridRefusedException($"{space.Name} has no voter on silo {request.Silo}.");
+        Require(status.LeaderOf(space) is not null, $"{space.Name} has no leader, so its members cannot change.");
+        if (space.SuccessorOf(member) is { } earlier)
+        {
+            space = space.With(earlier with { Role = MemberRole.Leaving, Replaces = null });
+        }
+
+        return WithMove(catalog, space, member, request.To);
+    }
+
+    private Catalog Drain(int silo)
+    {
+        Require(
+            status.Find(silo) is not null || Placement.CountOn(catalog, silo) > 0,
+            $"There is no silo {silo}. `coord namespace list` shows the silos.");
+        Catalog drained = catalog with { Drained = [.. catalog.Drained.Union([silo]).Order()] };
+
+        // The planner makes the moves, a few at a time. This only tries whether all of them are possible.
+        Catalog trial = drained;
+        foreach (Space space in catalog.Namespaces)
+        {
+            if (Array.Find(space.Members, m => m.Silo == silo && m.Role == MemberRole.Voter) is { } member
+                && space.SuccessorOf(member) is null)
+            {
+                trial = WithMove(trial, space, member, to: null);
+            }
+        }
+
+        return drained;
+    }
+
+    private Catalog WithMove(Catalog next, Space space, SpaceMember member, int? to)
+    {
+        Require(
+            space.NextMember <= byte.MaxValue,
+            $"{space.Name} has used all {byte.MaxValue} member ids. Copy its znodes to a new namespace.");
+        SiloReport silo = to is { } id
+            ? status.Find(id) ?? throw new GridRefusedException($"Silo {id} does not exist, or does not answer.")
+            : Placement.Choose(next, status, space, member) ?? throw new GridRefusedException(
+                $"No silo can take the member of {space.Name}: {Placement.Explain(next, status, space, member)}.");
+        string? refusal = Placement.Refuse(next, status, space, member, silo);
+        Require(refusal is null, $"The member of {space.Name} cannot move: {refusal}.");
+        return next.With(space.WithSuccessor(member, silo.Id));
+    }
+}

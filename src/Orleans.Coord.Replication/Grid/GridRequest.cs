@@ -1,0 +1,50 @@
+namespace Orleans.Coord.Replication.Grid;
+
+/// <summary>What an operator asks of the planner.</summary>
+/// <param name="Action">The kind of change.</param>
+/// <param name="Name">The namespace or the pool.</param>
+/// <param name="Members">For a new namespace, the number of its voters.</param>
+/// <param name="Port">For a new namespace, its port; null for a free one.</param>
+/// <param name="MemoryBytes">For a new namespace, the memory of each member.</param>
+/// <param name="Stripes">For a new pool, the number of its namespaces.</param>
+/// <param name="Silo">The silo to drain, or the one that a member moves from.</param>
+/// <param name="To">The silo that a member moves to; null for the best one.</param>
+internal sealed record GridRequest(
+    GridAction Action, string Name = "", int Members = 3, int? Port = null,
+    long MemoryBytes = GridRequest.DefaultMemoryBytes, int? Stripes = null, int Silo = 0, int? To = null)
+{
+    /// <summary>The memory of a member, unless the operator names another amount.</summary>
+    public const long DefaultMemoryBytes = 256L << 20;
+}
+
+/// <summary>The kinds of <see cref="GridRequest"/>.</summary>
+internal enum GridAction
+{
+    /// <summary>Makes a namespace or a pool.</summary>
+    Create = 1,
+
+    /// <summary>Deletes one, with its data.</summary>
+    Delete,
+
+    /// <summary>Moves one member to another silo.</summary>
+    Move,
+
+    /// <summary>Moves all members off a silo, and places none there.</summary>
+    Drain,
+
+    /// <summary>Lets a drained silo have members again.</summary>
+    Undrain,
+
+    /// <summary>Moves members until all silos have about as many.</summary>
+    Rebalance,
+}
+
+/// <summary>The planner's answer to a request.</summary>
+/// <param name="Request">
+/// The zxid that created the request. An operator may give up, and the next one's znode has the same path and version.
+/// </param>
+/// <param name="Refusal">Why nothing was changed; null if the catalog has the change.</param>
+internal sealed record GridAnswer(long Request, string? Refusal = null);
+
+/// <summary>A request cannot be granted. The message tells the operator why.</summary>
+internal sealed class GridRefusedException(string message) : Exception(message);

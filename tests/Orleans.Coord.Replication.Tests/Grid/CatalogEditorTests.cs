@@ -1,0 +1,134 @@
+using System.Text;
+using Orleans.Coord.Replication.Grid;
+
+namespace Orleans.Coord.Replication.Tests.Grid;
+
+public sealed class CatalogEditorTests
+{
+    private static readonly GridRequest _create = new(GridAction.Create, "b");
+
+    [Fact]
+    public void Members_go_to_different_zones_first_and_then_to_the_emptiest_silos()
+    {
+        var cluster = new TestCluster("x", "x", "y", "y", "z");
+        cluster.Create("a", "b");
+        Assert.Equal([1, 3, 5], cluster.SilosOf("a"));
+        Assert.Equal([2, 4, 5], cluster.SilosOf("b"));
+    }
+
+    [Theory]
+    [InlineData("a", 3, null, "The name a is in use")]
+    [InlineData("", 3, null, "cannot be a name")]
+    [InlineData("../x", 3, null, "cannot be a name")]
+    [InlineData("Grüße", 3, null, "cannot be a name")]
+    [InlineData("a.0", 3, null, "cannot be a name")]
+    [InlineData("b", 2, null, "1, 3, 5 or 7 members, not 2")]
+    [InlineData("b", 5, null, "Too few silos")]
+    [InlineData("b", 3, 2200, "Port 2200 is in use: namespace a has it")]
+    [InlineData("b", 3, 70_000, "from 1 to 65535")]
+    [InlineData("b", 3, 2181, "Port 2181 is in use, or not allowed, on silo 2")]
+    public void A_bad_namespace_is_refused_with_the_cause(string name, int members, int? port, string cause)
+    {
+        var cluster = TestCluster.Of(3);
+        cluster.BusyPorts[2181] = 2;
+        cluster.Create("a");
+        Assert.Contains(cause, cluster.Refusal(new(GridAction.Create, name, members, port)), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void No_silo_gets_more_than_it_offers()
+    {
+        var cluster = new TestCluster("", "", "") { SiloBytes = TestCluster.Share * 3 / 2 };
+        cluster.Create("a");
+        Assert.Contains("silo 1 has 128 MiB free", cluster.Refusal(_create), StringComparison.Ordinal);
+        Assert.Contains("least 128 MiB", cluster.Refusal(_create with { MemoryBytes = 1 }), StringComparison.Ordinal);
+        cluster.Ask(_create with { MemoryBytes = TestCluster.Share / 2 });
+        Assert.Equal([1, 2, 3], cluster.SilosOf("b"));
+    }
+
+    [Fact]
+    public void Ports_leave_room_for_the_silos_of_one_machine_and_avoid_other_programs()
+    {
+        var cluster = new TestCluster("", "", "") { PortOffsets = 1 };
+        cluster.BusyPorts[2210] = 1;
+        cluster.Create("a", "c");
+        Assert.Equal([2200, 2220], cluster.Catalog.Namespaces.Select(space => space.Port));
+        Assert.Contains("2200 to 2202", cluster.Refusal(_create with { Port = 2198 }), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_pool_is_made_and_deleted_only_as_a_whole()
+    {
+        var cluster = new TestCluster("", "", "") { SiloBytes = 3 * TestCluster.Share };
+        Assert.Contains("b.3 needs", cluster.Refusal(_create with { Stripes = 4 }), StringComparison.Ordinal);
+        cluster.Ask(_create with { Stripes = 3 });
+        Assert.Equal(["b.0", "b.1", "b.2"], cluster.Catalog.Namespaces.Select(space => space.Name));
+        Assert.Contains("in use", cluster.Refusal(_create), StringComparison.Ordinal);
+        Assert.Contains("as a whole", cluster.Refusal(new(GridAction.Delete, "b.1")), StringComparison.Ordinal);
+        cluster.Ask(new(GridAction.Delete, "b"));
+        Assert.Empty(cluster.Catalog.Namespaces);
+        Assert.Equal(3, cluster.Catalog.Deleted.Length);
+    }
+
+    [Fact]
+    public void Only_what_the_catalog_has_struck_is_retired()
+    {
+        var cluster = TestCluster.Of(3);
+        cluster.Create("a");
+        long id = cluster.Catalog.Find("a")!.Id;
+        Assert.False(cluster.Catalog.HasRetired(id, 1));
+        Assert.False(cluster.Catalog.HasRetired(id, 4));
+        Assert.False(Catalog.Empty.HasRetired(id, 1));
+        cluster.Ask(new(GridAction.Delete, "a"));
+        cluster.Create("a");
+        Assert.True(cluster.Catalog.HasRetired(id, 1));
+        Assert.False(cluster.Catalog.HasRetired(cluster.Catalog.Find("a")!.Id, 1));
+    }
+
+    [Theory]
+    [InlineData("x", 1, 4, "There is no namespace x")]
+    [InlineData("a", 4, 1, "no voter on silo 4")]
+    [InlineData("a", 1, 2, "silo 2 has a member of a already")]
+    [InlineData("a", 1, 9, "Silo 9 does not exist")]
+    public void An_impossible_move_is_refused(string name, int from, int to, string cause)
+    {
+        var cluster = TestCluster.Of(4);
+        cluster.Create("a");
+        string refusal = cluster.Refusal(new(GridAction.Move, name, Silo: from, To: to));
+        Assert.Contains(cause, refusal, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_drain_that_cannot_end_is_refused()
+    {
+        var cluster = TestCluster.Of(3);
+        cluster.Create("a");
+        Assert.Contains("No silo can take", cluster.Refusal(new(GridAction.Drain, Silo: 1)), StringComparison.Ordinal);
+        Assert.Contains("no silo 7", cluster.Refusal(new(GridAction.Drain, Silo: 7)), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_stored_form_stays_readable()
+    {
+        const string Stored = """{"format":1,"namespaces":[{"name":"a","id":1,"port":2200,"memoryBytes":268435456,"""
+            + """ "size":1,"nextMember":3,"members":[{"id":1,"silo":1,"role":"Voter","incarnation":"data 1"},"""
+            + """ {"id":2,"silo":2,"role":"Joining","replaces":1}]}],"""
+            + """ "deleted":[],"drained":[],"isRebalancing":false}""";
+        var cluster = TestCluster.Of(2);
+        cluster.Ask(new(GridAction.Create, "a", Members: 1));
+        cluster.Settle();
+        cluster.Ask(new(GridAction.Move, "a", Silo: 1));
+        Assert.Equal(
+            GridZnodes.Write(cluster.Catalog),
+            GridZnodes.Write(GridZnodes.Read<Catalog>(Encoding.UTF8.GetBytes(Stored))));
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("null")]
+    [InlineData("{}")]
+    [InlineData("""{"format":2,"namespaces":[],"deleted":[],"drained":[]}""")]
+    [InlineData("""{"format":1,"namespaces":[{"name":"a","nextMember":4}],"deleted":[],"drained":[]}""")]
+    public void A_damaged_or_newer_catalog_is_not_taken_for_an_empty_one(string stored) =>
+        Assert.Throws<GridRefusedException>(() => GridZnodes.Read<Catalog>(Encoding.UTF8.GetBytes(stored)));
+}

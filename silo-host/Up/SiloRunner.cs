@@ -36,7 +36,7 @@ internal static class SiloRunner
         PostgresCluster? database = settings.Database.Length > 0 ? new(settings, loggers) : null;
         // Ends after the replica, which transfers leadership first.
         await using ISiloHost host = isOrleans
-            ? new ProgramSilo(settings, database, seat, loggers, cancelled)
+            ? new ProgramSilo(settings, database, seat, loggers, cancelled) { OpenBackups = S3Store.Open }
             : new StandaloneHost(settings, loggers);
         SiloLog.Starts(log, host.Description, Path.GetFullPath(settings.DataDirectory));
         StartWarnings.OfPorts(log, settings, host);

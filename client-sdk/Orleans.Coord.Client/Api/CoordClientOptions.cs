@@ -18,6 +18,12 @@ public sealed class CoordClientOptions
     public string? ConnectionString { get; set; }
 
     /// <summary>
+    /// The namespace to use; null or empty for the default tree. <see cref="ConnectionString"/> names the servers of
+    /// the default tree all the same: each session first asks them for the namespace's port.
+    /// </summary>
+    public string? Namespace { get; set; }
+
+    /// <summary>
     /// Opens a connection that speaks ZooKeeper's protocol, instead of connecting to the servers of
     /// <see cref="ConnectionString"/>. The client then uses only the root of that string. The callback returns a stream
     /// socket, which the client owns.
@@ -152,6 +158,13 @@ public sealed class CoordClientOptions
         ArgumentOutOfRangeException.ThrowIfLessThan(WatchBufferCapacity, 1, nameof(WatchBufferCapacity));
         ArgumentNullException.ThrowIfNull(DefaultAcl);
         ArgumentNullException.ThrowIfNull(TimeProvider);
+        if (!string.IsNullOrEmpty(Namespace) && ConnectCallback is not null)
+        {
+            throw new ArgumentException(
+                "A namespace has a port of its own, so a client with a connect callback cannot choose one.",
+                nameof(Namespace));
+        }
+
         _ = new Chroot(ServerList.Parse(Servers, shuffle: false).Root);
     }
 

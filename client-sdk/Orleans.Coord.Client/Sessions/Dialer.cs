@@ -18,6 +18,7 @@ internal sealed class Dialer(CoordClientOptions options, ILogger log)
     private volatile ServerList _servers = ServerList.Parse(options.Servers, options.ShuffleServers);
     private volatile string? _trouble;
     private int _failures;
+    private Task<NamespaceDirectory>? _directory;
 
     /// <summary>The path after the servers; <c>/</c> if there is none.</summary>
     public string Root => _servers.Root;
@@ -67,7 +68,7 @@ internal sealed class Dialer(CoordClientOptions options, ILogger log)
     {
         Socket socket = options.ConnectCallback is { } connect
             ? connect(attempt.Token).AsTask().GetAwaiter().GetResult()
-            : Dial(server, attempt);
+            : Dial(Locate(server, attempt), attempt);
         attempt.Limit(socket);
         return options.Tls is { } tls ? attempt.Limit(TlsBridge.Open(socket, server.Host, tls)) : socket;
     }
@@ -113,6 +114,25 @@ internal sealed class Dialer(CoordClientOptions options, ILogger log)
     {
         OwnThread.Sleep(most * Random.Shared.NextDouble(), options.TimeProvider, cancellationToken);
         cancellationToken.ThrowIfCancellationRequested();
+    }
+
+    // A look-up that outlasts one attempt goes on for the next.
+    private DnsEndPoint Locate(DnsEndPoint server, Attempt attempt)
+    {
+        if (options.Namespace is not { Length: > 0 } name)
+        {
+            return server;
+        }
+
+        if (_directory is null or { IsCompleted: true, IsCompletedSuccessfully: false })
+        {
+            _directory = ReadAsync();
+        }
+
+        return attempt.Await(_directory).Locate(name, server);
+
+        async Task<NamespaceDirectory> ReadAsync() =>
+            (await NamespaceDirectory.ReadAsync(options, CancellationToken.None).ConfigureAwait(false)).Require(name);
     }
 
     private Socket Dial(DnsEndPoint server, Attempt attempt)

@@ -70,6 +70,8 @@
       href: UPGRADING.md
     - name: Members
       href: MEMBERSHIP.md
+    - name: Namespaces
+      href: GRID.md
     - name: Backup and disaster
       href: BACKUP.md
     - name: Monitoring and metrics

@@ -12,9 +12,10 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway)
     /// <param name="socket">Its connection.</param>
     /// <param name="tls">Whether it came to the port for TLS.</param>
     /// <param name="stopping">Cancelled when the gateway stops.</param>
-    public async Task ServeAsync(Socket socket, bool tls, CancellationToken stopping)
+    /// <param name="carried">The real client, if another silo has accepted it.</param>
+    public async Task ServeAsync(Socket socket, bool tls, CancellationToken stopping, CarriedClient? carried = null)
     {
-        var client = (IPEndPoint)socket.RemoteEndPoint!;
+        IPEndPoint client = carried?.Address ?? (IPEndPoint)socket.RemoteEndPoint!;
         if (client.Address.IsIPv4MappedToIPv6)
         {
             client = new IPEndPoint(client.Address.MapToIPv4(), client.Port);
@@ -34,8 +35,14 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway)
             // Frees the accept loop, whatever the client's first bytes are.
             await Task.Yield();
             socket.NoDelay = true;
-            using ClientWire? wire = await OpenWireAsync(connection, client, tls, admission, stopping);
-            if (wire is not null)
+            using ClientWire? wire = carried is null
+                ? await OpenWireAsync(connection, client, tls, admission, stopping)
+                : new SocketWire(connection, carried.Identities);
+            if (wire is not null && gateway.Frontend is IConnectionCarrier carrier)
+            {
+                await carrier.CarryAsync(wire, client, () => gateway.Connections.Spoke(admission), stopping);
+            }
+            else if (wire is not null)
             {
                 var served = new ClientConnection(gateway, wire, client, admission);
                 gateway.Connections.Add(served);
@@ -43,7 +50,7 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway)
                 gateway.Connections.Remove(served);
             }
         }
-        catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
+        catch (Exception exception) when (exception is SocketException or ObjectDisposedException or IOException)
         {
             gateway.Log.Ended(client, exception.Message);
         }

@@ -50,8 +50,11 @@ internal abstract class ClientWire(NetworkStream connection) : IDisposable
 /// </summary>
 internal sealed class SocketWire : ClientWire
 {
-    public SocketWire(NetworkStream connection)
-        : base(connection) => Socket.Blocking = false;
+    public SocketWire(NetworkStream connection, IReadOnlyList<(string Scheme, string Id)>? identities = null)
+        : base(connection) => (Socket.Blocking, Identities) = (false, identities ?? []);
+
+    /// <summary>What the client has proved to the silo that carries its connection here; else nothing.</summary>
+    public override IReadOnlyList<(string Scheme, string Id)> Identities { get; }
 
     /// <inheritdoc/>
     public override ValueTask<int> ReceiveAsync(Memory<byte> room) => Connection.ReadAsync(room);

@@ -18,6 +18,12 @@ internal interface IGridSilo
     /// <summary>Hands a namespace's leadership to another member, if the one on this silo leads.</summary>
     void HandOver(long space, int member);
 
+    /// <summary>Whether this silo's catalog has a namespace.</summary>
+    bool Knows(string name);
+
+    /// <summary>Opens a connection to a member of a namespace on any silo; null if none serves. Never fails.</summary>
+    Task<ICarriedSessionGrain?> CarryAsync(string name, IPEndPoint client);
+
     /// <summary>Connects a client of another silo to the member here; null if none serves here.</summary>
     Task<Socket?> ConnectAsync(long space, IPEndPoint client, IReadOnlyList<(string Scheme, string Id)> identities);
 }

@@ -1,4 +1,5 @@
 using Orleans.Concurrency;
+using Orleans.Coord.Grains.Grid;
 using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Grains.Znodes;
@@ -16,6 +17,9 @@ internal sealed class ZnodeBatchGrain(IGrainContext context, CallerSessions call
 
     public GrainPlace Place { get; } = new(replicas.Znodes);
 
+    private CallerSessions Callers => NamespaceCallers.Of(
+        GrainContext, GrainContext.GrainId.TryGetIntegerKey(out _, out string? name) ? name : null, callers);
+
     /// <summary>Orleans does this at the end of every grain, even if it never became active.</summary>
     public void Dispose() => Place.Dispose();
 
@@ -23,7 +27,7 @@ internal sealed class ZnodeBatchGrain(IGrainContext context, CallerSessions call
     {
         CheckItems(writes);
         (ZnodeRequest[] parts, long bytes) = PartsOf(writes, RequestOf, SizeOf);
-        using CallerLease caller = callers.Lease();
+        using CallerLease caller = Callers.Lease();
         Answer answer = Checked(await caller.WriteAsync(ZnodeRequest.Multi(OpCode.Multi, parts), bytes));
         var reader = new JuteReader(answer.Body.Span);
         return new ZnodeBatch(ReadWritten(writes, ref reader), answer.Zxid);
@@ -34,14 +38,14 @@ internal sealed class ZnodeBatchGrain(IGrainContext context, CallerSessions call
         CheckItems(reads);
         ZnodeArguments.CheckZxid(Batch, atLeast);
         (ZnodeRequest[] parts, _) = PartsOf(reads, RequestOf, static read => ZnodeArguments.SizeOf(read.Path));
-        using CallerLease caller = callers.Lease();
+        using CallerLease caller = Callers.Lease();
         return ReadingsOf(
             reads, Checked(await caller.ReadAsync(ZnodeRequest.Multi(OpCode.MultiRead, parts), atLeast, parts.Length)));
     }
 
     public async Task<Acl[]> WhoAmIAsync()
     {
-        using CallerLease caller = callers.Lease();
+        using CallerLease caller = Callers.Lease();
         // The answer depends only on the caller's credentials, so the leader need not be asked.
         Answer answer = Checked(await caller.ReadAsync(ZnodeRequest.WhoAmI, atLeast: 0));
         var reader = new JuteReader(answer.Body.Span);

@@ -1,4 +1,5 @@
 using Orleans.Concurrency;
+using Orleans.Coord.Grains.Grid;
 using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Grains.Znodes;
@@ -15,6 +16,7 @@ internal sealed class ZnodeGrain : IGrainBase, IZnodeGrain, ICountedGrain, IDisp
     private readonly CallerSessions _callers;
     private readonly IGrainFactory _grains;
     private readonly int _maxFrameBytes;
+    private readonly string? _namespace;
     private readonly string _path;
 
     public ZnodeGrain(IGrainContext context, CallerSessions callers, LocalReplicas replicas, IGrainFactory grains)
@@ -23,13 +25,15 @@ internal sealed class ZnodeGrain : IGrainBase, IZnodeGrain, ICountedGrain, IDisp
         _callers = callers;
         _grains = grains;
         _maxFrameBytes = replicas.MaxFrameBytes;
-        _path = this.GetPrimaryKeyString();
+        (_namespace, _path) = NamespaceCallers.Split(this.GetPrimaryKeyString());
         Place = new GrainPlace(_path.Length <= MaxKeptPathChars ? replicas.Znodes : null);
     }
 
     public IGrainContext GrainContext { get; }
 
     public GrainPlace Place { get; }
+
+    private CallerSessions Callers => NamespaceCallers.Of(GrainContext, _namespace, _callers);
 
     /// <summary>Orleans does this at the end of every grain, even if it never became active.</summary>
     public void Dispose() => Place.Dispose();
@@ -140,14 +144,14 @@ internal sealed class ZnodeGrain : IGrainBase, IZnodeGrain, ICountedGrain, IDisp
         ZnodeArguments.CheckPath(_path);
         ZnodeArguments.CheckZxid(_path, atLeast);
         ZnodeArguments.CheckSize(_path, ZnodeArguments.SizeOf(_path), _maxFrameBytes);
-        using CallerLease caller = _callers.Lease();
+        using CallerLease caller = Callers.Lease();
         return await caller.ReadAsync(request, atLeast);
     }
 
     private async Task<Answer> WriteAsync(ZnodeRequest request, long bytes)
     {
         ZnodeArguments.CheckSize(_path, bytes, _maxFrameBytes);
-        using CallerLease caller = _callers.Lease();
+        using CallerLease caller = Callers.Lease();
         return Checked(await caller.WriteAsync(request, bytes));
     }
 

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Orleans.Concurrency;
+using Orleans.Coord.Grains.Grid;
 using Orleans.Coord.Grains.Placement;
 using Orleans.GrainDirectory;
 using Orleans.Placement;
@@ -37,6 +38,8 @@ internal sealed class ZnodeWatchGrain(IGrainContext context, CallerSessions call
                 + "longer need");
         }
 
+        (string? name, path) = NamespaceCallers.Split(path);
+        CallerSessions sessions = NamespaceCallers.Of(GrainContext, name, callers);
         ZnodeArguments.CheckPath(path);
         ZnodeArguments.CheckZxid(path, since);
         ZnodeArguments.CheckSize(path, ZnodeArguments.SizeOf(path), replicas.MaxFrameBytes);
@@ -54,10 +57,11 @@ internal sealed class ZnodeWatchGrain(IGrainContext context, CallerSessions call
 
         _isUsed = true;
         // Read here, because the request context belongs to the call. Code that runs later may have another one.
-        return ReadAsync(CallerSessions.Shown(), path, scope, since, cancellationToken);
+        return ReadAsync(sessions, CallerSessions.Shown(), path, scope, since, cancellationToken);
     }
 
     private async IAsyncEnumerable<ZnodeChanges> ReadAsync(
+        CallerSessions sessions,
         CallerCredential[] credentials,
         string path,
         ZnodeScope scope,
@@ -66,7 +70,7 @@ internal sealed class ZnodeWatchGrain(IGrainContext context, CallerSessions call
     {
         try
         {
-            using CallerLease caller = callers.Lease(credentials);
+            using CallerLease caller = sessions.Lease(credentials);
             using var stream = new ChangeStream(caller.Watches, path, scope, since);
             while (true)
             {

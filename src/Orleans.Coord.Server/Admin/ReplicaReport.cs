@@ -65,6 +65,7 @@ internal sealed class ReplicaReport(ReplicaHost host, CoordSettings settings, Si
                 ReplicaFigures.OfGrains(surroundings.GrainRefusals()),
                 .. ReplicaFigures.OfCluster(surroundings.IsInCluster()),
                 .. host.Archiver?.Figures ?? [],
+                .. host.NamespaceFigures(),
                 .. StorageFigures.Of(host.Directory, surroundings, snapshot, settings),
             ],
         };

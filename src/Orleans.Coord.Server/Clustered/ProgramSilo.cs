@@ -429,8 +429,11 @@ internal sealed partial class ProgramSilo : OrleansHost
             .AddCoordGrains(_replicas, homes));
         builder.UseOrleans(UseClustering);
         PatientMembership.Use(builder.Services, Settings.Replica, member => IsLinkedTo(member) == true, Logger);
+        AddGrid(builder.Services);
         return builder.Build();
     }
+
+    partial void AddGrid(IServiceCollection services);
 
     private void ProtectPorts(SiloConnectionOptions connections)
     {

@@ -204,7 +204,8 @@ internal sealed class CommandRunner
         Link? own = null;
         try
         {
-            Link link = Shared ?? (own = new Link(ConnectionSettings.From(parsed, _environment)));
+            Link link = Shared ?? (own = new Link(
+                await NamespaceOption.ApplyAsync(parsed, ConnectionSettings.From(parsed, _environment), cancellation)));
             var context = new CommandContext(parsed, link, _terminal, Folder, Shared is not null, cancellation)
             {
                 Variables = _environment,

@@ -17,7 +17,7 @@ internal static class CommandTable
         ("Operate", [
             new StatusCommand(), new TopCommand(), new SessionsCommand(), new LocksCommand(), new JobsCommand(),
             new MemberCommand(), new DoctorCommand(), new BenchCommand(), new DashboardCommand(), new SnapshotCommand(),
-            new CertCommand(), new SupportCommand(),
+            new CertCommand(), new SupportCommand(), new NamespaceCommand(), new DrainCommand(),
         ]),
         ("Terminal", [
             new ShellCommand(), new CompletionCommand(),

@@ -106,6 +106,9 @@ internal sealed class ReplicaHost : IAsyncDisposable
     /// <summary>Writes scheduled backups until the replica ends; null for none.</summary>
     public Archiver? Archiver { get; set; }
 
+    /// <summary>The metrics of the namespaces on the same silo. Any thread may ask.</summary>
+    public Func<IEnumerable<Figure>> NamespaceFigures { get; set; } = static () => [];
+
     /// <summary>Takes ownership of the data, and recovers it. <see cref="Start"/> then runs the replica.</summary>
     /// <exception cref="StorageException">The data cannot be used or trusted.</exception>
     /// <exception cref="StartupException">The audit log cannot be written.</exception>

@@ -1,0 +1,132 @@
+using System.Net;
+using Orleans.Coord.Gateway;
+using Orleans.Coord.Grains.Grid;
+using Orleans.Coord.Grains.Placement;
+using Orleans.Coord.Jute;
+using Orleans.Coord.Replication;
+using Orleans.Coord.Replication.Grid;
+
+namespace Orleans.Coord.Server.Grid;
+
+/// <summary>
+/// Serves a namespace's port on a silo that has no member of it. It passes each connection's bytes to a grain on a silo
+/// that has one, and understands none of them.
+/// </summary>
+/// <param name="current">The namespace in the newest catalog that this silo has.</param>
+/// <param name="ownSilo">The id of this silo. A member here is asked first.</param>
+/// <param name="grains">Those of this silo.</param>
+/// <param name="silos">Says which silos are active.</param>
+internal sealed class ConnectionCarrier(Func<Space> current, int ownSilo, IGrainFactory grains, ReplicaSilos silos)
+    : IConnectionCarrier, ICoordFrontend
+{
+    private const int IdleBytes = 4 << 10;
+    private const int BusyBytes = 64 << 10;
+
+    // How long a client may take for its first bytes, and to close its end after the member has.
+    private static readonly TimeSpan _handshake = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan _closing = TimeSpan.FromSeconds(2);
+
+    public async Task CarryAsync(ClientWire wire, IPEndPoint client, Action spoke, CancellationToken stopping)
+    {
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(stopping);
+        await using CancellationTokenRegistration abort = ending.Token.Register(wire.Abort);
+        ending.CancelAfter(_handshake);
+        byte[] buffer = new byte[IdleBytes];
+        int count = await wire.ReceiveAsync(buffer);
+        if (count == 0)
+        {
+            return;
+        }
+
+        spoke();
+        if (await OpenAsync(client, wire.Identities) is not { } grain)
+        {
+            // As with a member that has no leader, the client tries another server.
+            return;
+        }
+
+        ending.CancelAfter(Timeout.InfiniteTimeSpan);
+        Task up = UntilBrokenAsync(PassRequestsAsync(wire, grain, buffer, count), ending);
+        await UntilBrokenAsync(PassRepliesAsync(wire, grain, ending.Token), ending);
+        ending.CancelAfter(_closing);
+        await up;
+        await CloseAsync(grain);
+    }
+
+    private static async Task PassRequestsAsync(ClientWire wire, ICarriedSessionGrain grain, byte[] buffer, int count)
+    {
+        for (; count > 0; count = await wire.ReceiveAsync(buffer))
+        {
+            await grain.SendAsync(buffer[..count]);
+            buffer = count == IdleBytes && buffer.Length == IdleBytes ? new byte[BusyBytes] : buffer;
+        }
+
+        await grain.SendAsync([]);
+    }
+
+    private static async Task PassRepliesAsync(ClientWire wire, ICarriedSessionGrain grain, CancellationToken ending)
+    {
+        while (await grain.ReceiveAsync().WaitAsync(ending) is { } bytes)
+        {
+            if (bytes.Length > 0)
+            {
+                await wire.SendAsync(bytes);
+            }
+        }
+
+        wire.EndSending();
+    }
+
+    private static async Task UntilBrokenAsync(Task passing, CancellationTokenSource ending)
+    {
+        await passing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!passing.IsCompletedSuccessfully)
+        {
+            await ending.CancelAsync();
+        }
+    }
+
+    /// <summary>Opens a connection to a member that serves; null if none does. Never fails.</summary>
+    public async Task<ICarriedSessionGrain?> OpenAsync(
+        IPEndPoint client, IReadOnlyList<(string Scheme, string Id)> identities)
+    {
+        Space space = current();
+        string[] proven = [.. identities.SelectMany(static identity => new[] { identity.Scheme, identity.Id })];
+        foreach (SpaceMember member in space.Members
+            .Where(member => silos.Find(new ReplicaId((byte)member.Silo)) is not null)
+            .OrderBy(member => (member.Silo != ownSilo, member.Role != MemberRole.Voter, Random.Shared.Next())))
+        {
+            var grain = grains.GetGrain<ICarriedSessionGrain>(GridKeys.Of(GridKeys.NewId(), member.Silo, member.Id));
+            Task<bool> opening = CallAsync(() => grain.OpenAsync(space.Id, client.ToString(), proven));
+            await ((Task)opening).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (opening is { IsCompletedSuccessfully: true, Result: true })
+            {
+                return grain;
+            }
+
+            await CloseAsync(grain);
+        }
+
+        return null;
+    }
+
+    // If the call is lost, the grain ends when nobody has called it for a while.
+    private static async Task CloseAsync(ICarriedSessionGrain grain) =>
+        await Task.Run(grain.CloseAsync).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+    // Turns a synchronous exception of a silo that is stopping into a failed task.
+    private static async Task<T> CallAsync<T>(Func<Task<T>> call) => await call();
+
+    // The gateway gives every connection to CarryAsync, and so asks for nothing below.
+    void ICoordFrontend.Connect(IClientConnection connection, ConnectRequest request) => throw NoReplica();
+
+    void ICoordFrontend.Receive(IClientConnection connection, ClientFrames frames) => throw NoReplica();
+
+    void ICoordFrontend.Disconnected(IClientConnection connection) => throw NoReplica();
+
+    void ICoordFrontend.Inspect(Action<Replica> inspection) => throw NoReplica();
+
+    void ICoordFrontend.FlushLater(ITurnOutput output) => throw NoReplica();
+
+    private static InvalidOperationException NoReplica() => new("This silo has no member of the namespace.");
+}

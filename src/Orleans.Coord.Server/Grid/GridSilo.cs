@@ -1,0 +1,249 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Sockets;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Orleans.Coord.Gateway;
+using Orleans.Coord.Grains;
+using Orleans.Coord.Grains.Grid;
+using Orleans.Coord.Grains.Placement;
+using Orleans.Coord.Replication;
+using Orleans.Coord.Replication.Grid;
+using Orleans.Coord.Server.Silo;
+
+namespace Orleans.Coord.Server.Grid;
+
+/// <summary>
+/// A silo's part in the grid, for as long as it is active in its Orleans cluster. It follows the catalog: runs the
+/// members that belong here, listens on every namespace's port, and deletes the data of retired members. Without a
+/// catalog it only looks for one, twice a second.
+/// </summary>
+/// <param name="settings">Checked settings.</param>
+/// <param name="findRoot">This silo's member of the root group; null until it runs.</param>
+/// <param name="services">Those of the Orleans silo.</param>
+/// <param name="loggers">The silo's loggers.</param>
+internal sealed class GridSilo(
+    CoordSettings settings, Func<ReplicaHost?> findRoot, IServiceProvider services, ILoggerFactory loggers)
+    : IGridSilo, ILifecycleParticipant<ISiloLifecycle>, IDisposable
+{
+    private static readonly TimeSpan _period = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan _rootStart = TimeSpan.FromSeconds(10);
+
+    private readonly ILogger _logger = loggers.CreateLogger(GridLog.Category);
+    private readonly CancellationTokenSource _stop = new();
+    private readonly ConcurrentDictionary<long, LocalSpace> _spaces = new();
+    private readonly ConcurrentDictionary<string, LocalSpace> _named = new();
+
+    // Each namespace is tended by a task of its own, so a slow recovery or a hanging disk holds up no other.
+    private readonly Dictionary<long, Task> _tending = [];
+    private Task _running = Task.CompletedTask;
+    private Catalog? _sweptFor;
+    private volatile bool _hasReadCatalog;
+
+    /// <summary>Lets an Orleans silo carry namespaces.</summary>
+    public static void AddTo(
+        IServiceCollection services, CoordSettings settings, Func<ReplicaHost?> findRoot, ILoggerFactory loggers)
+    {
+        services.AddSingleton(provider => new GridSilo(settings, findRoot, provider, loggers));
+        services.AddSingleton<NamespaceCallers>();
+        services.AddSingleton<IGridSilo>(static provider => provider.GetRequiredService<GridSilo>());
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
+            static provider => provider.GetRequiredService<GridSilo>());
+    }
+
+    // This stage stops first, while grain calls still work, so that leaders can hand over.
+    public void Participate(ISiloLifecycle observer) => observer.Subscribe(
+        GridLog.Category, ServiceLifecycleStage.Active,
+        _ =>
+        {
+            _running = Task.Run(RunAsync, CancellationToken.None);
+            return Task.CompletedTask;
+        },
+        async _ =>
+        {
+            await _stop.CancelAsync();
+            await _running;
+        });
+
+    // Orleans skips its stages if it gives up on a stop. The members must release their data and ports all the same.
+    public void Dispose() => _stop.Cancel();
+
+    public LocalReplica? FindMember(long key)
+    {
+        foreach (LocalMember member in _spaces.GetValueOrDefault(GridKeys.IdOf(key))?.Members ?? [])
+        {
+            if (member.Id == (byte)key)
+            {
+                return member.Local;
+            }
+        }
+
+        return null;
+    }
+
+    public byte[] Report()
+    {
+        KeyValuePair<long, LocalSpace>[] spaces = [.. _spaces.OrderBy(static pair => pair.Key)];
+        return GridZnodes.Write(new SiloReport(
+            settings.ReplicaId, settings.Zone, settings.OfferedMemoryBytes,
+            [.. new[] { settings.ClientPort, settings.ClientTls.Port }.Where(static port => port > 0)],
+            settings.PortOffset, [.. spaces.SelectMany(static pair => pair.Value.Reports)],
+            [.. spaces.Where(static pair => pair.Value.IsListening).Select(static pair => pair.Value.Port)],
+            PlannerLoop.TrustsLocalUser(settings)));
+    }
+
+    public bool IsPortFree(int port) =>
+        FreePorts.IsFree(port + settings.PortOffset, ListenAddress.Parse(settings).Address);
+
+    public void HandOver(long space, int member)
+    {
+        foreach (LocalMember own in _spaces.GetValueOrDefault(space)?.Members ?? [])
+        {
+            own.Running?.Replica.Pump.Inspect(replica => replica.HandOver(voter => voter.Value == member));
+        }
+    }
+
+    // Before the catalog is read, callers get a lost connection, and try again.
+    public bool Knows(string name) => !_hasReadCatalog || _named.ContainsKey(name);
+
+    public async Task<ICarriedSessionGrain?> CarryAsync(string name, IPEndPoint client) =>
+        _named.TryGetValue(name, out LocalSpace? space) ? await space.Carrier.OpenAsync(client, []) : null;
+
+    public async Task<Socket?> ConnectAsync(
+        long space, IPEndPoint client, IReadOnlyList<(string Scheme, string Id)> identities) =>
+        _spaces.GetValueOrDefault(space)?.Gateway is { } gateway
+            ? await gateway.ConnectAsync(new CarriedClient(client, identities))
+            : null;
+
+    private async Task RunAsync()
+    {
+        ReplicaHost? replica;
+        while ((replica = findRoot()) is null && !_stop.IsCancellationRequested)
+        {
+            await PauseAsync();
+        }
+
+        if (replica is not null)
+        {
+            // Until it serves, it has the catalog of its last snapshot. That is safe, but would start former members.
+            await Task.WhenAny(replica.Pump.Serving, Task.Delay(_rootStart, _stop.Token));
+            replica.NamespaceFigures = () => _named.Values
+                .SelectMany(static space => space.Members is [.., var newest] ? newest.Figures : [])
+                .OrderBy(static figure => figure.Key, StringComparer.Ordinal);
+            var root = new RootTree(replica, settings);
+            var planner = new PlannerLoop(
+                settings, root, services.GetRequiredService<IGrainFactory>(),
+                services.GetRequiredService<ReplicaSilos>(), _logger);
+            await Task.WhenAll(RepeatAsync(planner.RunOnceAsync), RepeatAsync(cancel => FollowAsync(root, cancel)));
+        }
+
+        replica?.NamespaceFigures = static () => [];
+        await Task.WhenAll(_tending.Values).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll(_spaces.Values.Select(static space => Task.Run(() => space.DisposeAsync().AsTask())));
+    }
+
+    private async Task PauseAsync() =>
+        await Task.Delay(_period, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+    private async Task RepeatAsync(Func<CancellationToken, Task> round)
+    {
+        string? told = null;
+        for (; !_stop.IsCancellationRequested; await PauseAsync())
+        {
+            try
+            {
+                await round(_stop.Token);
+            }
+#pragma warning disable CA1031 // Any error may be gone at the next attempt. It is logged once.
+            catch (Exception e)
+#pragma warning restore CA1031
+            {
+                if (!_stop.IsCancellationRequested && e.Message != told)
+                {
+                    told = e.Message;
+                    bool isExpected = e is GridRefusedException or StorageException or IOException;
+                    GridLog.Failed(_logger, isExpected ? e.Message : e.ToString());
+                }
+            }
+        }
+    }
+
+    private async Task FollowAsync(RootTree root, CancellationToken cancelled)
+    {
+        (Catalog catalog, _) = await root.ReadCatalogAsync(cancelled);
+        List<Task> ended = [];
+        foreach (long id in _spaces.Keys.Union(catalog.Namespaces.Select(static space => space.Id)))
+        {
+            if (_tending.GetValueOrDefault(id) is { IsCompleted: false })
+            {
+                continue;
+            }
+
+            if (_tending.Remove(id, out Task? last))
+            {
+                ended.Add(last);
+            }
+
+            if (catalog.Find(id) is { } space)
+            {
+                LocalSpace local = _spaces.GetOrAdd(id, _ => new LocalSpace(settings, space, services, loggers));
+                _named[space.Name] = local;
+                _tending[id] = Task.Run(() => local.TendAsync(space, cancelled), CancellationToken.None);
+            }
+            else
+            {
+                _tending[id] = Task.Run(() => EndAsync(id), CancellationToken.None);
+            }
+        }
+
+        _hasReadCatalog = true;
+        Sweep(catalog);
+        await Task.WhenAll(ended);
+    }
+
+    private async Task EndAsync(long id)
+    {
+        LocalSpace space = _spaces[id];
+        // A new namespace may have the name already.
+        if (_named.TryRemove(KeyValuePair.Create(space.Name, space)))
+        {
+            services.GetRequiredService<NamespaceCallers>().Forget(space.Name);
+        }
+
+        await space.DisposeAsync();
+        _spaces.TryRemove(id, out _);
+    }
+
+    // Deletes the data of retired members, once they have stopped. Folders that the catalog does not know stay.
+    private void Sweep(Catalog catalog)
+    {
+        string parent = LocalMember.ParentFolder(settings);
+        if (ReferenceEquals(catalog, _sweptFor) || !Directory.Exists(parent))
+        {
+            return;
+        }
+
+        bool isDone = true;
+        foreach (string folder in Directory.GetDirectories(parent))
+        {
+            if (LocalMember.OwnerOf(folder) is not var (space, member) || !catalog.HasRetired(space, member))
+            {
+                continue;
+            }
+
+            if (_spaces.GetValueOrDefault(space)?.Members.Any(own => own.Id == member) == true)
+            {
+                isDone = false;
+                continue;
+            }
+
+            Directory.Delete(folder, recursive: true);
+            GridLog.Deleted(_logger, folder);
+        }
+
+        // A member that is being prepared may still make its folder.
+        _sweptFor = isDone && _spaces.All(pair => pair.Value.Members.All(own => !catalog.HasRetired(pair.Key, own.Id)))
+            ? catalog
+            : null;
+    }
+}

@@ -1,0 +1,187 @@
+using System.Globalization;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Orleans.Coord.Consensus;
+using Orleans.Coord.Gateway;
+using Orleans.Coord.Grains;
+using Orleans.Coord.Replication;
+using Orleans.Coord.Replication.Grid;
+using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Wal;
+
+namespace Orleans.Coord.Server.Grid;
+
+/// <summary>
+/// One member of a namespace on this silo, from its empty data directory to its end. Its failure ends neither the silo
+/// nor another member. One task at a time calls its methods.
+/// </summary>
+/// <param name="silo">The silo's settings.</param>
+/// <param name="id">The member's id.</param>
+/// <param name="services">Those of the Orleans silo.</param>
+/// <param name="loggers">The namespace's loggers.</param>
+internal sealed class LocalMember(CoordSettings silo, int id, IServiceProvider services, ILoggerFactory loggers)
+    : IAsyncDisposable
+{
+    private const int RetryMs = 2000;
+
+    private readonly ILogger _logger = loggers.CreateLogger(GridLog.Category);
+    private volatile MemberHost? _host;
+    private volatile RunningSilo? _running;
+    private string? _prepared;
+    private (MemberCondition State, string Text)? _fault;
+    private long? _failingSinceMs;
+    private long _nextTryMs;
+
+    /// <summary>The member's id.</summary>
+    public int Id => id;
+
+    /// <summary>Its replica and gateway; null unless it runs.</summary>
+    public RunningSilo? Running => _running;
+
+    /// <summary>Its metrics when it was last tended.</summary>
+    public Figure[] Figures { get; private set; } = [];
+
+    /// <summary>Its replica as its grain sees it; null unless it runs.</summary>
+    public LocalReplica? Local => _host?.Local;
+
+    /// <summary>Whether it has served, and is still a member. Only then should clients come to it.</summary>
+    public bool IsFit => _running is { Replica.Pump.Serving.IsCompleted: true, Removed.IsCompleted: false };
+
+    /// <summary>The folder that has the data directories of a silo's members.</summary>
+    public static string ParentFolder(CoordSettings silo) =>
+        Path.Combine(Path.GetFullPath(silo.DataDirectory), "namespaces");
+
+    /// <summary>Whose data directory a folder is; null if its name is not one of ours.</summary>
+    public static (long Space, int Member)? OwnerOf(string folder) =>
+        Path.GetFileName(folder).Split('-') is [_, .., var space, var member]
+        && long.TryParse(space, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out long spaceId)
+        && byte.TryParse(member, NumberStyles.None, CultureInfo.InvariantCulture, out byte memberId) && memberId > 0
+            ? (spaceId, memberId)
+            : null;
+
+    /// <summary>Takes the next step that the catalog asks for, and reports.</summary>
+    public async Task<MemberStatus> TendAsync(Space space, CancellationToken cancelled)
+    {
+        try
+        {
+            if (_running is null && _fault?.State is null or MemberCondition.Stopped
+                && Environment.TickCount64 >= _nextTryMs)
+            {
+                await StartAsync(space, space.Find(id)!);
+            }
+
+            if (_running is { } running)
+            {
+                _host!.Learn(space);
+                return await running.Replica.AskAsync(replica => Steer(replica, space)).WaitAsync(cancelled);
+            }
+        }
+#pragma warning disable CA1031 // Whatever went wrong, it concerns only this member.
+        catch (Exception e) when (!cancelled.IsCancellationRequested)
+#pragma warning restore CA1031
+        {
+            await FailAsync(space, e);
+        }
+
+        Figures = NamespaceFigures.Of(space.Name, null);
+        return _fault is var (state, text)
+            ? new MemberStatus(space.Id, id, state, Fault: text)
+            : new MemberStatus(space.Id, id, MemberCondition.Prepared, _prepared);
+    }
+
+    /// <summary>Hands leadership over, closes the clients' connections and releases the data.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        await (Interlocked.Exchange(ref _running, null)?.DisposeAsync() ?? default);
+        await (Interlocked.Exchange(ref _host, null)?.DisposeAsync() ?? default);
+    }
+
+    private MemberStatus Steer(Replica replica, Space space)
+    {
+        Figures = NamespaceFigures.Of(space.Name, replica);
+        bool leads = replica.Raft.Role == RaftRole.Leader;
+        if (leads && replica.CanServe && MemberList.NextChange(space, replica.Machine.Ensemble) is { } change)
+        {
+            replica.ChangeMembers(change);
+        }
+
+        MemberCondition state = !replica.CanServe ? MemberCondition.Waiting
+            : leads ? MemberCondition.Leader
+            : MemberCondition.Follower;
+        return new MemberStatus(space.Id, id, state, Group: GroupReport.Of(replica));
+    }
+
+    private async Task StartAsync(Space space, SpaceMember member)
+    {
+        var disk = new NativeDisk();
+        string name = string.Create(CultureInfo.InvariantCulture, $"{space.Name}-{space.Id:x}");
+        string folder = Path.Combine(ParentFolder(silo), string.Create(CultureInfo.InvariantCulture, $"{name}-{id}"));
+        if (member.Incarnation is null)
+        {
+            _prepared ??= await OnOwnThread(() => Prepare(folder, disk));
+            (_fault, _failingSinceMs) = (null, null);
+            return;
+        }
+
+        if (!DataDirectory.Exists(folder))
+        {
+            throw new OtherDataException();
+        }
+
+        CoordSettings settings = silo.ForNamespace(space.Port, space.MemoryBytes);
+        (settings.ReplicaId, settings.DataDirectory) = (id, folder);
+        settings.EnsembleName = space.Id.ToString("x", CultureInfo.InvariantCulture);
+        settings.Backup.To = PlaceForBackups(name);
+        var host = new MemberHost(space, member, services, loggers);
+        RunningSilo running = await OnOwnThread(() => RunningSilo.Open(
+            settings, host, loggers, new ReplicaStorage(disk, folder), services.GetRequiredService<SiloEnvironment>()));
+        (_host, _running, _fault, _failingSinceMs) = (host, running, null, null);
+        await host.StartAsync(running.Replica);
+        GridLog.Runs(_logger, id, space.Name, folder);
+    }
+
+    private string PlaceForBackups(string name)
+    {
+        if (silo.Backup.To.Length == 0)
+        {
+            return "";
+        }
+
+        string place = $"{silo.Backup.To.TrimEnd('/')}/namespaces/{name}";
+        // Only below a folder that is mounted, and without waiting, because a mount may hang. If this fails, the
+        // backups say that the folder is missing.
+        _ = Task.Run(() => Directory.Exists(silo.Backup.To) ? Directory.CreateDirectory(place) : null);
+        return place;
+    }
+
+    private string Prepare(string folder, NativeDisk disk)
+    {
+        // Each level is made by itself, so that its entry is synced.
+        disk.CreateDirectory(ParentFolder(silo));
+        using DataDirectory directory = DataDirectory.Open(
+            folder, new WalOptions { SegmentBytes = silo.SegmentBytes, ReserveBytes = silo.DiskReserveBytes }, disk);
+        return MemberHost.IncarnationOf(directory);
+    }
+
+    // Recovery reads a whole tree. The thread pool must stay free for the other members' grain calls.
+    private static Task<T> OnOwnThread<T>(Func<T> work) =>
+        Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
+    // A replica that has stopped by itself is not started again: after a failed sync, its files prove nothing.
+    private async Task FailAsync(Space space, Exception error)
+    {
+        long now = Environment.TickCount64;
+        _failingSinceMs ??= now;
+        MemberCondition state = error is OtherDataException ? MemberCondition.Lost
+            : _running is not null || now - _failingSinceMs >= silo.HealAfterMs ? MemberCondition.Failed
+            : MemberCondition.Stopped;
+        if (_fault?.Text != error.Message)
+        {
+            bool isExpected = error is StorageException or StartupException or OtherDataException;
+            GridLog.NotRunning(_logger, id, space.Name, isExpected ? error.Message : error.ToString());
+        }
+
+        (_fault, _nextTryMs) = ((state, error.Message), now + RetryMs);
+        await DisposeAsync();
+    }
+}

@@ -1,0 +1,159 @@
+using System.Net;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Orleans.Coord.Gateway;
+using Orleans.Coord.Grains.Placement;
+using Orleans.Coord.Replication.Grid;
+using Orleans.Coord.Server.Silo;
+
+namespace Orleans.Coord.Server.Grid;
+
+/// <summary>
+/// One namespace on this silo: the members that the catalog puts here, and its port. A member that has caught up has
+/// the port. At all other times a <see cref="ConnectionCarrier"/> has it.
+/// </summary>
+/// <param name="silo">The silo's settings.</param>
+/// <param name="first">The namespace, when this silo learns of it.</param>
+/// <param name="services">Those of the Orleans silo.</param>
+/// <param name="siloLoggers">The silo's loggers.</param>
+internal sealed class LocalSpace(CoordSettings silo, Space first, IServiceProvider services, ILoggerFactory siloLoggers)
+    : IAsyncDisposable
+{
+    private readonly NamespaceLoggers _loggers = new(siloLoggers, first.Name);
+    private volatile Space _space = first;
+    private volatile LocalMember[] _members = [];
+    private volatile MemberStatus[] _reports = [];
+    private volatile RunningSilo? _serving;
+    private RunningSilo? _unbound;
+    private GatewayServer? _carrier;
+    private bool _hasWarned;
+
+    /// <summary>The members on this silo. There are two only while one of them is wiped, or leaves.</summary>
+    public IReadOnlyList<LocalMember> Members => _members;
+
+    /// <summary>The newest reports on them.</summary>
+    public IReadOnlyList<MemberStatus> Reports => _reports;
+
+    /// <summary>The gateway of the member that serves clients here; null if none does.</summary>
+    public GatewayServer? Gateway => _serving?.Gateway;
+
+    /// <summary>The namespace's port, without this silo's offset.</summary>
+    public int Port => _space.Port;
+
+    /// <summary>The namespace's name.</summary>
+    public string Name => _space.Name;
+
+    /// <summary>Finds a member for a connection.</summary>
+    public ConnectionCarrier Carrier => field ??= new(
+        () => _space, silo.ReplicaId, services.GetRequiredService<IGrainFactory>(),
+        services.GetRequiredService<ReplicaSilos>());
+
+    /// <summary>Whether this silo listens on the namespace's port.</summary>
+    public bool IsListening => _serving is not null || _carrier is not null;
+
+    /// <summary>Starts and stops what the catalog asks for. One task at a time calls this.</summary>
+    public async Task TendAsync(Space space, CancellationToken cancelled)
+    {
+        _space = space;
+        foreach (LocalMember retired in _members.Where(member => space.HasRetired(member.Id)))
+        {
+            await retired.DisposeAsync();
+        }
+
+        _members =
+        [
+            .. _members.Where(member => !space.HasRetired(member.Id)),
+            .. space.Members.Where(member => member.Silo == silo.ReplicaId && _members.All(own => own.Id != member.Id))
+                .Select(member => new LocalMember(silo, member.Id, services, _loggers)),
+        ];
+        List<MemberStatus> reports = [];
+        // After a restore of the default tree, the catalog may not know a member that runs.
+        foreach (LocalMember member in _members.Where(member => space.Find(member.Id) is not null))
+        {
+            reports.Add(await member.TendAsync(space, cancelled));
+        }
+
+        _reports = [.. reports];
+        await TendPortAsync(space, cancelled);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _serving = null;
+        await StopCarrierAsync();
+        foreach (LocalMember member in _members)
+        {
+            await member.DisposeAsync();
+        }
+
+        _loggers.Dispose();
+    }
+
+    private async Task TendPortAsync(Space space, CancellationToken cancelled)
+    {
+        RunningSilo? fit = _members.Where(static member => member.IsFit).Select(static member => member.Running)
+            .FirstOrDefault(running => running != _unbound);
+        if (fit is null ? _carrier is not null : fit == _serving)
+        {
+            return;
+        }
+
+        await (Interlocked.Exchange(ref _serving, null)?.Gateway!.StopAsync() ?? Task.CompletedTask);
+        await StopCarrierAsync();
+        CoordSettings settings = silo.ForNamespace(space.Port, space.MemoryBytes);
+        IPEndPoint address = ListenAddress.Parse(settings);
+        bool isOpen = FreePorts.IsFree(address.Port, address.Address)
+            && await (fit is null ? TryCarryAsync(settings, address) : TryServeAsync(fit, cancelled));
+        if (!isOpen && !_hasWarned)
+        {
+            GridLog.PortBusy(_loggers.CreateLogger(GridLog.Category), space.Name, address.Port);
+            // It may lead, and the sessions at other members must age.
+            fit?.Replica.Pump.Inspect(static replica => replica.Reachable(true));
+        }
+
+        _hasWarned = !isOpen;
+    }
+
+    private async Task<bool> TryServeAsync(RunningSilo member, CancellationToken cancelled)
+    {
+        try
+        {
+            await member.ServeAsync(cancelled);
+            _serving = member;
+        }
+        catch (StartupException)
+        {
+            // A gateway binds only once. The carrier takes the port from here on.
+            _unbound = member;
+            await member.Gateway!.StopAsync();
+        }
+
+        return _serving is not null;
+    }
+
+    private async Task<bool> TryCarryAsync(CoordSettings settings, IPEndPoint address)
+    {
+        _carrier = new GatewayServer(
+            new GatewayOptions
+            {
+                EndPoint = address,
+                AlsoOnIPv6Loopback = settings.ClientAddress == "localhost",
+                Tls = ClientTls.OptionsOf(settings.ClientTls, address.Address),
+                MaxConnections = settings.UsableConnections,
+                MaxConnectionsPerAddress = settings.MaxClientConnections,
+            },
+            Carrier, _loggers);
+        try
+        {
+            await _carrier.StartAsync();
+        }
+        catch (GatewayBindException)
+        {
+            await StopCarrierAsync();
+        }
+
+        return _carrier is not null;
+    }
+
+    private ValueTask StopCarrierAsync() => Interlocked.Exchange(ref _carrier, null)?.DisposeAsync() ?? default;
+}

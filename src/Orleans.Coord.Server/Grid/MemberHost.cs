@@ -1,0 +1,116 @@
+using System.Globalization;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Orleans.Coord.Grains;
+using Orleans.Coord.Grains.Grid;
+using Orleans.Coord.Grains.Links;
+using Orleans.Coord.Grains.Placement;
+using Orleans.Coord.Replication;
+using Orleans.Coord.Replication.Grid;
+using Orleans.Coord.Server.Clustered;
+using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Tcp;
+using Orleans.Coord.Wal;
+
+namespace Orleans.Coord.Server.Grid;
+
+/// <summary>Links a member of a namespace to the others, through their grains.</summary>
+/// <param name="space">The namespace, when the member starts.</param>
+/// <param name="member">The member, with the incarnation that its data must have.</param>
+/// <param name="services">Those of the Orleans silo.</param>
+/// <param name="loggers">For the links.</param>
+internal sealed class MemberHost(Space space, SpaceMember member, IServiceProvider services, ILoggerFactory loggers)
+    : ISiloHost
+{
+    // The silo of each member id; 0 while it is not known. A member keeps its silo, so nothing here gets out of date.
+    private readonly int[] _silos = new int[byte.MaxValue + 1];
+    private GrainPeerTransport? _links;
+    private PeerAdmission? _admission;
+    private PeerIdentity _identity;
+
+    public string Description => $"member {member.Id} of namespace {space.Name}";
+
+    public string? Warning => null;
+
+    public IReadOnlyList<ReplicaId> Voters => member.Id <= space.Size
+        ? [.. Enumerable.Range(1, space.Size).Select(static id => new ReplicaId((byte)id))]
+        : [];
+
+    public bool AddsMembers => true;
+
+    public PeerCounters? LinkCounters => null;
+
+    public long? GrainLinkDrops => _links?.Drops;
+
+    public Task<Exception> Failure { get; } = new TaskCompletionSource<Exception>().Task;
+
+    /// <summary>The replica as its grain sees it; null unless it is linked.</summary>
+    public LocalReplica? Local { get; private set; }
+
+    /// <summary>A data directory's incarnation, as the catalog records it.</summary>
+    public static string IncarnationOf(DataDirectory directory) =>
+        directory.Incarnation.ToString("x16", CultureInfo.InvariantCulture);
+
+    /// <summary>Learns where the members of a version of the catalog are.</summary>
+    public void Learn(Space newer)
+    {
+        foreach (SpaceMember other in newer.Members)
+        {
+            Volatile.Write(ref _silos[other.Id], other.Silo);
+        }
+    }
+
+    public bool? IsLinkedTo(ReplicaId member) => null;
+
+    // The holder of the ensemble's key is a super user here too.
+    public ReplicaOptions Complete(ReplicaOptions options) =>
+        services.GetRequiredService<PeerSecurity>().AddLogin(options);
+
+    /// <exception cref="OtherDataException">The directory is not the one that the catalog has recorded.</exception>
+    public IPeerTransport OpenLinks(ReplicaHost replica, PeerMemory memory, Beginning beginning)
+    {
+        if (IncarnationOf(replica.Directory) != member.Incarnation)
+        {
+            throw new OtherDataException();
+        }
+
+        Learn(space);
+        var silos = services.GetRequiredService<ReplicaSilos>();
+        _identity = PeerAdmission.IdentityOf(replica.Directory);
+        _links = new GrainPeerTransport(new ReplicaId((byte)member.Id), loggers)
+        {
+            KeyOf = peer => Volatile.Read(ref _silos[peer.Value]) is > 0 and int silo
+                && silos.Find(new ReplicaId((byte)silo)) is not null
+                    ? GridKeys.Of(space.Id, silo, peer.Value)
+                    : null,
+        };
+        _admission = new PeerAdmission(memory, _links);
+        return _links;
+    }
+
+    public Task StartAsync(ReplicaHost replica)
+    {
+        if (Local is null)
+        {
+            Local = _admission!.Guard(new ReplicaId((byte)member.Id), replica.Pump);
+            _links!.Start(services, _identity, replica.Pump);
+        }
+
+        return Task.CompletedTask;
+    }
+
+    public ValueTask StopAsync()
+    {
+        Local = null;
+        return default;
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        _links?.Stop();
+        return default;
+    }
+}
+
+/// <summary>A member's data directory was wiped or replaced.</summary>
+internal sealed class OtherDataException() : Exception("Its data directory was deleted or replaced.");

@@ -1,0 +1,203 @@
+using System.Net;
+using System.Text;
+using Microsoft.Extensions.Logging;
+using Orleans.Coord.Grains.Grid;
+using Orleans.Coord.Grains.Placement;
+using Orleans.Coord.Replication.Grid;
+
+namespace Orleans.Coord.Server.Grid;
+
+/// <summary>
+/// Runs the <see cref="Planner"/> while this silo leads the root group: asks the silos for reports, answers operators,
+/// and writes the results. Each write is conditional, so a former leader that still runs this does no harm.
+/// </summary>
+internal sealed class PlannerLoop(
+    CoordSettings settings, RootTree root, IGrainFactory grains, ReplicaSilos silos, ILogger logger)
+{
+    // A transfer shows in the reports only after a moment, and it pauses the namespace's writes.
+    private const int TransferEveryMs = 3000;
+
+    // Other programs may use many of the usual ports, but a search must end.
+    private const int MostProbeRounds = 50;
+
+    private readonly Dictionary<int, long> _absentSince = [];
+    private long _nextTransferMs;
+
+    /// <summary>Does one round of work.</summary>
+    public async Task RunOnceAsync(CancellationToken cancelled)
+    {
+        if (!await root.LeadsAsync(cancelled))
+        {
+            // The next leader starts to count again.
+            _absentSince.Clear();
+            return;
+        }
+
+        (Catalog catalog, RootZnode stored) = await root.ReadCatalogAsync(cancelled);
+        RootZnode? request = await FindRequestAsync(cancelled);
+        if (stored.Data is null && request is null)
+        {
+            return;
+        }
+
+        GridStatus status = await CollectAsync(cancelled);
+        if (request is not null)
+        {
+            await AnswerAsync(request, catalog, stored, status, cancelled);
+            (catalog, stored) = await root.ReadCatalogAsync(cancelled);
+        }
+
+        if (stored.Data is not null)
+        {
+            await PlanAsync(catalog, stored, status, cancelled);
+        }
+    }
+
+    private async Task PlanAsync(Catalog catalog, RootZnode stored, GridStatus status, CancellationToken cancelled)
+    {
+        RootZnode shown = await root.ReadAsync(GridZnodes.Status, cancelled);
+        if (GridZnodes.Write(status) is var text && !text.AsSpan().SequenceEqual(shown.Data))
+        {
+            await root.TryWriteAsync([(shown, text)], cancelled);
+        }
+
+        var planner = new Planner(catalog, status, Gone(catalog, status));
+        (Catalog next, IReadOnlyList<string> steps) = planner.Plan();
+        if (steps.Count > 0)
+        {
+            bool isWritten = await root.TryWriteAsync([(stored, GridZnodes.Write(next))], cancelled);
+            foreach (string step in isWritten ? steps : [])
+            {
+                GridLog.Step(logger, step);
+            }
+        }
+        else if (Environment.TickCount64 >= _nextTransferMs && planner.NextTransfer() is var (space, from, to))
+        {
+            _nextTransferMs = Environment.TickCount64 + TransferEveryMs;
+            GridLog.Spreads(logger, space.Name, from.Silo, to.Silo);
+            await AskAsync(from.Silo, async silo =>
+            {
+                await silo.HandOverAsync(space.Id, to.Id);
+                return true;
+            }).WaitAsync(cancelled);
+        }
+    }
+
+    // A silo that Orleans still lists as active is only slow.
+    private HashSet<int> Gone(Catalog catalog, GridStatus status)
+    {
+        long now = Environment.TickCount64;
+        HashSet<int> absent =
+        [
+            .. catalog.Namespaces.SelectMany(static space => space.Members).Select(static member => member.Silo)
+                .Where(id => status.Find(id) is null && silos.Find(new ReplicaId((byte)id)) is null),
+        ];
+        foreach (int back in _absentSince.Keys.Except(absent).ToArray())
+        {
+            _absentSince.Remove(back);
+        }
+
+        return [.. absent.Where(id => !_absentSince.TryAdd(id, now) && now - _absentSince[id] >= settings.HealAfterMs)];
+    }
+
+    private async Task<GridStatus> CollectAsync(CancellationToken cancelled)
+    {
+        byte[]?[] reports = await Task.WhenAll(
+            silos.ActiveMembers.Select(id => AskAsync(id.Value, static silo => silo.ReportAsync())))
+            .WaitAsync(cancelled);
+        return new GridStatus(
+        [
+            .. reports.Where(static report => report is { Length: > 0 })
+                .Select(static report => GridZnodes.Read<SiloReport>(report)).OrderBy(static report => report.Id),
+        ]);
+    }
+
+    private async Task<T?> AskAsync<T>(int silo, Func<IGridSiloGrain, Task<T>> ask)
+    {
+        try
+        {
+            return await ask(grains.GetGrain<IGridSiloGrain>(silo));
+        }
+#pragma warning disable CA1031 // Whatever went wrong, the status shows the silo as absent, and it is asked again.
+        catch (Exception)
+#pragma warning restore CA1031
+        {
+            return default;
+        }
+    }
+
+    // An answer raises the znode's version.
+    private async Task<RootZnode?> FindRequestAsync(CancellationToken cancelled) =>
+        await root.ReadAsync(GridZnodes.Request, cancelled) is { Data: not null, Stat.Version: 0 } request ? request
+        : await root.ReadAsync(GridZnodes.LocalRequest, cancelled) is { Data: not null, Stat.Version: 0 } local ? local
+        : null;
+
+    private async Task AnswerAsync(
+        RootZnode request, Catalog catalog, RootZnode stored, GridStatus status, CancellationToken cancelled)
+    {
+        var answer = new GridAnswer(request.Stat.Czxid);
+        (RootZnode, byte[])[] changes;
+        try
+        {
+            if (request.Path == GridZnodes.LocalRequest && !(status.Silos.All(static silo => silo.TrustsLocalUser)
+                && status.Silos.Length == silos.ActiveMembers.Count && TrustsLocalUser(settings)))
+            {
+                throw new GridRefusedException(
+                    "Changing namespaces needs the same right as changing members. Pass the ensemble's key with "
+                    + "--key FILE, or log in as the super user with --auth super:PASSWORD.");
+            }
+
+            Catalog next = await EditAsync(GridZnodes.Read<GridRequest>(request.Data), catalog, status, cancelled);
+            changes = [(request, GridZnodes.Write(answer)), (stored, GridZnodes.Write(next))];
+        }
+        catch (GridRefusedException e)
+        {
+            changes = [(request, GridZnodes.Write(answer with { Refusal = e.Message }))];
+        }
+
+        // The operator may have given up meanwhile.
+        if ((await root.ReadAsync(request.Path, cancelled)).Stat.Czxid == request.Stat.Czxid
+            && await root.TryWriteAsync(changes, cancelled) && changes.Length > 1)
+        {
+            string text = Encoding.UTF8.GetString(request.Data!);
+            GridLog.Granted(logger, text);
+        }
+    }
+
+    /// <summary>Whether only programs of this machine reach a silo, and it has no logins to tell them apart.</summary>
+    public static bool TrustsLocalUser(CoordSettings settings) =>
+        !settings.HasLogins && IPAddress.IsLoopback(ListenAddress.Parse(settings).Address)
+        && PeerSecurity.IsLoopback(settings.SiloAddress);
+
+    // Only the silos know which ports are free, so each choice is checked with them, and made again if need be.
+    private async Task<Catalog> EditAsync(
+        GridRequest request, Catalog catalog, GridStatus status, CancellationToken cancelled)
+    {
+        var busy = new Dictionary<int, int>();
+        for (int round = 0; round < MostProbeRounds; round++)
+        {
+            Catalog next = new CatalogEditor(catalog, status, busy, GridKeys.NewId).Apply(request);
+            (int Port, int Silo)[] probes =
+            [
+                .. from space in next.Namespaces
+                   where catalog.Find(space.Id) is null
+                   from silo in status.Silos
+                   select (space.Port, silo.Id),
+            ];
+            bool[] areBusy = await Task.WhenAll(probes.Select(
+                probe => AskAsync(probe.Silo, async silo => !await silo.IsPortFreeAsync(probe.Port))))
+                .WaitAsync(cancelled);
+            if (!areBusy.Contains(true))
+            {
+                return next;
+            }
+
+            foreach ((int port, int silo) in probes.Where((_, i) => areBusy[i]))
+            {
+                busy[port] = silo;
+            }
+        }
+
+        throw new GridRefusedException("The usual ports for namespaces are in use. Choose one with --port.");
+    }
+}

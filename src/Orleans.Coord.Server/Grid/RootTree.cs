@@ -1,0 +1,187 @@
+using System.Net;
+using Orleans.Coord.Consensus;
+using Orleans.Coord.Jute;
+using Orleans.Coord.Replication;
+using Orleans.Coord.Replication.Grid;
+using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Tree;
+
+namespace Orleans.Coord.Server.Grid;
+
+/// <summary>A znode as this silo has it.</summary>
+/// <param name="Path">Its path.</param>
+/// <param name="Data">Its data; null if it does not exist.</param>
+/// <param name="Stat">Its metadata.</param>
+internal sealed record RootZnode(string Path, byte[]? Data, Stat Stat);
+
+/// <summary>Reads and writes the grid's znodes in the default tree, as its super user.</summary>
+/// <param name="root">This silo's member of the root group.</param>
+/// <param name="settings">They may require an identity of every session.</param>
+internal sealed class RootTree(ReplicaHost root, CoordSettings settings)
+{
+    private const int SessionMs = 10_000;
+    private const int ChangeXid = 1;
+    private const int CloseXid = 2;
+    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(10);
+
+    private readonly CallerIdentities _reader = Super();
+    private volatile Tuple<long, Catalog>? _parsed;
+
+    /// <summary>Whether this silo leads the root group.</summary>
+    public Task<bool> LeadsAsync(CancellationToken cancelled) => root
+        .LookAsync(static replica => replica.CanServe && replica.Raft.Role == RaftRole.Leader).WaitAsync(cancelled);
+
+    /// <summary>Reads a znode. It is committed, but may be old.</summary>
+    public Task<RootZnode> ReadAsync(string path, CancellationToken cancelled) =>
+        root.LookAsync(replica => Read(replica.Machine, path)).WaitAsync(cancelled);
+
+    /// <summary>Reads the catalog. It is the same object until the znode changes.</summary>
+    /// <exception cref="GridRefusedException">It cannot be read.</exception>
+    public async Task<(Catalog Catalog, RootZnode Znode)> ReadCatalogAsync(CancellationToken cancelled)
+    {
+        RootZnode znode = await ReadAsync(GridZnodes.Catalog, cancelled);
+        if (znode.Data is null)
+        {
+            return (Catalog.Empty, znode);
+        }
+
+        if (_parsed is not { } parsed || parsed.Item1 != znode.Stat.Mzxid)
+        {
+            _parsed = parsed = new(znode.Stat.Mzxid, GridZnodes.Read<Catalog>(znode.Data));
+        }
+
+        return (parsed.Item2, znode);
+    }
+
+    /// <summary>
+    /// Replaces or creates znodes in one transaction, if none has changed since it was read. Returns false if one has,
+    /// or if the outcome is not known.
+    /// </summary>
+    /// <exception cref="GridRefusedException">The default tree takes no such write.</exception>
+    public async Task<bool> TryWriteAsync((RootZnode Old, byte[] Data)[] changes, CancellationToken cancelled)
+    {
+        var frames = new JuteWriter();
+        Add(frames, ChangeXid, OpCode.Multi, () => WriteMulti(frames, changes));
+        Add(frames, CloseXid, OpCode.CloseSession, static () => { });
+        string[] required =
+            settings.RequireAuth.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        (string, string)[] identities =
+            [("super", ""), .. required.Select(static scheme => (scheme, "coord-grid"))];
+        var connection = new Connection(root.Pump, identities);
+        root.Pump.Connect(connection, new ConnectRequest(
+            0, 0, SessionMs, 0, new byte[CoordLimits.PasswordBytes], CanBeReadOnly: false, HasReadOnlyByte: false));
+        root.Pump.Receive(connection, new Frames(frames.Written.ToArray()));
+        try
+        {
+            return IsDone(await connection.Ended.WaitAsync(_patience, cancelled));
+        }
+        catch (TimeoutException)
+        {
+            root.Pump.Disconnected(connection);
+            return false;
+        }
+    }
+
+    private static CallerIdentities Super()
+    {
+        var identities = new CallerIdentities(IPAddress.Loopback.ToString());
+        identities.Add("super", "");
+        return identities;
+    }
+
+    private RootZnode Read(CoordStateMachine machine, string path)
+    {
+        (JuteWriter request, JuteWriter reply) = (new(), new());
+        WatchedPathRequest.Write(request, path, watch: false);
+        if (machine.Read(OpCode.GetData, request.Written, sessionId: 0, _reader, reply) != CoordErrorCode.Ok)
+        {
+            return new RootZnode(path, null, default);
+        }
+
+        var reader = new JuteReader(reply.Written);
+        return new RootZnode(path, reader.ReadBuffer().ToArray(), reader.ReadStat());
+    }
+
+    private static void WriteMulti(JuteWriter body, (RootZnode Old, byte[] Data)[] changes)
+    {
+        foreach ((RootZnode old, byte[] data) in changes)
+        {
+            MultiHeader.Write(body, old.Data is null ? OpCode.Create : OpCode.SetData, done: false);
+            if (old.Data is null)
+            {
+                CreateRequest.Write(body, OpCode.Create, old.Path, data, [Acl.ReadOnly], flags: 0);
+            }
+            else
+            {
+                SetDataRequest.Write(body, old.Path, data, old.Stat.Version);
+            }
+        }
+
+        MultiHeader.Write(body, OpCode.Error, done: true);
+    }
+
+    private static void Add(JuteWriter frames, int xid, OpCode operation, Action writeBody)
+    {
+        int start = frames.Length;
+        frames.WriteInt(0);
+        frames.WriteInt(xid);
+        frames.WriteInt((int)operation);
+        writeBody();
+        frames.PatchInt(start, frames.Length - start - sizeof(int));
+    }
+
+    // The output has the answer to the connect request, and then the multi's reply.
+    private static bool IsDone(byte[] output)
+    {
+        var frames = new JuteReader(output);
+        frames.ReadBuffer();
+        var reply = new JuteReader(frames.ReadBuffer());
+        reply.ReadInt();
+        reply.ReadLong();
+        var code = (CoordErrorCode)reply.ReadInt();
+        return code == CoordErrorCode.SystemError
+            ? throw new GridRefusedException("The default tree takes no writes, because its memory or disk is full.")
+            : code == CoordErrorCode.Ok && MultiHeader.Read(ref reply) != OpCode.Error && !reply.Failed;
+    }
+
+    private sealed class Frames(byte[] bytes) : ClientFrames
+    {
+        public override ReadOnlyMemory<byte> Bytes => bytes;
+
+        public override void Release()
+        {
+            // There is no buffer to give back.
+        }
+    }
+
+    private sealed class Connection(ICoordFrontend frontend, (string, string)[] identities)
+        : IClientConnection, ITurnOutput
+    {
+        private readonly TaskCompletionSource<byte[]> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public IPEndPoint RemoteEndPoint { get; } = new(IPAddress.Loopback, 0);
+
+        public IReadOnlyList<(string Scheme, string Id)> TransportIdentities => identities;
+
+        public JuteWriter Output { get; } = new();
+
+        public object? Attachment { get; set; }
+
+        /// <summary>Everything that the replica wrote, once it has closed the connection.</summary>
+        public Task<byte[]> Ended => _ended.Task;
+
+        public void FlushAfterTurn()
+        {
+            // The output is read once, at the end.
+        }
+
+        public void Close(string reason) => frontend.FlushLater(this);
+
+        public void EndTurn() => _ended.TrySetResult(Output.Written.ToArray());
+
+        public void Flush()
+        {
+            // There is no socket.
+        }
+    }
+}

@@ -1,0 +1,146 @@
+using System.Net;
+using System.Text;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging.Abstractions;
+using Orleans.Configuration;
+using Orleans.Coord.Client;
+using Orleans.Coord.Grains;
+
+namespace Orleans.Coord.SiloHost.Tests;
+
+/// <summary>The client library on the namespaces of one silo. The suite `namespaces` has several.</summary>
+public sealed class NamespaceTests : IAsyncLifetime
+{
+    private const string Request = "/zookeeper/grid-request";
+
+    private readonly string _folder = Directory.CreateTempSubdirectory("coord-grid-").FullName;
+    private readonly int _port = FreePorts.Find();
+    private readonly int _grainPort = FreePorts.Find();
+    private (ProgramSilo Host, RunningSilo Silo) _running;
+
+    public async Task InitializeAsync()
+    {
+        var settings = new CoordSettings
+        {
+            DataDirectory = _folder, ClientPort = _port, NamespaceMemoryBytes = 1L << 30, MaxSessionTimeoutMs = 180_000,
+            GrainClientPort = _grainPort,
+        };
+        var host = new ProgramSilo(
+            settings, database: null, seat: null, NullLoggerFactory.Instance, CancellationToken.None);
+        _running = (host, RunningSilo.Open(settings, host, NullLoggerFactory.Instance));
+        await _running.Silo.ServeAsync(CancellationToken.None).Soon();
+    }
+
+    public async Task DisposeAsync()
+    {
+        await StopAsync();
+        Directory.Delete(_folder, recursive: true);
+    }
+
+    [Fact]
+    public async Task A_client_finds_its_namespace_by_name_and_its_znodes_after_a_restart()
+    {
+        await CreateAsync($"\"name\":\"orders\",\"port\":{FreePorts.Find()}");
+        await using CoordClient client = await CoordClient.ConnectAsync(Options("orders"));
+        await client.CreateAsync("/mine", mode: CreateMode.Ephemeral);
+        await using (CoordClient other = await CoordClient.ConnectAsync(Options(null)))
+        {
+            Assert.Null(await other.ExistsAsync("/mine"));
+        }
+
+        await StopAsync();
+        await InitializeAsync();
+        Assert.Equal(client.SessionId, (await client.ExistsAsync("/mine"))?.EphemeralOwner);
+
+        CoordException refusal = await Assert.ThrowsAsync<CoordException>(() => CoordPool.OpenAsync(Options("orders")));
+        Assert.Contains("no pool orders", refusal.Message, StringComparison.Ordinal);
+        CoordClientOptions unknown = Options("unknown");
+        unknown.ConnectTimeout = TimeSpan.FromSeconds(1);
+        await Eventually.TrueAsync(
+            async () => (await Assert.ThrowsAsync<CoordTimeoutException>(() => CoordClient.ConnectAsync(unknown)))
+                .Message.Contains("no namespace unknown", StringComparison.Ordinal),
+            "the client says why it does not connect");
+    }
+
+    [Fact]
+    public async Task A_key_of_a_pool_always_leads_to_the_same_stripe()
+    {
+        await CreateAsync("\"name\":\"locks\",\"stripes\":3");
+        await using CoordPool pool = await CoordPool.OpenAsync(Options("locks"));
+        string[] keys = ["/a", "/b", "/c", "/d", "/e", "/grüße"];
+        foreach (string key in keys)
+        {
+            await (await pool.For(key).GetAsync()).CreateAsync(key);
+        }
+
+        List<string> found = [];
+        for (int stripe = 0; stripe < pool.Stripes.Count; stripe++)
+        {
+            await using CoordClient client = await CoordClient.ConnectAsync(Options($"locks.{stripe}"));
+            found.Add(string.Join(' ', (await client.GetChildrenAsync("/")).Names.Except(["zookeeper"]).Order()));
+        }
+
+        // By the rule in docs/GRID.md, worked out with another program.
+        Assert.Equal(["a b c", "d e", "grüße"], found);
+    }
+
+    [Fact]
+    public async Task The_grains_of_a_namespace_use_its_tree_and_its_access_control()
+    {
+        await CreateAsync($"\"name\":\"orders\",\"port\":{FreePorts.Find()}");
+        await using CoordClient client = await CoordClient.ConnectAsync(Options("orders"));
+        await client.CreateAsync("/secret", acl: [new Acl(Permissions.All, "ip", "127.0.0.1")]);
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
+        builder.UseOrleansClient(orleans => orleans
+            .UseStaticClustering(new IPEndPoint(IPAddress.Loopback, _grainPort))
+            .Configure<ClusterOptions>(cluster => cluster.ClusterId = cluster.ServiceId = "coord"));
+        using IHost host = builder.Build();
+        await host.StartAsync();
+        var grains = host.Services.GetRequiredService<IGrainFactory>();
+
+        IZnodeGrain znode = grains.GetZnode("orders", "/a");
+        byte[] large = [.. Enumerable.Range(0, 500_000).Select(static i => (byte)i)];
+        ZnodeCreated created = await znode.CreateAsync(large);
+        Assert.Equal(large, (await znode.GetAsync()).Data);
+        Assert.Equal(large, (await client.GetAsync("/a", ReadMode.Linearizable)).Data.ToArray());
+        Assert.Null(await grains.GetGrain<IZnodeGrain>("/a").ExistsAsync());
+
+        await using (var changes = znode.WatchAsync(since: created.Zxid).GetAsyncEnumerator())
+        {
+            ZnodeBatch batch = await grains.GetZnodeBatch("orders").WriteAsync([ZnodeWrite.Delete("/a")]);
+            Assert.Equal(new(WatchEventType.NodeDeleted, "/a", batch.Zxid), await changes.NextAsync());
+        }
+
+        Assert.Equal(CoordErrorCode.NoAuth, (await RefusalAsync("orders")).Code);
+        Assert.Contains("no namespace", (await RefusalAsync("unknown")).Message, StringComparison.Ordinal);
+        await host.StopAsync();
+
+        Task<ZnodeException> RefusalAsync(string name) =>
+            Assert.ThrowsAsync<ZnodeException>(() => grains.GetZnode(name, "/secret").GetAsync());
+    }
+
+    private async Task StopAsync()
+    {
+        await _running.Silo.DisposeAsync();
+        await _running.Host.DisposeAsync();
+    }
+
+    private CoordClientOptions Options(string? name) => new()
+    {
+        ConnectionString = $"127.0.0.1:{_port}",
+        Namespace = name,
+        SessionTimeout = Eventually.Patience,
+        ConnectTimeout = Eventually.Patience,
+        OperationTimeout = Eventually.Patience,
+    };
+
+    private async Task CreateAsync(string fields)
+    {
+        await using CoordClient client = await CoordClient.ConnectAsync(Options(null));
+        await client.CreateAsync(
+            Request, Encoding.UTF8.GetBytes($"{{\"action\":\"Create\",\"members\":1,{fields}}}"), CreateMode.Ephemeral);
+        await Eventually.TrueAsync(async () => (await client.GetAsync(Request)).Stat.Version > 0, "it is answered");
+        Assert.DoesNotContain("refusal", (await client.GetAsync(Request)).GetText(), StringComparison.Ordinal);
+    }
+}

@@ -1,0 +1,412 @@
+#!/usr/bin/python3
+"""Namespaces on silos that are processes: made, refused, carried, moved, drained and healed, under writers."""
+
+import contextlib
+import json
+import logging
+import shutil
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+from urllib.request import urlopen
+
+from kazoo.client import KazooClient
+from kazoo.exceptions import NoAuthError
+from kazoo.security import make_acl
+
+import membership
+import servers
+import suite
+import tls
+import zkwire
+
+NAMES = ("a", "b", "c", "d", "e", "f")
+EPHEMERAL, SYSTEM_ERROR, NO_AUTH = 1, -1, -102
+BROKEN = (OSError, zkwire.Disconnected)
+
+
+class Cluster:
+    """Silos of one machine. Silo N adds N - 1 to the port of each namespace."""
+
+    def __init__(self, count, extra=(), **settings):
+        common = [servers.LONG_SESSIONS, f"Coord:NamespaceMemoryBytes={2 << 30}", *extra]
+        self.silos = dict(enumerate(servers.silos(count, common, **settings), 1))
+        self.ports = {}
+        self.login = []
+
+    def __enter__(self):
+        try:
+            self.start(*self.silos)
+        except BaseException:
+            self.__exit__()
+            raise
+        return self
+
+    def __exit__(self, *_):
+        # The first one's folder has the cluster's table.
+        for silo in reversed(self.silos.values()):
+            silo.destroy()
+
+    def start(self, *numbers):
+        for number in numbers:
+            self.silos[number].launch()
+        for number in numbers:
+            self.silos[number].wait_ready()
+
+    @property
+    def living(self):
+        return [number for number, silo in self.silos.items() if silo.running]
+
+    def coord(self, *words, code=0, silos=None):
+        addresses = ",".join(self.silos[number].address for number in silos or self.living)
+        done = subprocess.run(
+            ["./coord", *map(str, words), "--servers", addresses, "--timeout", "60s", *self.login],
+            cwd=servers.REPOSITORY, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=900)
+        assert done.returncode == code, f"{words}: {done.returncode}\n{done.stdout}{done.stderr}\n{self.logs()}"
+        return done.stdout if code == 0 else done.stderr
+
+    def create(self, name, *options):
+        self.ports[name] = servers.free_port(len(self.silos))
+        self.coord("namespace", "create", name, "--port", self.ports[name], "--memory", "128M", *options)
+
+    def ask(self, **request):
+        """Does what `coord` does, at a fraction of its cost. Returns the planner's refusal, or None."""
+        client, path = connect(lambda: [self.silos[number].port for number in self.living]), "/zookeeper/grid-request"
+        try:
+            client.must(zkwire.create(path, json.dumps(request).encode(), EPHEMERAL))
+            suite.eventually(lambda: zkwire.read_data(client.must(zkwire.get(path)))[1].version, "the planner answers")
+            return json.loads(zkwire.read_data(client.must(zkwire.get(path)))[0]).get("refusal")
+        finally:
+            client.close()
+
+    def port(self, name, silo):
+        return self.ports[name] + silo - 1
+
+    def read(self, znode):
+        """One of the grid's znodes, as JSON. Asking `coord` each time would take much of the processor."""
+        client = connect(lambda: [self.silos[number].port for number in self.living])
+        try:
+            client.must(zkwire.sync("/"))
+            return json.loads(zkwire.read_data(client.must(zkwire.get(f"/zookeeper/config/{znode}")))[0])
+        finally:
+            client.close()
+
+    def members(self, name):
+        return next(space for space in self.read("grid")["namespaces"] if space["name"] == name)["members"]
+
+    def homes(self, name):
+        return sorted(member["silo"] for member in self.members(name))
+
+    def stranger(self, name):
+        """A silo that has no member of a namespace."""
+        return min(set(self.living) - set(self.homes(name)))
+
+    def client(self, name, silo=None, **options):
+        return connect(lambda: [self.port(name, number) for number in ([silo] if silo else self.living)], **options)
+
+    def folders(self, silo, name):
+        return list((self.silos[silo].data / "namespaces").glob(f"{name}-*"))
+
+    def is_whole(self):
+        """Whether each namespace has three voters on living silos, and all of them serve."""
+        serving = {(member["space"], member["id"]) for silo in self.read("grid-status")["silos"]
+                   for member in silo["members"] if member["state"] in ("Leader", "Follower")}
+        return all(
+            len(space["members"]) == 3 and all(
+                one["role"] == "Voter" and one["silo"] in self.living and (space["id"], one["id"]) in serving
+                for one in space["members"])
+            for space in self.read("grid")["namespaces"])
+
+    def wait(self, condition, what):
+        def holds():
+            # Most conditions open a session, which is a write.
+            time.sleep(0.5)
+            with contextlib.suppress(*BROKEN):
+                return condition()
+        try:
+            suite.eventually(holds, what, 2 * zkwire.DEADLINE)
+        except AssertionError as failure:
+            raise AssertionError(f"{failure}\n{self.logs()}") from None
+
+    def logs(self):
+        return "\n".join(f"silo {number}:\n{silo.log_tail(12)}" for number, silo in self.silos.items())
+
+
+def connect(ports, **options):
+    found = []
+
+    def attempt():
+        for port in ports():
+            with contextlib.suppress(*BROKEN):
+                found.append(zkwire.Client(port, **options))
+                return True
+        return False
+    suite.eventually(attempt, "a server accepts the session")
+    return found[0]
+
+
+class Writer:
+    """Writes to a namespace through one silo after the other, in one session that must never end."""
+
+    def __init__(self, cluster, name, folder):
+        self.cluster, self.name, self.folder = cluster, name, folder
+        self.client = cluster.client(name)
+        self.client.must(zkwire.create(folder))
+        self.client.must(zkwire.create(f"{folder}/alive", flags=EPHEMERAL))
+        self.acknowledged, self.sent = {"alive"}, 0
+
+    def write(self):
+        self.sent += 1
+        try:
+            self.client.must(zkwire.create(f"{self.folder}/{self.sent}"))
+            self.acknowledged.add(str(self.sent))
+        except BROKEN:
+            self.resume()
+        time.sleep(0.1)
+
+    def resume(self):
+        self.client.abort()
+        silos = list(self.cluster.silos)
+        ports = [self.cluster.port(self.name, silos[(self.sent + step) % len(silos)]) for step in range(len(silos))]
+        self.client = connect(lambda: ports, session=self.client.session, last_zxid=self.client.last_zxid)
+
+    def check(self):
+        self.resume()
+        self.client.must(zkwire.sync("/"))
+        found = set(zkwire.read_children(self.client.must(zkwire.children(self.folder)))[0])
+        assert self.acknowledged <= found, f"{self.name} has lost {self.acknowledged - found}"
+        self.client.close()
+
+
+@contextlib.contextmanager
+def writing(cluster, folder):
+    """A writer on each namespace. Afterwards each writes again, has its session, and finds all its writes."""
+    writers = [Writer(cluster, name, folder) for name in NAMES]
+    with contextlib.ExitStack() as running:
+        for writer in writers:
+            running.enter_context(suite.Background(writer.write))
+        yield
+        counts = [len(writer.acknowledged) for writer in writers]
+        cluster.wait(lambda: all(len(one.acknowledged) > count for one, count in zip(writers, counts)), "all write")
+    for writer in writers:
+        writer.check()
+
+
+@contextlib.contextmanager
+def six_on_five():
+    with Cluster(5, ["Coord:HealAfterMs=10000"]) as cluster:
+        client = zkwire.Client(cluster.silos[1].port)
+        assert zkwire.read_children(client.must(zkwire.children("/zookeeper/config")))[0] == []
+        client.close()
+        for name in NAMES:
+            cluster.ports[name] = servers.free_port(5)
+            assert cluster.ask(action="Create", name=name, port=cluster.ports[name], memoryBytes=128 << 20) is None
+        cluster.wait(cluster.is_whole, "all namespaces have three members")
+        yield cluster
+
+
+def test_apart(cluster):
+    """each namespace has its own tree and sessions, on its port of every silo"""
+    cluster.coord("create", "/only-a", "grüße", "--namespace", "a", silos=[cluster.stranger("a")])
+    for silo in cluster.living:
+        client = cluster.client("a", silo)
+        client.must(zkwire.sync("/"))
+        assert zkwire.read_data(client.must(zkwire.get("/only-a")))[0] == "grüße".encode()
+        client.close()
+    assert "only-a" not in cluster.coord("ls", "/", "--namespace", "b") + cluster.coord("ls", "/")
+    client = cluster.client("a")
+    with contextlib.suppress(zkwire.SessionRefused):
+        cluster.client("b", session=client.session)
+        raise AssertionError("b takes a session of a")
+    client.must(zkwire.exists("/only-a"))
+    client.close()
+    assert "Mode: " in servers.four_letter_word(cluster.port("a", cluster.stranger("a")), "srvr")
+
+
+def test_carried(cluster):
+    """a silo without a member carries watches, large znodes and pipelines"""
+    client = cluster.client("a", cluster.stranger("a"))
+    data = bytes(range(256)) * 3000
+    client.must(zkwire.create("/large", data))
+    assert zkwire.read_data(client.must(zkwire.get("/large", watch=True)))[0] == data
+    last = client.send(*(zkwire.put("/large", b"%d" % number) for number in range(2000)))
+    assert [client.receive_reply().xid for _ in range(2000)] == list(range(last - 1999, last + 1))
+    assert [event.path for event in client.events] == ["/large"]
+    client.close()
+
+
+def test_refusals(cluster):
+    """bad input is refused with its cause, and changes nothing"""
+    before = [(space["name"], space["id"]) for space in cluster.read("grid")["namespaces"]]
+    with socket.create_server((servers.HOST, (taken := servers.free_port(5)) + 3)):
+        for fields, cause in [
+            ({"port": cluster.ports["a"]}, "namespace a has"),
+            ({"port": taken}, "in use, or not allowed, on silo 4"),
+            ({"members": 7}, "Too few silos"),
+            ({"memoryBytes": 3 << 30}, "Too little memory"),
+            ({"action": "Explode"}, "cannot be read"),
+        ]:
+            assert cause in (said := cluster.ask(**{"action": "Create", "name": "x", **fields})), said
+    assert "The name a is in use" in cluster.coord("namespace", "create", "a", code=1)
+    assert "There is no namespace x" in cluster.coord("ls", "/", "--namespace", "x", code=1)
+    assert "--yes" in cluster.coord("namespace", "delete", "a", code=2)
+    assert "Remove --namespace" in cluster.coord("member", "list", "--namespace", "a", code=2)
+    assert [(space["name"], space["id"]) for space in cluster.read("grid")["namespaces"]] == before
+    client = zkwire.Client(cluster.silos[1].port)
+    assert client.call(zkwire.delete("/zookeeper/config/grid")).error == NO_AUTH
+    assert client.call(zkwire.put("/zookeeper/config/grid", b"")).error == NO_AUTH
+    client.close()
+
+
+def test_full_and_deleted(cluster):
+    """a full namespace refuses only its own writes, and deleting it frees its name, port and disk"""
+    cluster.create("full")
+    client = cluster.client("full", cluster.homes("full")[0])
+    with writing(cluster, "/beside-full"):
+        errors = (client.call(zkwire.create(f"/{number}", bytes(500_000))).error for number in range(200))
+        assert next(error for error in errors if error != zkwire.OK) == SYSTEM_ERROR
+    client.abort()
+    metrics = f"http://{servers.HOST}:{cluster.silos[cluster.homes('full')[0]].admin_port}/metrics"
+    cluster.wait(lambda: b'coord_namespace_full{name="full"} 1' in urlopen(metrics).read(), "the metrics show it")
+    cluster.coord("namespace", "delete", "full", "--yes")
+    cluster.wait(lambda: not any(cluster.folders(silo, "full") for silo in cluster.living), "its data are deleted")
+    cluster.coord("namespace", "create", "full", "--port", cluster.ports["full"])
+    assert cluster.coord("ls", "/", "--namespace", "full").split() == ["zookeeper"]
+    cluster.coord("namespace", "delete", "full", "--yes")
+
+
+def test_leaders(cluster):
+    """leaders spread over the silos"""
+    def is_spread():
+        leaders = [sum(member["state"] == "Leader" for member in silo["members"])
+                   for silo in cluster.read("grid-status")["silos"]]
+        return sum(leaders) == len(NAMES) and max(leaders) <= 2
+    cluster.wait(is_spread, "no silo has more than two of six leaders")
+
+
+def test_move(cluster):
+    """a move, a drain and a rebalance lose no write and no session"""
+    with writing(cluster, "/moved"):
+        old, new = cluster.homes("a")[0], cluster.stranger("a")
+        cluster.coord("namespace", "move", "a", old, new)
+        assert new in cluster.homes("a") and old not in cluster.homes("a")
+        cluster.wait(lambda: not cluster.folders(old, "a"), "the old data are deleted")
+        cluster.coord("drain", 5)
+        assert all(5 not in cluster.homes(name) for name in NAMES)
+        cluster.coord("drain", 5, "--undo")
+        shown = json.loads(cluster.coord("namespace", "rebalance", "--json"))
+        assert sorted(silo["members"] for silo in shown["silos"]) == [3, 3, 4, 4, 4], shown
+
+
+def test_wiped(cluster):
+    """a member whose data were wiped is rebuilt under a new id"""
+    wiped = next(member for member in cluster.members("b") if member["silo"] != 1)
+    with writing(cluster, "/wiped"):
+        assert cluster.silos[wiped["silo"]].stop() == 0
+        shutil.rmtree(*cluster.folders(wiped["silo"], "b"))
+        cluster.start(wiped["silo"])
+        cluster.wait(lambda: wiped not in cluster.members("b") and cluster.is_whole(), "b has three members again")
+
+
+def test_kill_one(cluster):
+    """after kill -9 of a silo for good, every namespace is back at three members by itself"""
+    with writing(cluster, "/killed-one"):
+        assert any(2 in cluster.homes(name) for name in NAMES)
+        cluster.silos[2].kill()
+        cluster.wait(cluster.is_whole, "all namespaces have three members")
+
+
+def test_kill_all(cluster):
+    """kill -9 of all silos loses no acknowledged write"""
+    with writing(cluster, "/killed-all"):
+        living = cluster.living
+        for number in living:
+            cluster.silos[number].kill()
+        cluster.start(*living)
+        cluster.wait(cluster.is_whole, "all namespaces have three members")
+
+
+@contextlib.contextmanager
+def guarded():
+    with tempfile.TemporaryDirectory(prefix="interop-") as path:
+        (Path(path) / "backups").mkdir()
+        folder = tls.Folder(Path(path))
+        settings = {"OnClientPort": "true", "Certificate": folder.file("server.pem"), "Key": folder.file("server.key"),
+                    "Authorities": folder.file("ours.pem")}
+        extra = [f"Coord:ClientTls:{name}={value}" for name, value in settings.items()]
+        extra += [f"Coord:Backup:To={path}/backups", "Coord:Backup:IntervalMs=500"]
+        with Cluster(2, extra, super_digest=membership.SUPER_DIGEST) as cluster:
+            yield cluster, folder
+
+
+def test_identities(given):
+    """with logins only the super user makes namespaces, and a carried client keeps certificate and address"""
+    cluster, folder = given
+    assert "same right as changing members" in cluster.coord("namespace", "create", "a", "--members", 1, code=1)
+    cluster.login = ["--auth", membership.SUPER]
+    cluster.create("a", "--members", 1)
+    stranger = cluster.stranger("a")
+    address = f"{servers.HOST}:{cluster.port('a', stranger)}"
+    bob = KazooClient(address, use_ssl=True, verify_certs=False, ca=folder.file("ours.pem"),
+                      certfile=folder.file("bob.pem"), keyfile=folder.file("bob.key"))
+    plain = KazooClient(address)
+    try:
+        bob.start(timeout=zkwire.DEADLINE)
+        plain.start(timeout=zkwire.DEADLINE)
+        bob.create("/bob", b"hidden", acl=[make_acl("x509", tls.BOB, all=True)])
+        bob.create("/seven", acl=[make_acl("ip", "127.0.0.7", all=True)])
+        assert bob.get("/bob")[0] == b"hidden"
+        for path in ("/bob", "/seven"):
+            with contextlib.suppress(NoAuthError):
+                plain.get(path)
+                raise AssertionError(f"a stranger reads {path}")
+    finally:
+        for client in (bob, plain):
+            client.stop()
+            client.close()
+    seven = cluster.client("a", stranger, address="127.0.0.7")
+    seven.must(zkwire.get("/seven"))
+    seven.close()
+
+
+def test_backup(given):
+    """a namespace has backups of its own, which restore"""
+    cluster, folder = given
+    cluster.login = ["--auth", membership.SUPER]
+    cluster.create("saved", "--members", 1)
+    client = cluster.client("saved")
+    client.must(zkwire.create("/precious", b"kept"))
+    written = client.last_zxid
+    client.close()
+
+    def saved():
+        return [file for file in folder.path.glob("backups/namespaces/saved-*/*/*")
+                if file.suffix in (".log", ".snap") and int(file.name.split("-")[-3], 16) >= written]
+    cluster.wait(saved, "the write is in the backup")
+    restored = servers.Server("coord", [servers.WITHOUT_ORLEANS])
+    restored.data.rmdir()
+    subprocess.run(["./coord", "backup", "restore", "--from", saved()[0].parents[1], "--data", restored.data],
+                   cwd=servers.REPOSITORY, check=True, capture_output=True)
+    with restored:
+        assert zkwire.read_data(zkwire.Client(restored.port).must(zkwire.get("/precious")))[0] == b"kept"
+
+
+def main():
+    logging.getLogger("kazoo").addHandler(logging.NullHandler())
+    options = suite.arguments(__doc__).parse_args()
+    report = suite.Report("namespaces")
+    tests = suite.tests_of(sys.modules[__name__])
+    if options.server != "coord":
+        print(suite.summary(0, 0, len(tests)))
+        sys.exit(0)
+    with_logins = [test_identities, test_backup]
+    suite.run_with(six_on_five(), report, options.match, [test for test in tests if test not in with_logins])
+    suite.run_with(guarded(), report, options.match, with_logins)
+    sys.exit(report.finish())
+
+
+if __name__ == "__main__":
+    main()

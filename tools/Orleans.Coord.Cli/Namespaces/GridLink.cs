@@ -1,0 +1,160 @@
+using System.CommandLine;
+using Orleans.Coord.Replication.Grid;
+
+namespace Orleans.Coord.Cli;
+
+/// <summary>Reads the grid's znodes, and takes an operator's requests to the planner.</summary>
+internal static class GridLink
+{
+    private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>The option that says how long to wait until a change has taken effect.</summary>
+    public static Option<string?> WaitOption() => new("--wait")
+    {
+        Description = "How long to wait until it is done (default 10m); the silos go on after that",
+        HelpName = "TIME",
+    };
+
+    /// <summary>The catalog, and the silos' reports.</summary>
+    public static async Task<(Catalog Catalog, GridStatus Status)> ReadAsync(CommandContext context)
+    {
+        RequireNoRoot(context);
+        return (
+            await ReadAsync<Catalog>(context, GridZnodes.Catalog) ?? Catalog.Empty,
+            await ReadAsync<GridStatus>(context, GridZnodes.Status) ?? new GridStatus([]));
+    }
+
+    /// <summary>Has the planner change the catalog.</summary>
+    /// <exception cref="CliException">It refuses, or none answers.</exception>
+    public static async Task SubmitAsync(CommandContext context, GridRequest request)
+    {
+        RequireNoRoot(context);
+        CoordClient client = await context.Link.OpenAsync(context.Cancellation);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(context.Cancellation);
+        // The planner may have to wait for a silo that has just died, and so may another operator's request.
+        TimeSpan patience = context.Link.Settings.Timeout * 3;
+        limit.CancelAfter(patience);
+        try
+        {
+            GridAnswer? answer = null;
+            while (answer is null)
+            {
+                answer = await TrySubmitAsync(context, client, GridZnodes.Write(request), limit.Token);
+            }
+
+            if (answer.Refusal is { } refusal)
+            {
+                throw new CliException(refusal);
+            }
+        }
+        catch (OperationCanceledException) when (!context.Cancellation.IsCancellationRequested)
+        {
+            throw new CliException(
+                $"The silos did not answer within {Units.Duration(patience)}. Namespaces need silos with the Orleans "
+                + "host and disks, a quorum, and room in the default tree. `coord namespace list` shows whether the "
+                + "change was made.",
+                ExitCode.Unreachable);
+        }
+    }
+
+    /// <summary>Waits until nothing is pending any more.</summary>
+    /// <param name="context">The command.</param>
+    /// <param name="wait">The value of <see cref="WaitOption"/>.</param>
+    /// <param name="pending">What has not happened yet, in words; null once all has.</param>
+    /// <exception cref="CliException">The time is over.</exception>
+    public static async Task<(Catalog Catalog, GridStatus Status)> AwaitAsync(
+        CommandContext context, TimeSpan wait, Func<Catalog, GridStatus, string?> pending)
+    {
+        long start = Environment.TickCount64;
+        for (string? told = null; ; await Task.Delay(2 * _pause, context.Cancellation))
+        {
+            (Catalog catalog, GridStatus status) = await ReadAsync(context);
+            if (pending(catalog, status) is not { } what)
+            {
+                return (catalog, status);
+            }
+
+            long waitedMs = Environment.TickCount64 - start;
+            if (waitedMs > wait.TotalMilliseconds)
+            {
+                throw new CliException(
+                    $"After {Units.Duration(wait)}, {what}. The silos go on. `coord namespace show NAME` shows each "
+                    + "member.");
+            }
+
+            if (what != told && waitedMs > 3000)
+            {
+                context.Note(told = what);
+            }
+        }
+    }
+
+    /// <summary>Reads the value of <see cref="WaitOption"/>.</summary>
+    public static TimeSpan ParseWait(string? text) => GlobalOptions.ParseTime(text ?? "10m", "--wait");
+
+    private static void RequireNoRoot(CommandContext context)
+    {
+        if (context.Link.Settings.Root.Length > 0)
+        {
+            throw CliException.Usage($"Namespaces belong to the whole cluster. Remove {context.Link.Settings.Root} "
+                + "from the servers.");
+        }
+    }
+
+    private static async Task<T?> ReadAsync<T>(CommandContext context, string path)
+        where T : class
+    {
+        ZnodeData? znode = await context.AskAsync((client, limit) =>
+            client.TryGetAsync(path, client.IsReadOnly ? ReadMode.Local : ReadMode.Linearizable, limit));
+        try
+        {
+            return znode is null ? null : GridZnodes.Read<T>(znode.Data.Span);
+        }
+        catch (GridRefusedException e)
+        {
+            throw new CliException($"{e.Message} It is in {path}.");
+        }
+    }
+
+    // Null if another operator's request is under way, or if the answer was meant for one.
+    private static async Task<GridAnswer?> TrySubmitAsync(
+        CommandContext context, CoordClient client, byte[] request, CancellationToken limit)
+    {
+        CoordResult<CreatedZnode> made;
+        try
+        {
+            made = await CreateAsync(GridZnodes.Request);
+        }
+        catch (CoordException e) when (e.Code == CoordErrorCode.NoAuth)
+        {
+            made = await CreateAsync(GridZnodes.LocalRequest);
+        }
+
+        if (made.Value is not { } own)
+        {
+            await Task.Delay(_pause, limit);
+            return null;
+        }
+
+        try
+        {
+            ZnodeData seen;
+            while ((seen = await client.GetAsync(own.Path, limit)).Stat.Version == 0)
+            {
+                await Task.Delay(_pause, limit);
+            }
+
+            GridAnswer answer = GridZnodes.Read<GridAnswer>(seen.Data.Span);
+            return answer.Request == own.Stat.Czxid ? answer : null;
+        }
+        finally
+        {
+            // A shell's session goes on, and the znode would keep other operators out.
+            await context.Link.AskAsync(
+                (_, patience) => client.TryDeleteAsync(own.Path, cancellationToken: patience), CancellationToken.None);
+        }
+
+        Task<CoordResult<CreatedZnode>> CreateAsync(string path) =>
+            client.TryCreateAsync(path, request, CreateMode.Ephemeral, [Acl.ReadOnly], cancellationToken: limit);
+    }
+}

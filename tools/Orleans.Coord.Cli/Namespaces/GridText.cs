@@ -1,0 +1,174 @@
+using System.Text.Json;
+using Orleans.Coord.Replication.Grid;
+
+namespace Orleans.Coord.Cli;
+
+/// <summary>Shows namespaces and silos, as tables or as JSON.</summary>
+internal sealed class GridText(CommandContext context, Catalog catalog, GridStatus status)
+{
+    /// <summary>One word for a namespace's state, or two.</summary>
+    public static string HealthOf(Space space, GridStatus status) =>
+        status.LeaderOf(space) is null ? "no leader"
+        : space.Members.Any(member => member.Role == MemberRole.Voter && !status.Serves(space, member)) ? "degraded"
+        : space.IsMoving ? "moving"
+        : "healthy";
+
+    /// <summary>Writes one line for each namespace, and one for each silo.</summary>
+    public void WriteOverview()
+    {
+        if (context.Json)
+        {
+            context.WriteJson(json =>
+            {
+                json.WriteStartObject();
+                WriteArray(json, "namespaces", catalog.Namespaces, WriteSpace);
+                WriteArray(json, "silos", SiloIds(), WriteSilo);
+                json.WriteEndObject();
+            });
+            return;
+        }
+
+        if (catalog.Namespaces.Length == 0)
+        {
+            context.Note("There are no namespaces. `coord namespace create NAME` makes one.");
+            return;
+        }
+
+        var spaces = new TextTable("NAME", ">PORT", ">MEMORY", "SILOS", "LEADER", "STATE");
+        foreach (Space space in catalog.Namespaces)
+        {
+            spaces.Add(
+                new Cell(space.Name, context.Paint.Name), $"{space.Port}", Units.Size(space.MemoryBytes),
+                string.Join(',', space.Members.OrderBy(static member => member.Silo).Select(Marked)),
+                status.LeaderOf(space) is { } leader ? $"{leader.Silo}" : "-", Health(space));
+        }
+
+        spaces.Write(context.Out, context.Paint, withHeadings: !context.Quiet);
+        if (!context.Quiet)
+        {
+            context.Out.WriteLine();
+            WriteSilos();
+        }
+    }
+
+    /// <summary>Writes each member of some namespaces.</summary>
+    public void WriteDetails(Space[] spaces)
+    {
+        if (context.Json)
+        {
+            context.WriteJson(json =>
+            {
+                json.WriteStartObject();
+                WriteArray(json, "namespaces", spaces, WriteSpace);
+                json.WriteEndObject();
+            });
+            return;
+        }
+
+        foreach (Space space in spaces)
+        {
+            string ports = string.Join(", ", status.Silos.Select(silo => silo.OpenPorts.Contains(space.Port)
+                ? $"{space.Port + silo.PortOffset} on silo {silo.Id}"
+                : $"none on silo {silo.Id}"));
+            bool isSame = status.Silos.All(silo => silo.PortOffset == 0 && silo.OpenPorts.Contains(space.Port));
+            context.Out.WriteLine(
+                $"{context.Paint.Name(space.Name)}: {HealthOf(space, status)}; {Units.Size(space.MemoryBytes)} for "
+                + $"each member; port {(isSame ? $"{space.Port} on every silo" : ports)}");
+            var members = new TextTable(">MEMBER", ">SILO", "ROLE", "STATE", "");
+            foreach (SpaceMember member in space.Members)
+            {
+                members.Add(
+                    $"{member.Id}", $"{member.Silo}", Word(member.Role), StateOf(space, member),
+                    status.Find(space, member)?.Fault ?? "");
+            }
+
+            members.Write(context.Out, context.Paint, withHeadings: !context.Quiet);
+        }
+    }
+
+    private static string Word(Enum value) => value.ToString().ToLowerInvariant();
+
+    private static string Marked(SpaceMember member) => member.Role switch
+    {
+        MemberRole.Joining => $"+{member.Silo}",
+        MemberRole.Leaving => $"-{member.Silo}",
+        _ => $"{member.Silo}",
+    };
+
+    private static void WriteArray<T>(
+        Utf8JsonWriter json, string name, IEnumerable<T> items, Action<Utf8JsonWriter, T> write)
+    {
+        json.WriteStartArray(name);
+        foreach (T item in items)
+        {
+            json.WriteStartObject();
+            write(json, item);
+            json.WriteEndObject();
+        }
+
+        json.WriteEndArray();
+    }
+
+    private Cell Health(Space space) => HealthOf(space, status) switch
+    {
+        "healthy" => new Cell("healthy", context.Paint.Good),
+        "no leader" => new Cell("no leader", context.Paint.Bad),
+        var other => new Cell(other, context.Paint.Warn),
+    };
+
+    private string StateOf(Space space, SpaceMember member) =>
+        status.Find(space, member) is { } report ? Word(report.State) : "absent";
+
+    private string StateOf(int silo) =>
+        status.Find(silo) is null ? "absent" : catalog.Drained.Contains(silo) ? "drained" : "up";
+
+    private IEnumerable<int> SiloIds() => status.Silos.Select(static silo => silo.Id)
+        .Union(catalog.Namespaces.SelectMany(static space => space.Members).Select(static member => member.Silo))
+        .Order();
+
+    private Space[] On(int silo) => [.. catalog.Namespaces.Where(space => space.Members.Any(m => m.Silo == silo))];
+
+    private int LeadersOn(int silo) => catalog.Namespaces.Count(space => status.LeaderOf(space)?.Silo == silo);
+
+    private void WriteSilos()
+    {
+        var silos = new TextTable(">SILO", "ZONE", ">MEMBERS", ">LEADERS", "MEMORY", "STATE");
+        foreach (int id in SiloIds())
+        {
+            SiloReport? silo = status.Find(id);
+            silos.Add(
+                $"{id}", silo?.Zone is { Length: > 0 } zone ? zone : "-", $"{On(id).Length}", $"{LeadersOn(id)}",
+                Units.Size(On(id).Sum(static space => space.MemoryBytes))
+                + (silo is null ? "" : $" of {Units.Size(silo.MemoryBytes)}"),
+                StateOf(id));
+        }
+
+        silos.Write(context.Out, context.Paint, withHeadings: true);
+    }
+
+    private void WriteSilo(Utf8JsonWriter json, int id)
+    {
+        json.WriteNumber("id", id);
+        json.WriteString("state", StateOf(id));
+        json.WriteString("zone", status.Find(id)?.Zone);
+        json.WriteNumber("members", On(id).Length);
+        json.WriteNumber("leaders", LeadersOn(id));
+    }
+
+    private void WriteSpace(Utf8JsonWriter json, Space space)
+    {
+        json.WriteString("name", space.Name);
+        json.WriteString("pool", space.Pool);
+        json.WriteNumber("port", space.Port);
+        json.WriteNumber("memoryBytes", space.MemoryBytes);
+        json.WriteString("state", HealthOf(space, status));
+        WriteArray(json, "members", space.Members, (_, member) =>
+        {
+            json.WriteNumber("id", member.Id);
+            json.WriteNumber("silo", member.Silo);
+            json.WriteString("role", Word(member.Role));
+            json.WriteString("state", StateOf(space, member));
+            json.WriteString("fault", status.Find(space, member)?.Fault);
+        });
+    }
+}

@@ -20,8 +20,10 @@ public sealed class Counter : SingletonGrain<Progress>
 }
 
 /// <summary>The singleton's state.</summary>
+[GenerateSerializer]
 public sealed class Progress
 {
     /// <summary>How far it has counted.</summary>
+    [Id(0)]
     public long Count { get; set; }
 }

@@ -16,8 +16,10 @@ public sealed class Importer : SingletonGrain<ImportState>
     }
 }
 
+[GenerateSerializer]
 public sealed class ImportState
 {
+    [Id(0)]
     public long Position { get; set; }
 }
 

@@ -5,6 +5,7 @@ using Orleans.Coord.Client;
 using Orleans.Coord.Recipes;
 using Orleans.Hosting;
 using Orleans.LeaseProviders;
+using Orleans.Serialization;
 using Orleans.Streams;
 using Orleans.TestingHost;
 
@@ -28,8 +29,10 @@ public interface ILockingGrain : IGrainWithStringKey
 
 public sealed record Term(SiloAddress Silo, CoordHandle Hold, CoordDataSource Source, CancellationToken Lost);
 
+[GenerateSerializer]
 public sealed class Tally
 {
+    [Id(0)]
     public int Count { get; set; }
 }
 
@@ -60,6 +63,16 @@ public sealed class TallyGrain(ConcurrentQueue<Term> terms, CoordDataSource sour
         terms.Enqueue(new(GrainContext.Address.SiloAddress!, hold, source, lost));
         await _failure.Task.WaitAsync(lost);
     }
+}
+
+public sealed class UnmarkedState
+{
+    public int Count { get; set; }
+}
+
+public sealed class UnmarkedGrain : SingletonGrain<UnmarkedState>
+{
+    protected override Task RunAsync(CoordHandle hold, CancellationToken lost) => WriteStateAsync(lost);
 }
 
 public sealed class LockingGrain(CoordDataSource source) : Grain, ILockingGrain
@@ -126,6 +139,16 @@ public sealed class SingletonTests : IAsyncLifetime
         Assert.Equal(4, await Tally.AddAsync());
         long[] tokens = [.. _terms.Select(static term => term.Hold.FencingToken)];
         Assert.Equal(tokens.Distinct().Order(), tokens);
+    }
+
+    [Fact]
+    public async Task A_state_that_could_not_be_read_back_stops_the_start()
+    {
+        // A test cluster allows all types. A real silo does not.
+        Exception error = await Assert.ThrowsAnyAsync<Exception>(() => StartAsync(static silo => silo
+            .Configure<OrleansJsonSerializerOptions>(static options => options.AllowAllTypes = false)
+            .AddCoordSingleton<UnmarkedGrain>()));
+        Assert.Contains("The singleton UnmarkedGrain could not read its state", $"{error}", StringComparison.Ordinal);
     }
 
     [Fact]

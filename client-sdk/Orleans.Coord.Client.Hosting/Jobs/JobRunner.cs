@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace Orleans.Coord.Client.Hosting;
@@ -9,7 +10,7 @@ namespace Orleans.Coord.Client.Hosting;
 /// </summary>
 internal sealed partial class JobRunner(
     CoordDataSource source, JobSchedule job, Func<CoordJobRun, CancellationToken, Task> work, ILogger log)
-    : LeaderBackgroundService(source, job.Path + "/runners", Runner)
+    : LeaderBackgroundService(source, job.Path + "/runners", Runner), IHostedLifecycleService
 {
     private const int MaxErrorLength = 500;
 
@@ -20,6 +21,15 @@ internal sealed partial class JobRunner(
 
     private readonly CoordValue _znode = source.CreateValue(job.Path);
     private readonly TimeProvider _clock = source.TimeProvider;
+
+    public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    // Before any other service stops, because the session may run through this host's silo.
+    public Task StoppingAsync(CancellationToken cancellationToken) => StopAsync(cancellationToken);
+
+    public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     protected override bool StandsAgainAfter(Exception error) => error is not OperationCanceledException;
 

@@ -9,7 +9,7 @@ namespace Orleans.Coord.Clustering;
 /// A singleton with a state that only the lock's holder can write. So a duplicate or frozen activation changes nothing.
 /// The state is one znode, as the silo's <see cref="IGrainStorageSerializer"/> writes it, so keep it small.
 /// </summary>
-/// <typeparam name="TState">The state's type.</typeparam>
+/// <typeparam name="TState">The state's type, with <c>[GenerateSerializer]</c> as for any grain.</typeparam>
 public abstract class SingletonGrain<TState> : SingletonGrain
     where TState : new()
 {
@@ -33,6 +33,21 @@ public abstract class SingletonGrain<TState> : SingletonGrain
         return hold.CreateGuardedTransaction()
             .Set(Keeper.PathOf(this.GetGrainId()), Serializer.Serialize(State).ToMemory())
             .CommitAsync(cancellationToken);
+    }
+
+    internal static void CheckState(Type grain, IGrainStorageSerializer serializer)
+    {
+        try
+        {
+            serializer.Deserialize<TState>(serializer.Serialize(new TState()));
+        }
+        catch (Exception e)
+        {
+            throw new InvalidOperationException(
+                $"The singleton {grain.Name} could not read its state back. Mark {typeof(TState).Name} with "
+                + $"[GenerateSerializer], and its members with [Id]. {e.Message}",
+                e);
+        }
     }
 
     // The session that got the lock has seen all writes of earlier holders. If it is lost, nothing can be written.

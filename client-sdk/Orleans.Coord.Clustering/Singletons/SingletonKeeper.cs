@@ -1,8 +1,11 @@
 using System.Collections.Concurrent;
+using System.Reflection;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Client;
 using Orleans.Coord.Recipes;
 using Orleans.Metadata;
+using Orleans.Storage;
 
 namespace Orleans.Coord.Clustering;
 
@@ -38,6 +41,10 @@ internal sealed partial class SingletonKeeper : ILifecycleParticipant<ISiloLifec
         _root = $"{services.GetServiceRoot()}/singletons";
         Source = services.GetApplicationSource("AddCoordSingleton");
         Stopping = _stop.Token;
+        foreach (AddedSingleton one in added)
+        {
+            CheckState(one.Class, services.GetRequiredService<IGrainStorageSerializer>());
+        }
     }
 
     public CoordDataSource Source { get; }
@@ -61,7 +68,8 @@ internal sealed partial class SingletonKeeper : ILifecycleParticipant<ISiloLifec
 
     public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(
         nameof(SingletonKeeper),
-        ServiceLifecycleStage.Active,
+        // Stages stop in reverse. In the stage Active, a replica in this silo ends the sessions that run through it.
+        ServiceLifecycleStage.Active + 1,
         _ =>
         {
             foreach (GrainId grain in _grains)
@@ -79,6 +87,20 @@ internal sealed partial class SingletonKeeper : ILifecycleParticipant<ISiloLifec
 
     // A silo that is disposed without a stop must end the loops too.
     public void Dispose() => _ = _stop.CancelAsync();
+
+    // Orleans' serializer writes any type, but reads only those that it knows. That must show at the silo's start, and
+    // not at the first hand-over.
+    private static void CheckState(Type grain, IGrainStorageSerializer serializer)
+    {
+        for (Type? type = grain; type is not null; type = type.BaseType)
+        {
+            if (type.IsGenericType && type.GetGenericTypeDefinition() == typeof(SingletonGrain<>))
+            {
+                type.GetMethod(nameof(SingletonGrain<>.CheckState), BindingFlags.NonPublic | BindingFlags.Static)!
+                    .CreateDelegate<Action<Type, IGrainStorageSerializer>>()(grain, serializer);
+            }
+        }
+    }
 
     private async Task KeepAsync(GrainId grain)
     {

@@ -6,6 +6,7 @@ import contextlib
 import os
 import re
 import signal
+import subprocess
 import sys
 import tempfile
 from pathlib import Path
@@ -17,6 +18,7 @@ from samples import Sample
 
 SAMPLE = "ClusterDuties"
 LEASE_MS = 10_000
+AWAKE_SECONDS = 3
 
 
 class Cluster(contextlib.ExitStack):
@@ -36,16 +38,19 @@ class Cluster(contextlib.ExitStack):
     def start(self, number):
         self.silos[number] = self.enter_context(Sample(
             SAMPLE, ",".join(self.addresses), self.key, self.addresses[number], self.folder / f"data{number}",
-            self.ports[number]))
+            self.ports[number], folder=self.folder))
         self.processes.append(self.silos[number])
 
+    def revive(self, but=None):
+        """Starts the silos that have ended, as a service manager would."""
+        for number in range(3):
+            if number != but and (number not in self.silos or self.silos[number].process.poll() is not None):
+                assert len(self.processes) < 200, self.said()
+                self.start(number)
+
     def heal(self):
-        """Starts the silos that have ended, as a service manager would, and waits until all run."""
         def all_run():
-            for number in range(3):
-                if number not in self.silos or self.silos[number].process.poll() is not None:
-                    assert len(self.processes) < 200, self.processes[-1].lines[-20:]
-                    self.start(number)
+            self.revive()
             return all("the silo runs" in silo.lines for silo in self.silos.values())
         suite.eventually(all_run, "three silos to run")
 
@@ -55,26 +60,30 @@ class Cluster(contextlib.ExitStack):
         found = (re.fullmatch(rf"{word} (\d+), token (\d+)", line) for line in lines)
         return [(int(match[1]), int(match[2])) for match in found if match]
 
-    def next_to(self, word, but=None, heal=False):
+    def said(self):
+        """The last lines of each silo, without stack traces."""
+        kept = ([line for line in silo.lines if not line.lstrip().startswith("at ")] for silo in self.silos.values())
+        return "\n\n".join("\n".join(lines[-15:]) for lines in kept)
+
+    def next_to(self, word, but=None):
         """Waits until a silo prints a higher number than any before; that silo's number."""
         before = max(self.printed(word), default=(0, 0))[0]
 
         def found():
-            if heal:
-                self.heal()
+            self.revive(but)
             return [number for number, silo in self.silos.items()
                     if number != but and any(value > before for value, _ in self.printed(word, [silo]))]
         try:
             suite.eventually(found, f"a silo other than {but} to {word}")
         except AssertionError as e:
-            raise AssertionError(f"{e}, after {[silo.lines[-12:] for silo in self.silos.values()]}") from None
+            raise AssertionError(f"{e}, after \n{self.said()}") from None
         return found()[0]
 
 
 def fault(cluster, round_number):
     """Hits the silo of the singleton or of the job, and waits until the others have taken over both."""
     kind = ("kill", "freeze", "restart")[round_number % 3]
-    victim = cluster.next_to(("count", "tick")[round_number % 2], heal=True)
+    victim = cluster.next_to(("count", "tick")[round_number % 2])
     silo = cluster.silos[victim]
     if kind == "restart":
         silo.stop()
@@ -82,8 +91,13 @@ def fault(cluster, round_number):
         silo.signal(signal.SIGKILL if kind == "kill" else signal.SIGSTOP)
     for word in ("count", "tick"):
         cluster.next_to(word, but=victim)
-    # Orleans ends a silo that it has declared dead. Until then it tries to go on with its old token.
-    silo.signal(signal.SIGCONT)
+    if kind == "freeze":
+        # It wakes with its old tokens. Orleans ends it if it was declared dead, which must not meet the next fault.
+        silo.signal(signal.SIGCONT)
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            silo.process.wait(AWAKE_SECONDS)
+        silo.signal(signal.SIGKILL)
+        silo.process.wait()
     cluster.heal()
 
 
@@ -123,7 +137,7 @@ def test_faults(rounds):
         cluster.heal()
         for round_number in range(rounds):
             fault(cluster, round_number)
-        cluster.next_to("tick", heal=True)
+        cluster.next_to("tick")
         return f"{rounds} rounds: {check(cluster)}"
 
 

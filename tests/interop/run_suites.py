@@ -29,6 +29,7 @@ SUITES = {
     "import": ("importing.py", 40),
     "kill9": ("kill9", 40),
     "samples": ("samples.py", 20),
+    "duties": ("duties.py", 60),
     "membership": ("membership.py", 20),
     "ensemble": ("ensemble.py", 20),
     "dotnet-orleans": ("dotnet_client.py", 20, "--orleans"),
@@ -86,7 +87,7 @@ SHORTCUTS = {"DOTNET_TieredPGO", "DOTNET_EnableWriteXorExecute"}
 ALONE = MEASURING | {"import", "released-programs", "packages", "shipping", "portable", "production",
                      "kubernetes", "site"}
 # Only with `--long`, or when named.
-LONG_ONLY = {"released-programs", "portable",
+LONG_ONLY = {"duties", "released-programs", "portable",
              "others", "applications", "upgrade", "shipping", "kubernetes", "production", "site", "packages", "samples",
              "dashboard", "operating", "recovery", "backup", "chaos", "diskless", "dotnet-orleans", "kazoo-orleans",
              "clouds", "secured", "clickhouse",

@@ -229,7 +229,8 @@ internal sealed class RequestServer(
     // What ends the slice of the session being served, if anything does.
     private Wait EndOfSlice(ClientSession session)
     {
-        Wait wait = scheduler.SliceLeft == 0 && !(Plants.Built && core.Has(ReplicaFaults.ReadAll)) ? Wait.Round
+        Wait wait = Plants.Built && core.Has(ReplicaFaults.ReadAll) ? Wait.None
+            : scheduler.SliceLeft == 0 ? Wait.Round
             : session.Connection.OutputLength is >= CoordLimits.FreeConnectionBytes and int written
                 && (written >= TurnOutputBytes || replies.IsShort) ? Wait.NextTurn
             : Wait.None;

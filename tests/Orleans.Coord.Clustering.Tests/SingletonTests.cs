@@ -5,7 +5,6 @@ using Orleans.Coord.Client;
 using Orleans.Coord.Recipes;
 using Orleans.Hosting;
 using Orleans.LeaseProviders;
-using Orleans.Serialization;
 using Orleans.Streams;
 using Orleans.TestingHost;
 
@@ -65,12 +64,13 @@ public sealed class TallyGrain(ConcurrentQueue<Term> terms, CoordDataSource sour
     }
 }
 
-public sealed class UnmarkedState
+/// <summary>Is written, but cannot be read, like a type that the silo's serializer does not allow.</summary>
+public sealed class UnreadableState
 {
-    public int Count { get; set; }
+    public int Count { get; set => throw new NotSupportedException(); } = 1;
 }
 
-public sealed class UnmarkedGrain : SingletonGrain<UnmarkedState>
+public sealed class UnreadableGrain : SingletonGrain<UnreadableState>
 {
     protected override Task RunAsync(CoordHandle hold, CancellationToken lost) => WriteStateAsync(lost);
 }
@@ -144,11 +144,9 @@ public sealed class SingletonTests : IAsyncLifetime
     [Fact]
     public async Task A_state_that_could_not_be_read_back_stops_the_start()
     {
-        // A test cluster allows all types. A real silo does not.
-        Exception error = await Assert.ThrowsAnyAsync<Exception>(() => StartAsync(static silo => silo
-            .Configure<OrleansJsonSerializerOptions>(static options => options.AllowAllTypes = false)
-            .AddCoordSingleton<UnmarkedGrain>()));
-        Assert.Contains("The singleton UnmarkedGrain could not read its state", $"{error}", StringComparison.Ordinal);
+        Exception error = await Assert.ThrowsAnyAsync<Exception>(
+            () => StartAsync(static silo => silo.AddCoordSingleton<UnreadableGrain>()));
+        Assert.Contains("The singleton UnreadableGrain could not read its state", $"{error}", StringComparison.Ordinal);
     }
 
     [Fact]

@@ -458,6 +458,28 @@ def test_bad_input():
             Cluster(site).call()
 
 
+def test_pods():
+    """with the chart's settings, silos with certificates found a cluster, and one beyond the list joins it"""
+    with Site() as site:
+        a, b, _, d, _, _ = site.machines
+        files = site.folder / "certs"
+        finish(CLI, "cert", files, "silos")
+        tls = {"PeerTls:CertificateFile": files / "silos.pem", "PeerTls:KeyFile": files / "silos-key.pem",
+               "PeerTls:CaFile": files / "ca.pem"}
+        for pod in (a, b, d):
+            pod.up(Cluster=LIST, MemberAddress=pod.name, JoinIfUnlisted="true", SiloAddress=pod.address,
+                   ClientAddress="*", **tls)
+        for pod in (a, b, d):
+            pod.await_ready()
+        site.await_config("server.4=d.example:2888:3888:observer;d.example:2181")
+
+
+def test_demo():
+    """the sample runs three silos of its own, and counts on after one is killed"""
+    counts = [int(count) for count in re.findall(r"^count (\d+)", finish(SAMPLE), re.MULTILINE)]
+    assert len(counts) == 2 and counts[0] < counts[1], counts
+
+
 def test_addresses():
     """/zookeeper/config follows the addresses in Members, and never shows a wildcard"""
     with Site() as site, site.writing():

@@ -41,10 +41,16 @@ def run(*command):
 
 def finish(*command, codes=(0,)):
     """What a program prints."""
-    done = subprocess.run(["dotnet", *map(str, command)], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, text=True, timeout=DEADLINE)
-    assert codes is None or done.returncode in codes, f"{command}: {done.returncode}\n{done.stdout[-3000:]}"
-    return done.stdout
+    with subprocess.Popen(["dotnet", *map(str, command)], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, text=True, start_new_session=True) as program:
+        try:
+            said = program.communicate(timeout=DEADLINE)[0]
+        finally:
+            # The sample starts silos of its own.
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(program.pid, signal.SIGKILL)
+    assert codes is None or program.returncode in codes, f"{command}: {program.returncode}\n{said[-3000:]}"
+    return said
 
 
 class Client(zkwire.Client):

@@ -13,8 +13,8 @@ internal sealed record GridRequest(
     GridAction Action, string Name = "", int Members = 3, int? Port = null,
     long MemoryBytes = GridRequest.DefaultMemoryBytes, int? Stripes = null, int Silo = 0, int? To = null)
 {
-    /// <summary>The memory of a member, unless the operator names another amount.</summary>
-    public const long DefaultMemoryBytes = 256L << 20;
+    /// <summary>The usual memory of a member: the least into which all of its budgets fit together.</summary>
+    public const long DefaultMemoryBytes = 384L << 20;
 }
 
 /// <summary>The kinds of <see cref="GridRequest"/>.</summary>

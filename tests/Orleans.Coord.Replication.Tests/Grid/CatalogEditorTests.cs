@@ -40,7 +40,7 @@ public sealed class CatalogEditorTests
     {
         var cluster = new TestCluster("", "", "") { SiloBytes = TestCluster.Share * 3 / 2 };
         cluster.Create("a");
-        Assert.Contains("silo 1 has 128 MiB free", cluster.Refusal(_create), StringComparison.Ordinal);
+        Assert.Contains("silo 1 has 192 MiB free", cluster.Refusal(_create), StringComparison.Ordinal);
         Assert.Contains("least 128 MiB", cluster.Refusal(_create with { MemoryBytes = 1 }), StringComparison.Ordinal);
         cluster.Ask(_create with { MemoryBytes = TestCluster.Share / 2 });
         Assert.Equal([1, 2, 3], cluster.SilosOf("b"));
@@ -110,7 +110,7 @@ public sealed class CatalogEditorTests
     [Fact]
     public void The_stored_form_stays_readable()
     {
-        const string Stored = """{"format":1,"namespaces":[{"name":"a","id":1,"port":2200,"memoryBytes":268435456,"""
+        const string Stored = """{"format":1,"namespaces":[{"name":"a","id":1,"port":2200,"memoryBytes":402653184,"""
             + """ "size":1,"nextMember":3,"members":[{"id":1,"silo":1,"role":"Voter","incarnation":"data 1"},"""
             + """ {"id":2,"silo":2,"role":"Joining","replaces":1}]}],"""
             + """ "deleted":[],"drained":[],"isRebalancing":false}""";

@@ -23,7 +23,7 @@ public sealed class NamespaceTests : IAsyncLifetime
     {
         var settings = new CoordSettings
         {
-            DataDirectory = _folder, ClientPort = _port, NamespaceMemoryBytes = 1L << 30, MaxSessionTimeoutMs = 180_000,
+            DataDirectory = _folder, ClientPort = _port, NamespaceMemoryBytes = 2L << 30, MaxSessionTimeoutMs = 180_000,
             GrainClientPort = _grainPort,
         };
         var host = new ProgramSilo(

@@ -74,6 +74,7 @@ SUITES = {
     "disks": ("disks.py", 20),
     "mistakes": ("mistakes.py", 20),
     "own-cluster": ("own_cluster.py", 60),
+    "namespaces": ("namespaces.py", 40),
 }
 # Clients against three silos of an Orleans cluster.
 ORLEANS = [name for name, (_, _, *options) in SUITES.items() if "--orleans" in options]
@@ -92,7 +93,7 @@ LONG_ONLY = {"duties", "released-programs", "portable",
              "dashboard", "operating", "recovery", "backup", "chaos", "diskless", "dotnet-orleans", "kazoo-orleans",
              "clouds", "secured", "clickhouse",
              "zkcli-orleans", "cclient-orleans", "disks", "mistakes", "conformance-orleans", "fulltrees",
-             "own-cluster"}
+             "own-cluster", "namespaces"}
 # What `--long` adds.
 LONGER = {
     "kill9": ["--rounds", "100"],
@@ -119,6 +120,7 @@ LONGER = {
 # The Debian packages of `run` without which a suite cannot run.
 KAZOO = ("zookeeper", "python3-kazoo")
 NEEDS = {
+    "namespaces.py": ("python3-kazoo", "openssl"),
     "kazoo_suite.py": ("python3-kazoo", "python3-pytest", "python3-mock", "python3-objgraph"),
     "secured.py": ("zookeeper", "python3-kazoo", "python3-pytest", "python3-mock", "python3-objgraph", "krb5-kdc",
                    "krb5-admin-server", "krb5-user", "python3-kerberos", "python3-pure-sasl", "default-jdk-headless"),
@@ -133,10 +135,8 @@ NEEDS = {
     "membership.py": ("openssl",),
     "hostile_peers.py": ("openssl",),
     "recovery.py": ("python3-kazoo", "openssl"),
-    "herds.py": ("python3-kazoo", "openssl"),
     "dashboard.py": ("zookeeper", "chromium"),
     "applications.py": ("python3-kazoo", "gcc"),
-    "prepared.py": ("gcc",),
     "others.py": ("libcurator-recipes-java", "default-jdk-headless"),
     "disks.py": ("strace",),
     "chaos.py": ("iproute2", "e2fsprogs"),

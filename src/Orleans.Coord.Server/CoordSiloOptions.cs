@@ -5,7 +5,7 @@ public sealed class CoordSiloOptions
 {
     /// <summary>
     /// The folder of the log and the snapshots. One silo owns it at a time. Null keeps everything in memory. If such a
-    /// silo restarts, its group refuses it, because it has lost what it had promised. A folder needs Linux.
+    /// silo restarts, its group refuses it, because it has lost what it had promised.
     /// </summary>
     public string? DataDirectory { get; set; }
 

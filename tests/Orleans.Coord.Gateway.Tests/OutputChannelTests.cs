@@ -132,7 +132,7 @@ public sealed class OutputChannelTests : IDisposable
         Assert.Equal(0, _owner.Writes);
         byte[] received = await ReceiveAsync(large + 80);
         Assert.All(Enumerable.Range(2, 8), turn => Assert.Equal(turn, received[large + ((turn - 2) * 10)]));
-        await Eventually.TrueAsync(() => _owner.Writes == (large >> 18) + 2, "the small turns left in one write");
+        await Eventually.TrueAsync(() => _owner.Writes == (large >> 22) + 2, "the small turns left in one write");
     }
 
     [Fact]

@@ -100,6 +100,8 @@ internal sealed partial class ClientConnection
     {
         long before = _delivered;
         _delivered = _account.IsSendBlocked ? KernelQueue.Delivered(_wire.Socket) : 0;
+        // One send may have megabytes, and the account must see a slow client's progress meanwhile.
+        _account.Moved(before > 0 ? Math.Max(0, _delivered - before) : 0);
         if ((before > 0 && _delivered > before) || _account.WaitsForMember)
         {
             ((IOutputOwner)this).Drained();

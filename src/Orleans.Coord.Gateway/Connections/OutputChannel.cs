@@ -14,9 +14,6 @@ internal sealed class OutputChannel(IOutputOwner owner, ClientWire wire, BufferP
     // The pending buffer does not grow beyond this. Otherwise one turn would copy the buffers of all watchers.
     private const int PieceBytes = 128 * 1024;
 
-    // A large buffer leaves in slices, so that the account sees a slow client's progress.
-    private const int SliceBytes = 256 * 1024;
-
     // The sending thread may have turns to run, or sockets to poll. A client that reads fast could keep it for long.
     private const int BytesInARow = 4 << 20;
 
@@ -155,7 +152,7 @@ internal sealed class OutputChannel(IOutputOwner owner, ClientWire wire, BufferP
             (_current, _sent) = (TakeNext(), 0);
         }
 
-        return _current?.WrittenMemory.Slice(_sent, Math.Min(SliceBytes, _current.Length - _sent)) ?? default;
+        return _current?.WrittenMemory.Slice(_sent, Math.Min(BytesInARow, _current.Length - _sent)) ?? default;
     }
 
     // Most sends complete at once, without an allocation.

@@ -24,7 +24,7 @@ public sealed class PlantedBugTests
         { PlantedBug.IgnoreTouches, 109 },
         { PlantedBug.NeverResend, 5 },
         { PlantedBug.ReadLocally, 26 },
-        { PlantedBug.AdmitOldGeneration, 1212 },
+        { PlantedBug.AdmitOldGeneration, 126 },
         { PlantedBug.AdmitOutOfOrder, 1 },
         { PlantedBug.ExpireMoved, 35 },
         { PlantedBug.KeepEphemeral, 11 },

@@ -17,7 +17,18 @@ public sealed class Replica
     private const string DepartedReason =
         "its list of children took long, and too many of them were deleted meanwhile; it can list again";
 
-    private readonly ReplicaCore _core;
+    // What several parts share.
+    private readonly ReplicaOptions _options;
+    private readonly RaftWork _raftWork = new();
+    private readonly CurrentTree _tree;
+    private readonly ReplicaTime _clock;
+    private readonly ReplicaStatus _status;
+    private readonly ApplyResult _lastResult = new();
+    private readonly IPeerTransport? _transport;
+    private readonly PeerDisks _disks;
+    private readonly GroupPace _pace;
+    private readonly Lag _lag;
+
     private readonly ILogStore _log;
     private readonly CommittedEntries _committed;
 
@@ -55,88 +66,119 @@ public sealed class Replica
     private readonly SnapshotDuty _snapshots;
     private readonly RestoreDuty _restore;
 
-    private Replica(ReplicaCore core, ILogStore log, ISnapshotStore snapshots, long firstBatch)
+    private Replica(
+        ReplicaOptions options, RaftNode raft, CoordStateMachine machine, IPeerTransport? transport, ILogStore log,
+        ISnapshotStore snapshots, TurnTime now, ulong firstTicket, long firstBatch)
     {
-        _core = core;
+        _options = options;
+        Raft = raft;
+        _transport = transport;
         _log = log;
-        _links = new PeerLinks(core);
-        _forwarding = new Forwarding(core, _links);
-        _features = new FeatureAgreement(core, _links);
-        _divergence = new DivergenceWatch(core, _links);
-        var proposals = new Proposals(core, _features, _divergence, _forwarding);
-        _membership = new MembershipSteering(core, proposals, log.LastIndex);
+        _tree = new CurrentTree(machine, options);
+        _clock = new ReplicaTime(raft, _tree) { Now = now };
+        _status = new ReplicaStatus(raft, isAlone: transport is null);
+        var tickets = new Tickets(firstTicket);
+        var buffers = new WriteBuffers();
+        var admins = new Administrators(options, _tree, _status);
 
-        _window = new WriteWindow(core.Options.WindowWork / (core.IsAlone ? 1 : 2), core.Pace);
-        _replies = new ReplyRoom(core.Options.Budgets ?? new ClientBudgets(requestBytes: 0, replyBytes: 0));
-        _scheduler = new Scheduler(core.Options.TurnWork, _window, _replies);
+        _lag = new Lag(_tree, _clock);
+        _pace = new GroupPace(options, raft, _tree, _clock, _status, Counters, _lag);
+        _disks = new PeerDisks(options, raft, _tree, _clock, _status);
+        _links = new PeerLinks(options, raft, _tree, _clock, tickets, transport);
+        _forwarding = new Forwarding(options, _tree, _status, _links);
+        _features = new FeatureAgreement(options, raft, _tree, _links);
+        _divergence = new DivergenceWatch(options, raft, _tree, _clock, _status, _links);
+        var proposals = new Proposals(
+            options, raft, _raftWork, _tree, _clock, buffers, _features, _divergence, _forwarding);
+        _membership = new MembershipSteering(
+            options, raft, _raftWork, _tree, _clock, _status, buffers, transport, _disks, proposals, log.LastIndex);
 
-        var authenticator = new Authenticator(core.Options.Authentication, core.Options.PasswordSecret);
-        var barriers = new Barriers(core);
-        _table = new ClientTable(core, _window, _replies);
-        core.Machine.Watches.Origins = _table.OriginOf;
+        _window = new WriteWindow(options.WindowWork / (_status.IsAlone ? 1 : 2), _pace);
+        _replies = new ReplyRoom(options.Budgets ?? new ClientBudgets(requestBytes: 0, replyBytes: 0));
+        _scheduler = new Scheduler(options.TurnWork, _window, _replies);
+
+        var authenticator = new Authenticator(options.Authentication, options.PasswordSecret);
+        var barriers = new Barriers(raft, _raftWork, _clock);
+        _table = new ClientTable(options, _tree, _clock, _window, _replies);
+        _tree.Machine.Watches.Origins = _table.OriginOf;
         _table.NoteIdsInUse();
-        _events = new WatchEvents(core.Result, _table, _replies, core.Counters, core.Options);
-        _reaping = new Reaping(core, proposals);
-        _expiry = new SessionExpiry(core, _table, proposals);
-        _heartbeats = new Heartbeats(core, _links, _table, _expiry.Leases, firstBatch);
-        var limit = new SessionLimit(core, _table, _expiry);
-        _local = new LocalSessions(core, _table, proposals, limit);
-        var writes = new SessionWrites(core, _window, proposals, _membership, _divergence);
-        _resending = new Resending(core, _table, writes, barriers, _heartbeats, _links);
+        _events = new WatchEvents(_lastResult, _table, _replies, Counters, options);
+        _reaping = new Reaping(options, raft, _tree, _clock, buffers, _disks, _pace, proposals);
+        _expiry = new SessionExpiry(
+            options, raft, _tree, _clock, _status, Counters, buffers, _lastResult, _pace, _table, proposals);
+        _heartbeats = new Heartbeats(
+            options, raft, _raftWork, _tree, _clock, _status, tickets, _lag, _links, _table, _expiry.Leases,
+            firstBatch);
+        var limit = new SessionLimit(options, raft, _tree, _clock, Counters, _disks, _table, _expiry);
+        _local = new LocalSessions(
+            options, _tree, _clock, _status, tickets, buffers, _lastResult, _table, proposals, limit);
+        var writes = new SessionWrites(
+            options, raft, _tree, _clock, _status, Counters, buffers, admins, _disks, _window, proposals, _membership,
+            _divergence);
+        _resending = new Resending(options, raft, _clock, _status, _lag, _table, writes, barriers, _heartbeats, _links);
         var answers = new Answers(
-            core, _table, _local, _events, _scheduler, _replies, authenticator, _membership, _expiry);
+            options, raft, _tree, Counters, buffers, _lastResult, admins, _table, _local, _events, _scheduler, _replies,
+            authenticator, _membership, _expiry);
         _server = new RequestServer(
-            core, _table, _scheduler, _replies, writes, barriers, _heartbeats, _local, answers, authenticator,
-            _resending);
-        _committed = new CommittedEntries(core, proposals, _server, _replies, Apply);
+            options, _tree, _clock, _status, Counters, tickets, _lastResult, _table, _scheduler, _replies, writes,
+            barriers, _heartbeats, _local, answers, authenticator, _resending);
+        _committed = new CommittedEntries(
+            options, raft, _tree, _lastResult, transport, _pace, proposals, _server, _replies, Apply);
         _attaching = new Attaching(
-            core, _table, _local, _expiry, proposals, _server, _heartbeats, authenticator, limit);
-        var joining = new Joining(core, _heartbeats);
-        _gate = new ServiceGate(core, _table, _local, _attaching, joining, _heartbeats, _membership);
-        _confirmations = new Confirmations(core, barriers, _heartbeats, joining, _server, _gate, _resending);
+            options, raft, _tree, _clock, _status, Counters, tickets, buffers, _lastResult, _table, _local, _expiry,
+            proposals, _server, _heartbeats, authenticator, limit);
+        var joining = new Joining(raft, _raftWork, _tree, _clock, tickets, _lag, _heartbeats);
+        _gate = new ServiceGate(
+            options, raft, _tree, _clock, _status, _lag, _table, _local, _attaching, joining, _heartbeats, _membership);
+        _confirmations = new Confirmations(_tree, barriers, _heartbeats, joining, _server, _gate, _resending);
 
-        _reports = core.Options.PeerMemory is { } memory ? new CommitReports(memory) : null;
+        _reports = options.PeerMemory is { } memory ? new CommitReports(memory) : null;
         _leader = new LeaderWatch(
-            core, _links, _expiry, _heartbeats, _attaching, _forwarding, _resending, _gate);
+            options, raft, _raftWork, _status, _pace, _links, _expiry, _heartbeats, _attaching, _forwarding, _resending,
+            _gate);
         _inbox = new PeerInbox(
-            core, _links, proposals, _membership, _expiry.Leases, _heartbeats, _divergence, _reports);
-        _snapshots = new SnapshotDuty(core, _links, log, snapshots, _gate, _local);
+            options, raft, _raftWork, _clock, _status, Counters, buffers, transport, _disks, _pace, _lag, _links,
+            proposals, _membership, _expiry.Leases, _heartbeats, _divergence, _reports);
+        _snapshots = new SnapshotDuty(
+            options, raft, _raftWork, _tree, _clock, _status, Counters, _lastResult, transport, _disks, _pace, _links,
+            log, snapshots, _gate, _local);
         _restore = new RestoreDuty(
-            core, proposals, _features, _table, _local, _expiry.Leases, _heartbeats, authenticator);
+            options, raft, _tree, _clock, _status, buffers, _lastResult, admins, _disks, proposals, _features, _table,
+            _local, _expiry.Leases, _heartbeats, authenticator);
     }
 
     /// <summary>The tree, for inspection in the replica's turn.</summary>
-    public CoordStateMachine Machine => _core.Machine;
+    public CoordStateMachine Machine => _tree.Machine;
 
     /// <summary>The consensus state, for inspection in the replica's turn.</summary>
-    public RaftNode Raft => _core.Raft;
+    public RaftNode Raft { get; }
 
     /// <summary>The sessions' deadlines, for inspection in the replica's turn.</summary>
     public SessionLeases Leases => _expiry.Leases;
 
     /// <summary>The time at which the turn began.</summary>
-    public TurnTime Now => _core.Now;
+    public TurnTime Now => _clock.Now;
 
     /// <summary>The group's time, in milliseconds since 1970. One wrong clock does not change it.</summary>
-    public long StampMs => _core.StampMs;
+    public long StampMs => _clock.StampMs;
 
     /// <summary>What was refused since this replica was opened.</summary>
-    public ReplicaCounters Counters => _core.Counters;
+    public ReplicaCounters Counters { get; } = new();
 
     /// <summary>
     /// Whether clients can be served. Either this member leads and has applied everything committed before, or it
     /// follows a leader that acknowledges its sessions' touches.
     /// </summary>
-    public bool CanServe => _core.CanServe;
+    public bool CanServe => _status.CanServe;
 
     /// <summary>
     /// Whether clients that agree to it may read this member's own tree. The tree may be old, because this member has
     /// had no leader for a tick.
     /// </summary>
-    public bool IsReadOnly => _core.IsReadOnly;
+    public bool IsReadOnly => _status.IsReadOnly;
 
     /// <summary>Whether this is the only member of its group.</summary>
-    public bool IsAlone => _core.IsAlone;
+    public bool IsAlone => _status.IsAlone;
 
     /// <summary>Whether this member was removed. It then serves nobody, and never will under its id.</summary>
     public bool IsRemoved => _membership.IsRemoved;
@@ -148,13 +190,13 @@ public sealed class Replica
     public bool IsMember => _membership.IsMember;
 
     /// <summary>Whether the disk is so full that only writes that free space are accepted.</summary>
-    public bool IsDiskLow => _core.IsDiskLow;
+    public bool IsDiskLow => _disks.IsLow;
 
     /// <summary>Whether the tree is so large that only writes that free space are accepted.</summary>
-    public bool IsTreeFull => _core.IsTreeFull;
+    public bool IsTreeFull => _disks.IsTreeFull;
 
     /// <summary>Whether no majority has room on its disks and in memory, so that all members refuse writes.</summary>
-    public bool IsGroupFull => _core.Disks.IsGroupFull;
+    public bool IsGroupFull => _disks.IsGroupFull;
 
     /// <summary>
     /// Why writes are refused: after some entry, no majority of the voters agrees on the state. Null while all is well.
@@ -174,7 +216,7 @@ public sealed class Replica
     public (long Index, bool IsSame)? CompareWith(ReplicaId member) => _divergence.CompareWith(member);
 
     /// <summary>The voters whose clocks are far from the middle one, and by how many milliseconds.</summary>
-    public IReadOnlyList<(ReplicaId Member, long OffsetMs)> ClocksFarOff => _core.ClocksFarOff;
+    public IReadOnlyList<(ReplicaId Member, long OffsetMs)> ClocksFarOff => _clock.FarOff(_options.Id);
 
     /// <summary>Messages from other members that could not be true.</summary>
     public long UntrueMessages => _links.UntrueMessages;
@@ -249,7 +291,7 @@ public sealed class Replica
         // Both numbers start at random. The ticket of an entry from before a restart must not match a new one. Nor may
         // an answer to an old batch of touches count for a new batch.
         return new Replica(
-            new ReplicaCore(options, raft, machine, peers, firstTicket: random.Next(), now), log, snapshots,
+            options, raft, machine, peers, log, snapshots, now, firstTicket: random.Next(),
             firstBatch: (long)(random.Next() >> 2));
     }
 
@@ -265,7 +307,7 @@ public sealed class Replica
     /// <summary>A turn begins.</summary>
     public void BeginTurn(TurnTime now)
     {
-        _core.Now = now;
+        _clock.Now = now;
         _committed.BeginTurn();
         _window.BeginTurn(now.MonotonicMs);
         _scheduler.BeginTurn();
@@ -282,20 +324,20 @@ public sealed class Replica
         Machine.Watches.RemoveSome(WatchesPerTurn);
         do
         {
-            _core.RaftHasWork = false;
+            _raftWork.IsPending = false;
             Work(Raft.TakeReady());
             _membership.Follow();
             _server.ServeWaiting();
         }
-        while (_core.RaftHasWork);
+        while (_raftWork.IsPending);
 
         _forwarding.EndTurn();
         _replies.EndTurn();
         _heartbeats.SendTouches();
         _divergence.Send();
-        _core.Disks.EndTurn(_links);
-        _core.Pace.Report(_links, hasClients: _table.Count + _table.Attaching.Count > 0, _committed.Overload);
-        _core.Peers?.Flush();
+        _disks.EndTurn(_links);
+        _pace.Report(_links, hasClients: _table.Count + _table.Attaching.Count > 0, _committed.Overload);
+        _transport?.Flush();
         _snapshots.StartIfDue();
         _snapshots.Continue();
     }
@@ -308,7 +350,7 @@ public sealed class Replica
     {
         // What a lone member asks for cannot be lost.
         bool waits = _snapshots.IsWriting || _expiry.IsBehind || _local.IsBehind || _reaping.IsBehind || (!IsAlone
-            && ((!_core.Leads && _heartbeats.HasUnacknowledged) || _table.Attaching.Count > 0
+            && ((!Raft.Leads() && _heartbeats.HasUnacknowledged) || _table.Attaching.Count > 0
                 || _confirmations.PendingBarriers > 0 || _resending.IsDue || !CanServe));
         return waits || _scheduler.WantsTick || _replies.WantsTick || _committed.AnyWait ? 1
             : IsAlone ? most : Math.Min(most, Raft.TicksUntilDue);
@@ -322,14 +364,14 @@ public sealed class Replica
     public void Tick(int ticks = 1)
     {
         _expiry.ExcuseSilence(ticks);
-        _core.RanMs += (long)ticks * _core.Options.TickMs;
+        _clock.RanMs += (long)ticks * _options.TickMs;
         Raft.Tick(ticks);
-        _core.RaftHasWork = true;
+        _raftWork.IsPending = true;
         TickPeers();
-        _replies.Tick(_core.RanMs, _committed.AnyWait);
+        _replies.Tick(_clock.RanMs, _committed.AnyWait);
         _scheduler.Retry();
         _local.Expire();
-        if (_core.Governs)
+        if (_status.Governs)
         {
             _expiry.ProposeExpiries();
             _reaping.ProposeReaping();
@@ -468,7 +510,7 @@ public sealed class Replica
     // A list in slices keeps the children that are deleted meanwhile.
     private void LimitDeparted()
     {
-        long most = _core.Options.MaxTreeBytes / CoordLimits.DepartedPart;
+        long most = _options.MaxTreeBytes / CoordLimits.DepartedPart;
         for (int left = ListsEndedPerTurn;
             left > 0 && Machine.ShedDeparted(most, Now.MonotonicMs) is { } id
                 && _table.TryGet(id, out ClientSession? session);
@@ -487,11 +529,11 @@ public sealed class Replica
 
         _links.Lanes!.Tick(Now.MonotonicMs);
         _leader.ForgetWhatIsLost();
-        _reports?.ReportIfDue(_core, _links);
-        _core.Lag.Update();
+        _reports?.ReportIfDue(_options.Id, Raft, Now, _links);
+        _lag.Update();
         _gate.OpenIfDue();
         _attaching.DropStuck();
-        if (_core.Leader != ReplicaId.None)
+        if (_status.Leader != ReplicaId.None)
         {
             _resending.ResendIfDue();
         }
@@ -514,7 +556,7 @@ public sealed class Replica
         if (ready.Token != 0)
         {
             // The others get the entries before this member writes them, because their way to the disk is longer.
-            _core.Peers?.Flush();
+            _transport?.Flush();
             _snapshots.Logged(ready.Entries);
             _log.Append(ready.Entries, ready.HardState, ready.Token);
         }
@@ -561,23 +603,23 @@ public sealed class Replica
         if (!Command.TryRead(entry.Payload.Span, out Command command))
         {
             // Nobody proposes such an entry. If one is in the log all the same, all members have it and all skip it.
-            Machine.Apply(zxid, entry.Payload.Span, _core.Result);
+            Machine.Apply(zxid, entry.Payload.Span, _lastResult);
             _divergence.Applied(zxid);
             return;
         }
 
-        Machine.Apply(zxid, command, _core.Result);
+        Machine.Apply(zxid, command, _lastResult);
         _committed.Applied(entry.Payload.Length);
         _snapshots.Applied(entry.Payload.Length, command);
         bool isRestored = Machine.Successor is not null;
         if (isRestored)
         {
-            _core.Machine = TreeLoader.Limit(Machine.Successor!, _core.Options);
+            _tree.Machine = TreeLoader.Limit(Machine.Successor!, _options);
         }
 
         _divergence.Applied(zxid);
         // Events first: a client must hear of a change before it can see anything newer.
-        bool late = Plants.Built && _core.Has(ReplicaFaults.EventsLate);
+        bool late = Plants.Built && _options.Has(ReplicaFaults.EventsLate);
         if (!late)
         {
             _events.Send(zxid);
@@ -622,8 +664,8 @@ public sealed class Replica
     private void BeginTerm(Term term)
     {
         Machine.ForgetParts();
-        _core.AppliedTerm = term;
-        if (!_core.Governs)
+        _status.AppliedTerm = term;
+        if (!_status.Governs)
         {
             return;
         }

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Net;
 using Orleans.Coord.Consensus;
+using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Replication;
 
@@ -195,4 +196,11 @@ public sealed record ReplicaOptions
     /// If two ticks are further apart than this, in milliseconds, the host counts as having been paused.
     /// </summary>
     public int LateTickMs { get; init; } = 1000;
+
+    /// <summary>The session time-out that a client gets, milliseconds.</summary>
+    internal int TimeoutOf(ConnectRequest request) =>
+        Math.Clamp(request.TimeoutMs, MinSessionTimeoutMs, MaxSessionTimeoutMs);
+
+    /// <summary>Whether a test has planted this bug.</summary>
+    internal bool Has(ReplicaFaults fault) => (Faults & fault) != 0;
 }

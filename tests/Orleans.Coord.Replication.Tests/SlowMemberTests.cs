@@ -1,3 +1,4 @@
+using Orleans.Coord.Consensus;
 using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Replication.Tests;
@@ -36,13 +37,18 @@ public sealed class SlowMemberTests
     [Fact]
     public void Short_but_expensive_writes_count_for_their_work()
     {
-        var core = new ReplicaCore(_group.Options, _leader.Replica.Raft, _leader.Replica.Machine, _leader, 0, default);
-        core.Pace.Take(_slow.Id, new byte[sizeof(long)]);
+        RaftNode raft = _leader.Replica.Raft;
+        var tree = new CurrentTree(_leader.Replica.Machine, _group.Options);
+        var clock = new ReplicaTime(raft, tree);
+        var pace = new GroupPace(
+            _group.Options, raft, tree, clock, new ReplicaStatus(raft, isAlone: false), new ReplicaCounters(),
+            new Lag(tree, clock));
+        pace.Take(_slow.Id, new byte[sizeof(long)]);
         foreach (bool isAhead in (bool[])[false, true])
         {
-            core.Pace.Applied(bytes: 100, work: 20_000_000);
-            core.Pace.Judge();
-            Assert.Equal(isAhead, core.Pace.IsAhead);
+            pace.Applied(bytes: 100, work: 20_000_000);
+            pace.Judge();
+            Assert.Equal(isAhead, pace.IsAhead);
         }
     }
 

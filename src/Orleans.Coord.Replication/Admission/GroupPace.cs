@@ -1,3 +1,4 @@
+using Orleans.Coord.Consensus;
 using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Replication;
@@ -9,7 +10,9 @@ namespace Orleans.Coord.Replication;
 /// knows how many watchers it must tell of each entry. Reports only delay writes, so a lost or wrong one does no other
 /// harm.
 /// </summary>
-internal sealed class GroupPace(ReplicaCore core)
+internal sealed class GroupPace(
+    ReplicaOptions options, RaftNode raft, CurrentTree tree, ReplicaTime clock, ReplicaStatus status,
+    ReplicaCounters counters, Lag lag)
 {
     // The log is measured in steps, and a member reports after each one.
     private const int StepsOfLead = 8;
@@ -36,7 +39,7 @@ internal sealed class GroupPace(ReplicaCore core)
     // The entries with which the newest steps ended, in a ring.
     private readonly long[] _ends = new long[StepsOfDisk + 1];
     private readonly Dictionary<ReplicaId, Member> _members = [];
-    private readonly int _stepBytes = core.Options.MaxLeadBytes / StepsOfLead;
+    private readonly int _stepBytes = options.MaxLeadBytes / StepsOfLead;
     private long _steps;
     private long _bytes;
     private long _catchingUpUntilRanMs;
@@ -53,14 +56,14 @@ internal sealed class GroupPace(ReplicaCore core)
     /// What an entry costs a member that has been overloaded within the last second; otherwise 0. Each write counts
     /// for at least this. So a flood that goes on cannot fill a whole window again as soon as the member recovers.
     /// </summary>
-    public long EntryCost => core.Now.MonotonicMs < _overload.UntilMs ? _overload.Cost : 0;
+    public long EntryCost => clock.Now.MonotonicMs < _overload.UntilMs ? _overload.Cost : 0;
 
     /// <summary>This member has applied an entry, or a piece of a snapshot. All members count alike.</summary>
     public void Applied(int bytes, long work)
     {
         for (_bytes += Math.Max(bytes, work / WorkPerByte); _bytes >= _stepBytes; _bytes -= _stepBytes)
         {
-            _ends[++_steps % _ends.Length] = core.Machine.LastApplied;
+            _ends[++_steps % _ends.Length] = tree.Machine.LastApplied;
         }
     }
 
@@ -84,11 +87,11 @@ internal sealed class GroupPace(ReplicaCore core)
         foreach (Member member in _members.Values)
         {
             bool isBehind = member.Applied < EndOf(StepsOfLead);
-            member.UntilMs = isBehind ? member.UntilMs : core.Now.MonotonicMs + SilenceMs;
-            IsAhead |= isBehind && core.Now.MonotonicMs < member.UntilMs;
+            member.UntilMs = isBehind ? member.UntilMs : clock.Now.MonotonicMs + SilenceMs;
+            IsAhead |= isBehind && clock.Now.MonotonicMs < member.UntilMs;
         }
 
-        core.Counters.Slowdowns += IsAhead && !wasAhead ? 1 : 0;
+        counters.Slowdowns += IsAhead && !wasAhead ? 1 : 0;
     }
 
     /// <summary>Tells all members, this one too, how far this one has come, if that is news.</summary>
@@ -97,10 +100,10 @@ internal sealed class GroupPace(ReplicaCore core)
     /// <param name="overload">See <see cref="CommittedEntries.Overload"/>.</param>
     public void Report(PeerLinks links, bool hasClients, long overload)
     {
-        bool serves = hasClients && core.CanServe;
+        bool serves = hasClients && status.CanServe;
         if (serves && overload > 0)
         {
-            if (_told.Index >= 0 || core.Now.MonotonicMs - _told.AtMs >= SilenceMs / 4)
+            if (_told.Index >= 0 || clock.Now.MonotonicMs - _told.AtMs >= SilenceMs / 4)
             {
                 Tell(links, -overload, isOfDisk: false);
             }
@@ -108,9 +111,9 @@ internal sealed class GroupPace(ReplicaCore core)
             return;
         }
 
-        bool counts = !core.IsAlone && (KeepsCatchingUp() || serves);
-        long index = counts ? core.Machine.LastApplied : NeedsNothing;
-        long stable = core.Raft.Log.Stable.Value;
+        bool counts = !status.IsAlone && (KeepsCatchingUp() || serves);
+        long index = counts ? tree.Machine.LastApplied : NeedsNothing;
+        long stable = raft.Log.Stable.Value;
         if (index == NeedsNothing || stable >= EndOf(StepsOfDisk))
         {
             if (_told.IsOfDisk || _told.Index < 0 || IsNews(index))
@@ -127,18 +130,18 @@ internal sealed class GroupPace(ReplicaCore core)
 
     private bool KeepsCatchingUp()
     {
-        if (core.Lag.FarMs > (core.CanServe ? MostIdleLagMs : CoordLimits.MaxLagMs))
+        if (lag.FarMs > (status.CanServe ? MostIdleLagMs : CoordLimits.MaxLagMs))
         {
-            _catchingUpUntilRanMs = core.RanMs + CaughtUpMs;
+            _catchingUpUntilRanMs = clock.RanMs + CaughtUpMs;
         }
 
-        return core.RanMs < _catchingUpUntilRanMs;
+        return clock.RanMs < _catchingUpUntilRanMs;
     }
 
     private void Note(ReplicaId id, long applied)
     {
         Member member = _members.GetValueOrDefault(id) ?? (_members[id] = new Member());
-        (member.Applied, member.UntilMs) = (applied, core.Now.MonotonicMs + SilenceMs);
+        (member.Applied, member.UntilMs) = (applied, clock.Now.MonotonicMs + SilenceMs);
         if (applied < 0)
         {
             _overload = (-Math.Max(applied, -MostEntryCost), member.UntilMs);
@@ -148,13 +151,13 @@ internal sealed class GroupPace(ReplicaCore core)
     // A member that has just started has missed the earlier reports. So one also goes now and then.
     private bool IsNews(long index) => _told.Index == NeedsNothing
         ? index != NeedsNothing
-        : _steps > _told.Steps || (index != _told.Index && core.Now.MonotonicMs - _told.AtMs >= SilenceMs);
+        : _steps > _told.Steps || (index != _told.Index && clock.Now.MonotonicMs - _told.AtMs >= SilenceMs);
 
     private void Tell(PeerLinks links, long index, bool isOfDisk)
     {
-        _told = (index, _steps, isOfDisk, core.Now.MonotonicMs);
+        _told = (index, _steps, isOfDisk, clock.Now.MonotonicMs);
         // This member's own clients can outrun its disk or overload it, but it is never ahead of its own tree.
-        Note(core.Options.Id, isOfDisk || index < 0 ? index : NeedsNothing);
+        Note(options.Id, isOfDisk || index < 0 ? index : NeedsNothing);
         links.Begin(EnvelopeKind.Applied).WriteLong(index);
         links.SendToLinked();
     }

@@ -8,7 +8,9 @@ namespace Orleans.Coord.Replication;
 /// again leaves many sessions behind, and each lives until its time is up. Before they reach the limit, each new
 /// session ends an old one. A session that owns ephemerals must not end early.
 /// </summary>
-internal sealed class SessionLimit(ReplicaCore core, ClientTable table, SessionExpiry expiry)
+internal sealed class SessionLimit(
+    ReplicaOptions options, RaftNode raft, CurrentTree tree, ReplicaTime clock, ReplicaCounters counters,
+    PeerDisks disks, ClientTable table, SessionExpiry expiry)
 {
     // The last eighth of the limit is for clients at addresses with few sessions. An Orleans client counts as an
     // address.
@@ -32,8 +34,8 @@ internal sealed class SessionLimit(ReplicaCore core, ClientTable table, SessionE
     {
         get
         {
-            QuorumConfig members = core.Raft.Configuration;
-            int share = core.Options.MaxSessions / (2 * SparePart) / (members.Voters.Length + members.Learners.Length);
+            QuorumConfig members = raft.Configuration;
+            int share = options.MaxSessions / (2 * SparePart) / (members.Voters.Length + members.Learners.Length);
             return Math.Max(1, share);
         }
     }
@@ -43,8 +45,8 @@ internal sealed class SessionLimit(ReplicaCore core, ClientTable table, SessionE
     {
         // An old session that is to end may come back just in time, and then the count grows. So in the second half of
         // the spare part, only addresses with few sessions may end one.
-        int limit = core.Options.MaxSessions;
-        int count = core.Machine.Sessions.Count + table.Attaching.Count;
+        int limit = options.MaxSessions;
+        int count = tree.Machine.Sessions.Count + table.Attaching.Count;
         if (limit == 0 || count < limit - (limit / SparePart)
             || (count <= limit - (limit / (2 * SparePart)) && TryEndLeft())
             || (count <= limit && table.TryCountIn(connection.Origin, MostFromAddress)
@@ -53,7 +55,7 @@ internal sealed class SessionLimit(ReplicaCore core, ClientTable table, SessionE
             return null;
         }
 
-        core.Counters.RefusedSessions++;
+        counters.RefusedSessions++;
         return count >= limit
             ? $"there are already {limit} sessions (Coord:MaxSessions)"
             : $"nearly all {limit} sessions are taken (Coord:MaxSessions), and its address has many of them";
@@ -66,11 +68,11 @@ internal sealed class SessionLimit(ReplicaCore core, ClientTable table, SessionE
     /// <param name="known">The session that it returns to; null for a new or unknown one.</param>
     public string? RefuseEntry(IClientConnection connection, Tree.Session? known)
     {
-        long stepBytes = Math.Max(LeastStepBytes, core.Options.LowDiskLogBytes / StepsInRoomForDeletes);
-        int doublings = (int)Math.Min((core.Disks.SessionBytes / stepBytes) - FreeSteps, MostDoublings);
-        if (doublings < 0 || core.Now.MonotonicMs - _periodBeganMs >= FirstPeriodMs << doublings)
+        long stepBytes = Math.Max(LeastStepBytes, options.LowDiskLogBytes / StepsInRoomForDeletes);
+        int doublings = (int)Math.Min((disks.SessionBytes / stepBytes) - FreeSteps, MostDoublings);
+        if (doublings < 0 || clock.Now.MonotonicMs - _periodBeganMs >= FirstPeriodMs << doublings)
         {
-            _periodBeganMs = core.Now.MonotonicMs;
+            _periodBeganMs = clock.Now.MonotonicMs;
             _origins.Clear();
             _returned.Clear();
         }
@@ -80,7 +82,7 @@ internal sealed class SessionLimit(ReplicaCore core, ClientTable table, SessionE
             return null;
         }
 
-        core.Counters.RefusedSessions++;
+        counters.RefusedSessions++;
         return "the disk is nearly full, and clients connect too often (MaxFullDiskConnects); free space on it";
     }
 

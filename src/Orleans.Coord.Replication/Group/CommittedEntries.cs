@@ -7,13 +7,19 @@ namespace Orleans.Coord.Replication;
 /// Committed entries that this member has not applied yet. One turn usually applies all of them. If they take long,
 /// mostly because they fire many watch events, they take several turns, with reads in between.
 /// </summary>
-/// <param name="core">What the replica's parts share.</param>
+/// <param name="options">What the host decides.</param>
+/// <param name="raft">The consensus core.</param>
+/// <param name="tree">The tree.</param>
+/// <param name="lastResult">The outcome of the newest entry.</param>
+/// <param name="transport">The links to the other members; null for a group of one.</param>
+/// <param name="pace">Whether this member is too far ahead of another one.</param>
 /// <param name="proposals">Goes on with large commands once their first parts are applied.</param>
 /// <param name="server">Answers the reads that must come before the next entry.</param>
 /// <param name="replies">Entries wait while it is full.</param>
 /// <param name="apply">Applies an entry.</param>
 internal sealed class CommittedEntries(
-    ReplicaCore core, Proposals proposals, RequestServer server, ReplyRoom replies, Action<Entry> apply)
+    ReplicaOptions options, RaftNode raft, CurrentTree tree, ApplyResult lastResult, IPeerTransport? transport,
+    GroupPace pace, Proposals proposals, RequestServer server, ReplyRoom replies, Action<Entry> apply)
 {
     private const int BatchBytes = 1 << 20;
 
@@ -44,14 +50,14 @@ internal sealed class CommittedEntries(
     /// otherwise 0. It assumes that they are like the last ones.
     /// </summary>
     public long Overload => _recent.Work / Math.Max(1, _recent.Count) is var each
-        && each * (_last.Value - core.Machine.LastApplied) > core.Options.OverloadWork ? each : 0;
+        && each * (_last.Value - tree.Machine.LastApplied) > options.OverloadWork ? each : 0;
 
-    private bool IsAnyReady => _last.Value > core.Machine.LastApplied && !core.IsSnapshotBehind && !core.IsHollow;
+    private bool IsAnyReady => _last.Value > tree.Machine.LastApplied && !tree.IsSnapshotBehind && !tree.IsHollow;
 
-    private bool IsFarBehind => _last.Value - core.Machine.LastApplied > MostLeft;
+    private bool IsFarBehind => _last.Value - tree.Machine.LastApplied > MostLeft;
 
     private bool HasRoom =>
-        !_hasEndedLargeCommand && _spent < core.Options.ApplyWork * (IsFarBehind ? LongerTurns : 1) && !replies.IsFull;
+        !_hasEndedLargeCommand && _spent < options.ApplyWork * (IsFarBehind ? LongerTurns : 1) && !replies.IsFull;
 
     /// <summary>A turn begins.</summary>
     public void BeginTurn() => (_spent, _hasEndedLargeCommand) = (0, false);
@@ -64,13 +70,13 @@ internal sealed class CommittedEntries(
             ApplySome();
             server.Retry();
         }
-        else if (core.Raft.Log.Applied < _last)
+        else if (raft.Log.Applied < _last)
         {
             // Lets Raft drop waiting entries from memory. After a snapshot, the state may be ahead of them.
-            core.Raft.Applied(LogIndex.Min(_last, new LogIndex(core.Machine.LastApplied)));
+            raft.Applied(LogIndex.Min(_last, new LogIndex(tree.Machine.LastApplied)));
         }
 
-        core.Pace.Judge();
+        pace.Judge();
         proposals.Continue();
     }
 
@@ -80,9 +86,9 @@ internal sealed class CommittedEntries(
     /// <summary>An entry of so many bytes was applied.</summary>
     public void Applied(int bytes)
     {
-        core.Pace.Applied(bytes, core.Result.CommonWork);
-        _spent += Plants.Built && core.Has(ReplicaFaults.ApplyAll) ? 0 : core.Result.Work;
-        _hasEndedLargeCommand |= !core.Machine.Joined.IsEmpty;
+        pace.Applied(bytes, lastResult.CommonWork);
+        _spent += Plants.Built && options.Has(ReplicaFaults.ApplyAll) ? 0 : lastResult.Work;
+        _hasEndedLargeCommand |= !tree.Machine.Joined.IsEmpty;
     }
 
     // Answers the reads that the last entry has made due. Returns whether this turn applies the next entry.
@@ -98,18 +104,18 @@ internal sealed class CommittedEntries(
 
     private void ApplySome()
     {
-        (long before, long spentBefore) = (core.Machine.LastApplied, _spent);
+        (long before, long spentBefore) = (tree.Machine.LastApplied, _spent);
         if (_last.Value - before > Few)
         {
             // Other members do not wait for what takes long here.
-            core.Peers?.Flush();
+            transport?.Flush();
         }
 
-        core.Options.ApplyMeter?.Begin();
+        options.ApplyMeter?.Begin();
         for (bool goesOn = true; goesOn;)
         {
             ReadOnlySpan<Entry> entries =
-                core.Raft.Log.Read(new LogIndex(core.Machine.LastApplied + 1), _last, BatchBytes);
+                raft.Log.Read(new LogIndex(tree.Machine.LastApplied + 1), _last, BatchBytes);
             for (int i = 0; i < entries.Length && goesOn; i++)
             {
                 if (i % Prefetch.MaxRequests == 0)
@@ -121,17 +127,17 @@ internal sealed class CommittedEntries(
                 goesOn = PrepareNext();
             }
 
-            core.Raft.Applied(new LogIndex(core.Machine.LastApplied));
+            raft.Applied(new LogIndex(tree.Machine.LastApplied));
         }
 
-        _recent = (_spent - spentBefore, core.Machine.LastApplied - before);
-        core.Options.ApplyMeter?.End((int)_recent.Count);
+        _recent = (_spent - spentBefore, tree.Machine.LastApplied - before);
+        options.ApplyMeter?.End((int)_recent.Count);
     }
 
     // Reads what the next entries need, if the tree is large. A single one gains nothing.
     private void ReadAhead(ReadOnlySpan<Entry> entries)
     {
-        Prefetch prefetch = core.Machine.Prefetch;
+        Prefetch prefetch = tree.Machine.Prefetch;
         if (entries.Length < 2 || !prefetch.IsWorthwhile)
         {
             return;

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Orleans.Coord.Consensus;
 using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Replication;
@@ -7,7 +8,8 @@ namespace Orleans.Coord.Replication;
 /// Watches for divergence. At regular entries each member tells the others its state's digest. A member that differs
 /// from the majority stops. While no digest has a majority, no member accepts writes.
 /// </summary>
-internal sealed class DivergenceWatch(ReplicaCore core, PeerLinks links)
+internal sealed class DivergenceWatch(
+    ReplicaOptions options, RaftNode raft, CurrentTree tree, ReplicaTime clock, ReplicaStatus status, PeerLinks links)
 {
     private const int DigestBytes = 2 * sizeof(long);
 
@@ -18,7 +20,7 @@ internal sealed class DivergenceWatch(ReplicaCore core, PeerLinks links)
     private const int AnswerPauseMs = 100;
 
     private readonly Dictionary<ReplicaId, long> _nextAnswerMs = [];
-    private readonly DivergenceGuard _guard = new(core.Options.Id);
+    private readonly DivergenceGuard _guard = new(options.Id);
     private readonly JuteWriter _digests = new();
 
     /// <summary>
@@ -36,15 +38,15 @@ internal sealed class DivergenceWatch(ReplicaCore core, PeerLinks links)
     /// <exception cref="DivergenceException">A majority has another state.</exception>
     public void Applied(long index)
     {
-        if (core.IsAlone || index % core.Options.DigestEvery != 0)
+        if (status.IsAlone || index % options.DigestEvery != 0)
         {
             return;
         }
 
-        ulong digest = core.Machine.Digest;
+        ulong digest = tree.Machine.Digest;
         _digests.WriteLong(index);
         _digests.WriteLong((long)digest);
-        Judge(core.Options.Id, index, digest);
+        Judge(options.Id, index, digest);
     }
 
     /// <summary>Sends the turn's reports. A lost report does no harm, because the next one shows the same.</summary>
@@ -55,8 +57,8 @@ internal sealed class DivergenceWatch(ReplicaCore core, PeerLinks links)
             return;
         }
 
-        Send(core.Raft.Configuration.Voters);
-        Send(core.Raft.Configuration.Learners);
+        Send(raft.Configuration.Voters);
+        Send(raft.Configuration.Learners);
         _digests.Clear();
     }
 
@@ -65,13 +67,13 @@ internal sealed class DivergenceWatch(ReplicaCore core, PeerLinks links)
     public void Take(ReplicaId from, ReadOnlySpan<byte> body)
     {
         Span<byte> mine = stackalloc byte[DigestBytes];
-        bool mayAnswer = core.Now.MonotonicMs >= _nextAnswerMs.GetValueOrDefault(from, long.MinValue);
+        bool mayAnswer = clock.Now.MonotonicMs >= _nextAnswerMs.GetValueOrDefault(from, long.MinValue);
         body = body[..Math.Min(body.Length, MostReports * DigestBytes)];
         for (; body.Length >= DigestBytes; body = body[DigestBytes..])
         {
             long index = BinaryPrimitives.ReadInt64BigEndian(body);
             ulong digest = BinaryPrimitives.ReadUInt64BigEndian(body[sizeof(long)..]);
-            if (index % core.Options.DigestEvery != 0)
+            if (index % options.DigestEvery != 0)
             {
                 // No member reports such an entry, and it would take the place of a real report.
                 continue;
@@ -83,7 +85,7 @@ internal sealed class DivergenceWatch(ReplicaCore core, PeerLinks links)
                 BinaryPrimitives.WriteInt64BigEndian(mine, index);
                 BinaryPrimitives.WriteUInt64BigEndian(mine[sizeof(long)..], own);
                 Send(from, mine);
-                _nextAnswerMs[from] = core.Now.MonotonicMs + AnswerPauseMs;
+                _nextAnswerMs[from] = clock.Now.MonotonicMs + AnswerPauseMs;
             }
 
             Judge(from, index, digest);
@@ -94,7 +96,7 @@ internal sealed class DivergenceWatch(ReplicaCore core, PeerLinks links)
     {
         foreach (ReplicaId member in members)
         {
-            if (member != core.Options.Id)
+            if (member != options.Id)
             {
                 Send(member, _digests.Written);
             }
@@ -109,11 +111,11 @@ internal sealed class DivergenceWatch(ReplicaCore core, PeerLinks links)
 
     private void Judge(ReplicaId from, long index, ulong digest)
     {
-        switch (_guard.Take(from, index, digest, core.Raft.Configuration))
+        switch (_guard.Take(from, index, digest, raft.Configuration))
         {
             case DigestVerdict.Diverged:
                 throw new DivergenceException(
-                    $"This replica ({core.Options.Id.Value}) has diverged: after entry {index}, a majority has another "
+                    $"This replica ({options.Id.Value}) has diverged: after entry {index}, a majority has another "
                     + $"state ({_guard.Describe(index)}). It stops, so that nobody reads from it. Keep its data "
                     + "directory, so that the cause can be found. Replace the member with one that has a new id and an "
                     + "empty directory. Under the old id, the others refuse an empty directory for good.");

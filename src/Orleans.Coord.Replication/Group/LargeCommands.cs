@@ -1,3 +1,4 @@
+using Orleans.Coord.Consensus;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Tree;
 
@@ -7,7 +8,8 @@ namespace Orleans.Coord.Replication;
 /// Large commands on their way into this leader's log, one after the other. Each goes in parts, and few parts are under
 /// way at a time. So no entry holds up heartbeats for long, and small commands pass between the parts.
 /// </summary>
-internal sealed class LargeCommands(ReplicaCore core)
+internal sealed class LargeCommands(
+    ReplicaOptions options, RaftNode raft, RaftWork raftWork, CurrentTree tree, ReplicaTime clock)
 {
     private const int PartsOfSmallest = 5;
     private const int MostUnderWay = 4;
@@ -20,7 +22,7 @@ internal sealed class LargeCommands(ReplicaCore core)
     private byte[] _part = [];
     private Term _term;
 
-    private int PartBytes => core.Options.MaxEntryBytes / PartsOfSmallest;
+    private int PartBytes => options.MaxEntryBytes / PartsOfSmallest;
 
     /// <summary>Takes a command, and releases it at the end. Returns false if there is no room.</summary>
     public bool TryAdd(LargeBytes command)
@@ -41,7 +43,7 @@ internal sealed class LargeCommands(ReplicaCore core)
         _waiting.Enqueue(command);
         _waitingKeys.Add(KeyOf(command));
         _waitingBytes += command.Length;
-        core.RaftHasWork = true;
+        raftWork.IsPending = true;
         return true;
     }
 
@@ -49,7 +51,7 @@ internal sealed class LargeCommands(ReplicaCore core)
     public bool TryWriteNext(JuteWriter output)
     {
         ForgetEarlierTerm();
-        while (_underWay.TryPeek(out LogIndex index) && index.Value <= core.Machine.LastApplied)
+        while (_underWay.TryPeek(out LogIndex index) && index.Value <= tree.Machine.LastApplied)
         {
             _underWay.Dequeue();
         }
@@ -64,7 +66,7 @@ internal sealed class LargeCommands(ReplicaCore core)
         _part = _part.Length == PartBytes ? _part : new byte[PartBytes];
         Span<byte> part = _part.AsSpan(0, Math.Min(PartBytes, command.Length - _sentBytes));
         command.CopyTo(_sentBytes, part);
-        CommandCodec.WritePart(output, core.StampMs, 1 + (_sentBytes / PartBytes), parts, part);
+        CommandCodec.WritePart(output, clock.StampMs, 1 + (_sentBytes / PartBytes), parts, part);
         return true;
     }
 
@@ -92,12 +94,12 @@ internal sealed class LargeCommands(ReplicaCore core)
     // What an earlier term has left is asked for again.
     private void ForgetEarlierTerm()
     {
-        if (core.Leads && _term == core.Raft.Term)
+        if (raft.Leads() && _term == raft.Term)
         {
             return;
         }
 
-        _term = core.Raft.Term;
+        _term = raft.Term;
         while (_waiting.TryDequeue(out LargeBytes? command))
         {
             command.Release();

@@ -10,10 +10,20 @@ namespace Orleans.Coord.Replication;
 /// a time, and the links follow. A new voter is a learner until it has caught up, so a change never costs the group its
 /// quorum. While the wanted group is not possible, the voters stay the same.
 /// </summary>
-/// <param name="core">What the parts share.</param>
+/// <param name="options">What the host decides.</param>
+/// <param name="raft">The consensus core.</param>
+/// <param name="raftWork">Says that the consensus core was given something.</param>
+/// <param name="tree">The tree.</param>
+/// <param name="clock">The time.</param>
+/// <param name="status">Who leads, and whether this member serves.</param>
+/// <param name="buffers">Where commands are written.</param>
+/// <param name="transport">The links to the other members; null for a group of one.</param>
+/// <param name="disks">How full the members' disks are.</param>
 /// <param name="proposals">The way into the log.</param>
 /// <param name="logAtStart">The last entry that was in the log when this member started.</param>
-internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, LogIndex logAtStart)
+internal sealed class MembershipSteering(
+    ReplicaOptions options, RaftNode raft, RaftWork raftWork, CurrentTree tree, ReplicaTime clock, ReplicaStatus status,
+    WriteBuffers buffers, IPeerTransport? transport, PeerDisks disks, Proposals proposals, LogIndex logAtStart)
 {
     // Another member's clients wait this long for a leader's replay. A short replay is not worth a hand-over.
     private const int ReplayPatienceMs = 500;
@@ -21,12 +31,12 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
     // A member that catches up, and applies nothing for so long, may be dialling an old address.
     private const int StuckMs = 3000;
 
-    private readonly Dictionary<ReplicaId, DnsEndPoint> _given = new(core.Options.Peers);
-    private readonly DoubtedMembers _doubted = new(core);
+    private readonly Dictionary<ReplicaId, DnsEndPoint> _given = new(options.Peers);
+    private readonly DoubtedMembers _doubted = new(options, raft, tree, clock);
 
     // Members that have moved, and whose given addresses are still in use.
     private readonly List<ReplicaId> _moved = [];
-    private EnsembleConfig _ensemble = core.Machine.Ensemble;
+    private EnsembleConfig _ensemble = tree.Machine.Ensemble;
     private QuorumConfig? _linkedFor;
     private bool _linkedDuringChange;
     private long _handedOverFor;
@@ -51,10 +61,10 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
     {
         get
         {
-            if (!ReferenceEquals(_judgedBy, core.Machine.Ensemble))
+            if (!ReferenceEquals(_judgedBy, tree.Machine.Ensemble))
             {
-                _judgedBy = core.Machine.Ensemble;
-                _isRemoved = _judgedBy.WasRemoved(core.Options.Id);
+                _judgedBy = tree.Machine.Ensemble;
+                _isRemoved = _judgedBy.WasRemoved(options.Id);
             }
 
             return _isRemoved && !(IsVoter && WaitsForVoters);
@@ -62,39 +72,39 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
     }
 
     /// <summary>Whether this member votes. If not, it is an observer, or waits to be added or promoted.</summary>
-    public bool IsVoter => core.Raft.Configuration.IsVoter(core.Options.Id);
+    public bool IsVoter => raft.Configuration.IsVoter(options.Id);
 
     /// <summary>Whether the group knows this member. If not, it waits to be added.</summary>
-    public bool IsMember => core.Raft.Configuration.Contains(core.Options.Id);
+    public bool IsMember => raft.Configuration.Contains(options.Id);
 
     /// <summary>
     /// Whether a reconfig must wait before it is proposed. A leader that has just taken over, perhaps because the last
     /// reconfig removed its predecessor, cannot tell yet which voters follow it, and would report a lack of quorum.
     /// </summary>
-    public bool IsTooEarlyToJudge => core.Leads
-        && (_led.Term != core.Raft.Term
-            || core.RanMs - _led.RanMs < (long)core.Options.Raft.ElectionTicks * core.Options.TickMs)
-        && core.Machine.Ensemble.Members.Any(member => core.Raft.Configuration.IsVoter(member.Replica)
-            && !core.Raft.IsCaughtUp(member.Replica));
+    public bool IsTooEarlyToJudge => raft.Leads()
+        && (_led.Term != raft.Term
+            || clock.RanMs - _led.RanMs < (long)options.Raft.ElectionTicks * options.TickMs)
+        && tree.Machine.Ensemble.Members.Any(member => raft.Configuration.IsVoter(member.Replica)
+            && !raft.IsCaughtUp(member.Replica));
 
-    private bool WaitsForVoters => core.Machine.Ensemble.Members.Any(
-        member => !member.IsObserver && !core.Raft.Configuration.IsVoter(member.Replica));
+    private bool WaitsForVoters => tree.Machine.Ensemble.Members.Any(
+        member => !member.IsObserver && !raft.Configuration.IsVoter(member.Replica));
 
     // A leader that served as a follower is nearly up to date from its election on.
-    private bool IsReplaying => !core.Governs && !core.CanServe;
+    private bool IsReplaying => !status.Governs && !status.CanServe;
 
     private bool IsChangeUnderWay =>
-        core.Raft.Configuration.IsJoint || core.Raft.ConfigurationIndex > core.Raft.Log.Commit;
+        raft.Configuration.IsJoint || raft.ConfigurationIndex > raft.Log.Commit;
 
     /// <summary>The first leader of a group writes down the members that it was started with.</summary>
     public void ProposeFirst()
     {
-        if (core.Options.FirstMembers is null || !core.Machine.Ensemble.IsEmpty)
+        if (options.FirstMembers is null || !tree.Machine.Ensemble.IsEmpty)
         {
             return;
         }
 
-        ProposeMembers(new ReconfigRequest(null, null, core.Options.FirstMembers, -1));
+        ProposeMembers(new ReconfigRequest(null, null, options.FirstMembers, -1));
     }
 
     /// <summary>
@@ -103,38 +113,38 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
     /// another change is under way, or there is no room.
     /// </summary>
     public bool Change(in ReconfigRequest request) =>
-        core.Governs && !IsChangeUnderWay && ProposeMembers(request);
+        status.Governs && !IsChangeUnderWay && ProposeMembers(request);
 
     private bool ProposeMembers(in ReconfigRequest request)
     {
-        core.Body.Clear();
-        request.Write(core.Body);
-        core.Command.Clear();
+        buffers.Body.Clear();
+        request.Write(buffers.Body);
+        buffers.Command.Clear();
         CommandCodec.WriteRequest(
-            core.Command, CommandOptions.ReconfigAllowed, core.StampMs, 0, 0, 0, OpCode.Reconfig, default,
-            core.Body.Written);
-        return proposals.TrySubmit(core.Command.Written);
+            buffers.Command, CommandOptions.ReconfigAllowed, clock.StampMs, 0, 0, 0, OpCode.Reconfig, default,
+            buffers.Body.Written);
+        return proposals.TrySubmit(buffers.Command.Written);
     }
 
     /// <summary>After each turn's entries: if the group has changed, links the members that it has now.</summary>
     public void Follow()
     {
-        _led = core.Leads && _led.Term != core.Raft.Term ? (core.Raft.Term, core.RanMs) : _led;
+        _led = raft.Leads() && _led.Term != raft.Term ? (raft.Term, clock.RanMs) : _led;
         // The configuration and the group change rarely, and always become new objects.
-        bool changed = !ReferenceEquals(_ensemble, core.Machine.Ensemble)
-            || !ReferenceEquals(_linkedFor, core.Raft.Configuration) || _linkedDuringChange != IsChangeUnderWay;
-        if (changed && !core.IsAlone)
+        bool changed = !ReferenceEquals(_ensemble, tree.Machine.Ensemble)
+            || !ReferenceEquals(_linkedFor, raft.Configuration) || _linkedDuringChange != IsChangeUnderWay;
+        if (changed && !status.IsAlone)
         {
             NoteMoves();
         }
 
-        if (core.Peers is null || !(ForgetMovedAddresses() || changed))
+        if (transport is null || !(ForgetMovedAddresses() || changed))
         {
             return;
         }
 
-        _ensemble = core.Machine.Ensemble;
-        (_linkedFor, _linkedDuringChange) = (core.Raft.Configuration, IsChangeUnderWay);
+        _ensemble = tree.Machine.Ensemble;
+        (_linkedFor, _linkedDuringChange) = (raft.Configuration, IsChangeUnderWay);
         LinkMembers();
         Reconcile();
     }
@@ -142,12 +152,12 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
     // For a member that moves from now on, the operator's setting at the start is out of date.
     private void NoteMoves()
     {
-        if (core.Machine.Ensemble.Version <= logAtStart.Value)
+        if (tree.Machine.Ensemble.Version <= logAtStart.Value)
         {
             return;
         }
 
-        foreach (EnsembleMember member in core.Machine.Ensemble.Members)
+        foreach (EnsembleMember member in tree.Machine.Ensemble.Members)
         {
             EnsembleMember? before = _ensemble.Find(member.Replica);
             if (before is not null && AddressOf(before) != AddressOf(member))
@@ -157,7 +167,7 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
 
             if (NeedsNewLink(before, member))
             {
-                _doubted.Add(member.Replica, core.Raft.Log.LastIndex);
+                _doubted.Add(member.Replica, raft.Log.LastIndex);
             }
         }
     }
@@ -165,8 +175,8 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
     // A member that catches up may replay moves that are older than its settings. So it waits for the last one.
     private bool ForgetMovedAddresses()
     {
-        _progress = _progress.Index == core.Machine.LastApplied ? _progress : (core.Machine.LastApplied, core.RanMs);
-        if (_moved.Count == 0 || !(core.CanServe || core.RanMs - _progress.RanMs > StuckMs))
+        _progress = _progress.Index == tree.Machine.LastApplied ? _progress : (tree.Machine.LastApplied, clock.RanMs);
+        if (_moved.Count == 0 || !(status.CanServe || clock.RanMs - _progress.RanMs > StuckMs))
         {
             return false;
         }
@@ -195,8 +205,8 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
         var refused = new HashSet<ReplicaId>();
         foreach (EnsembleMember member in _ensemble.Removed)
         {
-            if (!IsMember || core.Raft.Configuration.Contains(member.Replica)
-                || core.Raft.ConfigurationAt(core.Raft.Log.Commit).IsVoter(member.Replica))
+            if (!IsMember || raft.Configuration.Contains(member.Replica)
+                || raft.ConfigurationAt(raft.Log.Commit).IsVoter(member.Replica))
             {
                 AddPeer(peers, member);
             }
@@ -215,12 +225,12 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
             }
         }
 
-        core.Peers!.SetPeers(peers, refused);
+        transport!.SetPeers(peers, refused);
     }
 
     private void AddPeer(Dictionary<ReplicaId, DnsEndPoint> peers, EnsembleMember member)
     {
-        if (member.Replica != core.Options.Id)
+        if (member.Replica != options.Id)
         {
             peers.Add(member.Replica, _given.GetValueOrDefault(member.Replica) ?? new(member.Host, member.PeerPort));
         }
@@ -232,24 +242,24 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
     /// </summary>
     public void Reconcile()
     {
-        if (core.Leads && (core.Raft.IsDiskBehind || core.Disks.IsOutgrown || core.IsHollow))
+        if (raft.Leads() && (raft.IsDiskBehind || disks.IsOutgrown || tree.IsHollow))
         {
-            HandOverNowAndThen(core.Raft.IsDiskBehind ? static _ => true : core.Disks.TakesEntries);
+            HandOverNowAndThen(raft.IsDiskBehind ? static _ => true : disks.TakesEntries);
         }
 
-        EnsembleConfig wanted = core.Machine.Ensemble;
-        if (wanted.IsEmpty || core.IsAlone || !core.Governs || IsChangeUnderWay)
+        EnsembleConfig wanted = tree.Machine.Ensemble;
+        if (wanted.IsEmpty || status.IsAlone || !status.Governs || IsChangeUnderWay)
         {
             return;
         }
 
         QuorumConfig next = NextConfiguration(wanted);
-        if (next.Equals(core.Raft.Configuration))
+        if (next.Equals(raft.Configuration))
         {
             return;
         }
 
-        if (!next.IsVoter(core.Options.Id) && _handedOverFor != wanted.Version)
+        if (!next.IsVoter(options.Id) && _handedOverFor != wanted.Version)
         {
             // Only once: if nobody takes over, the group elects another leader after this one has removed itself.
             _handedOverFor = wanted.Version;
@@ -259,9 +269,9 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
             }
         }
 
-        if (core.Raft.ProposeConfiguration(next).IsAccepted)
+        if (raft.ProposeConfiguration(next).IsAccepted)
         {
-            core.RaftHasWork = true;
+            raftWork.IsPending = true;
         }
     }
 
@@ -270,13 +280,13 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
     /// </summary>
     public void HandOverIfReplaying(ReplicaId serving)
     {
-        if (!IsReplaying || !core.Raft.HasCommittedInTerm)
+        if (!IsReplaying || !raft.HasCommittedInTerm)
         {
             return;
         }
 
-        _awaited = _awaited.Term == core.Raft.Term ? _awaited : (core.Raft.Term, core.Now.MonotonicMs);
-        if (core.Now.MonotonicMs - _awaited.SinceMs >= ReplayPatienceMs && core.Raft.Configuration.IsVoter(serving))
+        _awaited = _awaited.Term == raft.Term ? _awaited : (raft.Term, clock.Now.MonotonicMs);
+        if (clock.Now.MonotonicMs - _awaited.SinceMs >= ReplayPatienceMs && raft.Configuration.IsVoter(serving))
         {
             HandOverNowAndThen(serving.Equals);
         }
@@ -285,16 +295,16 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
     // The leader refuses writes during each attempt. The pause lets them pass.
     private void HandOverNowAndThen(Func<ReplicaId, bool> mayTakeOver)
     {
-        if (core.Now.MonotonicMs >= _nextHandOverMs)
+        if (clock.Now.MonotonicMs >= _nextHandOverMs)
         {
-            _nextHandOverMs = core.Now.MonotonicMs + (3L * core.Options.Raft.ElectionTicks * core.Options.TickMs);
+            _nextHandOverMs = clock.Now.MonotonicMs + (3L * options.Raft.ElectionTicks * options.TickMs);
             HandOver(mayTakeOver);
         }
     }
 
     private QuorumConfig NextConfiguration(EnsembleConfig wanted)
     {
-        QuorumConfig now = core.Raft.Configuration;
+        QuorumConfig now = raft.Configuration;
         var voters = new List<ReplicaId>();
         var learners = new List<ReplicaId>();
         var joining = new List<ReplicaId>();
@@ -336,8 +346,8 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
         }
 
         bool readable = ReconfigRequest.TryRead(body, out ReconfigRequest request);
-        if (!readable || !core.Machine.Ensemble.TryChange(
-            request, 0, core.Machine.FeatureLevel, out EnsembleConfig? next))
+        if (!readable || !tree.Machine.Ensemble.TryChange(
+            request, 0, tree.Machine.FeatureLevel, out EnsembleConfig? next))
         {
             return CommandOptions.None;
         }
@@ -345,24 +355,24 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
         // A reconfig is answered before the joint change that it causes, so the next one may meet that change. It
         // counts on the new voters, because it commits after them. But a wrong address could cut off an old voter that
         // the joint change still needs.
-        if (core.Raft.Configuration.IsJoint && next.Members.Any(Moves))
+        if (raft.Configuration.IsJoint && next.Members.Any(Moves))
         {
             return CommandOptions.ReconfigUnderWay;
         }
 
-        if (!KeepsQuorum(next, core.Raft.IsCaughtUp))
+        if (!KeepsQuorum(next, raft.IsCaughtUp))
         {
             return CommandOptions.NewConfigLacksQuorum;
         }
 
         // A lone voter needs no link to decide.
-        if (core.Raft.Configuration.Voters.Length > 1 && !KeepsQuorum(next, _doubted.IsSurelyCaughtUp))
+        if (raft.Configuration.Voters.Length > 1 && !KeepsQuorum(next, _doubted.IsSurelyCaughtUp))
         {
             return CommandOptions.ReconfigUnderWay;
         }
 
         // Requests that will be refused must not hold up an administrator's.
-        if (request.IsAllowed(core.Machine, identities))
+        if (request.IsAllowed(tree.Machine, identities))
         {
             DoubtChanged(next);
         }
@@ -373,11 +383,11 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
     // The next request may come before this one is applied.
     private void DoubtChanged(EnsembleConfig next)
     {
-        foreach (EnsembleMember before in core.Machine.Ensemble.Members.Where(static member => !member.IsObserver))
+        foreach (EnsembleMember before in tree.Machine.Ensemble.Members.Where(static member => !member.IsObserver))
         {
             if (next.Find(before.Replica) is not { IsObserver: false } after || NeedsNewLink(before, after))
             {
-                _doubted.Add(before.Replica, core.Raft.Log.LastIndex.Next);
+                _doubted.Add(before.Replica, raft.Log.LastIndex.Next);
             }
         }
     }
@@ -389,17 +399,17 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
         && !new DnsEndPoint(after.Host, after.PeerPort).Equals(_given.GetValueOrDefault(after.Replica));
 
     private bool Moves(EnsembleMember member) =>
-        member.Id is >= 1 and <= byte.MaxValue && NeedsNewLink(core.Machine.Ensemble.Find(member.Replica), member);
+        member.Id is >= 1 and <= byte.MaxValue && NeedsNewLink(tree.Machine.Ensemble.Find(member.Replica), member);
 
     private bool KeepsQuorum(EnsembleConfig next, Func<ReplicaId, bool> follows)
     {
-        var now = QuorumConfig.Create(core.Raft.Configuration.Voters);
+        var now = QuorumConfig.Create(raft.Configuration.Voters);
         (int voters, int added, int kept, int present, int moved, bool waits) = (0, 0, 0, 0, 0, false);
         foreach (EnsembleMember member in next.Members.Where(static member => !member.IsObserver))
         {
             voters++;
             bool hasId = member.Id is >= 1 and <= byte.MaxValue;
-            EnsembleMember? before = hasId ? core.Machine.Ensemble.Find(member.Replica) : null;
+            EnsembleMember? before = hasId ? tree.Machine.Ensemble.Find(member.Replica) : null;
             bool isCaughtUp = hasId && follows(member.Replica);
             if (!hasId || !now.IsVoter(member.Replica))
             {
@@ -410,13 +420,13 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
 
             bool moves = now.Voters.Length > 1 && NeedsNewLink(before, member);
             kept++;
-            moved += moves && core.Raft.IsCaughtUp(member.Replica) ? 1 : 0;
+            moved += moves && raft.IsCaughtUp(member.Replica) ? 1 : 0;
             present += isCaughtUp && !moves ? 1 : 0;
         }
 
         // New voters count as present, because the group waits for them. But until they come, the old voters decide.
         // These must keep a majority if some of them move, or if some leave while an earlier change still waits.
-        int wanted = core.Machine.Ensemble.Members.Count(member => !member.IsObserver && now.IsVoter(member.Replica));
+        int wanted = tree.Machine.Ensemble.Members.Count(member => !member.IsObserver && now.IsVoter(member.Replica));
         bool needsOldMajority = moved > 0 || (waits && kept < wanted);
         return added + present > voters / 2 && (!needsOldMajority || present > now.Voters.Length / 2);
     }
@@ -428,17 +438,17 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
     public bool HandOver(Func<ReplicaId, bool> mayTakeOver)
     {
         ReplicaId successor = ReplicaId.None;
-        foreach (ReplicaId voter in core.Raft.Configuration.Voters)
+        foreach (ReplicaId voter in raft.Configuration.Voters)
         {
-            bool can = voter != core.Options.Id && mayTakeOver(voter) && core.Raft.IsCaughtUp(voter);
-            if (can && (successor == ReplicaId.None || core.Raft.MatchOf(voter) > core.Raft.MatchOf(successor)))
+            bool can = voter != options.Id && mayTakeOver(voter) && raft.IsCaughtUp(voter);
+            if (can && (successor == ReplicaId.None || raft.MatchOf(voter) > raft.MatchOf(successor)))
             {
                 successor = voter;
             }
         }
 
-        core.RaftHasWork = true;
-        return successor != ReplicaId.None && core.Raft.TransferLeadership(successor);
+        raftWork.IsPending = true;
+        return successor != ReplicaId.None && raft.TransferLeadership(successor);
     }
 
     /// <summary>Hands leadership to a voter that an operator has chosen.</summary>
@@ -446,9 +456,9 @@ internal sealed class MembershipSteering(ReplicaCore core, Proposals proposals, 
     public TransferVerdict HandOverTo(int member)
     {
         ReplicaId target = member is > 0 and <= byte.MaxValue ? new ReplicaId((byte)member) : ReplicaId.None;
-        return !core.Leads ? TransferVerdict.NotLeader
-            : target == core.Options.Id ? TransferVerdict.LeadsAlready
-            : !core.Raft.Configuration.IsVoter(target) ? TransferVerdict.NoVoter
+        return !raft.Leads() ? TransferVerdict.NotLeader
+            : target == options.Id ? TransferVerdict.LeadsAlready
+            : !raft.Configuration.IsVoter(target) ? TransferVerdict.NoVoter
             : HandOver(voter => voter == target) ? TransferVerdict.Begun
             : TransferVerdict.Behind;
     }

@@ -5,7 +5,8 @@ namespace Orleans.Coord.Replication;
 
 /// <summary>A command's way into the log: this member's own log if it leads, otherwise the leader's.</summary>
 internal sealed class Proposals(
-    ReplicaCore core, FeatureAgreement features, DivergenceWatch divergence, Forwarding forwarding)
+    ReplicaOptions options, RaftNode raft, RaftWork raftWork, CurrentTree tree, ReplicaTime clock,
+    WriteBuffers buffers, FeatureAgreement features, DivergenceWatch divergence, Forwarding forwarding)
 {
     private const int PayloadChunkBytes = 64 << 10;
 
@@ -13,27 +14,27 @@ internal sealed class Proposals(
     private int _payloadsUsed;
 
     /// <summary>The commands that go in parts.</summary>
-    public LargeCommands Large { get; } = new(core);
+    public LargeCommands Large { get; } = new(options, raft, raftWork, tree, clock);
 
     /// <summary>
     /// Sends a command to the log. Returns false if nobody accepts it now or there is no room. The caller keeps it and
     /// tries again.
     /// </summary>
     public bool TrySubmit(ReadOnlySpan<byte> command) =>
-        divergence.WritesStopped is null && (core.Leads ? TryAppend(command) : forwarding.TryForward(command));
+        divergence.WritesStopped is null && (raft.Leads() ? TryAppend(command) : forwarding.TryForward(command));
 
     /// <summary>
     /// Does the same with a client's request for which <see cref="GoesInParts"/> is true, and releases it at the end.
     /// If it returns false, the caller releases it.
     /// </summary>
     public bool TrySubmit(LargeBytes command) => divergence.WritesStopped is null
-        && (core.Leads ? Large.TryAdd(command) : forwarding.TryForward(command));
+        && (raft.Leads() ? Large.TryAdd(command) : forwarding.TryForward(command));
 
     /// <summary>
     /// Whether a client's request of this size goes to the log, or to the leader, in parts. It need not be copied then.
     /// </summary>
-    public bool GoesInParts(int bytes) => core.Leads
-        ? bytes > core.Options.MaxEntryBytes && features.LevelToPropose() >= FeatureLevels.Parts
+    public bool GoesInParts(int bytes) => raft.Leads()
+        ? bytes > options.MaxEntryBytes && features.LevelToPropose() >= FeatureLevels.Parts
         : forwarding.SendsInPieces(bytes);
 
     /// <summary>Appends a command to this leader's log. Returns false if there is no room.</summary>
@@ -47,9 +48,9 @@ internal sealed class Proposals(
     /// <summary>Goes on with large commands, as far as the log has applied the earlier ones.</summary>
     public void Continue()
     {
-        while (divergence.WritesStopped is null && Large.TryWriteNext(core.Command))
+        while (divergence.WritesStopped is null && Large.TryWriteNext(buffers.Command))
         {
-            ProposeResult result = Propose(core.Command.Written);
+            ProposeResult result = Propose(buffers.Command.Written);
             if (!result.IsAccepted)
             {
                 return;
@@ -71,11 +72,11 @@ internal sealed class Proposals(
         Memory<byte> payload = _payloads.AsMemory(_payloadsUsed, command.Length);
         command.CopyTo(payload.Span);
         CommandCodec.SetLevel(payload.Span, features.LevelToPropose());
-        ProposeResult result = core.Raft.Propose(payload);
+        ProposeResult result = raft.Propose(payload);
         if (result.IsAccepted)
         {
             _payloadsUsed += command.Length;
-            core.RaftHasWork = true;
+            raftWork.IsPending = true;
         }
 
         return result;

@@ -1,10 +1,13 @@
+using Orleans.Coord.Consensus;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Replication;
 
 /// <summary>The leader's search for empty containers and for znodes whose time to live is over.</summary>
-internal sealed class Reaping(ReplicaCore core, Proposals proposals)
+internal sealed class Reaping(
+    ReplicaOptions options, RaftNode raft, CurrentTree tree, ReplicaTime clock, WriteBuffers buffers, PeerDisks disks,
+    GroupPace pace, Proposals proposals)
 {
     private const int ReapedPerCheck = 1024;
 
@@ -13,12 +16,12 @@ internal sealed class Reaping(ReplicaCore core, Proposals proposals)
 
     private readonly List<byte[]> _reapable = [];
     private int _proposed;
-    private long _nextReapMs = core.Now.MonotonicMs + core.Options.ContainerCheckMs;
+    private long _nextReapMs = clock.Now.MonotonicMs + options.ContainerCheckMs;
 
     /// <summary>Whether some wait for the next tick.</summary>
-    public bool IsBehind => core.Leads && _proposed < _reapable.Count && HasRoom;
+    public bool IsBehind => raft.Leads() && _proposed < _reapable.Count && HasRoom;
 
-    private bool HasRoom => core.Disks.HasRoomForDelete(isAdministrator: false);
+    private bool HasRoom => disks.HasRoomForDelete(isAdministrator: false);
 
     /// <summary>This member now leads. What it found in an earlier term is out of date.</summary>
     public void BeginLeading()
@@ -30,13 +33,13 @@ internal sealed class Reaping(ReplicaCore core, Proposals proposals)
     /// <summary>Looks for some if it is time to, and proposes to delete them.</summary>
     public void ProposeReaping()
     {
-        if (_proposed == _reapable.Count && core.Now.MonotonicMs >= _nextReapMs)
+        if (_proposed == _reapable.Count && clock.Now.MonotonicMs >= _nextReapMs)
         {
             Collect();
         }
 
         // The rest waits for a later tick. It may be out of date by then, but each entry checks its znode again.
-        for (int left = core.Pace.IsOverloaded ? 1 : ReapedPerCheck;
+        for (int left = pace.IsOverloaded ? 1 : ReapedPerCheck;
             left > 0 && _proposed < _reapable.Count && HasRoom && TryPropose(_reapable[_proposed]);
             left--)
         {
@@ -48,20 +51,20 @@ internal sealed class Reaping(ReplicaCore core, Proposals proposals)
     {
         _reapable.Clear();
         _proposed = 0;
-        bool hasMore = core.Machine.CollectReapable(core.StampMs, ReapedPerCheck, _reapable)
+        bool hasMore = tree.Machine.CollectReapable(clock.StampMs, ReapedPerCheck, _reapable)
             || _reapable.Count == ReapedPerCheck;
-        _nextReapMs = core.Now.MonotonicMs
-            + (hasMore ? Math.Min(core.Options.ContainerCheckMs, MoreAfterMs) : core.Options.ContainerCheckMs);
+        _nextReapMs = clock.Now.MonotonicMs
+            + (hasMore ? Math.Min(options.ContainerCheckMs, MoreAfterMs) : options.ContainerCheckMs);
     }
 
     private bool TryPropose(byte[] path)
     {
-        core.Body.Clear();
-        core.Body.WriteBuffer(path);
-        core.Command.Clear();
+        buffers.Body.Clear();
+        buffers.Body.WriteBuffer(path);
+        buffers.Command.Clear();
         CommandCodec.WriteRequest(
-            core.Command, CommandOptions.None, core.StampMs, 0, 0, 0, OpCode.DeleteContainer, default,
-            core.Body.Written);
-        return proposals.TrySubmit(core.Command.Written);
+            buffers.Command, CommandOptions.None, clock.StampMs, 0, 0, 0, OpCode.DeleteContainer, default,
+            buffers.Body.Written);
+        return proposals.TrySubmit(buffers.Command.Written);
     }
 }

@@ -22,16 +22,16 @@ internal sealed class CommitReports(IPeerMemory memory)
     private LogIndex _told;
 
     /// <summary>Time has passed: tells the others if there is something new, or the last report is old.</summary>
-    public void ReportIfDue(ReplicaCore core, PeerLinks links)
+    public void ReportIfDue(ReplicaId self, RaftNode raft, TurnTime now, PeerLinks links)
     {
-        if (!IsDue(core.Raft, core.Now.MonotonicMs))
+        if (!IsDue(raft, now.MonotonicMs))
         {
             return;
         }
 
-        Write(links.Begin(EnvelopeKind.Committed).Body, _told, core.Now.WallMs);
-        Report(core, links, core.Raft.Configuration.Voters);
-        Report(core, links, core.Raft.Configuration.Learners);
+        Write(links.Begin(EnvelopeKind.Committed).Body, _told, now.WallMs);
+        Report(self, raft, links, raft.Configuration.Voters);
+        Report(self, raft, links, raft.Configuration.Learners);
     }
 
     /// <summary>Writes a report: the entry, and what the sender's clock shows.</summary>
@@ -78,21 +78,21 @@ internal sealed class CommitReports(IPeerMemory memory)
         return isDue;
     }
 
-    private void Report(ReplicaCore core, PeerLinks links, ReadOnlySpan<ReplicaId> members)
+    private void Report(ReplicaId self, RaftNode raft, PeerLinks links, ReadOnlySpan<ReplicaId> members)
     {
         foreach (ReplicaId member in members)
         {
-            if (member == core.Options.Id)
+            if (member == self)
             {
                 continue;
             }
 
             links.Send(member);
-            if (core.Leads)
+            if (raft.Leads())
             {
                 // A member that has acknowledged an entry has it durably.
-                LogIndex match = core.Raft.MatchOf(member);
-                memory.Committed(member, Math.Min(match.Value, core.Raft.Log.Commit.Value));
+                LogIndex match = raft.MatchOf(member);
+                memory.Committed(member, Math.Min(match.Value, raft.Log.Commit.Value));
             }
         }
     }

@@ -4,14 +4,14 @@ using Orleans.Coord.Tree;
 namespace Orleans.Coord.Replication;
 
 /// <summary>The writes of this member's clients on their way to the leader.</summary>
-internal sealed class Forwarding(ReplicaCore core, PeerLinks links)
+internal sealed class Forwarding(ReplicaOptions options, CurrentTree tree, ReplicaStatus status, PeerLinks links)
 {
     private const int MaxForwardBytes = 4 << 20;
 
     private readonly JuteWriter _forward = new();
     private long _forwardedBytes;
 
-    private bool CanForward => core.Leader != ReplicaId.None && core.Leader != core.Options.Id
+    private bool CanForward => status.Leader != ReplicaId.None && status.Leader != options.Id
         && _forwardedBytes <= MaxForwardBytes;
 
     /// <summary>Adds a command. Returns false if there is no leader to send it to, or no room in this turn.</summary>
@@ -37,7 +37,7 @@ internal sealed class Forwarding(ReplicaCore core, PeerLinks links)
         {
             // Small ones may pass it, because its session sends nothing more until it is applied.
             links.Begin(EnvelopeKind.Forward).WriteInt(command.Length).Write([FirstByte(command)]).Write(command[1..]);
-            links.SendInOrder(core.Leader);
+            links.SendInOrder(status.Leader);
         }
 
         _forwardedBytes += command.Length;
@@ -45,7 +45,7 @@ internal sealed class Forwarding(ReplicaCore core, PeerLinks links)
     }
 
     /// <summary>Whether commands of this size leave in pieces.</summary>
-    public bool SendsInPieces(int bytes) => bytes > PieceSender.MaxWholeBytes && links.KnowsPieces(core.Leader);
+    public bool SendsInPieces(int bytes) => bytes > PieceSender.MaxWholeBytes && links.KnowsPieces(status.Leader);
 
     /// <summary>Sends a large command in pieces. Returns false in the same cases.</summary>
     public bool TryForward(LargeBytes command)
@@ -56,7 +56,7 @@ internal sealed class Forwarding(ReplicaCore core, PeerLinks links)
         }
 
         links.Begin(EnvelopeKind.Forward).WriteInt(command.Length).Write([FirstByte(command.Head.Span)]);
-        links.SendInOrder(core.Leader, command.From(1));
+        links.SendInOrder(status.Leader, command.From(1));
         _forwardedBytes += command.Length;
         return true;
     }
@@ -76,7 +76,7 @@ internal sealed class Forwarding(ReplicaCore core, PeerLinks links)
     private byte FirstByte(ReadOnlySpan<byte> command)
     {
         Span<byte> first = [command[0]];
-        CommandCodec.SetLevel(first, core.Machine.FeatureLevel);
+        CommandCodec.SetLevel(first, tree.Machine.FeatureLevel);
         return first[0];
     }
 
@@ -88,7 +88,7 @@ internal sealed class Forwarding(ReplicaCore core, PeerLinks links)
         }
 
         links.Begin(EnvelopeKind.Forward).Write(_forward.Written);
-        links.Send(core.Leader);
+        links.Send(status.Leader);
         _forward.Clear();
     }
 }

@@ -1,10 +1,14 @@
+using Orleans.Coord.Consensus;
+
 namespace Orleans.Coord.Replication;
 
 /// <summary>
 /// A member that has just found its leader asks how far the group has committed. It serves once it has caught up to
 /// that point.
 /// </summary>
-internal sealed class Joining(ReplicaCore core, Heartbeats heartbeats)
+internal sealed class Joining(
+    RaftNode raft, RaftWork raftWork, CurrentTree tree, ReplicaTime clock, Tickets tickets, Lag lag,
+    Heartbeats heartbeats)
 {
     private const int JoinRetryMs = 300;
 
@@ -17,21 +21,21 @@ internal sealed class Joining(ReplicaCore core, Heartbeats heartbeats)
     /// <summary>Asks the leader, if it is time to.</summary>
     public void Ask()
     {
-        if (core.Now.MonotonicMs - _lastAskedMs <= JoinRetryMs)
+        if (clock.Now.MonotonicMs - _lastAskedMs <= JoinRetryMs)
         {
             return;
         }
 
-        _lastAskedMs = core.Now.MonotonicMs;
+        _lastAskedMs = clock.Now.MonotonicMs;
         if (_asked.Count == MaxJoinAsks)
         {
             _asked.Dequeue();
         }
 
-        ulong ticket = core.NextTicket();
-        _asked.Enqueue((ticket, core.Now.MonotonicMs));
-        core.Raft.ReadIndex(ticket);
-        core.RaftHasWork = true;
+        ulong ticket = tickets.Next();
+        _asked.Enqueue((ticket, clock.Now.MonotonicMs));
+        raft.ReadIndex(ticket);
+        raftWork.IsPending = true;
     }
 
     /// <summary>
@@ -43,7 +47,7 @@ internal sealed class Joining(ReplicaCore core, Heartbeats heartbeats)
     {
         foreach ((ulong asked, long sentMs) in _asked)
         {
-            if (asked == ticket && !core.IsHollow && IsNear())
+            if (asked == ticket && !tree.IsHollow && IsNear())
             {
                 heartbeats.NoteRoundTrip(sentMs);
                 // The first touches are sent only now.
@@ -61,7 +65,7 @@ internal sealed class Joining(ReplicaCore core, Heartbeats heartbeats)
     // Beside a flood, the group may have run far ahead again since the question.
     private bool IsNear()
     {
-        core.Lag.Update();
-        return core.Lag.IsNear;
+        lag.Update();
+        return lag.IsNear;
     }
 }

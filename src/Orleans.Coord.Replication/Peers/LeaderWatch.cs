@@ -6,42 +6,43 @@ namespace Orleans.Coord.Replication;
 /// Reacts when there is a new leader, or when the link to the leader breaks. What was sent to it may then be lost.
 /// </summary>
 internal sealed class LeaderWatch(
-    ReplicaCore core, PeerLinks links, SessionExpiry expiry, Heartbeats heartbeats, Attaching attaching,
-    Forwarding forwarding, Resending resending, ServiceGate gate)
+    ReplicaOptions options, RaftNode raft, RaftWork raftWork, ReplicaStatus status, GroupPace pace, PeerLinks links,
+    SessionExpiry expiry, Heartbeats heartbeats, Attaching attaching, Forwarding forwarding, Resending resending,
+    ServiceGate gate)
 {
     private Term _term;
 
     /// <summary>The consensus core has a new leader, or none.</summary>
     public void Changed(SoftState state)
     {
-        if (state.Leader == core.Leader && state.Term == _term)
+        if (state.Leader == status.Leader && state.Term == _term)
         {
             return;
         }
 
-        if (core.Leader == core.Options.Id)
+        if (status.Leader == options.Id)
         {
             expiry.Leases.Clear();
             heartbeats.BeginVouching();
         }
 
-        if (core.Leader != ReplicaId.None && state.Leader == ReplicaId.None)
+        if (status.Leader != ReplicaId.None && state.Leader == ReplicaId.None)
         {
             gate.LostLeader();
         }
 
         attaching.LeaderChanged(state);
-        core.Leader = state.Leader;
+        status.Leader = state.Leader;
         _term = state.Term;
         heartbeats.LeaderChanged();
         resending.Lost();
         forwarding.Clear();
-        if (core.Leads && !core.IsAlone)
+        if (raft.Leads() && !status.IsAlone)
         {
             expiry.TakeOverExpiries();
         }
 
-        if (core.Leader != ReplicaId.None && !core.IsAlone)
+        if (status.Leader != ReplicaId.None && !status.IsAlone)
         {
             // Does not wait for the next tick, so that a change of leader costs the clients only one round trip.
             resending.ResendAll();
@@ -52,7 +53,7 @@ internal sealed class LeaderWatch(
     public void Unreachable(ReplicaId peer)
     {
         links.Unreachable(peer);
-        core.Pace.Forget(peer);
+        pace.Forget(peer);
         Lost(peer);
     }
 
@@ -69,9 +70,9 @@ internal sealed class LeaderWatch(
 
     private void Lost(ReplicaId peer)
     {
-        core.Raft.PeerUnreachable(peer);
-        core.RaftHasWork = true;
-        if (peer == core.Leader)
+        raft.PeerUnreachable(peer);
+        raftWork.IsPending = true;
+        if (peer == status.Leader)
         {
             resending.Lost();
             attaching.LostOnWay();

@@ -23,7 +23,8 @@ internal enum DiskState : byte
 /// the disks of a majority. Then not even a delete could be committed. The same holds for their memory, so a member
 /// whose tree is full reports its limit.
 /// </summary>
-internal sealed class PeerDisks(ReplicaCore core)
+internal sealed class PeerDisks(
+    ReplicaOptions options, RaftNode raft, CurrentTree tree, ReplicaTime clock, ReplicaStatus status)
 {
     private const int EveryMs = 500;
     private const int ValidMs = 5000;
@@ -62,77 +63,83 @@ internal sealed class PeerDisks(ReplicaCore core)
     // The size of the tree when the last snapshot did not fit; null if it fitted.
     private long? _unsavedTreeBytes;
 
+    /// <summary>Whether this member's disk is so full that only writes that free space are accepted.</summary>
+    public bool IsLow { get; set; }
+
     /// <summary>This member's disk.</summary>
     /// <remarks>Deletes take room in the log too. They must leave room for the snapshot that frees it.</remarks>
-    public DiskState Own => !core.IsDiskLow ? DiskState.Roomy
-        : _lowBytes > core.Options.LowDiskLogBytes ? DiskState.Spent : DiskState.Low;
+    public DiskState Own => !IsLow ? DiskState.Roomy
+        : _lowBytes > options.LowDiskLogBytes ? DiskState.Spent : DiskState.Low;
 
     /// <summary>
     /// Whether the others go on writing, although this member has no room. It must then neither lead nor take entries.
     /// With a disk that is completely full, it could never vote or store a snapshot again.
     /// </summary>
     /// <remarks>After a start, the other followers seem to be away. Then only the leader can judge the group.</remarks>
-    public bool IsOutgrown => Own == DiskState.Spent && core.Now.MonotonicMs >= _neededUntilMs
-        && (_group != DiskState.Spent || !(_hasServed || core.Leads));
+    public bool IsOutgrown => Own == DiskState.Spent && clock.Now.MonotonicMs >= _neededUntilMs
+        && (_group != DiskState.Spent || !(_hasServed || raft.Leads()));
 
     /// <summary>Whether entries have taken half of the room that this member's low disk has for deletes.</summary>
-    public bool IsHalfSpent => _lowBytes > core.Options.LowDiskLogBytes / 2;
+    public bool IsHalfSpent => _lowBytes > options.LowDiskLogBytes / 2;
 
     /// <summary>Bytes of log that sessions have taken to come and go since the room for deletes ran out.</summary>
     public long SessionBytes => Reach(DiskState.Spent) ? _sessionBytes : 0;
 
     /// <summary>The largest tree that this member and a majority of the voters have memory for, in bytes.</summary>
-    public long MaxTreeBytes => Math.Min(core.Options.MaxTreeBytes, _groupTreeBytes);
+    public long MaxTreeBytes => Math.Min(options.MaxTreeBytes, _groupTreeBytes);
+
+    /// <summary>Whether the tree is so large that only writes that free space are accepted.</summary>
+    public bool IsTreeFull => tree.Machine.MemoryBytes > MaxTreeBytes;
 
     /// <summary>Whether no majority has room on its disks and in memory, so that all members refuse writes.</summary>
-    public bool IsGroupFull => _group >= DiskState.Low || core.Machine.MemoryBytes > _groupTreeBytes;
+    public bool IsGroupFull => _group >= DiskState.Low || tree.Machine.MemoryBytes > _groupTreeBytes;
 
     // No snapshot can begin between the parts of a command or a restore, so the member needs the rest of them first.
     private bool NeedsLastPart =>
-        core.Machine.IsCollecting && _unsavedTreeBytes is null && _lowBytes <= 2 * core.Options.LowDiskLogBytes;
+        tree.Machine.IsCollecting && _unsavedTreeBytes is null && _lowBytes <= 2 * options.LowDiskLogBytes;
 
     /// <summary>Whether this member's disk is at least so full, or every majority has a disk that is.</summary>
     public bool Reach(DiskState state) => Own >= state || _group >= state;
 
     /// <summary>Whether the log has room for a delete. An administrator has 50 % more.</summary>
     public bool HasRoomForDelete(bool isAdministrator) =>
-        !Reach(DiskState.Spent) || (isAdministrator && _spentBytes <= core.Options.LowDiskLogBytes / 2);
+        !Reach(DiskState.Spent) || (isAdministrator && _spentBytes <= options.LowDiskLogBytes / 2);
 
     /// <summary>Whether sessions may keep more results. On a low disk, the next snapshot must still fit.</summary>
     public bool HasRoomForResult(bool isAdministrator) => !Reach(DiskState.Low)
-        || core.Machine.Sessions.ResultBytes - _roomyResultBytes
-            <= core.Options.LowDiskLogBytes / 2 * (isAdministrator ? 3 : 2);
+        || tree.Machine.Sessions.ResultBytes - _roomyResultBytes
+            <= options.LowDiskLogBytes / 2 * (isAdministrator ? 3 : 2);
 
     /// <summary>Whether this member has room for what a message brings. If not, the leader repeats it later.</summary>
     public bool HasRoomFor(Message message) => message switch
     {
         Append => !IsOutgrown || NeedsLastPart,
-        InstallSnapshot piece => piece.Snapshot.Index != _tooLarge.Index || core.Now.MonotonicMs >= _tooLarge.AgainMs
-            || !(core.IsDiskLow || _tooLarge.ForMemory),
+        InstallSnapshot piece => piece.Snapshot.Index != _tooLarge.Index || clock.Now.MonotonicMs >= _tooLarge.AgainMs
+            || !(IsLow || _tooLarge.ForMemory),
         _ => true,
     };
 
     /// <summary>Whether another member still has room for entries, as far as this one knows.</summary>
     public bool TakesEntries(ReplicaId member) => !_heard.TryGetValue(member, out Report report)
-        || report.State != DiskState.Spent || core.Now.MonotonicMs >= report.UntilMs;
+        || report.State != DiskState.Spent || clock.Now.MonotonicMs >= report.UntilMs;
 
     /// <summary>
     /// Now and then, returns the members that have been outgrown for a while. Their own snapshots do not help them.
     /// </summary>
     public ReplicaId[] TakeStranded()
     {
-        if (core.Now.MonotonicMs >= _lowUntilMs || core.Now.MonotonicMs < _nextRescueMs || _group == DiskState.Spent)
+        if (clock.Now.MonotonicMs >= _lowUntilMs || clock.Now.MonotonicMs < _nextRescueMs || _group == DiskState.Spent)
         {
             return [];
         }
 
-        _nextRescueMs = core.Now.MonotonicMs + StrandedMs;
+        _nextRescueMs = clock.Now.MonotonicMs + StrandedMs;
         return [.. _heard.Keys.Where(IsStranded)];
     }
 
     /// <summary>The leader's snapshot did not fit on the disk, or into the memory.</summary>
     public void ReceivingFailed(LogIndex snapshot, bool lacksMemory) =>
-        _tooLarge = (snapshot, core.Now.MonotonicMs + SnapshotAgainMs, lacksMemory);
+        _tooLarge = (snapshot, clock.Now.MonotonicMs + SnapshotAgainMs, lacksMemory);
 
     /// <summary>An entry was applied.</summary>
     /// <param name="payloadBytes">Its size.</param>
@@ -142,13 +149,13 @@ internal sealed class PeerDisks(ReplicaCore core)
     {
         long bytes = payloadBytes + overheadBytes - _overheadBytes;
         _overheadBytes = overheadBytes;
-        _restorePart = command.Kind == CommandKind.RestorePart ? core.Machine.LastApplied : _restorePart;
+        _restorePart = command.Kind == CommandKind.RestorePart ? tree.Machine.LastApplied : _restorePart;
         // Sessions come and go even without room. They must not use up the administrator's share.
         bool isWrite = command is { Kind: CommandKind.Request, Op: not OpCode.CloseSession };
         (_spentBytes, _sessionBytes) = !Reach(DiskState.Spent) ? (0, 0)
             : isWrite ? (_spentBytes + bytes, _sessionBytes)
             : (_spentBytes, _sessionBytes + (_hasServed ? bytes : 0));
-        (_lowBytes, _unsavedTreeBytes) = core.IsDiskLow ? (_lowBytes + bytes, _unsavedTreeBytes) : (0, null);
+        (_lowBytes, _unsavedTreeBytes) = IsLow ? (_lowBytes + bytes, _unsavedTreeBytes) : (0, null);
     }
 
     /// <summary>A snapshot has replaced the log, so deletes get new room.</summary>
@@ -160,49 +167,49 @@ internal sealed class PeerDisks(ReplicaCore core)
     /// </summary>
     public void SnapshotFailed()
     {
-        long tree = core.Machine.MemoryBytes;
-        long earned = _unsavedTreeBytes is { } before ? before - tree : _lowBytes;
+        long treeBytes = tree.Machine.MemoryBytes;
+        long earned = _unsavedTreeBytes is { } before ? before - treeBytes : _lowBytes;
         _lowBytes -= Math.Clamp(earned, 0, _lowBytes);
         _spentBytes -= Math.Clamp(earned, 0, _spentBytes);
         // The replay of the log after a start must not use up that room.
-        _unsavedTreeBytes = _hasServed || core.Machine.LastApplied > _replayEnd ? tree : null;
+        _unsavedTreeBytes = _hasServed || tree.Machine.LastApplied > _replayEnd ? treeBytes : null;
     }
 
     /// <summary>Judges the group, and reports a change. While any member is full, all keep reporting.</summary>
     public void EndTurn(PeerLinks links)
     {
-        bool isTreeFull = core.Machine.MemoryBytes > core.Options.MaxTreeBytes;
-        bool isAnyLow = Own != DiskState.Roomy || isTreeFull || core.Now.MonotonicMs < _lowUntilMs;
+        bool isTreeFull = tree.Machine.MemoryBytes > options.MaxTreeBytes;
+        bool isAnyLow = Own != DiskState.Roomy || isTreeFull || clock.Now.MonotonicMs < _lowUntilMs;
         if (isAnyLow)
         {
-            _heard[core.Options.Id] =
-                new Report(Own, isTreeFull ? core.Options.MaxTreeBytes : long.MaxValue, long.MaxValue);
+            _heard[options.Id] =
+                new Report(Own, isTreeFull ? options.MaxTreeBytes : long.MaxValue, long.MaxValue);
         }
 
         _group = !isAnyLow || !Blocks(DiskState.Low, long.MinValue, links) ? DiskState.Roomy
             : Blocks(DiskState.Spent, long.MinValue, links) ? DiskState.Spent : DiskState.Low;
         _groupTreeBytes = isAnyLow ? TreeBytesOfGroup(links) : long.MaxValue;
         // Results from the replay of the log do not count as growth.
-        _roomyResultBytes = Reach(DiskState.Low) && _hasServed ? _roomyResultBytes : core.Machine.Sessions.ResultBytes;
-        _hasServed |= core.CanServe;
-        _replayEnd ??= core.Raft.Log.LastIndex.Value;
+        _roomyResultBytes = Reach(DiskState.Low) && _hasServed ? _roomyResultBytes : tree.Machine.Sessions.ResultBytes;
+        _hasServed |= status.CanServe;
+        _replayEnd ??= raft.Log.LastIndex.Value;
         bool isNews = Own != _told.State || isTreeFull != _told.IsTreeFull;
-        if (!core.IsAlone && (isNews || (isAnyLow && core.Now.MonotonicMs - _told.AtMs >= EveryMs)))
+        if (!status.IsAlone && (isNews || (isAnyLow && clock.Now.MonotonicMs - _told.AtMs >= EveryMs)))
         {
-            _told = (Own, isTreeFull, core.Now.MonotonicMs);
+            _told = (Own, isTreeFull, clock.Now.MonotonicMs);
             Envelope report = links.Begin(EnvelopeKind.Disk).Write([(byte)Own]);
             // Older versions read a report with a limit as a roomy disk. So a low disk goes without one.
             if (isTreeFull && Own == DiskState.Roomy)
             {
-                report.WriteLong(core.Options.MaxTreeBytes);
+                report.WriteLong(options.MaxTreeBytes);
             }
 
-            links.SendToOthers(core.Raft.Configuration.Voters);
-            links.SendToOthers(core.Raft.Configuration.Learners);
-            links.SendToOthers(core.Raft.Configuration.Outgoing);
-            if (core.Leader != ReplicaId.None && !core.Raft.Configuration.Contains(core.Leader))
+            links.SendToOthers(raft.Configuration.Voters);
+            links.SendToOthers(raft.Configuration.Learners);
+            links.SendToOthers(raft.Configuration.Outgoing);
+            if (status.Leader != ReplicaId.None && !raft.Configuration.Contains(status.Leader))
             {
-                links.SendToOthers([core.Leader]);
+                links.SendToOthers([status.Leader]);
             }
 
             CallIfStalled(links);
@@ -212,8 +219,8 @@ internal sealed class PeerDisks(ReplicaCore core)
     /// <summary>See <see cref="EnvelopeKind.Needed"/>.</summary>
     public void TakeNeeded()
     {
-        _tooLarge = core.Now.MonotonicMs < _neededUntilMs ? _tooLarge : default;
-        _neededUntilMs = core.Now.MonotonicMs + NeededMs;
+        _tooLarge = clock.Now.MonotonicMs < _neededUntilMs ? _tooLarge : default;
+        _neededUntilMs = clock.Now.MonotonicMs + NeededMs;
     }
 
     /// <summary>Another member reports.</summary>
@@ -222,13 +229,14 @@ internal sealed class PeerDisks(ReplicaCore core)
         bool hasLimit = body is [(byte)DiskState.Roomy, ..] && body.Length == 1 + sizeof(long);
         if (hasLimit || body is [(byte)DiskState.Low or (byte)DiskState.Spent])
         {
-            _lowUntilMs = core.Now.MonotonicMs + ValidMs;
+            _lowUntilMs = clock.Now.MonotonicMs + ValidMs;
             long limit = hasLimit ? Math.Max(0, BinaryPrimitives.ReadInt64BigEndian(body[1..])) : long.MaxValue;
             var state = (DiskState)body[0];
             bool isSame = _heard.TryGetValue(from, out Report before) && before.State == state;
             _heard[from] = isSame
                 ? before with { TreeBytes = limit, UntilMs = _lowUntilMs }
-                : new Report(state, limit, _lowUntilMs, core.Now.MonotonicMs, TreeSnapshot.EstimateBytes(core.Machine));
+                : new Report(
+                    state, limit, _lowUntilMs, clock.Now.MonotonicMs, TreeSnapshot.EstimateBytes(tree.Machine));
         }
         else
         {
@@ -239,30 +247,30 @@ internal sealed class PeerDisks(ReplicaCore core)
     // An outgrown member cannot know whether it is needed. It misses changes of the members, and sees only its links.
     private void CallIfStalled(PeerLinks links)
     {
-        RaftLog log = core.Raft.Log;
-        if (!core.Leads || log.Commit != _progress.Commit || log.Commit == log.LastIndex)
+        RaftLog log = raft.Log;
+        if (!raft.Leads() || log.Commit != _progress.Commit || log.Commit == log.LastIndex)
         {
-            _progress = (log.Commit, core.Now.MonotonicMs);
+            _progress = (log.Commit, clock.Now.MonotonicMs);
         }
 
-        if (core.Leads && (_group == DiskState.Spent || core.Now.MonotonicMs - _progress.SinceMs >= StalledMs))
+        if (raft.Leads() && (_group == DiskState.Spent || clock.Now.MonotonicMs - _progress.SinceMs >= StalledMs))
         {
             links.Begin(EnvelopeKind.Needed);
-            links.SendToOthers(core.Raft.Configuration.Voters);
-            links.SendToOthers(core.Raft.Configuration.Outgoing);
+            links.SendToOthers(raft.Configuration.Voters);
+            links.SendToOthers(raft.Configuration.Outgoing);
         }
     }
 
     // A rescue takes the log away from the member, which may need it to keep a quorum. So it waits for a smaller tree.
     // It does not wait for ever, because the tree may have shrunk before the first report came.
     private bool IsStranded(ReplicaId member) =>
-        member != core.Options.Id && _heard[member] is { State: DiskState.Spent } report
-        && core.Now.MonotonicMs < report.UntilMs && core.Now.MonotonicMs - report.SinceMs
+        member != options.Id && _heard[member] is { State: DiskState.Spent } report
+        && clock.Now.MonotonicMs < report.UntilMs && clock.Now.MonotonicMs - report.SinceMs
             >= (MaySnapshotFit(member, report) ? StrandedMs : LongStrandedMs);
 
     // The log of a restore is as large as a snapshot, and the member cannot shorten it half-way.
-    private bool MaySnapshotFit(ReplicaId member, Report report) => core.Raft.MatchOf(member).Value < _restorePart
-        || TreeSnapshot.EstimateBytes(core.Machine) < report.SnapshotBytes / 4 * 3;
+    private bool MaySnapshotFit(ReplicaId member, Report report) => raft.MatchOf(member).Value < _restorePart
+        || TreeSnapshot.EstimateBytes(tree.Machine) < report.SnapshotBytes / 4 * 3;
 
     // The members compare limits, not states. So a delete makes room at once, before the others have applied it.
     private long TreeBytesOfGroup(PeerLinks links)
@@ -279,8 +287,8 @@ internal sealed class PeerDisks(ReplicaCore core)
 
     // Whether every majority has a voter whose disk is so full, or which has no memory for a larger tree.
     private bool Blocks(DiskState state, long treeBytes, PeerLinks links) =>
-        Blocks(core.Raft.Configuration.Voters, state, treeBytes, links)
-        || Blocks(core.Raft.Configuration.Outgoing, state, treeBytes, links);
+        Blocks(raft.Configuration.Voters, state, treeBytes, links)
+        || Blocks(raft.Configuration.Outgoing, state, treeBytes, links);
 
     // A voter that is away has no room to offer. But absence alone is not a full disk.
     private bool Blocks(ReadOnlySpan<ReplicaId> voters, DiskState state, long treeBytes, PeerLinks links)
@@ -288,10 +296,10 @@ internal sealed class PeerDisks(ReplicaCore core)
         (int full, int away) = (0, 0);
         foreach (ReplicaId voter in voters)
         {
-            bool isFull = _heard.TryGetValue(voter, out Report heard) && core.Now.MonotonicMs < heard.UntilMs
+            bool isFull = _heard.TryGetValue(voter, out Report heard) && clock.Now.MonotonicMs < heard.UntilMs
                 && (heard.State >= state || heard.TreeBytes <= treeBytes);
             full += isFull ? 1 : 0;
-            away += !isFull && voter != core.Options.Id && links.FeatureLevelOf(voter) == 0 ? 1 : 0;
+            away += !isFull && voter != options.Id && links.FeatureLevelOf(voter) == 0 ? 1 : 0;
         }
 
         return full > 0 && 2 * (full + away) >= voters.Length;

@@ -7,10 +7,12 @@ namespace Orleans.Coord.Replication;
 
 /// <summary>Reads what other members send. A message that cannot be true is reported, and changes nothing.</summary>
 internal sealed class PeerInbox(
-    ReplicaCore core, PeerLinks links, Proposals proposals, MembershipSteering membership, SessionLeases leases,
-    Heartbeats heartbeats, DivergenceWatch divergence, CommitReports? reports)
+    ReplicaOptions options, RaftNode raft, RaftWork raftWork, ReplicaTime clock, ReplicaStatus status,
+    ReplicaCounters counters, WriteBuffers buffers, IPeerTransport? transport, PeerDisks disks, GroupPace pace, Lag lag,
+    PeerLinks links, Proposals proposals, MembershipSteering membership, SessionLeases leases, Heartbeats heartbeats,
+    DivergenceWatch divergence, CommitReports? reports)
 {
-    private readonly Guests _guests = new(core, links);
+    private readonly Guests _guests = new(options, raft, clock, counters, transport, links);
 
     /// <summary>An envelope came from another member.</summary>
     /// <exception cref="DivergenceException">It shows that one of the members has lost writes.</exception>
@@ -19,7 +21,7 @@ internal sealed class PeerInbox(
     {
         bool isEnvelope = Envelope.TryRead(
             envelope, out EnvelopeKind kind, out byte level, out ReadOnlyMemory<byte> body);
-        if (links.Lanes is not { } lanes || from == core.Options.Id || !isEnvelope)
+        if (links.Lanes is not { } lanes || from == options.Id || !isEnvelope)
         {
             links.Blame(from, "it sent something that is not an envelope");
             return;
@@ -30,7 +32,7 @@ internal sealed class PeerInbox(
         {
             TakeWhole(from, kind, body);
         }
-        else if (!lanes.TakePiece(from, core.Raft.Configuration.Contains(from), body, out LargeBytes? whole))
+        else if (!lanes.TakePiece(from, raft.Configuration.Contains(from), body, out LargeBytes? whole))
         {
             links.Blame(from, "it sent a piece that belongs to no envelope");
         }
@@ -47,7 +49,7 @@ internal sealed class PeerInbox(
         const int Start = Envelope.HeaderBytes + sizeof(int);
         int length = envelope.Length - Start;
         ReadOnlySpan<byte> head = envelope.Head.Span;
-        if ((EnvelopeKind)head[0] != EnvelopeKind.Forward || !core.Leads || !core.Raft.Configuration.Contains(from)
+        if ((EnvelopeKind)head[0] != EnvelopeKind.Forward || !raft.Leads() || !raft.Configuration.Contains(from)
             || !proposals.GoesInParts(length)
             || BinaryPrimitives.ReadInt32BigEndian(head[Envelope.HeaderBytes..]) != length
             || !Command.TryRead(head[Start..], out Command command) || !MayBeForwarded(length, command)
@@ -56,7 +58,7 @@ internal sealed class PeerInbox(
             return false;
         }
 
-        leases.Touch(command.SessionId, core.Now.MonotonicMs);
+        leases.Touch(command.SessionId, clock.Now.MonotonicMs);
         proposals.TrySubmit(envelope.From(Start));
         return true;
     }
@@ -65,7 +67,7 @@ internal sealed class PeerInbox(
     // can count. Everything else is for members only.
     private void TakeWhole(ReplicaId from, EnvelopeKind kind, ReadOnlyMemory<byte> body)
     {
-        bool isMember = core.Raft.Configuration.Contains(from);
+        bool isMember = raft.Configuration.Contains(from);
         switch (kind)
         {
             case var _ when !Envelope.IsWellFormed(kind, body.Span):
@@ -74,24 +76,24 @@ internal sealed class PeerInbox(
             case EnvelopeKind.Raft:
                 StepRaft(from, body);
                 break;
-            case EnvelopeKind.Forward when core.Leads && isMember && divergence.WritesStopped is null:
+            case EnvelopeKind.Forward when raft.Leads() && isMember && divergence.WritesStopped is null:
                 TakeForwards(from, body.Span);
                 break;
-            case EnvelopeKind.Touch when core.Leads && isMember:
+            case EnvelopeKind.Touch when raft.Leads() && isMember:
                 heartbeats.TakeTouches(from, body.Span);
                 membership.HandOverIfReplaying(from);
                 break;
-            case EnvelopeKind.TouchAck when from == core.Leader:
+            case EnvelopeKind.TouchAck when from == status.Leader:
                 heartbeats.TakeTouchAck(body.Span);
                 break;
-            case EnvelopeKind.Ended when from == core.Leader:
+            case EnvelopeKind.Ended when from == status.Leader:
                 heartbeats.TakeEnded(body.Span);
                 break;
             case EnvelopeKind.Disk when isMember:
-                core.Disks.Take(from, body.Span);
+                disks.Take(from, body.Span);
                 break;
-            case EnvelopeKind.Needed when from == core.Leader:
-                core.Disks.TakeNeeded();
+            case EnvelopeKind.Needed when from == status.Leader:
+                disks.TakeNeeded();
                 break;
             case EnvelopeKind.Digest when isMember:
                 divergence.Take(from, body.Span);
@@ -99,11 +101,11 @@ internal sealed class PeerInbox(
             case EnvelopeKind.Committed when isMember && reports is not null:
                 TakeReport(from, body.Span);
                 break;
-            case EnvelopeKind.Note when isMember && core.Options.Notes is { } notes:
+            case EnvelopeKind.Note when isMember && options.Notes is { } notes:
                 TakeNote(from, notes, body.Span);
                 break;
             case EnvelopeKind.Applied when isMember:
-                core.Pace.Take(from, body.Span);
+                pace.Take(from, body.Span);
                 break;
             case EnvelopeKind.VouchRequest when links.IsKnown(from):
                 _guests.TakeQuestion(from, new ReplicaId(body.Span[0]));
@@ -111,7 +113,7 @@ internal sealed class PeerInbox(
             case EnvelopeKind.Vouch when links.IsKnown(from):
                 _guests.TakeVouch(new ReplicaId(body.Span[0]));
                 break;
-            case EnvelopeKind.PieceAck when !links.Lanes!.TakeAck(from, body.Span, core.Now.MonotonicMs):
+            case EnvelopeKind.PieceAck when !links.Lanes!.TakeAck(from, body.Span, clock.Now.MonotonicMs):
                 links.Blame(from, "it sent a malformed acknowledgement");
                 break;
         }
@@ -125,7 +127,7 @@ internal sealed class PeerInbox(
             return;
         }
 
-        if ((core.Raft.WhyUntrue(message, core.Now.WallMs) ?? WhyUnreadable(message)) is { } reason)
+        if ((raft.WhyUntrue(message, clock.Now.WallMs) ?? WhyUnreadable(message)) is { } reason)
         {
             links.Blame(from, reason);
             return;
@@ -143,16 +145,16 @@ internal sealed class PeerInbox(
             return;
         }
 
-        if (message is ReadIndexRequest && core.Leads && !core.Raft.Configuration.Contains(from))
+        if (message is ReadIndexRequest && raft.Leads() && !raft.Configuration.Contains(from))
         {
             // A sender that is not a member serves no clients, and must not fill the queue.
             return;
         }
 
-        if (isAdmitted && core.Disks.HasRoomFor(message))
+        if (isAdmitted && disks.HasRoomFor(message))
         {
-            core.Raft.Step(message);
-            core.RaftHasWork = true;
+            raft.Step(message);
+            raftWork.IsPending = true;
         }
     }
 
@@ -167,7 +169,7 @@ internal sealed class PeerInbox(
         foreach (Entry entry in append.Entries.Span)
         {
             byte level = LevelOf(entry);
-            bool isReadable = level > core.Options.FeatureLevel
+            bool isReadable = level > options.FeatureLevel
                 ? level <= links.FeatureLevelOf(append.From)
                 : entry.Kind != EntryKind.Command || Command.TryRead(entry.Payload.Span, out _);
             if (!isReadable || entry.Payload.Length > CoordLimits.MaxCommandBytes)
@@ -182,17 +184,17 @@ internal sealed class PeerInbox(
     // The member stops before it stores such entries, so it can start again.
     private Exception? WhyToStop(Message message)
     {
-        if (core.Raft.Contradicts(message) is { } index)
+        if (raft.Contradicts(message) is { } index)
         {
             return Contradiction(message, index);
         }
 
-        foreach (Entry entry in message is Append append && append.Term >= core.Raft.Term ? append.Entries.Span : [])
+        foreach (Entry entry in message is Append append && append.Term >= raft.Term ? append.Entries.Span : [])
         {
-            if (LevelOf(entry) > core.Options.FeatureLevel)
+            if (LevelOf(entry) > options.FeatureLevel)
             {
                 return FeatureLevelException.Above(
-                    $"Entry {entry.Index} of the log", LevelOf(entry), core.Options.FeatureLevel);
+                    $"Entry {entry.Index} of the log", LevelOf(entry), options.FeatureLevel);
             }
         }
 
@@ -204,11 +206,11 @@ internal sealed class PeerInbox(
 
     private DivergenceException Contradiction(Message message, LogIndex index)
     {
-        core.Raft.Log.TryGetTerm(LogIndex.Max(index, core.Raft.Log.BaseIndex), out Term known);
-        string own = index < core.Raft.Log.BaseIndex ? $"{known} or earlier" : $"{known}";
+        raft.Log.TryGetTerm(LogIndex.Max(index, raft.Log.BaseIndex), out Term known);
+        string own = index < raft.Log.BaseIndex ? $"{known} or earlier" : $"{known}";
         return new DivergenceException(
             $"Member {message.From} leads term {message.Term} without entry {index} of term {own}, which this member "
-            + $"({core.Options.Id}) knows to be committed. One of the members has lost acknowledged writes: most "
+            + $"({options.Id}) knows to be committed. One of the members has lost acknowledged writes: most "
             + "likely it was started with an old copy of its data directory. This member stops, so that nobody reads "
             + "what the others do not have. Keep its data directory: it has the entry. Find the member whose directory "
             + "is old (the logs of the others name it), stop it, and give it its newest directory back.");
@@ -230,12 +232,12 @@ internal sealed class PeerInbox(
             if (command.Kind == CommandKind.Request)
             {
                 // The sender only claims that the session is its own. The password is judged when the entry is applied.
-                leases.Touch(command.SessionId, core.Now.MonotonicMs);
+                leases.Touch(command.SessionId, clock.Now.MonotonicMs);
             }
 
-            core.Command.Clear();
-            core.Command.WriteRaw(bytes);
-            CommandCodec.Stamp(core.Command, core.StampMs);
+            buffers.Command.Clear();
+            buffers.Command.WriteRaw(bytes);
+            CommandCodec.Stamp(buffers.Command, clock.StampMs);
             if (command.Op == OpCode.Reconfig && command.Options.HasFlag(CommandOptions.ReconfigAllowed))
             {
                 if (membership.IsTooEarlyToJudge)
@@ -244,10 +246,10 @@ internal sealed class PeerInbox(
                 }
 
                 CommandOptions view = membership.LeadersView(command.Body, command.Identities);
-                CommandCodec.SetOptions(core.Command, command.Options | view);
+                CommandCodec.SetOptions(buffers.Command, command.Options | view);
             }
 
-            if (!proposals.TryAppend(core.Command.Written))
+            if (!proposals.TryAppend(buffers.Command.Written))
             {
                 return;
             }
@@ -270,14 +272,14 @@ internal sealed class PeerInbox(
     private void TakeReport(ReplicaId from, ReadOnlySpan<byte> body)
     {
         // A false report would mark its sender as an old copy for good. Only a member that serves can judge it.
-        bool isTooHigh = core.CanServe
-            && new JuteReader(body).ReadLong() > core.Raft.Log.LastIndex.Value + CoordLimits.MaxEntriesAhead;
+        bool isTooHigh = status.CanServe
+            && new JuteReader(body).ReadLong() > raft.Log.LastIndex.Value + CoordLimits.MaxEntriesAhead;
         if (!isTooHigh && reports!.Take(from, body) is { } wallMs)
         {
-            core.HeardClock(from, wallMs);
-            if (from == core.Leader)
+            clock.Heard(from, wallMs);
+            if (from == status.Leader)
             {
-                core.Lag.Take(BinaryPrimitives.ReadInt64BigEndian(body));
+                lag.Take(BinaryPrimitives.ReadInt64BigEndian(body));
             }
         }
         else

@@ -6,19 +6,34 @@ namespace Orleans.Coord.Replication;
 /// <summary>The ways to the other members, and what each has said about itself.</summary>
 internal sealed class PeerLinks
 {
-    private readonly ReplicaCore _core;
+    private readonly ReplicaOptions _options;
+    private readonly RaftNode _raft;
+    private readonly CurrentTree _tree;
+    private readonly ReplicaTime _clock;
+    private readonly IPeerTransport? _transport;
     private readonly PeerLanes? _lanes;
     private readonly Envelope _envelope;
 
     // What the linked members have said that they know.
     private readonly Dictionary<ReplicaId, byte> _levels = [];
 
-    /// <param name="core">What the parts share.</param>
-    public PeerLinks(ReplicaCore core)
+    /// <param name="options">What the host decides.</param>
+    /// <param name="raft">The consensus core.</param>
+    /// <param name="tree">The tree.</param>
+    /// <param name="clock">The time.</param>
+    /// <param name="tickets">Numbers for questions.</param>
+    /// <param name="transport">The links to the other members; null for a group of one.</param>
+    public PeerLinks(
+        ReplicaOptions options, RaftNode raft, CurrentTree tree, ReplicaTime clock, Tickets tickets,
+        IPeerTransport? transport)
     {
-        _core = core;
-        _envelope = new Envelope(Envelope.LevelOf(core.Options));
-        _lanes = core.Peers is { } peers ? new PeerLanes(peers, _envelope.Level, () => (int)core.NextTicket()) : null;
+        _options = options;
+        _raft = raft;
+        _tree = tree;
+        _clock = clock;
+        _transport = transport;
+        _envelope = new Envelope(Envelope.LevelOf(options));
+        _lanes = transport is null ? null : new PeerLanes(transport, _envelope.Level, () => (int)tickets.Next());
     }
 
     /// <summary>Messages from other members that could not be true.</summary>
@@ -31,11 +46,11 @@ internal sealed class PeerLinks
     public Envelope Begin(EnvelopeKind kind) => _envelope.Begin(kind);
 
     /// <summary>Sends the envelope that was begun last. It may overtake large ones.</summary>
-    public void Send(ReplicaId to) => _core.Peers!.Send(to, _envelope.Written);
+    public void Send(ReplicaId to) => _transport!.Send(to, _envelope.Written);
 
     /// <summary>Sends the envelope that was begun last, after all that were sent in order before it.</summary>
     public void SendInOrder(ReplicaId to) =>
-        _lanes!.SendInOrder(to, _envelope.Written, KnowsPieces(to), _core.Now.MonotonicMs);
+        _lanes!.SendInOrder(to, _envelope.Written, KnowsPieces(to), _clock.Now.MonotonicMs);
 
     /// <summary>Whether a member can put pieces together.</summary>
     public bool KnowsPieces(ReplicaId member) => Envelope.KnowsPieces(_levels.GetValueOrDefault(member));
@@ -44,7 +59,7 @@ internal sealed class PeerLinks
     /// Sends the envelope that was begun last, with a large command at its end, to a member that knows pieces.
     /// </summary>
     public void SendInOrder(ReplicaId to, LargeBytes command) =>
-        _lanes!.SendInPieces(to, command.Behind(_envelope.Written), _core.Now.MonotonicMs);
+        _lanes!.SendInPieces(to, command.Behind(_envelope.Written), _clock.Now.MonotonicMs);
 
     /// <summary>Sends a message of the consensus core.</summary>
     public void SendRaft(Message message)
@@ -56,7 +71,7 @@ internal sealed class PeerLinks
         }
 
         // A member that is too old for the group must be able to read the entry that tells it so.
-        bool packs = Math.Min(_core.Machine.FeatureLevel, FeatureLevelOf(message.To)) >= FeatureLevels.PackedEntries;
+        bool packs = Math.Min(_tree.Machine.FeatureLevel, FeatureLevelOf(message.To)) >= FeatureLevels.PackedEntries;
         MessageCodec.Write(message, Begin(EnvelopeKind.Raft).Body, packs);
         if (message is Append or InstallSnapshot)
         {
@@ -72,7 +87,7 @@ internal sealed class PeerLinks
     public void Blame(ReplicaId from, string reason)
     {
         UntrueMessages++;
-        _core.Peers?.Blame(from, reason);
+        _transport?.Blame(from, reason);
     }
 
     /// <summary>
@@ -80,14 +95,14 @@ internal sealed class PeerLinks
     /// can stop only a member that is still joining.
     /// </summary>
     public bool MayStopThisMember(ReplicaId sender) =>
-        _core.Raft.Configuration.Contains(sender) || !_core.Raft.Configuration.Contains(_core.Options.Id);
+        _raft.Configuration.Contains(sender) || !_raft.Configuration.Contains(_options.Id);
 
     /// <summary>A member has said in an envelope what it knows.</summary>
     public void Heard(ReplicaId member, byte level)
     {
         bool isNew = !_levels.ContainsKey(member);
         _levels[member] = level;
-        if (isNew && _core.Options.Notes is { Greeting: { IsEmpty: false } greeting })
+        if (isNew && _options.Notes is { Greeting: { IsEmpty: false } greeting })
         {
             SendNote(member, greeting.Span);
         }
@@ -110,14 +125,14 @@ internal sealed class PeerLinks
         SendToOthers([.. Enumerable.Range(1, byte.MaxValue).Select(id => new ReplicaId((byte)id)).Where(IsKnown)]);
 
     /// <summary>Whether the log or the host knows a sender. If not, it is a guest.</summary>
-    public bool IsKnown(ReplicaId sender) => _core.Raft.Configuration.Contains(sender) || !_core.Peers!.IsGuest(sender);
+    public bool IsKnown(ReplicaId sender) => _raft.Configuration.Contains(sender) || !_transport!.IsGuest(sender);
 
     /// <summary>Sends the envelope that was begun last to these members, except this one.</summary>
     public void SendToOthers(ReadOnlySpan<ReplicaId> members)
     {
         foreach (ReplicaId member in members)
         {
-            if (member != _core.Options.Id)
+            if (member != _options.Id)
             {
                 Send(member);
             }
@@ -146,7 +161,7 @@ internal sealed class PeerLinks
     private void SendNote(ReplicaId member, ReadOnlySpan<byte> note)
     {
         Invariant.Check(note.Length <= IMemberNotes.MaxBytes);
-        if (_core.Raft.Configuration.Contains(member))
+        if (_raft.Configuration.Contains(member))
         {
             Begin(EnvelopeKind.Note).Write(note);
             Send(member);

@@ -60,11 +60,10 @@ public readonly ref struct AnsweredRequest
 
     // A write's body is the log's copy, because the processor still has that in its cache.
     internal static void Tell(
-        ReplicaCore core, ClientSession session, in PendingRequest request, ReadOnlySpan<byte> body,
-        CoordErrorCode code, long index = 0)
+        IRequestWitness? witness, ClientSession session, in PendingRequest request, ReadOnlySpan<byte> body,
+        CoordErrorCode code, long index = 0, ApplyResult? result = null)
     {
-        if (core.Options.Witness is not { } witness
-            || (IsPlainRead(request, code) && !witness.Wants(request.Frames)))
+        if (witness is null || (IsPlainRead(request, code) && !witness.Wants(request.Frames)))
         {
             return;
         }
@@ -79,8 +78,8 @@ public readonly ref struct AnsweredRequest
             Body = body,
             Code = code,
             Index = index,
-            IsRepeat = index > 0 && core.Result.Zxid != index,
-            Reply = index > 0 ? core.Result.Body.Written : default,
+            IsRepeat = index > 0 && result!.Zxid != index,
+            Reply = index > 0 ? result!.Body.Written : default,
             TraceParent = request.IsTraced
                 ? TracedRequest.ParentBefore(request.Frames.Bytes.Span, request.Offset) : default,
         });

@@ -1,3 +1,4 @@
+using Orleans.Coord.Consensus;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Tree;
 
@@ -7,8 +8,10 @@ namespace Orleans.Coord.Replication;
 /// Answers requests from this member's tree. If answering a request fails in any way, only its own connection ends.
 /// </summary>
 internal sealed class Answers(
-    ReplicaCore core, ClientTable table, LocalSessions local, WatchEvents events, Scheduler scheduler,
-    ReplyRoom replies, Authenticator authenticator, MembershipSteering membership, SessionExpiry expiry)
+    ReplicaOptions options, RaftNode raft, CurrentTree tree, ReplicaCounters counters, WriteBuffers buffers,
+    ApplyResult lastResult, Administrators admins, ClientTable table, LocalSessions local, WatchEvents events,
+    Scheduler scheduler, ReplyRoom replies, Authenticator authenticator, MembershipSteering membership,
+    SessionExpiry expiry)
 {
     private const int KeptReplyBytes = 1 << 15;
 
@@ -26,7 +29,7 @@ internal sealed class Answers(
     {
         OpCode op = request.Op == OpCode.LinearizableRead ? request.Read.Op : request.Op;
         return request.Code == CoordErrorCode.Ok && (op is OpCode.GetChildren or OpCode.GetChildren2
-            ? core.Machine.IsLongList(op, request.Read.Body.Span)
+            ? tree.Machine.IsLongList(op, request.Read.Body.Span)
             : LongRead.IsLong(op));
     }
 
@@ -64,19 +67,19 @@ internal sealed class Answers(
     }
 
     private int Weigh(ClientSession session, OpCode op, ReadOnlySpan<byte> body) =>
-        core.Machine.WeightOfRead(op, body, session.Identities.Encoded.Length);
+        tree.Machine.WeightOfRead(op, body, session.Identities.Encoded.Length);
 
     /// <summary>Answers a request at once.</summary>
     public void Answer(ClientSession session, in PendingRequest request)
     {
         ReadOnlySpan<byte> body = request.Body.Span;
         JuteWriter output = session.Connection.Output;
-        CoordStateMachine machine = core.Machine;
+        CoordStateMachine machine = tree.Machine;
         int start = output.Length;
         long before = machine.ExtraWork;
         try
         {
-            AnsweredRequest.Tell(core, session, request, body, AnswerUnguarded(session, request, body));
+            AnsweredRequest.Tell(options.Witness, session, request, body, AnswerUnguarded(session, request, body));
         }
 #pragma warning disable CA1031 // Whatever went wrong, only the client that asked may be affected.
         catch (Exception e)
@@ -98,15 +101,15 @@ internal sealed class Answers(
     {
         (OpCode op, ReadOnlyMemory<byte> body) = request.Read;
         long allowance = op == OpCode.MultiRead && session.LongRead is null
-            ? MultiReadTurns * core.Options.TurnWork : scheduler.SliceLeft;
+            ? MultiReadTurns * options.TurnWork : scheduler.SliceLeft;
         long before = session.LongRead?.Work ?? 0;
         LongRead read = session.LongRead ??= new LongRead(
-            op, body, session.Id, session.Identities, BeginReply(), core.Options.MaxReplyBytes);
+            op, body, session.Id, session.Identities, BeginReply(), options.MaxReplyBytes);
 
         bool isDone;
         try
         {
-            isDone = read.Run(core.Machine, allowance);
+            isDone = read.Run(tree.Machine, allowance);
             SendMissed(session, read);
         }
 #pragma warning disable CA1031 // Whatever went wrong, only the client that asked may be affected.
@@ -134,7 +137,7 @@ internal sealed class Answers(
     private CoordErrorCode AnswerUnguarded(ClientSession session, in PendingRequest request, ReadOnlySpan<byte> body)
     {
         JuteWriter output = session.Connection.Output;
-        long zxid = core.Machine.LastApplied;
+        long zxid = tree.Machine.LastApplied;
         CoordErrorCode code = request.Code;
         switch (Operation.Of(request.Op).Kind)
         {
@@ -188,7 +191,7 @@ internal sealed class Answers(
     private CoordErrorCode AnswerRead(ClientSession session, int xid, OpCode op, ReadOnlySpan<byte> body)
     {
         JuteWriter output = session.Connection.Output;
-        CoordStateMachine machine = core.Machine;
+        CoordStateMachine machine = tree.Machine;
         int start = WireFrames.BeginReply(output, xid, machine.LastApplied);
         CoordErrorCode code = machine.Read(op, body, session.Id, session.Identities, output);
         NoteRefusedWatch(session, code);
@@ -200,13 +203,13 @@ internal sealed class Answers(
     private CoordErrorCode AnswerWatchOperation(
         ClientSession session, in PendingRequest request, ReadOnlySpan<byte> body)
     {
-        core.Result.Reset();
-        CoordErrorCode code = core.Machine.WatchOperation(
-            request.Op, body, session.Id, session.Identities, core.Result.Body, core.Result.Events);
+        lastResult.Reset();
+        CoordErrorCode code = tree.Machine.WatchOperation(
+            request.Op, body, session.Id, session.Identities, lastResult.Body, lastResult.Events);
         events.Send(WireFrames.NoZxid);
         NoteRefusedWatch(session, code);
         WireFrames.Reply(
-            session.Connection.Output, request.Xid, core.Machine.LastApplied, code, core.Result.Body.Written);
+            session.Connection.Output, request.Xid, tree.Machine.LastApplied, code, lastResult.Body.Written);
         return code;
     }
 
@@ -215,7 +218,7 @@ internal sealed class Answers(
         var reader = new JuteReader(body);
         reader.ReadString();
         CoordErrorCode code = reader.Failed ? CoordErrorCode.MarshallingError : CoordErrorCode.Ok;
-        WireFrames.Reply(output, request.Xid, core.Machine.LastApplied, code, body[..reader.Position]);
+        WireFrames.Reply(output, request.Xid, tree.Machine.LastApplied, code, body[..reader.Position]);
         return code;
     }
 
@@ -233,7 +236,7 @@ internal sealed class Answers(
         WireFrames.Reply(output, xid, 0, code);
         if (tooMany)
         {
-            core.Counters.RefusedIdentities++;
+            counters.RefusedIdentities++;
             table.Close(
                 session,
                 $"it authenticated as more than {CoordLimits.MaxIdentities} identities, or they are too long. "
@@ -243,7 +246,7 @@ internal sealed class Answers(
         }
         else if (code != CoordErrorCode.Ok)
         {
-            core.Counters.RefusedLogins++;
+            counters.RefusedLogins++;
             table.Close(session, "authentication failed");
         }
 
@@ -263,7 +266,7 @@ internal sealed class Answers(
         WireFrames.SaslReply(output, xid, code, step.Token);
         if (code != CoordErrorCode.Ok)
         {
-            core.Counters.RefusedLogins++;
+            counters.RefusedLogins++;
             table.Close(session, $"its SASL login failed: {step.Failure}", ClosingKind.Mismatch);
         }
 
@@ -275,8 +278,8 @@ internal sealed class Answers(
         var reader = new JuteReader(body);
         long id = reader.ReadLong();
         return reader.Failed ? CoordErrorCode.MarshallingError
-            : !core.IsAdministrator(session.Identities) ? CoordErrorCode.NoAuth
-            : !core.Machine.Sessions.TryGet(id, out Session? known) && !local.IsUpgrading(id)
+            : !admins.Include(session.Identities) ? CoordErrorCode.NoAuth
+            : !tree.Machine.Sessions.TryGet(id, out Session? known) && !local.IsUpgrading(id)
                 ? local.End(id) ? CoordErrorCode.Ok : CoordErrorCode.UnknownSession
             : session.IsReadOnly ? CoordErrorCode.NotReadOnly
             : (known is null ? local.End(id) : expiry.TryEnd(known)) ? CoordErrorCode.Ok : CoordErrorCode.ThrottledOp;
@@ -288,22 +291,22 @@ internal sealed class Answers(
         var reader = new JuteReader(body);
         int target = reader.ReadInt();
         CoordErrorCode code = reader.Failed ? CoordErrorCode.MarshallingError
-            : !core.IsAdministrator(session.Identities) ? CoordErrorCode.NoAuth
+            : !admins.Include(session.Identities) ? CoordErrorCode.NoAuth
             : CoordErrorCode.Ok;
-        core.Body.Clear();
+        buffers.Body.Clear();
         if (code == CoordErrorCode.Ok)
         {
-            core.Body.WriteInt((int)membership.HandOverTo(target));
-            core.Body.WriteInt(core.Raft.Leader.Value);
+            buffers.Body.WriteInt((int)membership.HandOverTo(target));
+            buffers.Body.WriteInt(raft.Leader.Value);
         }
 
-        WireFrames.Reply(output, xid, core.Machine.LastApplied, code, core.Body.Written);
+        WireFrames.Reply(output, xid, tree.Machine.LastApplied, code, buffers.Body.Written);
         return code;
     }
 
     private JuteWriter BeginReply()
     {
-        JuteWriter reply = _spareReply ?? new JuteWriter { LargeBuffers = core.Options.LargeBuffers };
+        JuteWriter reply = _spareReply ?? new JuteWriter { LargeBuffers = options.LargeBuffers };
         _spareReply = null;
         // The header's values are known only at the end.
         WireFrames.BeginReply(reply, xid: 0, zxid: 0);
@@ -330,13 +333,13 @@ internal sealed class Answers(
     {
         if (read.IsTooLong)
         {
-            core.Counters.RefusedReplies++;
+            counters.RefusedReplies++;
             session.Connection.Refused("the reply would be too long (Coord:MaxReplyBytes)");
         }
 
         NoteRefusedWatch(session, read.Code);
         JuteWriter output = session.Connection.Output;
-        AnsweredRequest.Tell(core, session, request, request.Body.Span, read.Code);
+        AnsweredRequest.Tell(options.Witness, session, request, request.Body.Span, read.Code);
         replies.Wrote(read.Reply.Length);
         WireFrames.Move(read.Reply, output, request.Xid, read.Zxid, read.Code);
         if (read.Changed is { } change)
@@ -366,14 +369,14 @@ internal sealed class Answers(
     {
         if (code == CoordErrorCode.ThrottledOp)
         {
-            core.Counters.RefusedWatches++;
+            counters.RefusedWatches++;
             session.Connection.Refused("its session or this silo has no room for more watches");
         }
     }
 
     private void Fail(ClientSession session, OpCode op, Exception e)
     {
-        core.Counters.Faults++;
+        counters.Faults++;
         table.Close(
             session, $"serving its operation {(int)op} failed with {e.GetType().Name}: {e.Message}",
             ClosingKind.Fault);

@@ -1,9 +1,11 @@
+using Orleans.Coord.Consensus;
+
 namespace Orleans.Coord.Replication;
 
 /// <summary>
 /// Clients' questions about whether the leader still leads. The request behind a question waits for the answer.
 /// </summary>
-internal sealed class Barriers(ReplicaCore core)
+internal sealed class Barriers(RaftNode raft, RaftWork raftWork, ReplicaTime clock)
 {
     private readonly Dictionary<ulong, ClientSession> _waiting = [];
 
@@ -16,12 +18,12 @@ internal sealed class Barriers(ReplicaCore core)
     /// </summary>
     public bool TryAsk(ClientSession session, ulong ticket)
     {
-        if (!core.Raft.ReadIndex(ticket))
+        if (!raft.ReadIndex(ticket))
         {
             return false;
         }
 
-        core.RaftHasWork = true;
+        raftWork.IsPending = true;
         _waiting[ticket] = session;
         return true;
     }
@@ -36,7 +38,7 @@ internal sealed class Barriers(ReplicaCore core)
 
         session.Pending.Pass(ticket);
         session.Barriers--;
-        session.ProgressMs = core.Now.MonotonicMs;
+        session.ProgressMs = clock.Now.MonotonicMs;
         return session;
     }
 

@@ -9,9 +9,10 @@ namespace Orleans.Coord.Replication;
 /// cannot go on says what it waits for, and stays at the front of its session's backlog.
 /// </summary>
 internal sealed class RequestServer(
-    ReplicaCore core, ClientTable table, Scheduler scheduler, ReplyRoom replies, SessionWrites writes,
-    Barriers barriers, Heartbeats heartbeats, LocalSessions local, Answers answers, Authenticator authenticator,
-    Resending resending)
+    ReplicaOptions options, CurrentTree tree, ReplicaTime clock, ReplicaStatus status, ReplicaCounters counters,
+    Tickets tickets, ApplyResult lastResult, ClientTable table, Scheduler scheduler, ReplyRoom replies,
+    SessionWrites writes, Barriers barriers, Heartbeats heartbeats, LocalSessions local, Answers answers,
+    Authenticator authenticator, Resending resending)
 {
     private const string ForgedReason =
         "the log has a write in its name that it has not sent. Somebody may pose as a member";
@@ -20,7 +21,7 @@ internal sealed class RequestServer(
     private const int TurnOutputBytes = 1 << 20;
 
     private readonly bool _refusesEphemerals =
-        core.Options is { LocalSessions: true, LocalSessionsUpgrading: false };
+        options is { LocalSessions: true, LocalSessionsUpgrading: false };
 
     private Action<ClientSession>? _run;
 
@@ -100,7 +101,7 @@ internal sealed class RequestServer(
             return;
         }
 
-        if (core.Result.Code == CoordErrorCode.ConnectionLoss)
+        if (lastResult.Code == CoordErrorCode.ConnectionLoss)
         {
             // The entry is a copy that was sent twice, or one after a gap that a lost one left. Only in the second case
             // is it sent again.
@@ -115,28 +116,28 @@ internal sealed class RequestServer(
         if (session.Pending.Count == 0 || session.Pending.Head.Kind != PendingKind.Write
             || session.Pending.Head.Ticket != (ulong)command.Position)
         {
-            core.Counters.Faults++;
+            counters.Faults++;
             table.Close(session, ForgedReason, ClosingKind.Fault);
             return;
         }
 
         PendingRequest request = session.Pending.Dequeue();
         writes.Leave(session, request);
-        session.ProgressMs = core.Now.MonotonicMs;
-        if (core.Result.Refusal is { } refusal)
+        session.ProgressMs = clock.Now.MonotonicMs;
+        if (lastResult.Refusal is { } refusal)
         {
-            core.Counters.RefusedWrites++;
+            counters.RefusedWrites++;
             session.Connection.Refused(refusal);
         }
 
         AnsweredRequest.Tell(
-            core, session, request, command.Body, core.Result.Code, core.Machine.LastApplied);
+            options.Witness, session, request, command.Body, lastResult.Code, tree.Machine.LastApplied, lastResult);
         WireFrames.Reply(
-            session.Connection.Output, request.Xid, core.Result.Zxid, core.Result.Code, core.Result.Body.Written);
-        replies.Wrote(WireFrames.ReplyHeaderBytes + core.Result.Body.Length);
+            session.Connection.Output, request.Xid, lastResult.Zxid, lastResult.Code, lastResult.Body.Written);
+        replies.Wrote(WireFrames.ReplyHeaderBytes + lastResult.Body.Length);
         session.Connection.FlushAfterTurn();
         ClientSession.Finished(request.Frames);
-        if (command.Op == OpCode.CloseSession && core.Result.Code == CoordErrorCode.Ok)
+        if (command.Op == OpCode.CloseSession && lastResult.Code == CoordErrorCode.Ok)
         {
             table.Close(session, "the client ended its session");
             return;
@@ -216,7 +217,7 @@ internal sealed class RequestServer(
         return true;
     }
 
-    private bool PingsLeader(ClientSession session) => !core.IsAlone && !session.IsUnlogged;
+    private bool PingsLeader(ClientSession session) => !status.IsAlone && !session.IsUnlogged;
 
     // It is answered once the leader has confirmed it.
     private Wait AskPing(ClientSession session)
@@ -229,12 +230,12 @@ internal sealed class RequestServer(
     // What ends the slice of the session being served, if anything does.
     private Wait EndOfSlice(ClientSession session)
     {
-        Wait wait = Plants.Built && core.Has(ReplicaFaults.ReadAll) ? Wait.None
+        Wait wait = Plants.Built && options.Has(ReplicaFaults.ReadAll) ? Wait.None
             : scheduler.SliceLeft == 0 ? Wait.Round
             : session.Connection.OutputLength is >= CoordLimits.FreeConnectionBytes and int written
                 && (written >= TurnOutputBytes || replies.IsShort) ? Wait.NextTurn
             : Wait.None;
-        core.Counters.Pauses += wait == Wait.None ? 0 : 1;
+        counters.Pauses += wait == Wait.None ? 0 : 1;
         return wait;
     }
 
@@ -277,7 +278,7 @@ internal sealed class RequestServer(
         }
         else if (!answers.ContinueLong(session, request))
         {
-            core.Counters.Pauses++;
+            counters.Pauses++;
             return Wait.Round;
         }
 
@@ -288,7 +289,7 @@ internal sealed class RequestServer(
     private Wait ServeFrames(ClientSession session, ClientFrames frames, int offset)
     {
         ReadOnlySpan<byte> bytes = frames.Bytes.Span;
-        int notRead = core.Machine.Prefetch.IsWorthwhile ? offset : int.MaxValue;
+        int notRead = tree.Machine.Prefetch.IsWorthwhile ? offset : int.MaxValue;
         while (offset < bytes.Length && session is { State: SessionState.Live, HasSentLast: false })
         {
             int length = BinaryPrimitives.ReadInt32BigEndian(bytes[offset..]);
@@ -334,11 +335,11 @@ internal sealed class RequestServer(
             isRead = Operation.Of(op).Kind == OperationKind.Read;
             if (isRead && (offset < bytes.Length || i > 0))
             {
-                core.Machine.Prefetch.Add(op, reader.Rest);
+                tree.Machine.Prefetch.Add(op, reader.Rest);
             }
         }
 
-        core.Machine.Prefetch.Run();
+        tree.Machine.Prefetch.Run();
         return offset;
     }
 
@@ -368,7 +369,7 @@ internal sealed class RequestServer(
         {
             // Nothing of this session can be pending, because nothing was let through.
             const CoordErrorCode Code = CoordErrorCode.SessionClosedRequireSaslAuth;
-            AnsweredRequest.Tell(core, session, request, body, Code);
+            AnsweredRequest.Tell(options.Witness, session, request, body, Code);
             WireFrames.Reply(session.Connection.Output, request.Xid, 0, Code);
             table.Close(session, "it did not authenticate with a required scheme");
             return Wait.None;
@@ -387,7 +388,7 @@ internal sealed class RequestServer(
             return wait;
         }
 
-        bool early = Plants.Built && core.Has(ReplicaFaults.ReadEarly) && kind == OperationKind.Read
+        bool early = Plants.Built && options.Has(ReplicaFaults.ReadEarly) && kind == OperationKind.Read
             && !answers.IsLong(request);
         if (request.Kind == PendingKind.Local && (session.Pending.Count == 0 || early))
         {
@@ -405,7 +406,7 @@ internal sealed class RequestServer(
             session.ReadsSinceWrite += Cost.OfRead(request.Length, request.ReplyBytes);
         }
 
-        session.ProgressMs = session.Pending.Count == 0 ? core.Now.MonotonicMs : session.ProgressMs;
+        session.ProgressMs = session.Pending.Count == 0 ? clock.Now.MonotonicMs : session.ProgressMs;
         request.Frames.Unfinished++;
         session.Pending.Enqueue(request);
         return Wait.None;
@@ -422,10 +423,10 @@ internal sealed class RequestServer(
                     : BeginWrite(session, ref request, body);
             case OperationKind.Sync when session.Barriers > 0 && barriers.Count >= CoordLimits.MaxWaitingSyncs:
                 return Wait.EarlierAnswer;
-            case OperationKind.Sync when !(Plants.Built && core.Has(ReplicaFaults.SyncAtOnce))
-                && !(request.Op == OpCode.LinearizableRead && Plants.Built && core.Has(ReplicaFaults.ReadLocally)):
+            case OperationKind.Sync when !(Plants.Built && options.Has(ReplicaFaults.SyncAtOnce))
+                && !(request.Op == OpCode.LinearizableRead && Plants.Built && options.Has(ReplicaFaults.ReadLocally)):
                 request.Kind = PendingKind.Barrier;
-                request.Ticket = core.NextTicket();
+                request.Ticket = tickets.Next();
                 if (!barriers.TryAsk(session, request.Ticket))
                 {
                     return Wait.Log;

@@ -1,9 +1,11 @@
+using Orleans.Coord.Consensus;
+
 namespace Orleans.Coord.Replication;
 
 /// <summary>Asks the leader again for what was lost on the way to it, in each session's order.</summary>
 internal sealed class Resending(
-    ReplicaCore core, ClientTable table, SessionWrites writes, Barriers barriers, Heartbeats heartbeats,
-    PeerLinks links)
+    ReplicaOptions options, RaftNode raft, ReplicaTime clock, ReplicaStatus status, Lag lag, ClientTable table,
+    SessionWrites writes, Barriers barriers, Heartbeats heartbeats, PeerLinks links)
 {
     private const int ResendMs = 1000;
 
@@ -30,7 +32,7 @@ internal sealed class Resending(
 
     /// <summary>A session's write came after a gap. If the session is in line, its writes are resent anyway.</summary>
     public void FoundGap(ClientSession session) =>
-        _isLost |= !_inLine.Contains(session) && core.Now.MonotonicMs >= _resendArrivesMs;
+        _isLost |= !_inLine.Contains(session) && clock.Now.MonotonicMs >= _resendArrivesMs;
 
     /// <summary>Asks again for what is lost, or seems to be.</summary>
     public void ResendIfDue()
@@ -41,15 +43,15 @@ internal sealed class Resending(
             return;
         }
 
-        if (!core.Leads && core.Now.MonotonicMs >= _nextStuckCheckMs)
+        if (!raft.Leads() && clock.Now.MonotonicMs >= _nextStuckCheckMs)
         {
             // One envelope may be lost while other sessions have answers. What a leader has in its own log is not lost,
             // only slow.
-            _nextStuckCheckMs = core.Now.MonotonicMs + (ResendMs / 4);
+            _nextStuckCheckMs = clock.Now.MonotonicMs + (ResendMs / 4);
             foreach (ClientSession session in table.Live)
             {
-                session.ProgressMs = IsTravelling(session) ? core.Now.MonotonicMs : session.ProgressMs;
-                if (session.Pending.Count > 0 && core.Now.MonotonicMs - session.ProgressMs > PatienceWith(session))
+                session.ProgressMs = IsTravelling(session) ? clock.Now.MonotonicMs : session.ProgressMs;
+                if (session.Pending.Count > 0 && clock.Now.MonotonicMs - session.ProgressMs > PatienceWith(session))
                 {
                     ref byte doublings = ref session.Pending.Head.Doublings;
                     doublings = (byte)Math.Min(doublings + 1, MostDoublings);
@@ -64,20 +66,20 @@ internal sealed class Resending(
     // On a slow link, copies of a large write would fill the lane. The lane would then drop the first one too.
     private bool IsTravelling(ClientSession session) =>
         session.Pending.Count > 0 && session.Pending.Head.Length > PieceSender.MaxWholeBytes
-        && links.Lanes?.Carries(core.Leader, session.Pending.Head.Frames) == true;
+        && links.Lanes?.Carries(status.Leader, session.Pending.Head.Frames) == true;
 
     // A member that is behind sees every answer late. A repeated write would only add to its backlog.
     // While entries wait for their commit, the write may be among them.
-    private long PatienceWith(ClientSession session) => heartbeats.RoundTripMs + core.Lag.Ms
+    private long PatienceWith(ClientSession session) => heartbeats.RoundTripMs + lag.Ms
         + (session.Pending.Head.Length > PieceSender.MaxWholeBytes ? LargeResendMs
-            : core.Raft.Log.Commit < core.Raft.Log.LastIndex ? ResendMs << session.Pending.Head.Doublings
+            : raft.Log.Commit < raft.Log.LastIndex ? ResendMs << session.Pending.Head.Doublings
             : ResendMs);
 
     /// <summary>Asks again for everything that waits for the leader, as far as this turn has room.</summary>
     public void ResendAll()
     {
         _isLost = false;
-        _resendArrivesMs = core.Now.MonotonicMs + heartbeats.RoundTripMs + core.Lag.Ms;
+        _resendArrivesMs = clock.Now.MonotonicMs + heartbeats.RoundTripMs + lag.Ms;
         barriers.Clear();
         heartbeats.ForgetPings();
         foreach (ClientSession session in table.Live)
@@ -122,8 +124,8 @@ internal sealed class Resending(
 
     private bool TryResend(ClientSession session)
     {
-        session.ProgressMs = core.Now.MonotonicMs;
-        for (int i = 0; i < session.Pending.Count && !(Plants.Built && core.Has(ReplicaFaults.NeverResend)); i++)
+        session.ProgressMs = clock.Now.MonotonicMs;
+        for (int i = 0; i < session.Pending.Count && !(Plants.Built && options.Has(ReplicaFaults.NeverResend)); i++)
         {
             if (!ResendOne(session, session.Pending[i]))
             {

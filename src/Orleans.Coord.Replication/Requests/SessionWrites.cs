@@ -1,3 +1,4 @@
+using Orleans.Coord.Consensus;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Tree;
 
@@ -5,8 +6,9 @@ namespace Orleans.Coord.Replication;
 
 /// <summary>Clients' writes on their way into the log: when one must wait, is refused, or is proposed.</summary>
 internal sealed class SessionWrites(
-    ReplicaCore core, WriteWindow window, Proposals proposals, MembershipSteering membership,
-    DivergenceWatch divergence)
+    ReplicaOptions options, RaftNode raft, CurrentTree tree, ReplicaTime clock, ReplicaStatus status,
+    ReplicaCounters counters, WriteBuffers buffers, Administrators admins, PeerDisks disks, WriteWindow window,
+    Proposals proposals, MembershipSteering membership, DivergenceWatch divergence)
 {
     // What a command has besides the request's body and the identities; a generous estimate.
     private const int CommandBytes = 128;
@@ -24,13 +26,13 @@ internal sealed class SessionWrites(
     private const int OperatorBytes = 2 * CoordLimits.MaxPathBytes;
 
     private readonly long _maxResultBytes =
-        MaxResultBytes(core.Options.Memory, core.Options.EntryLimits?.ResultBytes ?? CoordLimits.MaxResultBytes);
+        MaxResultBytes(options.Memory, options.EntryLimits?.ResultBytes ?? CoordLimits.MaxResultBytes);
 
     /// <summary>Whether all writes are refused, because the members' trees differ.</summary>
     public bool AreStopped => divergence.WritesStopped is not null;
 
-    private bool AreResultsFull => core.Machine.Sessions.ResultBytes / 2 >= _maxResultBytes
-        && !(Plants.Built && core.Has(ReplicaFaults.KeepAllResults));
+    private bool AreResultsFull => tree.Machine.Sessions.ResultBytes / 2 >= _maxResultBytes
+        && !(Plants.Built && options.Has(ReplicaFaults.KeepAllResults));
 
     /// <summary>The bytes of kept results above which sessions get shares. Twice as many may be kept.</summary>
     public static long MaxResultBytes(MemoryScale memory, long full = CoordLimits.MaxResultBytes) =>
@@ -45,8 +47,8 @@ internal sealed class SessionWrites(
         }
 
         // A repeat must not be refused, but it takes room in the log like a new write. It waits for the next snapshot.
-        return op == OpCode.Numbered && core.Disks.Reach(DiskState.Spent)
-            && core.Machine.HasRun(session.Id, body, out _) ? Wait.Log : Wait.None;
+        return op == OpCode.Numbered && disks.Reach(DiskState.Spent)
+            && tree.Machine.HasRun(session.Id, body, out _) ? Wait.Log : Wait.None;
     }
 
     private bool MustFollowAnswers(ClientSession session, OpCode op, ReadOnlySpan<byte> body) =>
@@ -59,16 +61,16 @@ internal sealed class SessionWrites(
         || (op == OpCode.Numbered && (AreResultsFull || new JuteReader(body).ReadLong() <= session.LastNumber));
 
     private bool GoesInParts(ClientSession session, int bytes) =>
-        bytes > core.Options.MaxEntryBytes - CommandBytes - session.Identities.Encoded.Length;
+        bytes > options.MaxEntryBytes - CommandBytes - session.Identities.Encoded.Length;
 
     /// <summary>Counts a write that was just proposed in the window, and returns its cost.</summary>
     public long Enter(ClientSession session, ref PendingRequest request, ReadOnlySpan<byte> body)
     {
         int identityBytes = session.Identities.Encoded.Length;
-        int znodes = request.Op == OpCode.CloseSession ? WriteShape.WeighEnd(core.Machine, session.Id)
-            : core.Machine.WeightOf(request.Op, body, identityBytes);
+        int znodes = request.Op == OpCode.CloseSession ? WriteShape.WeighEnd(tree.Machine, session.Id)
+            : tree.Machine.WeightOf(request.Op, body, identityBytes);
         int repeatedBytes = 0;
-        _ = request.Op == OpCode.Numbered && core.Machine.HasRun(session.Id, body, out repeatedBytes);
+        _ = request.Op == OpCode.Numbered && tree.Machine.HasRun(session.Id, body, out repeatedBytes);
         // The weight is a rough estimate. The static caps stop every write long before this one.
         long cost = Cost.OfWrite(identityBytes + body.Length, Math.Min(znodes, 4 * CoordLimits.MaxWriteZnodes))
             + repeatedBytes + (session.PendingWrites > 0 ? session.ReadsSinceWrite : 0);
@@ -94,7 +96,7 @@ internal sealed class SessionWrites(
             || (body.Length > CoordLimits.MaxWriteNames / MostNamesPerByte
                 && WriteShape.Measure(request.Op, body).Names > CoordLimits.MaxWriteNames))
         {
-            core.Counters.RefusedCommands++;
+            counters.RefusedCommands++;
             session.Connection.Refused(
                 "its write is too large for the log, or names too many members or znodes (MaxCommandBytes, "
                 + "MaxWriteNames); it must send smaller writes");
@@ -102,16 +104,16 @@ internal sealed class SessionWrites(
         }
 
         // Older levels apply lists of any size. Each member would run out of memory, and again at each restart.
-        if (core.Machine.FeatureLevel < FeatureLevels.Lists
+        if (tree.Machine.FeatureLevel < FeatureLevels.Lists
             && WriteShape.ListBytes(request.Op, body, session.Identities.Encoded.Length) > CoordLimits.MaxWriteAclBytes
-            && !(request.Op == OpCode.Numbered && core.Machine.HasRun(session.Id, body, out _)))
+            && !(request.Op == OpCode.Numbered && tree.Machine.HasRun(session.Id, body, out _)))
         {
-            core.Counters.RefusedCommands++;
+            counters.RefusedCommands++;
             session.Connection.Refused("its write has too many bytes of access control lists (MaxWriteAclBytes)");
             return Refuse(ref request, CoordErrorCode.BadArguments);
         }
 
-        if (request.Op == OpCode.Reconfig && core.IsAlone && !core.Machine.Ensemble.IsEmpty)
+        if (request.Op == OpCode.Reconfig && status.IsAlone && !tree.Machine.Ensemble.IsEmpty)
         {
             // Its data has a list of members from earlier, but it has no links.
             return Refuse(ref request, CoordErrorCode.Unimplemented);
@@ -144,34 +146,34 @@ internal sealed class SessionWrites(
     public bool TryProposeAt(ClientSession session, long position, in PendingRequest request)
     {
         ReadOnlySpan<byte> body = request.Body.Span;
-        CommandOptions options =
-            (core.Options.ExtendedTypes ? CommandOptions.ExtendedTypesAllowed : CommandOptions.None)
-            | (core.Options.EnforceQuota ? CommandOptions.EnforceQuota : CommandOptions.None);
+        CommandOptions flags =
+            (options.ExtendedTypes ? CommandOptions.ExtendedTypesAllowed : CommandOptions.None)
+            | (options.EnforceQuota ? CommandOptions.EnforceQuota : CommandOptions.None);
         if (request.Op == OpCode.Reconfig
-            && (core.Options.ReconfigEnabled || session.Identities.Schemes.Contains("ensemble")))
+            && (options.ReconfigEnabled || session.Identities.Schemes.Contains("ensemble")))
         {
             if (membership.IsTooEarlyToJudge)
             {
                 return false;
             }
 
-            options |= CommandOptions.ReconfigAllowed;
-            options |= core.Leads ? membership.LeadersView(body, session.Identities.Encoded) : CommandOptions.None;
+            flags |= CommandOptions.ReconfigAllowed;
+            flags |= raft.Leads() ? membership.LeadersView(body, session.Identities.Encoded) : CommandOptions.None;
         }
 
         // The end of a session needs no rights. It passes even on a full disk, so its entry must be small.
         ReadOnlySpan<byte> identities = request.Op == OpCode.CloseSession ? default : session.Identities.Encoded;
         bool isLarge = proposals.GoesInParts(body.Length);
-        core.Command.Clear();
+        buffers.Command.Clear();
         CommandCodec.WriteRequest(
-            core.Command, options, core.StampMs, session.Id, session.Generation, position, request.Op, identities,
+            buffers.Command, flags, clock.StampMs, session.Id, session.Generation, position, request.Op, identities,
             isLarge ? default : body);
         if (!isLarge)
         {
-            return proposals.TrySubmit(core.Command.Written);
+            return proposals.TrySubmit(buffers.Command.Written);
         }
 
-        var command = LargeBytes.Of(core.Command.Written.ToArray(), request);
+        var command = LargeBytes.Of(buffers.Command.Written.ToArray(), request);
         if (proposals.TrySubmit(command))
         {
             return true;
@@ -187,15 +189,15 @@ internal sealed class SessionWrites(
     /// </summary>
     public bool TryRefuse(ClientSession session, ref PendingRequest request, ReadOnlySpan<byte> body)
     {
-        bool isFull = core.Disks.Reach(DiskState.Low) || core.IsTreeFull;
+        bool isFull = disks.Reach(DiskState.Low) || disks.IsTreeFull;
         if (AreStopped || (isFull && !MayPassFull(session, request.Op, body)))
         {
-            core.Counters.RefusedWrites += isFull ? 1 : 0;
+            counters.RefusedWrites += isFull ? 1 : 0;
             request.Code = CoordErrorCode.SystemError;
         }
         else if (request.Op == OpCode.Numbered && HasNoRoomForResult(session, body))
         {
-            core.Counters.RefusedWrites++;
+            counters.RefusedWrites++;
             session.Connection.Refused("the kept results of numbered writes take too much memory (MaxResultBytes)");
             request.Code = CoordErrorCode.ThrottledOp;
         }
@@ -213,8 +215,8 @@ internal sealed class SessionWrites(
     // Equal shares alone bound nothing, because earlier sessions keep their larger ones.
     private bool HasNoRoomForResult(ClientSession session, ReadOnlySpan<byte> body)
     {
-        SessionTable sessions = core.Machine.Sessions;
-        if (sessions.ResultBytes < _maxResultBytes || core.Machine.HasRun(session.Id, body, out _))
+        SessionTable sessions = tree.Machine.Sessions;
+        if (sessions.ResultBytes < _maxResultBytes || tree.Machine.HasRun(session.Id, body, out _))
         {
             return false;
         }
@@ -222,7 +224,7 @@ internal sealed class SessionWrites(
         var reader = new JuteReader(body);
         long lowest = WrappedRequest.Read(OpCode.Numbered, ref reader).LowestUnanswered;
         long own = sessions.ResultBytesOf(session.Id, lowest);
-        return (core.Options.Memory.IsSmall && own * sessions.Count > _maxResultBytes)
+        return (options.Memory.IsSmall && own * sessions.Count > _maxResultBytes)
             || (AreResultsFull && WriteShape.Measure(OpCode.Numbered, body).AnswerBytes > SmallResultBytes - own);
     }
 
@@ -230,16 +232,16 @@ internal sealed class SessionWrites(
     // delete, or keep a client out. A write that has already run must not be reported as refused.
     private bool MayPassFull(ClientSession session, OpCode op, ReadOnlySpan<byte> body)
     {
-        if (op == OpCode.CloseSession || (op == OpCode.Numbered && core.Machine.HasRun(session.Id, body, out _)))
+        if (op == OpCode.CloseSession || (op == OpCode.Numbered && tree.Machine.HasRun(session.Id, body, out _)))
         {
             return true;
         }
 
         // Other clients must not be able to use up the room that the operator needs.
-        bool isOperator = body.Length <= OperatorBytes && core.IsAdministrator(session.Identities);
+        bool isOperator = body.Length <= OperatorBytes && admins.Include(session.Identities);
         bool helps = WriteShape.FreesRoom(op, body) || op == OpCode.Reconfig
             || (WriteShape.SetsList(op, body, out bool isOpen) && (isOpen || isOperator));
-        return helps && core.Disks.HasRoomForDelete(isOperator)
-            && (op != OpCode.Numbered || core.Disks.HasRoomForResult(isOperator));
+        return helps && disks.HasRoomForDelete(isOperator)
+            && (op != OpCode.Numbered || disks.HasRoomForResult(isOperator));
     }
 }

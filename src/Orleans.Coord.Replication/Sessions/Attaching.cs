@@ -7,10 +7,12 @@ namespace Orleans.Coord.Replication;
 
 /// <summary>Gives a connection its session: a new one, or the one that its client had before.</summary>
 internal sealed class Attaching(
-    ReplicaCore core, ClientTable table, LocalSessions local, SessionExpiry expiry, Proposals proposals,
-    RequestServer server, Heartbeats heartbeats, Authenticator authenticator, SessionLimit limit)
+    ReplicaOptions options, RaftNode raft, CurrentTree tree, ReplicaTime clock, ReplicaStatus status,
+    ReplicaCounters counters, Tickets tickets, WriteBuffers buffers, ApplyResult lastResult, ClientTable table,
+    LocalSessions local, SessionExpiry expiry, Proposals proposals, RequestServer server, Heartbeats heartbeats,
+    Authenticator authenticator, SessionLimit limit)
 {
-    private readonly ClientsAhead _ahead = new(core);
+    private readonly ClientsAhead _ahead = new(raft, tree, clock);
 
     /// <summary>Why an older connection of a session is closed.</summary>
     public const string MovedReason = "the session has moved to another connection";
@@ -33,16 +35,16 @@ internal sealed class Attaching(
     /// <summary>A client's first frame arrived.</summary>
     public void Connect(IClientConnection connection, ConnectRequest request)
     {
-        if (!core.CanServe && !(core.IsReadOnly && request.CanBeReadOnly))
+        if (!status.CanServe && !(status.IsReadOnly && request.CanBeReadOnly))
         {
             connection.Close(
-                core.IsReadOnly
+                status.IsReadOnly
                     ? "this member has no leader at the moment, so it serves only read-only clients"
                     : "this member has no leader at the moment, so it serves no clients");
             return;
         }
 
-        if (request.LastZxidSeen > core.Machine.LastApplied)
+        if (request.LastZxidSeen > tree.Machine.LastApplied)
         {
             // ZooKeeper closes without an answer too. Clients take that as "try another server".
             _ahead.TurnAway(connection, request.LastZxidSeen);
@@ -57,7 +59,7 @@ internal sealed class Attaching(
 
         var session = new ClientSession(connection, request, authenticator.IdentitiesOf(connection));
         connection.Attachment = session;
-        if (core.Machine.Sessions.TryGet(request.SessionId, out Tree.Session? known)
+        if (tree.Machine.Sessions.TryGet(request.SessionId, out Tree.Session? known)
             && !known.HasPassword(request.Password.Span))
         {
             // A session's password never changes, so the log need not be asked.
@@ -69,7 +71,7 @@ internal sealed class Attaching(
         switch (local.TryAttach(session))
         {
             case LocalAttach.Attached:
-                Welcome(session, core.TimeoutOf(request));
+                Welcome(session, options.TimeoutOf(request));
                 break;
             case LocalAttach.Unknown when local.MayLiveElsewhere(session):
                 connection.Attachment = null;
@@ -92,18 +94,18 @@ internal sealed class Attaching(
     /// <summary>An entry that creates or attaches a session was applied.</summary>
     public void AfterAttach(in Command command)
     {
-        if (core.Result.Code == CoordErrorCode.Ok && core.Leads)
+        if (lastResult.Code == CoordErrorCode.Ok && raft.Leads())
         {
-            expiry.Leases.Grant(command.SessionId, core.Result.Generation, core.Result.TimeoutMs, core.Now.MonotonicMs);
+            expiry.Leases.Grant(command.SessionId, lastResult.Generation, lastResult.TimeoutMs, clock.Now.MonotonicMs);
         }
 
         bool isOurs = table.Attaching.Remove(command.Ticket, out ClientSession? session);
         if (isOurs && session!.State == SessionState.Dead)
         {
             isOurs = false;
-            if (core.Result.Code == CoordErrorCode.Ok)
+            if (lastResult.Code == CoordErrorCode.Ok)
             {
-                table.NoteLeft(command.SessionId, core.Result.Generation);
+                table.NoteLeft(command.SessionId, lastResult.Generation);
             }
         }
 
@@ -114,12 +116,12 @@ internal sealed class Attaching(
         {
             local.AfterUpgrade(older!);
         }
-        else if (core.Result.Code == CoordErrorCode.Ok && older is not null)
+        else if (lastResult.Code == CoordErrorCode.Ok && older is not null)
         {
             table.Close(older, MovedReason);
         }
 
-        if (command.Kind == CommandKind.CreateSession && core.Result.Code == CoordErrorCode.Ok)
+        if (command.Kind == CommandKind.CreateSession && lastResult.Code == CoordErrorCode.Ok)
         {
             // This must happen even if the client is gone. Otherwise it could create the session again after its end.
             local.Forget(command.SessionId);
@@ -142,13 +144,13 @@ internal sealed class Attaching(
     /// </summary>
     public void LeaderChanged(SoftState state)
     {
-        bool isLost = state.Leader == ReplicaId.None && core.Leader != core.Options.Id;
+        bool isLost = state.Leader == ReplicaId.None && status.Leader != options.Id;
         if (isLost)
         {
             return;
         }
 
-        if (core.Leader == core.Options.Id || state.Term != _attachingTerm || _lostOnWay)
+        if (status.Leader == options.Id || state.Term != _attachingTerm || _lostOnWay)
         {
             Drop();
         }
@@ -182,15 +184,15 @@ internal sealed class Attaching(
     /// </summary>
     public void DropStuck()
     {
-        long overdueMs = core.Now.MonotonicMs - AttachMs - heartbeats.RoundTripMs;
+        long overdueMs = clock.Now.MonotonicMs - AttachMs - heartbeats.RoundTripMs;
         long? oldestMs = table.Attaching.Values.Min(static session => session.AttachingSinceMs);
         if (oldestMs is null || oldestMs >= overdueMs)
         {
             return;
         }
 
-        _awaited = oldestMs < _awaited.OverdueMs ? _awaited : (overdueMs, core.Raft.Log.LastIndex.Value);
-        if (core.Machine.LastApplied >= _awaited.Index || oldestMs < overdueMs - SlowLogMs)
+        _awaited = oldestMs < _awaited.OverdueMs ? _awaited : (overdueMs, raft.Log.LastIndex.Value);
+        if (tree.Machine.LastApplied >= _awaited.Index || oldestMs < overdueMs - SlowLogMs)
         {
             Drop();
         }
@@ -205,7 +207,7 @@ internal sealed class Attaching(
         }
 
         if (isProbe || isUpgrade
-            || (core.Result.Code == CoordErrorCode.NodeExists && command.Kind == CommandKind.CreateSession))
+            || (lastResult.Code == CoordErrorCode.NodeExists && command.Kind == CommandKind.CreateSession))
         {
             // Either another proposal has already made the local session known. Or the id is in use, because the clock
             // was set back or stood still during a restart. Then the session takes the next id.
@@ -218,44 +220,44 @@ internal sealed class Attaching(
             return;
         }
 
-        if (core.Result.Code != CoordErrorCode.Ok)
+        if (lastResult.Code != CoordErrorCode.Ok)
         {
             TurnAway(session);
             return;
         }
 
-        session.Generation = core.Result.Generation;
-        Welcome(session, core.Result.TimeoutMs);
+        session.Generation = lastResult.Generation;
+        Welcome(session, lastResult.TimeoutMs);
     }
 
     private bool ProposeAttach(ClientSession session)
     {
         ConnectRequest request = session.Request;
-        int timeout = core.TimeoutOf(request);
-        ulong ticket = core.NextTicket();
-        session.AttachingSinceMs = core.Now.MonotonicMs;
-        core.Command.Clear();
+        int timeout = options.TimeoutOf(request);
+        ulong ticket = tickets.Next();
+        session.AttachingSinceMs = clock.Now.MonotonicMs;
+        buffers.Command.Clear();
         bool isNew = request.SessionId == 0;
         session.Id = isNew ? table.TakeId() : request.SessionId;
         session.Password = isNew ? table.PasswordOf(session.Id) : request.Password;
         if (!isNew && local.IsStillLocal(session))
         {
-            table.UnloggedLeases.Touch(session.Id, core.Now.MonotonicMs);
+            table.UnloggedLeases.Touch(session.Id, clock.Now.MonotonicMs);
             return local.TryProbe(session);
         }
 
         if (isNew)
         {
             CommandCodec.WriteCreateSession(
-                core.Command, core.StampMs, session.Id, ticket, SHA256.HashData(session.Password.Span), timeout);
+                buffers.Command, clock.StampMs, session.Id, ticket, SHA256.HashData(session.Password.Span), timeout);
         }
         else
         {
             CommandCodec.WriteAttachSession(
-                core.Command, core.StampMs, session.Id, ticket, SHA256.HashData(session.Password.Span), timeout);
+                buffers.Command, clock.StampMs, session.Id, ticket, SHA256.HashData(session.Password.Span), timeout);
         }
 
-        if (!proposals.TrySubmit(core.Command.Written))
+        if (!proposals.TrySubmit(buffers.Command.Written))
         {
             return false;
         }
@@ -278,10 +280,10 @@ internal sealed class Attaching(
 
     private void TurnAway(ClientSession session)
     {
-        core.Counters.RefusedAttaches++;
+        counters.RefusedAttaches++;
         WireFrames.Welcome(
             session.Connection.Output, 0, 0, new byte[CoordLimits.PasswordBytes],
-            session.Request.HasReadOnlyByte ? core.IsReadOnly : null);
+            session.Request.HasReadOnlyByte ? status.IsReadOnly : null);
         table.Close(session, $"session 0x{session.Id:x} is not known here, or the password is wrong");
     }
 }

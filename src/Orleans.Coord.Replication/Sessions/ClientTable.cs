@@ -6,7 +6,8 @@ using Orleans.Coord.Tree;
 namespace Orleans.Coord.Replication;
 
 /// <summary>The connections that have a session here or are about to get one, and the ids of new sessions.</summary>
-internal sealed class ClientTable(ReplicaCore core, WriteWindow window, ReplyRoom replies)
+internal sealed class ClientTable(
+    ReplicaOptions options, CurrentTree tree, ReplicaTime clock, WriteWindow window, ReplyRoom replies)
 {
     private const int CountAgainMs = 1000;
 
@@ -21,7 +22,7 @@ internal sealed class ClientTable(ReplicaCore core, WriteWindow window, ReplyRoo
 
     // Ids have ZooKeeper's shape: the member in the high byte, then the time, then a counter.
     private long _nextSessionId =
-        ((long)core.Options.Id.Value << 56) | (long)((ulong)(core.Now.WallMs << 24) >> 8);
+        ((long)options.Id.Value << 56) | (long)((ulong)(clock.Now.WallMs << 24) >> 8);
 
     /// <summary>Sessions that wait for an entry in the log, by the entry's ticket.</summary>
     public Dictionary<ulong, ClientSession> Attaching { get; } = [];
@@ -30,7 +31,7 @@ internal sealed class ClientTable(ReplicaCore core, WriteWindow window, ReplyRoo
     /// Every session that is served without the leader's confirmation. Local ones stay one time-out longer than their
     /// connection.
     /// </summary>
-    public SessionLeases UnloggedLeases { get; } = new(core.Options.LeaseStepMs);
+    public SessionLeases UnloggedLeases { get; } = new(options.LeaseStepMs);
 
     /// <summary>
     /// Local sessions that were proposed to the log, and that all members may know by now. Only the log can say whether
@@ -57,7 +58,7 @@ internal sealed class ClientTable(ReplicaCore core, WriteWindow window, ReplyRoo
     /// <summary>A session in the log counts for its client's first origin; see <see cref="TryCountIn"/>.</summary>
     public void NoteOrigin(ClientSession session)
     {
-        if (core.Machine.Sessions.TryGet(session.Id, out Tree.Session? known))
+        if (tree.Machine.Sessions.TryGet(session.Id, out Tree.Session? known))
         {
             // Otherwise one address could create all sessions, and hand them to a second one.
             known.Origin ??= session.Origin;
@@ -73,7 +74,7 @@ internal sealed class ClientTable(ReplicaCore core, WriteWindow window, ReplyRoo
     /// </summary>
     public long TakeLocalId()
     {
-        while (core.Machine.Sessions.TryGet(_nextSessionId, out _))
+        while (tree.Machine.Sessions.TryGet(_nextSessionId, out _))
         {
             _nextSessionId++;
         }
@@ -84,7 +85,7 @@ internal sealed class ClientTable(ReplicaCore core, WriteWindow window, ReplyRoo
     /// <summary>New ids come after those of all sessions in the tree.</summary>
     public void NoteIdsInUse()
     {
-        foreach (Tree.Session session in core.Machine.Sessions.All)
+        foreach (Tree.Session session in tree.Machine.Sessions.All)
         {
             NoteIdInUse(session.Id);
         }
@@ -111,14 +112,14 @@ internal sealed class ClientTable(ReplicaCore core, WriteWindow window, ReplyRoo
     {
         Span<byte> id = stackalloc byte[sizeof(long)];
         BinaryPrimitives.WriteInt64BigEndian(id, sessionId);
-        return HMACSHA256.HashData(core.Options.PasswordSecret.Span, id)[..CoordLimits.PasswordBytes];
+        return HMACSHA256.HashData(options.PasswordSecret.Span, id)[..CoordLimits.PasswordBytes];
     }
 
     /// <summary>A session has lost its connection here.</summary>
     public void NoteLeft(long sessionId, int generation)
     {
         _left.Enqueue((sessionId, generation));
-        if (_left.Count > core.Options.MaxSessions)
+        if (_left.Count > options.MaxSessions)
         {
             _left.Dequeue();
         }
@@ -133,8 +134,8 @@ internal sealed class ClientTable(ReplicaCore core, WriteWindow window, ReplyRoo
         while (_left.TryDequeue(out (long SessionId, int Generation) left))
         {
             // A client that comes back raises the generation.
-            if (core.Machine.Sessions.TryGet(left.SessionId, out Tree.Session? session)
-                && session.Generation == left.Generation && core.Machine.EphemeralCountOf(left.SessionId) == 0)
+            if (tree.Machine.Sessions.TryGet(left.SessionId, out Tree.Session? session)
+                && session.Generation == left.Generation && tree.Machine.EphemeralCountOf(left.SessionId) == 0)
             {
                 return session;
             }
@@ -149,11 +150,11 @@ internal sealed class ClientTable(ReplicaCore core, WriteWindow window, ReplyRoo
     /// </summary>
     public bool TryCountIn(object origin, int most)
     {
-        if (core.Now.MonotonicMs - _countedMs >= CountAgainMs)
+        if (clock.Now.MonotonicMs - _countedMs >= CountAgainMs)
         {
-            _countedMs = core.Now.MonotonicMs;
+            _countedMs = clock.Now.MonotonicMs;
             _sessionsFrom.Clear();
-            foreach (Tree.Session session in core.Machine.Sessions.All)
+            foreach (Tree.Session session in tree.Machine.Sessions.All)
             {
                 if (session.Origin is { } from)
                 {
@@ -202,7 +203,7 @@ internal sealed class ClientTable(ReplicaCore core, WriteWindow window, ReplyRoo
     // The log decides whether a session lives, unless it is local. A local session owns nothing. So it ends with its
     // connection if the member has too many.
     private bool EndsWithConnection(ClientSession unlogged) => !unlogged.IsLocal
-        || (core.Options.MaxSessions > 0 && UnloggedLeases.Count > core.Options.MaxSessions
+        || (options.MaxSessions > 0 && UnloggedLeases.Count > options.MaxSessions
             && !Upgrading.ContainsKey(unlogged.Id));
 
     private void Detach(ClientSession session)
@@ -210,7 +211,7 @@ internal sealed class ClientTable(ReplicaCore core, WriteWindow window, ReplyRoo
         if (_live.TryGetValue(session.Id, out ClientSession? current) && current == session)
         {
             _live.Remove(session.Id);
-            core.Machine.ForgetWatches(session.Id);
+            tree.Machine.ForgetWatches(session.Id);
             if (!session.IsUnlogged)
             {
                 NoteLeft(session.Id, session.Generation);
@@ -230,7 +231,7 @@ internal sealed class ClientTable(ReplicaCore core, WriteWindow window, ReplyRoo
             {
                 window.Leave(write.WindowShare);
                 // Otherwise a client could hide a write from the audit log by hanging up.
-                AnsweredRequest.Tell(core, session, write, write.Body.Span, CoordErrorCode.ConnectionLoss);
+                AnsweredRequest.Tell(options.Witness, session, write, write.Body.Span, CoordErrorCode.ConnectionLoss);
             }
         }
 

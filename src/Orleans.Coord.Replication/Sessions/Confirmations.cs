@@ -7,7 +7,7 @@ namespace Orleans.Coord.Replication;
 /// asked, once this member has applied everything that was committed at the time of the question.
 /// </summary>
 internal sealed class Confirmations(
-    ReplicaCore core, Barriers barriers, Heartbeats heartbeats, Joining joining, RequestServer server, ServiceGate gate,
+    CurrentTree tree, Barriers barriers, Heartbeats heartbeats, Joining joining, RequestServer server, ServiceGate gate,
     Resending resending)
 {
     private readonly List<(ulong Ticket, long Index)> _confirmed = [];
@@ -36,7 +36,7 @@ internal sealed class Confirmations(
         for (int i = 0; i < _confirmed.Count; i++)
         {
             (ulong ticket, long index) = _confirmed[i];
-            if (index <= core.Machine.LastApplied)
+            if (index <= tree.Machine.LastApplied)
             {
                 Pass(ticket);
             }

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Orleans.Coord.Consensus;
 using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Replication;
@@ -7,7 +8,22 @@ namespace Orleans.Coord.Replication;
 /// Keeps sessions alive through the leader. A ping is answered only after the leader has counted the session's touch
 /// and a quorum has then confirmed the leader. So a client that gets an answer still has its session.
 /// </summary>
-internal sealed class Heartbeats
+/// <param name="options">What the host decides.</param>
+/// <param name="raft">The consensus core.</param>
+/// <param name="raftWork">Says that the consensus core was given something.</param>
+/// <param name="tree">The tree.</param>
+/// <param name="clock">The time.</param>
+/// <param name="status">Who leads, and whether this member serves.</param>
+/// <param name="tickets">Numbers for questions.</param>
+/// <param name="lag">How far this member is behind the leader.</param>
+/// <param name="links">The ways to the other members.</param>
+/// <param name="table">The clients.</param>
+/// <param name="leases">The sessions' deadlines, while this member leads.</param>
+/// <param name="firstBatch">Where batch numbers start. An answer to a batch from before a restart must not count
+/// for a new batch.</param>
+internal sealed class Heartbeats(
+    ReplicaOptions options, RaftNode raft, RaftWork raftWork, CurrentTree tree, ReplicaTime clock, ReplicaStatus status,
+    Tickets tickets, Lag lag, PeerLinks links, ClientTable table, SessionLeases leases, long firstBatch)
 {
     // Each batch causes messages, and so further turns. Without a pause, these would send batches for ever.
     private const int ShortestTouchMs = 20;
@@ -19,11 +35,6 @@ internal sealed class Heartbeats
     // A group elects another leader within this many election time-outs, even if the first try fails.
     private const int ElectionsToWait = 3;
 
-    private readonly ReplicaCore _core;
-    private readonly PeerLinks _links;
-    private readonly ClientTable _table;
-    private readonly SessionLeases _leases;
-
     // Sessions whose clients were heard, each with the batch that first contains its newest touch. They stay until the
     // leader has acknowledged a batch that contains them.
     private readonly Dictionary<long, long> _touched = new(IdComparer.Instance);
@@ -31,29 +42,13 @@ internal sealed class Heartbeats
     private readonly Queue<(long Batch, long SentMs, long SentAtRanMs)> _touchesSent = [];
     private readonly Dictionary<ulong, (ReplicaId From, long Batch)> _touchRounds = [];
     private readonly Dictionary<ulong, (ClientSession Session, int Count)> _pings = [];
-    private long _nextBatch;
+    private long _nextBatch = firstBatch;
     private long _lastTouchMs;
 
     // When this member was last allowed to serve, counted in the time that this process ran. At that time, the leader
     // had counted all touches, or there were none and the leader was heard.
     private long _vouchedAtRanMs;
     private bool _touchNow;
-
-    /// <param name="core">What the parts share.</param>
-    /// <param name="links">The ways to the other members.</param>
-    /// <param name="table">The clients.</param>
-    /// <param name="leases">The sessions' deadlines, while this member leads.</param>
-    /// <param name="firstBatch">Where batch numbers start. An answer to a batch from before a restart must not count
-    /// for a new batch.</param>
-    public Heartbeats(
-        ReplicaCore core, PeerLinks links, ClientTable table, SessionLeases leases, long firstBatch)
-    {
-        _core = core;
-        _links = links;
-        _table = table;
-        _leases = leases;
-        _nextBatch = firstBatch;
-    }
 
     /// <summary>
     /// How long the leader's last answer took, in milliseconds, at most the shortest time-out. Other limits add it,
@@ -65,14 +60,14 @@ internal sealed class Heartbeats
     public bool HasUnacknowledged => _touchesSent.Count > 0 || _touched.Count > 0;
 
     // A busy client sends no pings, so its touches must reach the leader several times in each time-out.
-    private int TouchMs => Math.Clamp(_core.Options.MinSessionTimeoutMs / 4, ShortestTouchMs, LongestTouchMs);
+    private int TouchMs => Math.Clamp(options.MinSessionTimeoutMs / 4, ShortestTouchMs, LongestTouchMs);
 
     /// <summary>Starts to measure the leader's silence from now.</summary>
     public void BeginVouching()
     {
-        _core.Lag.Clear();
+        lag.Clear();
         _touchesSent.Clear();
-        _vouchedAtRanMs = _core.RanMs;
+        _vouchedAtRanMs = clock.RanMs;
     }
 
     /// <summary>
@@ -83,7 +78,7 @@ internal sealed class Heartbeats
         _touchRounds.Clear();
 
         // The new leader may be lost just as quickly, so this member needs its confirmation at once.
-        (_touchNow, _lastTouchMs) = (true, _core.Now.MonotonicMs - TouchMs);
+        (_touchNow, _lastTouchMs) = (true, clock.Now.MonotonicMs - TouchMs);
     }
 
     /// <summary>All sessions have ended.</summary>
@@ -97,7 +92,7 @@ internal sealed class Heartbeats
     {
         if (session.IsUnlogged)
         {
-            _table.UnloggedLeases.Touch(session.Id, _core.Now.MonotonicMs);
+            table.UnloggedLeases.Touch(session.Id, clock.Now.MonotonicMs);
         }
         else
         {
@@ -132,12 +127,12 @@ internal sealed class Heartbeats
     /// <summary>Asks the leader to confirm a client's pings. Returns false if there is no leader to ask.</summary>
     public bool AskPing(ClientSession session, int count)
     {
-        ulong ticket = _core.NextTicket();
-        if (_core.Raft.ConfirmLeadership(ticket))
+        ulong ticket = tickets.Next();
+        if (raft.ConfirmLeadership(ticket))
         {
-            _core.RaftHasWork = true;
+            raftWork.IsPending = true;
         }
-        else if (_core.Leader != ReplicaId.None)
+        else if (status.Leader != ReplicaId.None)
         {
             Touch(session.Id);
             _touchWaiters.Enqueue((_nextBatch, ticket));
@@ -156,25 +151,25 @@ internal sealed class Heartbeats
     /// <summary>The turn ends: tells the leader which sessions were heard, if it is time to.</summary>
     public void SendTouches()
     {
-        bool follows = _core.Leader != ReplicaId.None && !_core.Leads && _core.CanServe;
+        bool follows = status.Leader != ReplicaId.None && !raft.Leads() && status.CanServe;
         bool wants = _touchNow || _touched.Count > 0 || _touchesSent.Count > 0;
         bool hasRoom = (long)_touchesSent.Count * _touched.Count <= MostTouchesUnderWay;
-        bool due = (_touchNow && hasRoom) || (wants && _core.Now.MonotonicMs - _lastTouchMs >= TouchMs);
+        bool due = (_touchNow && hasRoom) || (wants && clock.Now.MonotonicMs - _lastTouchMs >= TouchMs);
         if (!follows || !due)
         {
             return;
         }
 
-        Envelope envelope = _links.Begin(EnvelopeKind.Touch).WriteLong(_nextBatch);
+        Envelope envelope = links.Begin(EnvelopeKind.Touch).WriteLong(_nextBatch);
         foreach (long id in _touched.Keys)
         {
             envelope.WriteLong(id);
         }
 
-        _links.Send(_core.Leader);
-        _touchesSent.Enqueue((_nextBatch, _core.Now.MonotonicMs, _core.RanMs));
+        links.Send(status.Leader);
+        _touchesSent.Enqueue((_nextBatch, clock.Now.MonotonicMs, clock.RanMs));
         _nextBatch++;
-        _lastTouchMs = _core.Now.MonotonicMs;
+        _lastTouchMs = clock.Now.MonotonicMs;
         _touchNow = false;
     }
 
@@ -186,19 +181,19 @@ internal sealed class Heartbeats
             return;
         }
 
-        bool ignores = Plants.Built && _core.Has(ReplicaFaults.IgnoreTouches);
+        bool ignores = Plants.Built && options.Has(ReplicaFaults.IgnoreTouches);
         for (int at = sizeof(long); at < body.Length && !ignores; at += sizeof(long))
         {
-            _leases.Touch(BinaryPrimitives.ReadInt64BigEndian(body[at..]), _core.Now.MonotonicMs);
+            leases.Touch(BinaryPrimitives.ReadInt64BigEndian(body[at..]), clock.Now.MonotonicMs);
         }
 
         TellEnded(from, body[sizeof(long)..], isApplied: true);
         TellEnded(from, body[sizeof(long)..], isApplied: false);
-        ulong round = _core.NextTicket();
-        if (_core.Raft.ConfirmLeadership(round))
+        ulong round = tickets.Next();
+        if (raft.ConfirmLeadership(round))
         {
             _touchRounds.Add(round, (from, BinaryPrimitives.ReadInt64BigEndian(body)));
-            _core.RaftHasWork = true;
+            raftWork.IsPending = true;
         }
     }
 
@@ -206,7 +201,7 @@ internal sealed class Heartbeats
     public void TakeEnded(ReadOnlySpan<byte> body)
     {
         // A member that has applied as much knows better. The leader may not even have seen a session's start.
-        if (!BinaryPrimitives.TryReadInt64BigEndian(body, out long index) || index <= _core.Machine.LastApplied)
+        if (!BinaryPrimitives.TryReadInt64BigEndian(body, out long index) || index <= tree.Machine.LastApplied)
         {
             return;
         }
@@ -214,9 +209,9 @@ internal sealed class Heartbeats
         for (int at = sizeof(long); BinaryPrimitives.TryReadInt64BigEndian(body[at..], out long id); at += sizeof(long))
         {
             // A client that has ended its session itself still gets its answers.
-            if (_table.TryGet(id, out ClientSession? session) && !session.IsUnlogged && !session.HasSentLast)
+            if (table.TryGet(id, out ClientSession? session) && !session.IsUnlogged && !session.HasSentLast)
             {
-                _table.Close(session, "the session has expired");
+                table.Close(session, "the session has expired");
             }
         }
     }
@@ -267,17 +262,17 @@ internal sealed class Heartbeats
     /// </summary>
     public bool IsCutOff()
     {
-        bool hears = _core.Leader != ReplicaId.None;
+        bool hears = status.Leader != ReplicaId.None;
         if (hears && _touchesSent.Count == 0)
         {
-            _vouchedAtRanMs = _core.RanMs;
+            _vouchedAtRanMs = clock.RanMs;
         }
 
         // Counted by the shortest time-out that is allowed, not by the shortest in use, so clients with long ones do
         // not wait longer.
-        int electionMs = _core.Options.Raft.ElectionTicks * _core.Options.TickMs;
-        long patience = Math.Max(_core.Options.MinSessionTimeoutMs / 3, ElectionsToWait * electionMs);
-        long silence = _core.RanMs - _vouchedAtRanMs - RoundTripMs;
+        int electionMs = options.Raft.ElectionTicks * options.TickMs;
+        long patience = Math.Max(options.MinSessionTimeoutMs / 3, ElectionsToWait * electionMs);
+        long silence = clock.RanMs - _vouchedAtRanMs - RoundTripMs;
 
         // A leader that is heard but does not answer is late, and would be late for any other member too. Clients stay
         // until a session is in danger.
@@ -287,7 +282,7 @@ internal sealed class Heartbeats
 
     /// <summary>The leader has answered what was sent to it at that time.</summary>
     public void NoteRoundTrip(long sentMs) =>
-        RoundTripMs = Math.Min(_core.Now.MonotonicMs - sentMs, _core.Options.MinSessionTimeoutMs);
+        RoundTripMs = Math.Min(clock.Now.MonotonicMs - sentMs, options.MinSessionTimeoutMs);
 
     // This leaves before the acknowledgement, so the member answers no ping of such a session.
     private void TellEnded(ReplicaId member, ReadOnlySpan<byte> touched, bool isApplied)
@@ -295,28 +290,28 @@ internal sealed class Heartbeats
         Envelope? ended = null;
         for (; BinaryPrimitives.TryReadInt64BigEndian(touched, out long id); touched = touched[sizeof(long)..])
         {
-            if (isApplied ? !_core.IsHollow && !_core.Machine.Sessions.TryGet(id, out _) : _leases.IsRevoked(id))
+            if (isApplied ? !tree.IsHollow && !tree.Machine.Sessions.TryGet(id, out _) : leases.IsRevoked(id))
             {
-                long index = isApplied ? _core.Machine.LastApplied : _core.Raft.Log.LastIndex.Value;
-                ended ??= _links.Begin(EnvelopeKind.Ended).WriteLong(index);
+                long index = isApplied ? tree.Machine.LastApplied : raft.Log.LastIndex.Value;
+                ended ??= links.Begin(EnvelopeKind.Ended).WriteLong(index);
                 ended.WriteLong(id);
             }
         }
 
         if (ended is not null)
         {
-            _links.Send(member);
+            links.Send(member);
         }
     }
 
-    private int ShortestTimeoutMs() => _table.Live.Where(static session => !session.IsUnlogged)
-        .Select(session => _core.TimeoutOf(session.Request)).DefaultIfEmpty().Min();
+    private int ShortestTimeoutMs() => table.Live.Where(static session => !session.IsUnlogged)
+        .Select(session => options.TimeoutOf(session.Request)).DefaultIfEmpty().Min();
 
     private void Touch(long sessionId)
     {
-        if (_core.Leads)
+        if (raft.Leads())
         {
-            _leases.Touch(sessionId, _core.Now.MonotonicMs);
+            leases.Touch(sessionId, clock.Now.MonotonicMs);
         }
         else
         {
@@ -330,14 +325,14 @@ internal sealed class Heartbeats
         for (int i = 0; i < count && session.State == SessionState.Live; i++)
         {
             WireFrames.Reply(
-                session.Connection.Output, WireFrames.PingXid, _core.Machine.LastApplied, CoordErrorCode.Ok);
+                session.Connection.Output, WireFrames.PingXid, tree.Machine.LastApplied, CoordErrorCode.Ok);
             session.Connection.FlushAfterTurn();
         }
     }
 
     private void SendTouchAck(ReplicaId to, long batch)
     {
-        _links.Begin(EnvelopeKind.TouchAck).WriteLong(batch);
-        _links.Send(to);
+        links.Begin(EnvelopeKind.TouchAck).WriteLong(batch);
+        links.Send(to);
     }
 }

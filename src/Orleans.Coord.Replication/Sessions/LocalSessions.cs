@@ -21,28 +21,30 @@ internal enum LocalAttach
 /// Sessions that are not in the log: local sessions, which only this member knows until their first write, and sessions
 /// that may read while there is no quorum (ZooKeeper's localSessionsEnabled and readonlymode.enabled).
 /// </summary>
-internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposals proposals, SessionLimit limit)
+internal sealed class LocalSessions(
+    ReplicaOptions options, CurrentTree tree, ReplicaTime clock, ReplicaStatus status, Tickets tickets,
+    WriteBuffers buffers, ApplyResult lastResult, ClientTable table, Proposals proposals, SessionLimit limit)
 {
     private static readonly byte[] _noHash = new byte[SHA256.HashSizeInBytes];
 
     private readonly List<(long SessionId, int Generation)> _expired = [];
 
     /// <summary>Milliseconds until a local session expires, negative once it has; null if there is none.</summary>
-    public long? Remaining(long sessionId) => table.UnloggedLeases.Remaining(sessionId, core.Now.MonotonicMs);
+    public long? Remaining(long sessionId) => table.UnloggedLeases.Remaining(sessionId, clock.Now.MonotonicMs);
 
     /// <summary>
     /// The sessions that only this member knows, each with its time-out and the time left, in milliseconds. Do not keep
     /// the list.
     /// </summary>
     public IEnumerable<(long SessionId, int TimeoutMs, long RemainingMs)> All =>
-        table.UnloggedLeases.All(core.Now.MonotonicMs)
-            .Where(lease => !core.Machine.Sessions.TryGet(lease.SessionId, out _));
+        table.UnloggedLeases.All(clock.Now.MonotonicMs)
+            .Where(lease => !tree.Machine.Sessions.TryGet(lease.SessionId, out _));
 
     /// <summary>Whether more sessions may have expired than the last tick has ended.</summary>
     public bool IsBehind => _expired.Count == SessionExpiry.ExpiriesPerTick;
 
     /// <summary>Whether a new session would be a local one.</summary>
-    public bool TakesNew => core.IsReadOnly || core.Options.LocalSessions;
+    public bool TakesNew => status.IsReadOnly || options.LocalSessions;
 
     /// <summary>Whether an entry that creates a session makes a local one known to all.</summary>
     public bool IsUpgrading(long sessionId) => table.Upgrading.ContainsKey(sessionId);
@@ -67,7 +69,7 @@ internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposa
         // The skipped entries may have created and ended the upgrading sessions. Those must not be created again.
         Array.ForEach([.. table.Upgrading.Keys], Forget);
         table.NoteIdsInUse();
-        if (core.Machine.ConfigZxid > index)
+        if (tree.Machine.ConfigZxid > index)
         {
             // A restore looks like a change of members here. It fires no watches, so all sessions must end.
             Clear();
@@ -80,7 +82,7 @@ internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposa
     /// </summary>
     public bool MayLiveElsewhere(ClientSession session)
     {
-        bool beganHere = session.Id >>> 56 == core.Options.Id.Value
+        bool beganHere = session.Id >>> 56 == options.Id.Value
             && CryptographicOperations.FixedTimeEquals(session.Password.Span, table.PasswordOf(session.Id));
         return IsUpgrading(session.Id) || !(session.IsLocal || beganHere);
     }
@@ -90,12 +92,12 @@ internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposa
     {
         ConnectRequest request = session.Request;
         bool isNew = request.SessionId == 0;
-        bool isLogged = core.Machine.Sessions.TryGet(request.SessionId, out Tree.Session? logged);
+        bool isLogged = tree.Machine.Sessions.TryGet(request.SessionId, out Tree.Session? logged);
         session.IsLocal = isNew
             ? TakesNew
             : !isLogged && Remaining(request.SessionId) is not null
                 && !IsUpgrading(request.SessionId);
-        session.IsReadOnly = core.IsReadOnly;
+        session.IsReadOnly = status.IsReadOnly;
         if (!session.IsUnlogged)
         {
             return LocalAttach.AskLog;
@@ -117,7 +119,7 @@ internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposa
             table.Close(older, Attaching.MovedReason);
         }
 
-        table.UnloggedLeases.Grant(session.Id, 0, core.TimeoutOf(request), core.Now.MonotonicMs);
+        table.UnloggedLeases.Grant(session.Id, 0, options.TimeoutOf(request), clock.Now.MonotonicMs);
         return LocalAttach.Attached;
     }
 
@@ -125,7 +127,7 @@ internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposa
     public bool IsRefused(ClientSession session)
     {
         // Without a leader, the write waits. It must not use up room each time that it is looked at.
-        if (IsUpgrading(session.Id) || core.Leader == ReplicaId.None
+        if (IsUpgrading(session.Id) || status.Leader == ReplicaId.None
             || (limit.Refuse(session.Connection) ?? limit.RefuseEntry(session.Connection, null)) is not { } reason)
         {
             return false;
@@ -154,10 +156,10 @@ internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposa
     /// </summary>
     public bool TryProbe(ClientSession session)
     {
-        ulong ticket = core.NextTicket();
-        core.Command.Clear();
+        ulong ticket = tickets.Next();
+        buffers.Command.Clear();
         CommandCodec.WriteAttachSession(
-            core.Command, core.StampMs, session.Id, ticket, _noHash, core.TimeoutOf(session.Request));
+            buffers.Command, clock.StampMs, session.Id, ticket, _noHash, options.TimeoutOf(session.Request));
         return TrySubmit(session, ticket);
     }
 
@@ -176,7 +178,7 @@ internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposa
 
     /// <summary>Whether the proposal to make a session known to all members has not been applied.</summary>
     public bool IsStillLocal(ClientSession session) =>
-        IsUpgrading(session.Id) && !core.Machine.Sessions.TryGet(session.Id, out _)
+        IsUpgrading(session.Id) && !tree.Machine.Sessions.TryGet(session.Id, out _)
         && CryptographicOperations.FixedTimeEquals(session.Password.Span, table.PasswordOf(session.Id));
 
     /// <summary>
@@ -184,14 +186,14 @@ internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposa
     /// </summary>
     public void AfterUpgrade(ClientSession session)
     {
-        if (core.Result.Code != CoordErrorCode.Ok)
+        if (lastResult.Code != CoordErrorCode.Ok)
         {
             table.Close(session, "its local session could not be made known to the other members");
             return;
         }
 
         session.IsLocal = false;
-        session.Generation = core.Result.Generation;
+        session.Generation = lastResult.Generation;
         table.NoteOrigin(session);
     }
 
@@ -199,7 +201,7 @@ internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposa
     public void Expire()
     {
         _expired.Clear();
-        table.UnloggedLeases.CollectExpired(core.Now.MonotonicMs, SessionExpiry.ExpiriesPerTick, _expired);
+        table.UnloggedLeases.CollectExpired(clock.Now.MonotonicMs, SessionExpiry.ExpiriesPerTick, _expired);
         foreach ((long id, _) in _expired)
         {
             Forget(id);
@@ -243,18 +245,18 @@ internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposa
 
     private bool TryEndInLog(long sessionId)
     {
-        core.Command.Clear();
-        CommandCodec.WriteExpireSession(core.Command, core.StampMs, sessionId, generation: 1);
-        return proposals.TrySubmit(core.Command.Written);
+        buffers.Command.Clear();
+        CommandCodec.WriteExpireSession(buffers.Command, clock.StampMs, sessionId, generation: 1);
+        return proposals.TrySubmit(buffers.Command.Written);
     }
 
     private bool TryCreate(ClientSession session)
     {
-        ulong ticket = core.NextTicket();
-        core.Command.Clear();
+        ulong ticket = tickets.Next();
+        buffers.Command.Clear();
         CommandCodec.WriteCreateSession(
-            core.Command, core.StampMs, session.Id, ticket, SHA256.HashData(session.Password.Span),
-            core.TimeoutOf(session.Request));
+            buffers.Command, clock.StampMs, session.Id, ticket, SHA256.HashData(session.Password.Span),
+            options.TimeoutOf(session.Request));
         if (!TrySubmit(session, ticket))
         {
             return false;
@@ -266,12 +268,12 @@ internal sealed class LocalSessions(ReplicaCore core, ClientTable table, Proposa
 
     private bool TrySubmit(ClientSession session, ulong ticket)
     {
-        if (!proposals.TrySubmit(core.Command.Written))
+        if (!proposals.TrySubmit(buffers.Command.Written))
         {
             return false;
         }
 
-        session.AttachingSinceMs = core.Now.MonotonicMs;
+        session.AttachingSinceMs = clock.Now.MonotonicMs;
         table.Attaching.Add(ticket, session);
         return true;
     }

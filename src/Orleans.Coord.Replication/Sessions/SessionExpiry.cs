@@ -8,7 +8,10 @@ namespace Orleans.Coord.Replication;
 /// Ends sessions whose clients are silent, while this member leads. Each session has a lease. When a lease runs out, an
 /// entry ends the session.
 /// </summary>
-internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposals proposals)
+internal sealed class SessionExpiry(
+    ReplicaOptions options, RaftNode raft, CurrentTree tree, ReplicaTime clock, ReplicaStatus status,
+    ReplicaCounters counters, WriteBuffers buffers, ApplyResult lastResult, GroupPace pace, ClientTable table,
+    Proposals proposals)
 {
     /// <summary>The most sessions that one tick ends, so that a mass expiry is spread over time.</summary>
     public const int ExpiriesPerTick = 256;
@@ -29,16 +32,16 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
     private readonly Queue<long> _ending = [];
     private long _endingNow;
 
-    private readonly long _logAtStart = core.Raft.Log.LastIndex.Value;
-    private long _lastTickMs = core.Now.MonotonicMs;
+    private readonly long _logAtStart = raft.Log.LastIndex.Value;
+    private long _lastTickMs = clock.Now.MonotonicMs;
     private long? _unreachableSinceMs;
 
     /// <summary>Each session's deadline, while this member leads.</summary>
-    public SessionLeases Leases { get; } = new(core.Options.LeaseStepMs);
+    public SessionLeases Leases { get; } = new(options.LeaseStepMs);
 
     /// <summary>Whether the next tick has more sessions to end.</summary>
     public bool IsBehind =>
-        core.Leads && (_overdue.Count + _ending.Count > 0 || _expired.Count == ExpiriesPerTick);
+        raft.Leads() && (_overdue.Count + _ending.Count > 0 || _expired.Count == ExpiriesPerTick);
 
     /// <summary>
     /// This member was just elected. It answers pings at once, but its log may hold expiries of earlier leaders. Those
@@ -47,7 +50,7 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
     public void TakeOverExpiries()
     {
         // After a restart, the committed part may be too long to read in one turn. Pings wait for that part anyway.
-        RaftLog log = core.Raft.Log;
+        RaftLog log = raft.Log;
         LogIndex next = LogIndex.Max(log.Applied.Next, LogIndex.Min(log.Commit.Next, log.WindowFirst));
         while (next <= log.LastIndex)
         {
@@ -56,7 +59,7 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
                 next = entry.Index.Next;
                 if (entry.Kind == EntryKind.Command && Command.TryRead(entry.Payload.Span, out Command command)
                     && command.Kind == CommandKind.ExpireSession
-                    && (!core.Machine.Sessions.TryGet(command.SessionId, out Session? session)
+                    && (!tree.Machine.Sessions.TryGet(command.SessionId, out Session? session)
                         || command.Generation >= session.Generation))
                 {
                     Revoke(command.SessionId, command.Generation);
@@ -72,12 +75,12 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
         _large = default;
         _ending.Clear();
         _endingNow = 0;
-        foreach (Session session in core.Machine.Sessions.All)
+        foreach (Session session in tree.Machine.Sessions.All)
         {
-            int granted = Plants.Built && core.Has(ReplicaFaults.GrantLittle) ? 1 : session.TimeoutMs;
-            if (!(Plants.Built && core.Has(ReplicaFaults.GrantNothing)))
+            int granted = Plants.Built && options.Has(ReplicaFaults.GrantLittle) ? 1 : session.TimeoutMs;
+            if (!(Plants.Built && options.Has(ReplicaFaults.GrantNothing)))
             {
-                Leases.Grant(session.Id, session.Generation, granted, core.Now.MonotonicMs);
+                Leases.Grant(session.Id, session.Generation, granted, clock.Now.MonotonicMs);
             }
         }
 
@@ -87,7 +90,7 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
     /// <summary>See <see cref="Replica.Reachable"/>.</summary>
     public void Reachable(bool isReachable)
     {
-        _unreachableSinceMs = isReachable ? null : core.Now.MonotonicMs;
+        _unreachableSinceMs = isReachable ? null : clock.Now.MonotonicMs;
         GrantAll();
     }
 
@@ -98,16 +101,16 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
     /// <param name="ticks">The time that the host reports. It meant to sleep that long, so that is no pause.</param>
     public void ExcuseSilence(int ticks)
     {
-        long nowMs = core.Now.MonotonicMs;
-        long plannedMs = (ticks + 1L) * core.Options.TickMs;
+        long nowMs = clock.Now.MonotonicMs;
+        long plannedMs = (ticks + 1L) * options.TickMs;
         bool isLong = nowMs - _lastTickMs
-            > Math.Max(core.Options.LateTickMs, plannedMs + (core.Options.LateTickMs / 2));
+            > Math.Max(options.LateTickMs, plannedMs + (options.LateTickMs / 2));
         long lateMs = nowMs - _lastTickMs - plannedMs;
-        if (_unreachableSinceMs is { } since && (core.IsAlone || nowMs - since < core.Options.MaxSessionTimeoutMs))
+        if (_unreachableSinceMs is { } since && (status.IsAlone || nowMs - since < options.MaxSessionTimeoutMs))
         {
             GrantAll();
         }
-        else if (isLong || lateMs > core.Options.MinSessionTimeoutMs / 3)
+        else if (isLong || lateMs > options.MinSessionTimeoutMs / 3)
         {
             Leases.ExtendAll(lateMs, isLong, nowMs);
             table.UnloggedLeases.ExtendAll(lateMs, isLong, nowMs);
@@ -118,8 +121,8 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
 
     private void GrantAll()
     {
-        Leases.GrantAll(core.Now.MonotonicMs);
-        table.UnloggedLeases.GrantAll(core.Now.MonotonicMs);
+        Leases.GrantAll(clock.Now.MonotonicMs);
+        table.UnloggedLeases.GrantAll(clock.Now.MonotonicMs);
     }
 
     /// <summary>
@@ -131,14 +134,14 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
     {
         ProposeNextPart();
         _expired.Clear();
-        Leases.CollectExpired(core.Now.MonotonicMs, ExpiriesPerTick, _expired);
+        Leases.CollectExpired(clock.Now.MonotonicMs, ExpiriesPerTick, _expired);
         foreach ((long id, _) in _expired)
         {
-            _overdue.Enqueue(id, WriteShape.WeighEnd(core.Machine, id));
+            _overdue.Enqueue(id, WriteShape.WeighEnd(tree.Machine, id));
         }
 
-        long znodes = core.Machine.LastApplied < _large.Index ? _large.Znodes : 0;
-        int most = core.Pace.IsOverloaded ? 1 : ExpiriesPerTick;
+        long znodes = tree.Machine.LastApplied < _large.Index ? _large.Znodes : 0;
+        int most = pace.IsOverloaded ? 1 : ExpiriesPerTick;
         for (int left = most; left > 0 && _overdue.TryPeek(out long id, out int weight); left--)
         {
             bool isLarge = weight > FewEphemerals;
@@ -149,14 +152,14 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
 
             _overdue.Dequeue();
             znodes += weight;
-            _large = isLarge ? (core.Raft.Log.LastIndex.Value, znodes) : _large;
+            _large = isLarge ? (raft.Log.LastIndex.Value, znodes) : _large;
         }
     }
 
     // Returns false if there is no room in the log.
     private bool TryExpire(long sessionId)
     {
-        if (!Leases.IsStillExpired(sessionId, core.Now.MonotonicMs, out int generation))
+        if (!Leases.IsStillExpired(sessionId, clock.Now.MonotonicMs, out int generation))
         {
             return true;
         }
@@ -182,9 +185,9 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
 
     private bool TryEnd(long sessionId, int generation)
     {
-        core.Command.Clear();
-        CommandCodec.WriteExpireSession(core.Command, core.StampMs, sessionId, generation);
-        return proposals.TrySubmit(core.Command.Written);
+        buffers.Command.Clear();
+        CommandCodec.WriteExpireSession(buffers.Command, clock.StampMs, sessionId, generation);
+        return proposals.TrySubmit(buffers.Command.Written);
     }
 
     /// <summary>
@@ -193,21 +196,21 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
     /// </summary>
     private void ContinueEnds(long sessionId)
     {
-        if (!core.Leads)
+        if (!raft.Leads())
         {
             return;
         }
 
-        if (core.Machine.Sessions.FindEnding(sessionId) is { } ending)
+        if (tree.Machine.Sessions.FindEnding(sessionId) is { } ending)
         {
-            Leases.Grant(ending.Id, ending.Generation, core.Options.MinSessionTimeoutMs, core.Now.MonotonicMs);
+            Leases.Grant(ending.Id, ending.Generation, options.MinSessionTimeoutMs, clock.Now.MonotonicMs);
             if (!_ending.Contains(sessionId))
             {
                 _ending.Enqueue(sessionId);
             }
         }
 
-        if (_endingNow == sessionId || core.Machine.Sessions.FindEnding(_endingNow) is null)
+        if (_endingNow == sessionId || tree.Machine.Sessions.FindEnding(_endingNow) is null)
         {
             _endingNow = 0;
             ProposeNextPart();
@@ -219,7 +222,7 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
     {
         for (; _endingNow == 0 && _ending.TryPeek(out long next); _ending.Dequeue())
         {
-            if (core.Machine.Sessions.FindEnding(next) is not { } session)
+            if (tree.Machine.Sessions.FindEnding(next) is not { } session)
             {
                 continue;
             }
@@ -239,7 +242,7 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
     /// <summary>A session's write was applied. It may have ended the session.</summary>
     public void AfterRequest(in Command command)
     {
-        if (command.Op == OpCode.CloseSession && core.Result.Code == CoordErrorCode.Ok)
+        if (command.Op == OpCode.CloseSession && lastResult.Code == CoordErrorCode.Ok)
         {
             Leases.Remove(command.SessionId);
             ContinueEnds(command.SessionId);
@@ -249,17 +252,17 @@ internal sealed class SessionExpiry(ReplicaCore core, ClientTable table, Proposa
     /// <summary>An entry that ends a session was applied.</summary>
     public void AfterExpire(in Command command)
     {
-        if (core.Result.Code != CoordErrorCode.Ok)
+        if (lastResult.Code != CoordErrorCode.Ok)
         {
             Leases.Reinstate(command.SessionId, command.Generation);
             return;
         }
 
-        core.Counters.Expiries += core.Result.IsEndUnfinished ? 0 : 1;
-        bool isReplay = !core.Governs && core.Machine.LastApplied <= _logAtStart;
-        if (core.Leads && !isReplay && !core.Result.IsEndUnfinished)
+        counters.Expiries += lastResult.IsEndUnfinished ? 0 : 1;
+        bool isReplay = !status.Governs && tree.Machine.LastApplied <= _logAtStart;
+        if (raft.Leads() && !isReplay && !lastResult.IsEndUnfinished)
         {
-            core.Options.Witness?.Expired(command.SessionId);
+            options.Witness?.Expired(command.SessionId);
         }
 
         Leases.Remove(command.SessionId);

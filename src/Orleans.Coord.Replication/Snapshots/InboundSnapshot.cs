@@ -5,7 +5,9 @@ namespace Orleans.Coord.Replication;
 
 /// <summary>Checks and writes the leader's snapshot as it arrives, and builds its state.</summary>
 internal sealed class InboundSnapshot(
-    ReplicaCore core, PeerLinks links, ISnapshotStore snapshots, ServiceGate gate, StateSwap swap)
+    ReplicaOptions options, RaftNode raft, RaftWork raftWork, CurrentTree tree, ReplicaTime clock, ReplicaStatus status,
+    IPeerTransport? transport, PeerDisks disks, GroupPace pace, PeerLinks links, ISnapshotStore snapshots,
+    ServiceGate gate, StateSwap swap)
 {
     // The longest wait for the next piece of a leader's snapshot. One piece may have a znode of 32 MiB.
     private const int LongestSilenceMs = 600_000;
@@ -44,25 +46,25 @@ internal sealed class InboundSnapshot(
 
         if (WhyUnusable(chunk) is { } reason)
         {
-            links.Blame(core.Leader, $"it sent a snapshot that cannot be used. {reason}");
+            links.Blame(status.Leader, $"it sent a snapshot that cannot be used. {reason}");
             Drop();
-            core.Raft.SnapshotAborted();
+            raft.SnapshotAborted();
             return;
         }
 
-        if (_intake?.PeakBytes > core.Options.MaxInboundStateBytes)
+        if (_intake?.PeakBytes > options.MaxInboundStateBytes)
         {
-            core.Peers?.Dropped(
-                core.Leader,
-                $"its snapshot needs more than {core.Options.MaxInboundStateBytes >> 20} MiB of memory. Give this "
+            transport?.Dropped(
+                status.Leader,
+                $"its snapshot needs more than {options.MaxInboundStateBytes >> 20} MiB of memory. Give this "
                 + "member as much memory and the same Coord:MaxTreeBytes as the others, or delete znodes");
-            core.Disks.ReceivingFailed(chunk.Snapshot.Index, lacksMemory: true);
+            disks.ReceivingFailed(chunk.Snapshot.Index, lacksMemory: true);
             Drop();
-            core.Raft.SnapshotAborted();
+            raft.SnapshotAborted();
             return;
         }
 
-        if (core.CanServe && !(Plants.Built && core.Has(ReplicaFaults.KeepClients)))
+        if (status.CanServe && !(Plants.Built && options.Has(ReplicaFaults.KeepClients)))
         {
             // It can answer no write before the snapshot is installed, and that closes all connections anyway.
             gate.Close("this member is far behind and is catching up from a snapshot");
@@ -70,7 +72,7 @@ internal sealed class InboundSnapshot(
 
         swap.MakeRoom(chunk.Snapshot, _intake?.PeakBytes);
         _writer.Write(chunk.Data.Span);
-        core.Pace.Applied(chunk.Data.Length, work: 0);
+        pace.Applied(chunk.Data.Length, work: 0);
         if (chunk.Done)
         {
             _writer.Commit();
@@ -85,9 +87,9 @@ internal sealed class InboundSnapshot(
     {
         if (_unconfirmed is { } written && (_writer?.PendingBytes ?? 0) < SnapshotDuty.MaxPendingBytes)
         {
-            (_unconfirmed, _chunkMs) = (null, core.RanMs);
-            core.Raft.SnapshotChunkTaken(written);
-            core.RaftHasWork = true;
+            (_unconfirmed, _chunkMs) = (null, clock.RanMs);
+            raft.SnapshotChunkTaken(written);
+            raftWork.IsPending = true;
         }
     }
 
@@ -97,12 +99,12 @@ internal sealed class InboundSnapshot(
     /// </summary>
     public void GiveUpIfOvertaken()
     {
-        long silentMs = _unconfirmed is null ? core.RanMs - _chunkMs : 0;
+        long silentMs = _unconfirmed is null ? clock.RanMs - _chunkMs : 0;
         bool cannotWait = silentMs > LongestSilenceMs || swap.IsNeeded(silentMs);
-        if (_writer is not null && (Metadata!.Index.Value <= core.Machine.LastApplied || cannotWait))
+        if (_writer is not null && (Metadata!.Index.Value <= tree.Machine.LastApplied || cannotWait))
         {
             Drop();
-            core.Raft.SnapshotAborted();
+            raft.SnapshotAborted();
         }
     }
 
@@ -136,7 +138,7 @@ internal sealed class InboundSnapshot(
                 return $"It should end at entry {chunk.Snapshot.Index}, but ends at {machine.LastApplied}";
             }
 
-            Received = TreeLoader.Known(machine, chunk.Snapshot, core.Options);
+            Received = TreeLoader.Known(machine, chunk.Snapshot, options);
             _intake = null;
             return null;
         }
@@ -145,7 +147,7 @@ internal sealed class InboundSnapshot(
             return e.Message.TrimEnd('.');
         }
         catch (FeatureLevelException) when (
-            links.FeatureLevelOf(core.Leader) <= core.Options.FeatureLevel || !links.MayStopThisMember(core.Leader))
+            links.FeatureLevelOf(status.Leader) <= options.FeatureLevel || !links.MayStopThisMember(status.Leader))
         {
             return "It has a feature level that no member is known to have";
         }

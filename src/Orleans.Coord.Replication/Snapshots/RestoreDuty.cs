@@ -1,3 +1,4 @@
+using Orleans.Coord.Consensus;
 using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Replication;
@@ -6,8 +7,10 @@ namespace Orleans.Coord.Replication;
 /// Replaces the tree with a snapshot (ZooKeeper's admin command <c>restore</c>), on all members at one entry.
 /// </summary>
 internal sealed class RestoreDuty(
-    ReplicaCore core, Proposals proposals, FeatureAgreement features, ClientTable table, LocalSessions local,
-    SessionLeases leases, Heartbeats heartbeats, Authenticator authenticator)
+    ReplicaOptions options, RaftNode raft, CurrentTree tree, ReplicaTime clock, ReplicaStatus status,
+    WriteBuffers buffers, ApplyResult lastResult, Administrators admins, PeerDisks disks, Proposals proposals,
+    FeatureAgreement features, ClientTable table, LocalSessions local, SessionLeases leases, Heartbeats heartbeats,
+    Authenticator authenticator)
 {
     // A caller offers the parts one after the other. If it stops in the middle, it has died.
     private const int StaleRestoreMs = 10_000;
@@ -23,7 +26,7 @@ internal sealed class RestoreDuty(
     /// <summary>Whether a caller may take and restore snapshots; see <see cref="Replica.RightToRestore"/>.</summary>
     public CoordErrorCode RightOf(string address, string scheme, string credentials) =>
         authenticator.Identify(address, scheme, credentials) is not { } who ? CoordErrorCode.AuthFailed
-        : core.IsAdministrator(who) ? CoordErrorCode.Ok
+        : admins.Include(who) ? CoordErrorCode.Ok
         : CoordErrorCode.NoAuth;
 
     /// <summary>The identities of a caller without a session; null if it does not prove them.</summary>
@@ -41,7 +44,7 @@ internal sealed class RestoreDuty(
     /// <param name="bytes">One of <see cref="SnapshotParts.Cut"/>.</param>
     public PartVerdict OfferPart(long id, int part, int parts, ReadOnlySpan<byte> bytes)
     {
-        if (!core.Leads || !core.CanServe)
+        if (!raft.Leads() || !status.CanServe)
         {
             return PartVerdict.NotLeader;
         }
@@ -52,35 +55,35 @@ internal sealed class RestoreDuty(
         }
 
         // The caller lives, even if slow disks hold its parts up.
-        _heardMs = core.Now.MonotonicMs;
-        core.Command.Clear();
-        CommandCodec.WriteRestorePart(core.Command, core.StampMs, id, part, parts, bytes);
+        _heardMs = clock.Now.MonotonicMs;
+        buffers.Command.Clear();
+        CommandCodec.WriteRestorePart(buffers.Command, clock.StampMs, id, part, parts, bytes);
         // A small snapshot may be what frees a low disk. Its parts share the room that deletes have.
-        bool isSmall = (long)parts * bytes.Length <= core.Options.LowDiskLogBytes / 2;
-        bool hasRoom = !core.Disks.Reach(isSmall ? DiskState.Spent : DiskState.Low);
+        bool isSmall = (long)parts * bytes.Length <= options.LowDiskLogBytes / 2;
+        bool hasRoom = !disks.Reach(isSmall ? DiskState.Spent : DiskState.Low);
         // A leader hands over if too much waits for its disk. That would end the restore.
-        long waiting = core.Raft.Log.Stable >= _unsynced.Last ? 0 : _unsynced.Bytes;
-        bool mustWait = part > 0 && waiting > core.Options.Raft.MaxUnsyncedBytes / 4;
-        if (!hasRoom || mustWait || !proposals.TrySubmit(core.Command.Written))
+        long waiting = raft.Log.Stable >= _unsynced.Last ? 0 : _unsynced.Bytes;
+        bool mustWait = part > 0 && waiting > options.Raft.MaxUnsyncedBytes / 4;
+        if (!hasRoom || mustWait || !proposals.TrySubmit(buffers.Command.Written))
         {
             return PartVerdict.NoRoom;
         }
 
-        _unsynced = (core.Raft.Log.LastIndex, waiting + bytes.Length);
+        _unsynced = (raft.Log.LastIndex, waiting + bytes.Length);
         return PartVerdict.Taken;
     }
 
     /// <summary>This member leads from now on.</summary>
-    public void BeginLeading() => (_heardMs, _unsynced) = (core.Now.MonotonicMs, default);
+    public void BeginLeading() => (_heardMs, _unsynced) = (clock.Now.MonotonicMs, default);
 
     /// <summary>An entry that carries a part was applied.</summary>
     public void AfterPart(in Command command, bool isDone)
     {
-        _heardMs = core.Now.MonotonicMs;
+        _heardMs = clock.Now.MonotonicMs;
         // The entry that ends a stale restore has no id. It may come after the last part.
-        if (isDone || (core.Result.Code != CoordErrorCode.Ok && command.SessionId != 0))
+        if (isDone || (lastResult.Code != CoordErrorCode.Ok && command.SessionId != 0))
         {
-            Last = (command.SessionId, core.Result.Code);
+            Last = (command.SessionId, lastResult.Code);
         }
 
         if (isDone)
@@ -99,12 +102,12 @@ internal sealed class RestoreDuty(
     /// </summary>
     public void ProposeEndIfStale()
     {
-        if (core.Machine.IsRestoring && core.Now.MonotonicMs - _heardMs > StaleRestoreMs)
+        if (tree.Machine.IsRestoring && clock.Now.MonotonicMs - _heardMs > StaleRestoreMs)
         {
-            _heardMs = core.Now.MonotonicMs;
-            core.Command.Clear();
-            CommandCodec.WriteRestorePart(core.Command, core.StampMs, 0, part: 0, parts: 0, default);
-            proposals.TrySubmit(core.Command.Written);
+            _heardMs = clock.Now.MonotonicMs;
+            buffers.Command.Clear();
+            CommandCodec.WriteRestorePart(buffers.Command, clock.StampMs, 0, part: 0, parts: 0, default);
+            proposals.TrySubmit(buffers.Command.Written);
         }
     }
 }

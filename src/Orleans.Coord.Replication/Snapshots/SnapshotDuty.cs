@@ -8,7 +8,9 @@ namespace Orleans.Coord.Replication;
 /// Takes this member's own snapshots, sends one to a member that is far behind, and installs one from the leader.
 /// </summary>
 internal sealed class SnapshotDuty(
-    ReplicaCore core, PeerLinks links, ILogStore log, ISnapshotStore snapshots, ServiceGate gate, LocalSessions local)
+    ReplicaOptions options, RaftNode raft, RaftWork raftWork, CurrentTree tree, ReplicaTime clock, ReplicaStatus status,
+    ReplicaCounters counters, ApplyResult lastResult, IPeerTransport? transport, PeerDisks disks, GroupPace pace,
+    PeerLinks links, ILogStore log, ISnapshotStore snapshots, ServiceGate gate, LocalSessions local)
 {
     /// <summary>A snapshot pauses while so many of its bytes wait for the disk.</summary>
     public const long MaxPendingBytes = 8 << 20;
@@ -47,7 +49,7 @@ internal sealed class SnapshotDuty(
     private const int MostDoublings = 3;
 
     private readonly JuteWriter _chunk = new(ChunkBytes);
-    private readonly StateSwap _swap = new(core, log, snapshots, gate, local);
+    private readonly StateSwap _swap = new(options, raft, raftWork, tree, clock, status, log, snapshots, gate, local);
     private SnapshotMetadata? _own;
     private TreeSnapshot? _snapshot;
     private ISnapshotWriter? _snapshotWriter;
@@ -76,7 +78,7 @@ internal sealed class SnapshotDuty(
     public LogIndex FirstReadable => LogIndex.Max(log.FirstIndex, _lastUnreadable.Next);
 
     /// <summary>The snapshots that this member sends.</summary>
-    public SnapshotFeeds Feeds { get; } = new(core, links, snapshots);
+    public SnapshotFeeds Feeds { get; } = new(options, raft, raftWork, links, snapshots);
 
     /// <summary>Whether there is more of a snapshot to write or to read at once.</summary>
     public bool WantsTurn => IsSliceDue || IsRebuildDue || Feeds.WantsTurn;
@@ -93,11 +95,12 @@ internal sealed class SnapshotDuty(
     /// <summary>The first entry that a backup still wants from the log; null for none.</summary>
     public LogIndex? KeepFrom { get; set; }
 
-    private InboundSnapshot Inbound => field ??= new(core, links, snapshots, gate, _swap);
+    private InboundSnapshot Inbound => field ??= new(
+        options, raft, raftWork, tree, clock, status, transport, disks, pace, links, snapshots, gate, _swap);
 
     private bool IsRebuildDue => Inbound.Metadata is null && _swap.IsDue;
 
-    private bool HasShrunk => TreeSnapshot.EstimateBytes(core.Machine) < _last.Estimate / 4 * 3;
+    private bool HasShrunk => TreeSnapshot.EstimateBytes(tree.Machine) < _last.Estimate / 4 * 3;
 
     private bool IsSliceDue =>
         _snapshot is not null && _snapshotWriter!.PendingBytes < MaxPendingBytes && _slices < SlicesDue;
@@ -106,18 +109,18 @@ internal sealed class SnapshotDuty(
     {
         get
         {
-            int slices = core.Machine.ZnodeCount / core.Options.SnapshotSliceZnodes;
+            int slices = tree.Machine.ZnodeCount / options.SnapshotSliceZnodes;
             int perMs = 1 + (slices / LongestMs);
-            long byTime = (core.Now.MonotonicMs - _begunMs) * perMs;
-            long byLog = _bytesSinceSnapshot / LogBytesPerZnode / core.Options.SnapshotSliceZnodes;
-            return core.IsDiskLow || core.IsSnapshotBehind ? long.MaxValue : UnhurriedSlices + Math.Max(byTime, byLog);
+            long byTime = (clock.Now.MonotonicMs - _begunMs) * perMs;
+            long byLog = _bytesSinceSnapshot / LogBytesPerZnode / options.SnapshotSliceZnodes;
+            return disks.IsLow || tree.IsSnapshotBehind ? long.MaxValue : UnhurriedSlices + Math.Max(byTime, byLog);
         }
     }
 
     /// <inheritdoc cref="Replica.ReadApplied"/>
     public void ReadApplied(LogIndex from, LogIndex to, int maxBytes, List<Entry> entries)
     {
-        Invariant.Check(to.Value <= core.Machine.LastApplied);
+        Invariant.Check(to.Value <= tree.Machine.LastApplied);
         try
         {
             log.Read(from, to, maxBytes, entries);
@@ -125,7 +128,7 @@ internal sealed class SnapshotDuty(
         catch (StorageException)
         {
             // The next start may need the same entries, unless a snapshot replaces them.
-            _lastUnreadable = new LogIndex(core.Machine.LastApplied);
+            _lastUnreadable = new LogIndex(tree.Machine.LastApplied);
             _snapshotAsked = true;
             throw;
         }
@@ -134,14 +137,14 @@ internal sealed class SnapshotDuty(
     /// <summary>Entries go to the log.</summary>
     public void Logged(ReadOnlySpan<Entry> entries)
     {
-        if (core.Machine.FeatureLevel >= FeatureLevels.PackedEntries)
+        if (tree.Machine.FeatureLevel >= FeatureLevels.PackedEntries)
         {
             log.AllowPacking();
         }
 
         foreach (ref readonly Entry entry in entries)
         {
-            core.Counters.NoteEntry(entry.Payload.Length, core.Leads);
+            counters.NoteEntry(entry.Payload.Length, raft.Leads());
         }
     }
 
@@ -152,9 +155,9 @@ internal sealed class SnapshotDuty(
     /// <param name="command">Its command.</param>
     public void Applied(int bytes, in Command command)
     {
-        core.Disks.Applied(bytes, log.OverheadBytes, command);
-        _bytesSinceSnapshot += Math.Max(bytes, core.Result.Work / WorkPerByte);
-        _appliedMs = core.Now.MonotonicMs;
+        disks.Applied(bytes, log.OverheadBytes, command);
+        _bytesSinceSnapshot += Math.Max(bytes, lastResult.Work / WorkPerByte);
+        _appliedMs = clock.Now.MonotonicMs;
     }
 
     /// <summary>
@@ -179,22 +182,22 @@ internal sealed class SnapshotDuty(
         }
 
         (_own, _restarts) = (null, 0);
-        core.Disks.SnapshotDone();
-        core.Raft.SnapshotTaken(metadata);
+        disks.SnapshotDone();
+        raft.SnapshotTaken(metadata);
         // Members that are a little behind are better served from the log, so it reaches back to the snapshot before.
-        TrimTo(core.IsAlone ? metadata.Index : _previousSnapshot);
+        TrimTo(status.IsAlone ? metadata.Index : _previousSnapshot);
         _previousSnapshot = metadata.Index;
     }
 
     /// <inheritdoc cref="Replica.SnapshotSoon"/>
     /// <remarks>A second call does not wait for the entries, so repeated calls cannot put it off for ever.</remarks>
-    public void TakeSoon() => (_snapshotAsked, _wanted) = (_snapshotAsked || _wanted is not null, core.Raft.Log.Commit);
+    public void TakeSoon() => (_snapshotAsked, _wanted) = (_snapshotAsked || _wanted is not null, raft.Log.Commit);
 
     /// <summary>The disk has become low, or roomy again. A low one needs a snapshot, so that its log can go.</summary>
     public void DiskLow(bool low)
     {
         _snapshotAsked |= low;
-        core.IsDiskLow = low;
+        disks.IsLow = low;
     }
 
     /// <summary>There was no space for a snapshot. Another one is tried later.</summary>
@@ -203,17 +206,17 @@ internal sealed class SnapshotDuty(
         if (IsSame(Inbound.Metadata, metadata))
         {
             Inbound.Drop();
-            core.Disks.ReceivingFailed(metadata.Index, lacksMemory: false);
-            core.Raft.SnapshotAborted();
-            core.RaftHasWork = true;
+            disks.ReceivingFailed(metadata.Index, lacksMemory: false);
+            raft.SnapshotAborted();
+            raftWork.IsPending = true;
         }
         else if (IsSame(_own, metadata))
         {
             AbandonOwnSnapshot();
             _own = null;
-            core.Disks.SnapshotFailed();
+            disks.SnapshotFailed();
             // Only further deletes can make the next one fit. The disk that this one has filled must not ask for it.
-            _snapshotAsked &= !core.IsDiskLow;
+            _snapshotAsked &= !disks.IsLow;
         }
     }
 
@@ -226,28 +229,28 @@ internal sealed class SnapshotDuty(
     {
         Feeds.CloseUnlessLeading();
         Inbound.GiveUpIfOvertaken();
-        if (core.IsHollow)
+        if (tree.IsHollow)
         {
             return;
         }
 
-        if (_wanted?.Value <= core.Machine.LastApplied)
+        if (_wanted?.Value <= tree.Machine.LastApplied)
         {
             (_snapshotAsked, _wanted) = (true, null);
         }
 
         OfferStored();
         RestartIfHarmful();
-        snapshots.Expect(TreeSnapshot.EstimateBytes(core.Machine));
-        bool busy = _own is not null || Inbound.Metadata is not null || core.Machine.IsCollecting;
-        if (!busy && core.IsDiskLow)
+        snapshots.Expect(TreeSnapshot.EstimateBytes(tree.Machine));
+        bool busy = _own is not null || Inbound.Metadata is not null || tree.Machine.IsCollecting;
+        if (!busy && disks.IsLow)
         {
             ShedCovered();
         }
 
-        if (!busy && core.Leads)
+        if (!busy && raft.Leads())
         {
-            Rescue(core.Disks.TakeStranded());
+            Rescue(disks.TakeStranded());
         }
 
         if (busy || !(_snapshotAsked || IsDue()))
@@ -256,10 +259,10 @@ internal sealed class SnapshotDuty(
         }
 
         _snapshotAsked = false;
-        var index = new LogIndex(core.Machine.LastApplied);
+        var index = new LogIndex(tree.Machine.LastApplied);
         if (snapshots.Latest?.Index == index)
         {
-            core.Disks.SnapshotDone();
+            disks.SnapshotDone();
             return;
         }
 
@@ -274,14 +277,14 @@ internal sealed class SnapshotDuty(
             TrimTo(_previousSnapshot);
         }
 
-        bool known = core.Raft.Log.TryGetTerm(index, out Term term);
+        bool known = raft.Log.TryGetTerm(index, out Term term);
         Invariant.Check(known);
-        _own = new SnapshotMetadata(index, term, core.Raft.ConfigurationAt(index).Encode());
+        _own = new SnapshotMetadata(index, term, raft.ConfigurationAt(index).Encode());
         _snapshotWriter = snapshots.Create(_own);
-        _snapshot = core.Machine.BeginSnapshot();
-        (_begunMs, _slices) = (core.Now.MonotonicMs, 0);
+        _snapshot = tree.Machine.BeginSnapshot();
+        (_begunMs, _slices) = (clock.Now.MonotonicMs, 0);
         _bytesSinceSnapshot = 0;
-        _last = (0, TreeSnapshot.EstimateBytes(core.Machine));
+        _last = (0, TreeSnapshot.EstimateBytes(tree.Machine));
     }
 
     /// <summary>Writes the next slice of the snapshot that is under way.</summary>
@@ -294,7 +297,7 @@ internal sealed class SnapshotDuty(
 
         _slices++;
         _chunk.Clear();
-        bool more = _snapshot!.NextSlice(_chunk, core.Options.SnapshotSliceZnodes, out ReadOnlyMemory<byte> rest);
+        bool more = _snapshot!.NextSlice(_chunk, options.SnapshotSliceZnodes, out ReadOnlyMemory<byte> rest);
         if (_chunk.Length > 0)
         {
             _snapshotWriter!.Write(_chunk.Written, rest);
@@ -330,7 +333,7 @@ internal sealed class SnapshotDuty(
     // Frees what the newest snapshot covers. A backup or a member that needs this log has time until the next snapshot.
     private void ShedCovered()
     {
-        if (!core.Raft.IsAnyBeforeSnapshot && snapshots.TryPrepare(out bool isIntact) && isIntact)
+        if (!raft.IsAnyBeforeSnapshot && snapshots.TryPrepare(out bool isIntact) && isIntact)
         {
             TrimTo(KeepFrom is { } first ? LogIndex.Min(first - 1, _previousSnapshot) : _previousSnapshot);
         }
@@ -339,47 +342,47 @@ internal sealed class SnapshotDuty(
     // These members have no room for the log that they lack. A snapshot may fit, at least once the tree has shrunk.
     private void Rescue(ReplicaId[] stranded)
     {
-        bool isOffered = core.Raft.Log.BaseIndex >= _previousSnapshot;
+        bool isOffered = raft.Log.BaseIndex >= _previousSnapshot;
         foreach (ReplicaId member in stranded)
         {
-            bool isBefore = core.Raft.MatchOf(member) < _previousSnapshot;
+            bool isBefore = raft.MatchOf(member) < _previousSnapshot;
             _snapshotAsked |= !isBefore || HasShrunk;
             if (isBefore && !isOffered)
             {
                 // The store keeps that log, for backups and in case the snapshot is damaged.
-                core.Raft.Compact(_previousSnapshot);
-                core.Raft.SnapshotUnavailable(member);
-                core.Raft.PeerUnreachable(member);
-                core.RaftHasWork = true;
+                raft.Compact(_previousSnapshot);
+                raft.SnapshotUnavailable(member);
+                raft.PeerUnreachable(member);
+                raftWork.IsPending = true;
             }
         }
     }
 
     private void TrimTo(LogIndex covered)
     {
-        if (KeepFrom is { } first && first <= covered && !core.IsDiskLow)
+        if (KeepFrom is { } first && first <= covered && !disks.IsLow)
         {
             covered = first - 1;
         }
 
-        core.Raft.Compact(covered);
-        log.TrimTo(covered, core.Machine.FeatureLevel >= FeatureLevels.Overwriting);
+        raft.Compact(covered);
+        log.TrimTo(covered, tree.Machine.FeatureLevel >= FeatureLevels.Overwriting);
     }
 
     private bool IsDue()
     {
-        long nowMs = core.Now.MonotonicMs;
-        long usual = Math.Max(core.Options.SnapshotLogBytes, _last.Bytes / 3 * 2);
-        int lowDiskMs = core.Disks.IsOutgrown && !core.Leads ? 0
-            : core.Disks.IsHalfSpent ? LowDiskSoonestMs : LowDiskEveryMs;
+        long nowMs = clock.Now.MonotonicMs;
+        long usual = Math.Max(options.SnapshotLogBytes, _last.Bytes / 3 * 2);
+        int lowDiskMs = disks.IsOutgrown && !raft.Leads() ? 0
+            : disks.IsHalfSpent ? LowDiskSoonestMs : LowDiskEveryMs;
         if (_bytesSinceSnapshot / MostLogGrowth >= usual
-            || (core.IsDiskLow && _bytesSinceSnapshot > 0 && nowMs - _begunMs >= lowDiskMs))
+            || (disks.IsLow && _bytesSinceSnapshot > 0 && nowMs - _begunMs >= lowDiskMs))
         {
             return true;
         }
 
         // A member that still lacks the last snapshot may have no memory for it.
-        if (_last.Bytes > 0 && nowMs - _begunMs >= LongestMs && HasShrunk && core.Raft.IsAnyBeforeSnapshot)
+        if (_last.Bytes > 0 && nowMs - _begunMs >= LongestMs && HasShrunk && raft.IsAnyBeforeSnapshot)
         {
             return true;
         }
@@ -387,17 +390,17 @@ internal sealed class SnapshotDuty(
         // A member that is still catching up serves sooner without a snapshot. And a leader's new snapshot would delete
         // the log that a member behind it needs.
         long share = Math.Min(1 + ((nowMs - _appliedMs) / QuietMs), LeastShare);
-        return core.CanServe && _bytesSinceSnapshot >= usual / share && !core.Raft.IsAnyBeforeSnapshot;
+        return status.CanServe && _bytesSinceSnapshot >= usual / share && !raft.IsAnyBeforeSnapshot;
     }
 
     private void Install(SnapshotMetadata metadata, CoordStateMachine received)
     {
         Invariant.Check(received.LastApplied == metadata.Index.Value);
-        core.RaftHasWork = true;
-        if (!core.Raft.SnapshotInstalled(metadata))
+        raftWork.IsPending = true;
+        if (!raft.SnapshotInstalled(metadata))
         {
             // The log has caught up. Without a state to apply it to, the snapshot is still the quickest way.
-            if (core.IsHollow && received.LastApplied >= core.Machine.LastApplied)
+            if (tree.IsHollow && received.LastApplied >= tree.Machine.LastApplied)
             {
                 _swap.Adopt(received);
             }
@@ -406,26 +409,26 @@ internal sealed class SnapshotDuty(
         }
 
         // Events for watches, and moves of sessions, were skipped. Clients arm their watches again when they reconnect.
-        if (!(Plants.Built && core.Has(ReplicaFaults.KeepClients)))
+        if (!(Plants.Built && options.Has(ReplicaFaults.KeepClients)))
         {
             gate.Close("this member was far behind and has caught up from a snapshot");
         }
 
         _swap.Adopt(received);
         _bytesSinceSnapshot = 0;
-        core.Disks.SnapshotDone();
+        disks.SnapshotDone();
         _previousSnapshot = _lastUnreadable = metadata.Index;
     }
 
     // As a leader, this member must send its newest snapshot, because the store deletes older ones.
     private void OfferStored()
     {
-        if (_stored is { } stored && stored.Index <= core.Raft.Log.Applied)
+        if (_stored is { } stored && stored.Index <= raft.Log.Applied)
         {
             _stored = null;
-            if (core.Raft.Log.TryGetTerm(stored.Index, out Term term) && term == stored.Term)
+            if (raft.Log.TryGetTerm(stored.Index, out Term term) && term == stored.Term)
             {
-                core.Raft.SnapshotTaken(stored);
+                raft.SnapshotTaken(stored);
             }
         }
     }
@@ -437,7 +440,7 @@ internal sealed class SnapshotDuty(
             return;
         }
 
-        if (machine.LastApplied == core.Machine.LastApplied)
+        if (machine.LastApplied == tree.Machine.LastApplied)
         {
             _swap.Adopt(machine);
         }
@@ -451,11 +454,11 @@ internal sealed class SnapshotDuty(
     // After a restore, a snapshot would keep the old state in memory. And a stuck one must not hold up the entries.
     private void RestartIfHarmful()
     {
-        _movedMs = core.IsSnapshotBehind && !IsSliceDue ? _movedMs : core.RanMs;
+        _movedMs = tree.IsSnapshotBehind && !IsSliceDue ? _movedMs : clock.RanMs;
         long patienceMs = StuckMs * Math.Max(
             1 << Math.Min(_restarts / RestartsPerDoubling, MostDoublings),
             (_snapshotWriter?.PendingBytes ?? 0) / MaxPendingBytes);
-        if (_snapshot is not null && (_snapshot != core.Machine.RunningSnapshot || core.RanMs - _movedMs > patienceMs))
+        if (_snapshot is not null && (_snapshot != tree.Machine.RunningSnapshot || clock.RanMs - _movedMs > patienceMs))
         {
             AbandonOwnSnapshot();
             _restarts++;

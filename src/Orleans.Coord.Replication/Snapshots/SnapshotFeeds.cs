@@ -3,7 +3,8 @@ using Orleans.Coord.Consensus;
 namespace Orleans.Coord.Replication;
 
 /// <summary>Gives the consensus core the pieces of snapshots that it wants for members that are far behind.</summary>
-internal sealed class SnapshotFeeds(ReplicaCore core, PeerLinks links, ISnapshotStore snapshots)
+internal sealed class SnapshotFeeds(
+    ReplicaOptions options, RaftNode raft, RaftWork raftWork, PeerLinks links, ISnapshotStore snapshots)
 {
     private readonly Dictionary<ReplicaId, SnapshotFeed> _feeds = [];
 
@@ -24,13 +25,13 @@ internal sealed class SnapshotFeeds(ReplicaCore core, PeerLinks links, ISnapshot
 
         if (WantsTurn && _wanted.RemoveAll(TryAnswer) > 0)
         {
-            core.RaftHasWork = true;
+            raftWork.IsPending = true;
         }
     }
 
     public void CloseUnlessLeading()
     {
-        if (core.Leads || _feeds.Count == 0)
+        if (raft.Leads() || _feeds.Count == 0)
         {
             return;
         }
@@ -46,7 +47,7 @@ internal sealed class SnapshotFeeds(ReplicaCore core, PeerLinks links, ISnapshot
             SnapshotFeed feed = FeedFor(read);
             if (feed.TryMoveTo(read.Offset))
             {
-                core.Raft.SupplySnapshotChunk(read, feed.Chunk, feed.IsLast);
+                raft.SupplySnapshotChunk(read, feed.Chunk, feed.IsLast);
                 return true;
             }
 
@@ -64,7 +65,7 @@ internal sealed class SnapshotFeeds(ReplicaCore core, PeerLinks links, ISnapshot
         }
 
         Close(read.To);
-        core.Raft.SnapshotUnavailable(read.To);
+        raft.SnapshotUnavailable(read.To);
         return true;
     }
 
@@ -79,7 +80,7 @@ internal sealed class SnapshotFeeds(ReplicaCore core, PeerLinks links, ISnapshot
         Close(read.To);
         return _feeds[read.To] = new SnapshotFeed(
             read.Snapshot.Index, snapshots.ReadChunks(read.Snapshot).GetEnumerator(),
-            core.Options.Raft.SnapshotChunkBytes);
+            options.Raft.SnapshotChunkBytes);
     }
 
     private void Close(ReplicaId member)

@@ -8,7 +8,8 @@ namespace Orleans.Coord.Replication;
 /// first. If the snapshot then fails, this rebuilds the old state from the disk, in short steps.
 /// </summary>
 internal sealed class StateSwap(
-    ReplicaCore core, ILogStore log, ISnapshotStore snapshots, ServiceGate gate, LocalSessions local)
+    ReplicaOptions options, RaftNode raft, RaftWork raftWork, CurrentTree tree, ReplicaTime clock, ReplicaStatus status,
+    ILogStore log, ISnapshotStore snapshots, ServiceGate gate, LocalSessions local)
 {
     private const int BatchBytes = 1 << 20;
     private const int RetryMs = 1000;
@@ -26,11 +27,11 @@ internal sealed class StateSwap(
     public SnapshotMetadata? Base { get; private set; }
 
     /// <summary>Whether the state is dropped, and <see cref="Rebuild"/> may run now.</summary>
-    public bool IsDue => core.IsHollow && core.RanMs >= _retryAtMs;
+    public bool IsDue => tree.IsHollow && clock.RanMs >= _retryAtMs;
 
     /// <summary>Whether the dropped state is needed again, after so long without a chunk.</summary>
-    public bool IsNeeded(long silentMs) => core.IsHollow && (core.Leads || core.Raft.Log.Commit > _commit
-        || (core.Leader == ReplicaId.None && silentMs > LeaderlessSilenceMs));
+    public bool IsNeeded(long silentMs) => tree.IsHollow && (raft.Leads() || raft.Log.Commit > _commit
+        || (status.Leader == ReplicaId.None && silentMs > LeaderlessSilenceMs));
 
     /// <summary>A chunk has arrived. Drops the old state if both do not fit. A small one stays longer.</summary>
     /// <param name="snapshot">The leader's snapshot.</param>
@@ -38,12 +39,12 @@ internal sealed class StateSwap(
     public void MakeRoom(SnapshotMetadata snapshot, long? peakBytes)
     {
         Cancel();
-        _commit = LogIndex.Min(core.Raft.Log.Commit, snapshot.Index - 1);
-        (long bytes, long most) = (core.Machine.StateBytes, core.Options.SnapshotMemoryBytes);
-        if (!core.IsHollow && bytes + peakBytes > (bytes > most / 4 ? most : core.Options.MaxInboundStateBytes))
+        _commit = LogIndex.Min(raft.Log.Commit, snapshot.Index - 1);
+        (long bytes, long most) = (tree.Machine.StateBytes, options.SnapshotMemoryBytes);
+        if (!tree.IsHollow && bytes + peakBytes > (bytes > most / 4 ? most : options.MaxInboundStateBytes))
         {
             gate.Close("this member is far behind and needs its memory for a snapshot");
-            (core.Machine, core.IsHollow) = (HollowState.Of(core.Machine), true);
+            (tree.Machine, tree.IsHollow) = (HollowState.Of(tree.Machine), true);
         }
     }
 
@@ -51,8 +52,8 @@ internal sealed class StateSwap(
     public void Adopt(CoordStateMachine machine)
     {
         Cancel();
-        long before = core.Machine.LastApplied;
-        (core.Machine, core.IsHollow, core.RaftHasWork) = (machine, false, true);
+        long before = tree.Machine.LastApplied;
+        (tree.Machine, tree.IsHollow, raftWork.IsPending) = (machine, false, true);
         if (machine.LastApplied > before)
         {
             local.SkippedAfter(before);
@@ -79,7 +80,7 @@ internal sealed class StateSwap(
         {
             // No descriptor is free, or a newer snapshot has just replaced this one.
             Cancel();
-            _retryAtMs = core.RanMs + RetryMs;
+            _retryAtMs = clock.RanMs + RetryMs;
             return null;
         }
     }
@@ -107,13 +108,13 @@ internal sealed class StateSwap(
 
         var result = new ApplyResult();
         long work = 0;
-        TreeLoader.Limit(machine, core.Options);
-        while (machine.LastApplied < core.Machine.LastApplied)
+        TreeLoader.Limit(machine, options);
+        while (machine.LastApplied < tree.Machine.LastApplied)
         {
             foreach (Entry entry in ReadFrom(new LogIndex(machine.LastApplied + 1)))
             {
                 machine = EntryReplay.Apply(machine, entry, result);
-                if ((work += result.Work) >= core.Options.ApplyWork)
+                if ((work += result.Work) >= options.ApplyWork)
                 {
                     work = 0;
                     yield return null;
@@ -122,7 +123,7 @@ internal sealed class StateSwap(
         }
 
         // A restore may have replaced the object.
-        yield return TreeLoader.Limit(machine, core.Options);
+        yield return TreeLoader.Limit(machine, options);
     }
 
     private List<Entry> ReadFrom(LogIndex first)
@@ -135,7 +136,7 @@ internal sealed class StateSwap(
         }
 
         List<Entry> entries = [];
-        log.Read(first, new LogIndex(core.Machine.LastApplied), BatchBytes, entries);
+        log.Read(first, new LogIndex(tree.Machine.LastApplied), BatchBytes, entries);
         return entries;
     }
 }

@@ -79,12 +79,14 @@ public sealed class ClientPartsTests
     {
         PartsOfOne parts = PartsOfOne.Leader();
         var leases = new SessionLeases(100);
-        var heartbeats = new Heartbeats(parts.Core, parts.Links, parts.Table, leases, firstBatch: 7);
-        leases.Grant(5, 0, 1_000, parts.Core.Now.MonotonicMs);
+        var heartbeats = new Heartbeats(
+            parts.Options, parts.Raft, parts.RaftWork, parts.Tree, parts.Clock, parts.Status, parts.Tickets, parts.Lag,
+            parts.Links, parts.Table, leases, firstBatch: 7);
+        leases.Grant(5, 0, 1_000, parts.Clock.Now.MonotonicMs);
         parts.Pass(600);
         heartbeats.TakeTouches(PartsOfOne.Other, (byte[])[.. Number(3), .. Number(5), .. Number(6)]);
-        Assert.Equal(1_000, leases.Remaining(5, parts.Core.Now.MonotonicMs));
-        Assert.Null(leases.Remaining(6, parts.Core.Now.MonotonicMs));
+        Assert.Equal(1_000, leases.Remaining(5, parts.Clock.Now.MonotonicMs));
+        Assert.Null(leases.Remaining(6, parts.Clock.Now.MonotonicMs));
         // Its tree has neither session. It says so at once, but the acknowledgement waits for the quorum.
         Assert.Equal((byte)EnvelopeKind.Ended, Assert.Single(parts.Sent).Bytes[0]);
         parts.Sent.Clear();
@@ -129,12 +131,12 @@ public sealed class ClientPartsTests
 
         // While the leader is heard, clients have two thirds of their time-out. Without one, they lose less time.
         Assert.Equal(session.Request.TimeoutMs * 2 / 3, patience, 10.0);
-        parts.Core.Leader = ReplicaId.None;
+        parts.Status.Leader = ReplicaId.None;
         heartbeats.BeginVouching();
-        parts.Pass(parts.Core.Options.MinSessionTimeoutMs / 2);
+        parts.Pass(parts.Options.MinSessionTimeoutMs / 2);
         Assert.True(heartbeats.IsCutOff());
         heartbeats.BeginVouching();
-        parts.Pass((parts.Core.Options.MinSessionTimeoutMs / 3) - 20);
+        parts.Pass((parts.Options.MinSessionTimeoutMs / 3) - 20);
         Assert.False(heartbeats.IsCutOff());
     }
 
@@ -142,7 +144,7 @@ public sealed class ClientPartsTests
     public void A_question_is_answered_to_who_asked_it_and_to_nobody_who_is_gone()
     {
         PartsOfOne parts = PartsOfOne.Leader();
-        var barriers = new Barriers(parts.Core);
+        var barriers = new Barriers(parts.Raft, parts.RaftWork, parts.Clock);
         (ClientSession session, PartClient client) = parts.Join();
         Assert.True(barriers.TryAsk(session, 1));
         Assert.True(barriers.TryAsk(session, 2));
@@ -310,15 +312,17 @@ public sealed class ClientPartsTests
     {
         var parts = PartsOfOne.Follower();
         (ClientSession session, PartClient client) = parts.Join();
-        parts.Core.Machine.Watches.Origins = parts.Table.OriginOf;
+        parts.Tree.Machine.Watches.Origins = parts.Table.OriginOf;
 
-        parts.Core.Machine = new();
+        parts.Tree.Machine = new();
 
-        Assert.Equal(client.RemoteEndPoint.Address, parts.Core.Machine.Watches.Origins?.Invoke(session.Id));
+        Assert.Equal(client.RemoteEndPoint.Address, parts.Tree.Machine.Watches.Origins?.Invoke(session.Id));
     }
 
     private static Heartbeats HeartbeatsOf(PartsOfOne parts) =>
-        new(parts.Core, parts.Links, parts.Table, new SessionLeases(1000), firstBatch: 7);
+        new(
+            parts.Options, parts.Raft, parts.RaftWork, parts.Tree, parts.Clock, parts.Status, parts.Tickets, parts.Lag,
+            parts.Links, parts.Table, new SessionLeases(1000), firstBatch: 7);
 
     private static byte[] Number(long value)
     {

@@ -20,14 +20,34 @@ internal sealed class PartsOfOne : IPeerTransport
             Snapshot = new SnapshotMetadata(default, default, QuorumConfig.Create(group).Encode()),
             ReadEntries = _store.Read,
         };
-        Core = new ReplicaCore(
-            options with { Id = Me, Voters = group }, new RaftNode(start, options.Raft, new SplitMix64(1)),
-            new CoordStateMachine(), this, firstTicket: 100, new TurnTime(1_600_000_000_000, 1_000));
-        Links = new PeerLinks(Core);
-        Table = new ClientTable(Core, new WriteWindow(1, Core.Pace), new ReplyRoom(new ClientBudgets(0, 0)));
+        Options = options with { Id = Me, Voters = group };
+        Raft = new RaftNode(start, options.Raft, new SplitMix64(1));
+        Tree = new CurrentTree(new CoordStateMachine(), Options);
+        Clock = new ReplicaTime(Raft, Tree) { Now = new TurnTime(1_600_000_000_000, 1_000) };
+        Status = new ReplicaStatus(Raft, isAlone: false);
+        Lag = new Lag(Tree, Clock);
+        var pace = new GroupPace(Options, Raft, Tree, Clock, Status, Counters, Lag);
+        Links = new PeerLinks(Options, Raft, Tree, Clock, Tickets, this);
+        Table = new ClientTable(Options, Tree, Clock, new WriteWindow(1, pace), new ReplyRoom(new ClientBudgets(0, 0)));
     }
 
-    public ReplicaCore Core { get; }
+    public ReplicaOptions Options { get; }
+
+    public RaftNode Raft { get; }
+
+    public RaftWork RaftWork { get; } = new();
+
+    public CurrentTree Tree { get; }
+
+    public ReplicaTime Clock { get; }
+
+    public ReplicaStatus Status { get; }
+
+    public ReplicaCounters Counters { get; } = new();
+
+    public Tickets Tickets { get; } = new(100);
+
+    public Lag Lag { get; }
 
     public PeerLinks Links { get; }
 
@@ -39,8 +59,8 @@ internal sealed class PartsOfOne : IPeerTransport
     public static PartsOfOne Follower(ReplicaOptions? options = null)
     {
         var parts = new PartsOfOne(3, options ?? TestSilo.DefaultOptions);
-        parts.Core.Leader = Other;
-        parts.Core.CanServe = true;
+        parts.Status.Leader = Other;
+        parts.Status.CanServe = true;
         return parts;
     }
 
@@ -49,8 +69,8 @@ internal sealed class PartsOfOne : IPeerTransport
     {
         var parts = new PartsOfOne(1, options ?? TestSilo.DefaultOptions);
         parts.RunRaft();
-        parts.Core.Leader = Me;
-        Assert.True(parts.Core.Leads && parts.Core.Raft.HasCommittedInTerm);
+        parts.Status.Leader = Me;
+        Assert.True(parts.Raft.Leads() && parts.Raft.HasCommittedInTerm);
         return parts;
     }
 
@@ -60,7 +80,7 @@ internal sealed class PartsOfOne : IPeerTransport
         var answers = new List<ReadState>();
         for (long token = -1; token != 0;)
         {
-            Ready ready = Core.Raft.TakeReady();
+            Ready ready = Raft.TakeReady();
             token = ready.Token;
             answers.AddRange(ready.ReadStates);
             if (token != 0)
@@ -71,14 +91,14 @@ internal sealed class PartsOfOne : IPeerTransport
             if (!ready.Committed.IsEmpty)
             {
                 LogIndex last = ready.Committed.Last;
-                Core.Machine.Advance(last.Value);
-                Core.Raft.Applied(last);
+                Tree.Machine.Advance(last.Value);
+                Raft.Applied(last);
             }
 
             _store.Sync();
             if (token != 0)
             {
-                Core.Raft.Persisted(token);
+                Raft.Persisted(token);
             }
         }
 
@@ -87,8 +107,8 @@ internal sealed class PartsOfOne : IPeerTransport
 
     public void Pass(long ms)
     {
-        Core.Now = new TurnTime(Core.Now.WallMs + ms, Core.Now.MonotonicMs + ms);
-        Core.RanMs += ms;
+        Clock.Now = new TurnTime(Clock.Now.WallMs + ms, Clock.Now.MonotonicMs + ms);
+        Clock.RanMs += ms;
     }
 
     /// <summary>A client with a session that is served.</summary>

@@ -42,7 +42,7 @@ public sealed class PeerPartsTests
     public void Writes_of_a_turn_are_forwarded_to_the_leader_in_their_order()
     {
         PartsOfOne parts = PartsOfOne.Follower();
-        var forwarding = new Forwarding(parts.Core, parts.Links);
+        var forwarding = new Forwarding(parts.Options, parts.Tree, parts.Status, parts.Links);
         Assert.True(forwarding.TryForward([1]));
         Assert.True(forwarding.TryForward([2, 2]));
         Assert.Empty(parts.Sent);
@@ -59,10 +59,10 @@ public sealed class PeerPartsTests
     public void Nothing_is_forwarded_to_nobody_or_to_oneself()
     {
         PartsOfOne parts = PartsOfOne.Follower();
-        var forwarding = new Forwarding(parts.Core, parts.Links);
-        parts.Core.Leader = ReplicaId.None;
+        var forwarding = new Forwarding(parts.Options, parts.Tree, parts.Status, parts.Links);
+        parts.Status.Leader = ReplicaId.None;
         Assert.False(forwarding.TryForward([1]));
-        parts.Core.Leader = PartsOfOne.Me;
+        parts.Status.Leader = PartsOfOne.Me;
         Assert.False(forwarding.TryForward([1]));
     }
 
@@ -70,7 +70,7 @@ public sealed class PeerPartsTests
     public void What_a_turn_forwards_is_bounded_and_a_new_leader_gets_none_of_the_old_ones()
     {
         PartsOfOne parts = PartsOfOne.Follower();
-        var forwarding = new Forwarding(parts.Core, parts.Links);
+        var forwarding = new Forwarding(parts.Options, parts.Tree, parts.Status, parts.Links);
         byte[] large = new byte[1 << 20];
         int taken = 0;
         while (forwarding.TryForward(large))
@@ -92,9 +92,11 @@ public sealed class PeerPartsTests
     {
         PartsOfOne parts = PartsOfOne.Follower();
         var heartbeats = new Heartbeats(
-            parts.Core, parts.Links, parts.Table, new SessionLeases(1000), firstBatch: 7);
-        var joining = new Joining(parts.Core, heartbeats);
-        ulong first = parts.Core.NextTicket() + 1;
+            parts.Options, parts.Raft, parts.RaftWork, parts.Tree, parts.Clock, parts.Status, parts.Tickets, parts.Lag,
+            parts.Links, parts.Table, new SessionLeases(1000), firstBatch: 7);
+        var joining = new Joining(
+            parts.Raft, parts.RaftWork, parts.Tree, parts.Clock, parts.Tickets, parts.Lag, heartbeats);
+        ulong first = parts.Tickets.Next() + 1;
         joining.Ask();
         joining.Ask();
         Assert.False(joining.TryPass(first + 1));
@@ -112,15 +114,15 @@ public sealed class PeerPartsTests
     public void The_group_writes_at_the_level_that_its_slowest_member_knows()
     {
         PartsOfOne parts = PartsOfOne.Leader();
-        var features = new FeatureAgreement(parts.Core, parts.Links);
-        Assert.Equal(parts.Core.Machine.FeatureLevel, features.LevelToPropose());
+        var features = new FeatureAgreement(parts.Options, parts.Raft, parts.Tree, parts.Links);
+        Assert.Equal(parts.Tree.Machine.FeatureLevel, features.LevelToPropose());
         features.BeginTerm();
 
         // A group without a past waits for nobody.
-        Assert.Equal(parts.Core.Options.FeatureLevel, features.LevelToPropose());
+        Assert.Equal(parts.Options.FeatureLevel, features.LevelToPropose());
         Assert.Throws<Tree.FeatureLevelException>(
-            () => features.RequireKnown(5, (byte)(parts.Core.Options.FeatureLevel + 1)));
-        features.RequireKnown(5, parts.Core.Options.FeatureLevel);
+            () => features.RequireKnown(5, (byte)(parts.Options.FeatureLevel + 1)));
+        features.RequireKnown(5, parts.Options.FeatureLevel);
     }
 
     [Fact]

@@ -50,8 +50,9 @@ public sealed class PeerPartsTests
         (ReplicaId to, byte[] bytes) = Assert.Single(parts.Sent);
         var reader = new JuteReader(bytes.AsSpan(2));
         Assert.Equal((PartsOfOne.Other, (byte)EnvelopeKind.Forward), (to, bytes[0]));
-        Assert.Equal([1], reader.ReadBuffer().ToArray());
-        Assert.Equal([2, 2], reader.ReadBuffer().ToArray());
+        // The upper half of a command's first byte is the group's feature level, which is 1 here.
+        Assert.Equal([0x11], reader.ReadBuffer().ToArray());
+        Assert.Equal([0x12, 2], reader.ReadBuffer().ToArray());
         Assert.True(reader.Rest.IsEmpty);
     }
 

@@ -100,7 +100,8 @@ internal static partial class GatewayLog
         "Refused a request of the client {Client}: {Reason}. Make it request less, or see the limit in docs/LIMITS.md")]
     public static partial void RequestRefused(this ILogger logger, IPEndPoint client, string reason);
 
-    [LoggerMessage(570, LogLevel.Warning, "The client {Client} was not served, because {Reason}")]
+    [LoggerMessage(
+        570, LogLevel.Warning, "The client {Client} was not served. It does not fit this silo, because {Reason}")]
     public static partial void Mismatch(this ILogger logger, IPEndPoint client, string reason);
 
     [LoggerMessage(116, LogLevel.Debug, "Answered {Word} to {Client}")]

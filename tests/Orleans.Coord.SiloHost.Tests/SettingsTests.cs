@@ -19,6 +19,10 @@ public sealed partial class SettingsTests
         { "GrainClientPort", "30000" },
         { "RemoveObserversAfterMs", "60000" },
         { "LinkPort", "2888" },
+        { "Zone", "east" },
+        { "NamespaceMemoryBytes", "1073741824" },
+        { "NamespacePortOffset", "10" },
+        { "HealAfterMs", "60000" },
         { "Members", "1=127.0.0.1:2888" },
         { "EnsembleName", "mine" },
     };

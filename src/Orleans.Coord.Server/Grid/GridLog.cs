@@ -19,8 +19,8 @@ internal static partial class GridLog
 
     [LoggerMessage(
         663, LogLevel.Error,
-        "Member {Member} of namespace {Name} does not run: {Reason} The other namespaces are not affected. `coord "
-        + "namespace show` tells whether a successor is being built")]
+        "Member {Member} of namespace {Name} does not run. The other namespaces are not affected, and `coord "
+        + "namespace show` tells whether a successor is being built. The cause: {Reason}")]
     public static partial void NotRunning(ILogger logger, int member, string name, string reason);
 
     [LoggerMessage(

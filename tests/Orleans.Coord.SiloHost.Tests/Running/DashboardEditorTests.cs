@@ -45,7 +45,7 @@ public sealed class DashboardEditorTests(DashboardEditorTests.OneSilo fixture)
     }
 
     [Fact]
-    public async Task Children_whose_names_are_too_long_to_be_sent_are_only_counted()
+    public async Task Children_whose_names_exceed_one_frame_are_all_listed()
     {
         const int Children = 180;
         JsonObject create = new() { ["action"] = "create" };
@@ -54,15 +54,18 @@ public sealed class DashboardEditorTests(DashboardEditorTests.OneSilo fixture)
         for (int i = 0; i < Children; i++)
         {
             Assert.Equal("Ok", (await ChangeAsync($"/wide/{i}{longName}", create)).Code);
-            if (i == 0)
-            {
-                Assert.Single((JsonArray)(await ReadAsync("/wide"))["children"]!);
-            }
         }
 
-        JsonNode wide = await ReadAsync("/wide");
-        Assert.Equal((true, Children), ((bool)wide["too_many_children"]!, (int)wide["stat"]!["children"]!));
-        Assert.Null(wide["children"]);
+        int listed = 0;
+        for (string? after = ""; after is not null;)
+        {
+            JsonNode page = JsonNode.Parse(
+                (await _silo.AskAdminAsync(1, "/dashboard/api/children?path=/wide&after=" + after)).Text)!;
+            listed += page["names"]!.AsArray().Count;
+            after = (string?)page["next"];
+        }
+
+        Assert.Equal(Children, listed);
     }
 
     [Theory]
@@ -75,7 +78,7 @@ public sealed class DashboardEditorTests(DashboardEditorTests.OneSilo fixture)
         const string Create = """{"action": "create"}""";
         Assert.Equal(
             status, (await _silo.AskAdminAsync(1, "/dashboard/api/znode?path=/never", Create, (header, value))).Status);
-        Assert.Equal("There is no such znode", (string?)(await ReadAsync("/never"))["error"]);
+        Assert.Equal("There is no such znode.", (string?)(await ReadAsync("/never"))["error"]);
     }
 
     [Theory]

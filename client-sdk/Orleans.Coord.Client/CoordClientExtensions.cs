@@ -91,6 +91,11 @@ public static class CoordClientExtensions
         this ICoordClient client, string path, long sinceZxid, CancellationToken cancellationToken) =>
         Of(client).ReadChangesAsync(path, sinceZxid, WatchScope.Subtree, cancellationToken);
 
+    /// <inheritdoc cref="ICoordClient.GetChildrenPageAsync"/>
+    public static Task<ZnodeChildrenPage> GetChildrenPageAsync(
+        this ICoordClient client, string path, CancellationToken cancellationToken) =>
+        Of(client).GetChildrenPageAsync(path, after: null, cancellationToken: cancellationToken);
+
     /// <inheritdoc cref="ICoordClient.GetEphemeralsAsync"/>
     public static Task<IReadOnlyList<string>> GetEphemeralsAsync(
         this ICoordClient client, CancellationToken cancellationToken) =>

@@ -37,7 +37,8 @@ public sealed partial class DocsTests
     [Fact]
     public void Every_link_to_a_file_leads_to_one() =>
         Assert.All(
-            Documents.SelectMany(f => Link().Matches(File.ReadAllText(f)).Select(m => (File: f, m.Groups[1].Value))),
+            Documents.SelectMany(f => Link().Matches(Code().Replace(File.ReadAllText(f), ""))
+                .Select(m => (File: f, m.Groups[1].Value))),
             link => Assert.True(
                 Path.Exists(Path.Combine(Path.GetDirectoryName(link.File)!, link.Value)),
                 $"{Path.GetRelativePath(Repository.Root, link.File)} links to {link.Value}"));
@@ -116,6 +117,9 @@ public sealed partial class DocsTests
 
     [GeneratedRegex(@"\]\((?!\w+:|#)([^)#\s]+)(?:#[^)\s]*)?\)")]
     private static partial Regex Link();
+
+    [GeneratedRegex("`[^`\n]+`")]
+    private static partial Regex Code();
 
     [GeneratedRegex(@"`(?<type>\w+Tests)\.(?<method>\w+)`")]
     private static partial Regex NamedTest();

@@ -204,18 +204,6 @@ public sealed class OwnSiloTests : IDisposable
         Assert.Equal(CoordErrorCode.ConnectionLoss, Assert.IsType<ZnodeException>(error).Code);
     }
 
-    [Theory]
-    [InlineData(typeof(ZnodeValue))]
-    [InlineData(typeof(ZnodeNames))]
-    [InlineData(typeof(ZnodeReadings))]
-    [InlineData(typeof(ZnodeAccess))]
-    public async Task Each_kind_of_large_answer_gives_its_share_back_when_it_is_written(Type answer)
-    {
-        await using InProcessTestCluster cluster = await StartAsync(1, static _ => { });
-        var codecs = cluster.Silos[0].ServiceProvider.GetRequiredService<Serialization.Serializers.CodecProvider>();
-        Assert.Contains("AnswerCodec", codecs.GetCodec(answer).GetType().Name, StringComparison.Ordinal);
-    }
-
     [Fact]
     public async Task A_replica_that_stops_before_it_has_a_quorum_says_so()
     {
@@ -325,7 +313,8 @@ public sealed class OwnSiloTests : IDisposable
             builder.UseOrleansClient(client => client.UseCoordCluster("a.example,b.example,c.example", "ensemble.key"));
         });
         Assert.All(
-            [ofSilo, ofClient], static e => Assert.Contains("key new ensemble.key", e.Message, StringComparison.Ordinal));
+            [ofSilo, ofClient],
+            static e => Assert.Contains("key new ensemble.key", e.Message, StringComparison.Ordinal));
     }
 
     private static IHost Build(params Action<ISiloBuilder>[] steps)

@@ -40,6 +40,11 @@ public sealed class SeedTests(ITestOutputHelper output)
         Assert.True(repeats > Seeds * 5 && changes > Seeds * 20 && lost > Seeds);
     }
 
+    // A snapshot ends a local session whose first write is under way.
+    [Theory]
+    [InlineData(3645)]
+    public void A_seed_that_once_failed_is_clean(ulong seed) => Assert.Null(SimRun.Once(seed).Failure);
+
     [Fact]
     public void Hostile_clients_harm_nobody_and_meet_every_limit()
     {

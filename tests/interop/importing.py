@@ -163,7 +163,7 @@ def test_refused(source):
     target = new_silo()
     printed = run_import("--from", source.server.address, "--data", str(target.data), expect=1)
     assert "/app/secret" in printed and "/app/masked" in printed and "--auth" in printed, printed
-    assert Path(f"{target.data}.import").stat().st_mode & 0o007 == 0
+    assert (target.data / ".import").stat().st_mode & 0o007 == 0
     printed = run("import", "--from", source.server.address, "--data", str(target.data), COORD_AUTH="super:test")
     assert "continuing" in printed, printed
     return check(source, target)

@@ -12,7 +12,7 @@ internal sealed class ClientsAhead(RaftNode raft, CurrentTree tree, ReplicaTime 
     private const int MaxRemembered = 1024;
 
     // The clients' zxids that were reported lately. A client retries several times a second.
-    private readonly HashSet<long> _reported = [];
+    private readonly HashSet<long> _reported = new(IdComparer.Instance);
     private long _forgetMs = long.MinValue;
 
     /// <summary>Closes the connection.</summary>

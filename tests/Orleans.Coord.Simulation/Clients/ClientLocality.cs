@@ -1,4 +1,5 @@
 using Orleans.Coord.Jute;
+using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Simulation;
 
@@ -13,6 +14,8 @@ internal sealed class ClientLocality
     private readonly bool _readsFirst;
     private long _writesFromUs;
     private SimProcess? _home;
+    private CoordStateMachine? _homeState;
+    private long _homeConfigZxid;
 
     public ClientLocality(SimClient client)
     {
@@ -30,7 +33,8 @@ internal sealed class ClientLocality
     public bool IsLost => MayBeLocal && _home is { IsAlive: false };
 
     /// <summary>Whether that member, in the life in which it gave the session, must still know it.</summary>
-    public bool MustBeKnownTo(SimProcess process) => process == _home && _client.Believes && !_client.SaidGoodbye;
+    public bool MustBeKnownTo(SimProcess process) =>
+        process == _home && _client.Believes && !_client.SaidGoodbye && !IsEndedBySnapshot(process.Replica.Machine);
 
     private bool OnlyReads => _client.NowUs < _writesFromUs && !_client.World.IsHealed;
 
@@ -38,6 +42,7 @@ internal sealed class ClientLocality
     public void Begin(SimProcess process)
     {
         _home = process;
+        (_homeState, _homeConfigZxid) = (process.Replica.Machine, process.Replica.Machine.ConfigZxid);
         IsKnownToAll = false;
         _writesFromUs = _client.NowUs + (_readsFirst ? _client.Extras.Below(_client.TimeoutMs * 1000) : 0);
         if (!OnlyReads)
@@ -71,6 +76,11 @@ internal sealed class ClientLocality
     /// <summary>A request was answered.</summary>
     public void OnAnswered(SimRequest request, CoordErrorCode code) =>
         IsKnownToAll |= request.IsWrite && code != CoordErrorCode.SystemError;
+
+    // A member that installs a snapshot never sees the entries before it. They may have ended a session whose first
+    // write was under way, or restored the tree, which looks like a change of members. So it ends such local sessions.
+    private bool IsEndedBySnapshot(CoordStateMachine state) =>
+        state != _homeState && (_writesFromUs == 0 || state.ConfigZxid != _homeConfigZxid);
 
     private void MakeFolders()
     {

@@ -6,8 +6,8 @@ namespace Orleans.Coord.Cli;
 internal static class ConsoleText
 {
     /// <summary>
-    /// Reads and writes UTF-8 wherever a stream is a file or a pipe, and on the console of Windows. By default .NET uses
-    /// the locale's encoding or the console's code page, and writes a question mark for each character that it lacks.
+    /// Reads and writes UTF-8 wherever a stream is a file or a pipe, and on the console of Windows. By default .NET
+    /// uses the locale's encoding or the console's code page, and writes a question mark for a character that it lacks.
     /// </summary>
     public static void UseUtf8()
     {

@@ -1,4 +1,5 @@
 using Orleans.Coord.Consensus;
+using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Replication;
 

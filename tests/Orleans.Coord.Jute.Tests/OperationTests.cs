@@ -11,6 +11,7 @@ public sealed class OperationTests
         OpCode.CreateSession, OpCode.Reconfig, OpCode.Auth, OpCode.Sasl, OpCode.SetWatches, OpCode.SetWatches2,
         OpCode.GetChanges, OpCode.GetTurn, OpCode.TransferLeadership, OpCode.EndSession,
         OpCode.Traced,
+        OpCode.ListPage,
     ];
 
     public static TheoryData<OpCode> Operations => [.. Operation.All.Select(row => row.Code)];

@@ -51,7 +51,7 @@ public sealed class PlantedBugTests
         { PlantedBug.DropHardState, 19 },
         { PlantedBug.TrimUncovered, 3 },
         { PlantedBug.TrustOldCopy, 64 },
-        { PlantedBug.KeepOlder, 7876 },
+        { PlantedBug.KeepOlder, 6831 },
     };
 
     [Theory]

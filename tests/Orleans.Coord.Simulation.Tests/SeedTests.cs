@@ -40,10 +40,11 @@ public sealed class SeedTests(ITestOutputHelper output)
         Assert.True(repeats > Seeds * 5 && changes > Seeds * 20 && lost > Seeds);
     }
 
-    // A snapshot ends a local session whose first write is under way.
     [Theory]
-    [InlineData(3645)]
-    public void A_seed_that_once_failed_is_clean(ulong seed) => Assert.Null(SimRun.Once(seed).Failure);
+    [InlineData(3645, false)] // A snapshot ends a local session whose first write is under way.
+    [InlineData(248, true)] // One reply with past changes is larger than the tiny budget for replies.
+    public void A_seed_that_once_failed_is_clean(ulong seed, bool hostile) =>
+        Assert.Null(SimRun.Once(seed, hostile: hostile).Failure);
 
     [Fact]
     public void Hostile_clients_harm_nobody_and_meet_every_limit()

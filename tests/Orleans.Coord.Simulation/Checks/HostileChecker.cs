@@ -125,9 +125,11 @@ internal sealed class HostileChecker
             Unmet.Remove(SimHostile.TurnWork);
         }
 
-        // The last reply may overdraw the budget, and so may what the last entry sends.
+        // The last reply may overdraw the budget, and so may what the last entry sends. A reply with past changes has
+        // a limit of its own, which is not made tiny.
+        int lastReply = Math.Max(SimOptions.TinyReplyBytes, process.LongestOrdinaryReply);
         Unless(
-            process.Budgets.Replies.Bytes <= 3 * SimOptions.TinyReplyBytes,
+            process.Budgets.Replies.Bytes <= (2 * SimOptions.TinyReplyBytes) + lastReply,
             $"member {process.Id} holds {process.Budgets.Replies.Bytes} bytes of replies");
 
         // A full store, and then an equal share of it for each; and each may go beyond its share once.

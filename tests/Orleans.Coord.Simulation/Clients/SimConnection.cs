@@ -135,6 +135,10 @@ internal sealed class SimConnection(SimWorld world, ISimClient client, SimProces
             {
                 HostileChecker.OnOutput(bytes);
             }
+            else
+            {
+                process.LongestOrdinaryReply = Math.Max(process.LongestOrdinaryReply, LongestFrame(bytes));
+            }
 
             Down(() =>
             {
@@ -161,6 +165,19 @@ internal sealed class SimConnection(SimWorld world, ISimClient client, SimProces
     private static ConnectionWindow WindowOf(bool isHostile) => isHostile
         ? new(RequestBytes: 4_000, Requests: 100, ReplyBytes: 16_000, FreeBytes: 200)
         : new(RequestBytes: int.MaxValue, Requests: int.MaxValue, ReplyBytes: 1_000, FreeBytes: 200);
+
+    private static int LongestFrame(ReadOnlySpan<byte> frames)
+    {
+        int longest = 0;
+        while (!frames.IsEmpty)
+        {
+            int length = sizeof(int) + System.Buffers.Binary.BinaryPrimitives.ReadInt32BigEndian(frames);
+            longest = Math.Max(longest, length);
+            frames = frames[length..];
+        }
+
+        return longest;
+    }
 
     private void Read()
     {

@@ -80,6 +80,9 @@ internal sealed class SimProcess : ILogStoreObserver, IPeerTransport, IPeerMemor
 
     public Replica Replica { get; }
 
+    /// <summary>The bytes of the longest reply that it has sent to a client that is not hostile.</summary>
+    public int LongestOrdinaryReply { get; set; }
+
     public ClientBudgets Budgets { get; }
 
     public ulong Incarnation { get; }

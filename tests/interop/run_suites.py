@@ -6,6 +6,7 @@ import re
 import signal
 import subprocess
 import sys
+import textwrap
 import threading
 import time
 from concurrent import futures
@@ -17,67 +18,80 @@ import suite
 
 HERE = Path(__file__).resolve().parent
 
-# The program of each suite, the minutes after which it must have hung, and its options. In the order they start: the
-# longest first, so that none is left alone in the end.
-SUITES = {
-    "kazoo": ("kazoo_suite.py", 20),
-    "hostile": ("hostile.py", 40),
-    "hostile-peers": ("hostile_peers.py", 25),
-    "admission": ("admission.py", 20),
-    "diskless": ("diskless.py", 20),
-    "dotnet": ("dotnet_client.py", 20),
-    "import": ("importing.py", 40),
-    "kill9": ("kill9", 40),
-    "samples": ("samples.py", 20),
-    "duties": ("duties.py", 60),
-    "membership": ("membership.py", 20),
-    "ensemble": ("ensemble.py", 20),
-    "dotnet-orleans": ("dotnet_client.py", 20, "--orleans"),
-    "chaos": ("chaos.py", 90),
-    "memory": ("memory.py", 40),
-    "grid": ("grid.py", 20),
-    "postgres": ("postgres.py", 20),
-    "conformance-orleans": ("conformance", 20, "--orleans"),
-    "packages": ("packages.py", 20),
-    "applications": ("applications.py", 60),
-    "compatibility": ("compatibility.py", 20),
-    "released-programs": ("released_programs.py", 30),
-    "admin": ("admin.py", 10),
-    "monitoring": ("monitoring.py", 10),
-    "dashboard": ("dashboard.py", 10),
-    "operating": ("operating.py", 10),
-    "recovery": ("recovery.py", 10),
-    "backup": ("backup.py", 10),
-    "conformance": ("conformance", 10),
-    "clouds": ("clouds.py", 10),
-    "cli-tool": ("cli_tool.py", 10),
-    "wire": ("wire", 10),
-    "cli": ("cli.py", 10),
-    "zkcli-orleans": ("zkcli.py", 10, "--orleans"),
-    "cclient-orleans": ("cclient.py", 10, "--orleans"),
-    "tutorial": ("tutorial.py", 10),
-    "malformed": ("malformed", 10),
-    "tls": ("tls.py", 10),
-    "zkcli": ("zkcli.py", 10),
-    "cclient": ("cclient.py", 10),
-    "others": ("others.py", 20),
-    "secured": ("secured.py", 10),
-    "clickhouse": ("clickhouse.py", 20),
-    "kazoo-orleans": ("kazoo_suite.py", 30, "--orleans"),
-    "upgrade": ("upgrading.py", 30),
-    "portable": ("portable.py", 40),
-    "shipping": ("shipping.py", 60),
-    "kubernetes": ("kubernetes.py", 60),
-    "production": ("production.py", 60),
-    "site": ("docs_site.py", 30),
-    "fulltrees": ("fulltrees.py", 40),
-    "disks": ("disks.py", 20),
-    "mistakes": ("mistakes.py", 20),
-    "own-cluster": ("own_cluster.py", 60),
-    "namespaces": ("namespaces.py", 40),
+# The parts of `--long`. Each should take at most 45 minutes on two cores; split one that takes longer.
+PARTS = {
+    "clients": "other projects' clients, ours, and the protocol",
+    "operations": "commands, monitoring, backups, imports and upgrades",
+    "faults": "crashes, cut links, and failing disks and databases",
+    "cluster": "Orleans' cluster, its duties, and namespaces",
+    "hostile": "hostile clients and peers",
+    "memory": "overload, and full trees in small heaps",
+    "packages": "the packages, programs that use them, other platforms, and the site",
+    "deployment": "the Debian package, the image, and Kubernetes",
 }
+# The program of each suite, its part, the minutes after which it must have hung, and its options. In the order they
+# start: the longest first, so that none is left alone in the end.
+SUITES = {
+    "kazoo": ("kazoo_suite.py", "clients", 20),
+    "hostile": ("hostile.py", "hostile", 40),
+    "hostile-peers": ("hostile_peers.py", "hostile", 25),
+    "admission": ("admission.py", "memory", 20),
+    "diskless": ("diskless.py", "faults", 20),
+    "dotnet": ("dotnet_client.py", "clients", 20),
+    "import": ("importing.py", "operations", 40),
+    "kill9": ("kill9", "faults", 40),
+    "samples": ("samples.py", "clients", 20),
+    "duties": ("duties.py", "cluster", 60),
+    "membership": ("membership.py", "operations", 20),
+    "ensemble": ("ensemble.py", "faults", 20),
+    "dotnet-orleans": ("dotnet_client.py", "clients", 20, "--orleans"),
+    "chaos": ("chaos.py", "faults", 90),
+    "chaos-proxies": ("chaos.py", "faults", 20, "--links", "proxies"),
+    "memory": ("memory.py", "memory", 40),
+    "grid": ("grid.py", "cluster", 20),
+    "postgres": ("postgres.py", "faults", 20),
+    "conformance-orleans": ("conformance", "clients", 20, "--orleans"),
+    "packages": ("packages.py", "packages", 20),
+    "applications": ("applications.py", "packages", 60),
+    "compatibility": ("compatibility.py", "operations", 20),
+    "released-programs": ("released_programs.py", "packages", 30),
+    "admin": ("admin.py", "operations", 10),
+    "monitoring": ("monitoring.py", "operations", 10),
+    "dashboard": ("dashboard.py", "operations", 10),
+    "operating": ("operating.py", "operations", 10),
+    "recovery": ("recovery.py", "operations", 10),
+    "backup": ("backup.py", "operations", 10),
+    "conformance": ("conformance", "clients", 10),
+    "clouds": ("clouds.py", "operations", 10),
+    "cli-tool": ("cli_tool.py", "operations", 10),
+    "wire": ("wire", "clients", 10),
+    "cli": ("cli.py", "operations", 10),
+    "zkcli-orleans": ("zkcli.py", "clients", 10, "--orleans"),
+    "cclient-orleans": ("cclient.py", "clients", 10, "--orleans"),
+    "tutorial": ("tutorial.py", "clients", 10),
+    "malformed": ("malformed", "hostile", 10),
+    "tls": ("tls.py", "clients", 10),
+    "zkcli": ("zkcli.py", "clients", 10),
+    "cclient": ("cclient.py", "clients", 10),
+    "others": ("others.py", "clients", 20),
+    "secured": ("secured.py", "clients", 10),
+    "clickhouse": ("clickhouse.py", "clients", 20),
+    "kazoo-orleans": ("kazoo_suite.py", "clients", 30, "--orleans"),
+    "upgrade": ("upgrading.py", "operations", 30),
+    "portable": ("portable.py", "packages", 40),
+    "shipping": ("shipping.py", "deployment", 60),
+    "kubernetes": ("kubernetes.py", "deployment", 60),
+    "production": ("production.py", "deployment", 60),
+    "site": ("docs_site.py", "packages", 30),
+    "fulltrees": ("fulltrees.py", "memory", 40),
+    "disks": ("disks.py", "faults", 20),
+    "mistakes": ("mistakes.py", "operations", 20),
+    "own-cluster": ("own_cluster.py", "cluster", 60),
+    "namespaces": ("namespaces.py", "cluster", 40),
+}
+assert {part for _, part, *_ in SUITES.values()} == set(PARTS), "each suite needs one of PARTS, and each part a suite"
 # Clients against three silos of an Orleans cluster.
-ORLEANS = [name for name, (_, _, *options) in SUITES.items() if "--orleans" in options]
+ORLEANS = [name for name, (_, _, _, *options) in SUITES.items() if "--orleans" in options]
 # As many run at a time: most of them wait more than they work.
 AT_ONCE = 4
 LONG_AT_ONCE = 3
@@ -85,15 +99,14 @@ LONG_AT_ONCE = 3
 MEASURING = {"hostile", "admission", "memory", "fulltrees"}
 SHORTCUTS = {"DOTNET_TieredPGO", "DOTNET_EnableWriteXorExecute"}
 # With `--long` these have the machine to themselves. They measure, or they build and so change the others' programs.
-ALONE = MEASURING | {"import", "released-programs", "packages", "shipping", "portable", "production",
-                     "kubernetes", "site"}
+ALONE = MEASURING | {"released-programs", "packages", "shipping", "portable", "production", "kubernetes", "site"}
 # Only with `--long`, or when named.
 LONG_ONLY = {"duties", "released-programs", "portable",
              "others", "applications", "upgrade", "shipping", "kubernetes", "production", "site", "packages", "samples",
              "dashboard", "operating", "recovery", "backup", "chaos", "diskless", "dotnet-orleans", "kazoo-orleans",
              "clouds", "secured", "clickhouse",
              "zkcli-orleans", "cclient-orleans", "disks", "mistakes", "conformance-orleans", "fulltrees",
-             "own-cluster", "namespaces"}
+             "own-cluster", "namespaces", "chaos-proxies"}
 # What `--long` adds.
 LONGER = {
     "kill9": ["--rounds", "100"],
@@ -105,7 +118,9 @@ LONGER = {
     "grid": ["--long"],
     "memory": ["--long"],
     "membership": ["--long"],
-    "chaos": ["--seconds", "460", "--links", "namespaces", "--links", "proxies"],
+    "chaos": ["--seconds", "460"],
+    # Proxies only stand in where namespaces are not permitted. They have the same faults, but none of disks.
+    "chaos-proxies": ["--seconds", "60"],
     "kazoo": ["--ensemble"],
     "zkcli": ["--ensemble"],
     "cclient": ["--ensemble"],
@@ -255,15 +270,33 @@ def why_not(name, server):
     return postgres.not_ours(server) if name in ORLEANS else None
 
 
+def suites_of(part):
+    """The suites of a part of `--long`, or of all parts; without one, those of the short run."""
+    if part is None:
+        return [name for name in SUITES if name not in LONG_ONLY]
+    return [name for name, (_, its_part, *_) in SUITES.items() if part in ("all", its_part)]
+
+
+def print_parts():
+    for part, subject in PARTS.items():
+        print(textwrap.fill(f"{subject}: {', '.join(suites_of(part))}", 116, initial_indent=f"  {part:12}",
+                            subsequent_indent=" " * 14, break_on_hyphens=False))
+
+
 def main():
     parser = argparse.ArgumentParser(prog="run", description=__doc__)
     parser.add_argument("--server", choices=servers.KINDS, default="coord")
-    parser.add_argument("--long", action="store_true", help="the crash test at full length: 100 rounds")
+    parser.add_argument("--long", nargs="?", const="all", choices=["all", *PARTS], metavar="PART",
+                        help="the slow suites too, and all at full length; with a part's name, only its suites")
+    parser.add_argument("--parts", action="store_true", help="list the parts of --long with their suites")
     parser.add_argument("--orleans", action="store_true", help=f"only {', '.join(ORLEANS)}")
     parser.add_argument("--only", action="append", default=[], metavar="SUITE[:TEXT]",
                         help=f"one of {', '.join(SUITES)}; may be given several times")
     parser.add_argument("--set", action="append", default=[], metavar="Section:Key=Value")
     options = parser.parse_args()
+    if options.parts:
+        print_parts()
+        return
     only = dict(each.partition(":")[::2] for each in options.only)
     if unknown := set(only) - set(SUITES):
         parser.error(f"no suite {', '.join(sorted(unknown))}; there are {', '.join(SUITES)}")
@@ -274,14 +307,13 @@ def main():
     common = ["--server", options.server]
     for setting in options.set:
         common += ["--set", setting]
-    chosen = (list(only) if only else ORLEANS if options.orleans
-              else [each for each in SUITES if options.long or each not in LONG_ONLY])
+    chosen = list(only) if only else ORLEANS if options.orleans else suites_of(options.long)
     left_out = {each: reason for each in chosen if (reason := why_not(each, options.server))}
     for each, reason in left_out.items():
         print(f"SKIP  {each}: {reason}", flush=True)
     commands = []
     for each in chosen:
-        program, minutes, *own = SUITES[each]
+        program, _, minutes, *own = SUITES[each]
         if each not in left_out:
             commands.append((each, minutes, program, *common, "--match=" + only.get(each, ""), *own,
                              *(LONGER.get(each, []) if options.long else [])))

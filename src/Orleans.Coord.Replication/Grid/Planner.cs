@@ -31,6 +31,8 @@ internal sealed class Planner(Catalog catalog, GridStatus status, IReadOnlySet<i
                 Space space = _catalog.Find(id)!;
                 Advance(space, space.Find(member)!);
             }
+
+            Grow(_catalog.Find(id)!);
         }
 
         if (_catalog.IsRebalancing && !Array.Exists(_catalog.Namespaces, IsBusy))
@@ -107,12 +109,31 @@ internal sealed class Planner(Catalog catalog, GridStatus status, IReadOnlySet<i
                 space.With(member with { Role = MemberRole.Leaving, Replaces = null }),
                 $"member {member.Id} no longer joins, because silo {member.Silo} cannot keep it");
         }
+        else if (status.Serves(space, member) && member.Replaces is null)
+        {
+            Step(space.With(member with { Role = MemberRole.Voter }), $"member {member.Id} has caught up, and votes");
+        }
         else if (status.Serves(space, member) && space.Find(member.Replaces ?? 0) is { } old)
         {
             Step(
                 space.With(member with { Role = MemberRole.Voter, Replaces = null })
                     .With(old with { Role = MemberRole.Leaving }),
                 $"member {member.Id} has caught up, and takes the place of member {old.Id}");
+        }
+    }
+
+    // A restored namespace begins with one founder, which has the tree. The others join it, and replace nobody.
+    private void Grow(Space space)
+    {
+        int staying = space.Members.Count(static m => m.Role != MemberRole.Leaving && m.Replaces is null);
+        if (staying < space.Size && GroupOf(space) is not null && space.NextMember <= byte.MaxValue
+            && Placement.Choose(_catalog, status, space, replaced: null) is { } to
+            && JoiningOn(to.Id) < MostJoiningOnSilo)
+        {
+            var added = new SpaceMember(space.NextMember, to.Id, MemberRole.Joining);
+            Step(
+                space with { NextMember = added.Id + 1, Members = [.. space.Members, added] },
+                $"member {added.Id} joins on silo {to.Id}, because the restored tree needs {space.Size} copies");
         }
     }
 

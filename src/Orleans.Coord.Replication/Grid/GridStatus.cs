@@ -81,7 +81,7 @@ internal enum MemberCondition
 internal sealed record GroupReport(int[] Removed, int HighestId)
 {
     /// <summary>What a replica knows; null unless it leads, and its newest configuration is committed.</summary>
-    public static GroupReport? Of(Replica replica)
+    public static GroupReport? Of(Replica replica, GridFaults faults)
     {
         QuorumConfig now = replica.Raft.Configuration;
         if (replica.Raft.Role != RaftRole.Leader || !replica.Raft.HasCommittedInTerm || !replica.CanServe
@@ -91,8 +91,9 @@ internal sealed record GroupReport(int[] Removed, int HighestId)
         }
 
         Tree.EnsembleConfig listed = replica.Machine.Ensemble;
+        bool isHasty = Plants.Built && faults.HasFlag(GridFaults.ReportListedRemoval);
         return new GroupReport(
-            [.. listed.Removed.Where(gone => !now.Contains(gone.Replica)).Select(static gone => (int)gone.Id)],
+            [.. listed.Removed.Where(gone => isHasty || !now.Contains(gone.Replica)).Select(static one => (int)one.Id)],
             listed.Members.Concat(listed.Removed).Select(static member => (int)member.Id).DefaultIfEmpty().Max());
     }
 }

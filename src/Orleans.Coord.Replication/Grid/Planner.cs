@@ -21,6 +21,9 @@ internal sealed class Planner(Catalog catalog, GridStatus status, IReadOnlySet<i
     private readonly List<string> _steps = [];
     private Catalog _catalog = catalog;
 
+    /// <summary>Bugs to plant; for tests only.</summary>
+    public GridFaults Faults { get; init; }
+
     /// <summary>The next catalog, and its changes in words. If there are none, the catalog is the same.</summary>
     public (Catalog Next, IReadOnlyList<string> Steps) Plan()
     {
@@ -75,8 +78,14 @@ internal sealed class Planner(Catalog catalog, GridStatus status, IReadOnlySet<i
         {
             // The group can have added only founders, and members whose data were recorded.
             bool wasNeverAdded = member.Incarnation is null && member.Id > space.Size;
-            if (wasNeverAdded || GroupOf(space)?.Removed.Contains(member.Id) == true)
+            if (wasNeverAdded || GroupOf(space)?.Removed.Contains(member.Id) == true
+                || (Plants.Built && Faults.HasFlag(GridFaults.StrikeEarly)))
             {
+                if (Plants.Built && Faults.HasFlag(GridFaults.ReuseId) && wasNeverAdded)
+                {
+                    space = space with { NextMember = space.NextMember - (member.Id == space.NextMember - 1 ? 1 : 0) };
+                }
+
                 Step(
                     space with { Members = [.. space.Members.Where(other => other != member)] },
                     $"member {member.Id} has left silo {member.Silo}");
@@ -102,8 +111,9 @@ internal sealed class Planner(Catalog catalog, GridStatus status, IReadOnlySet<i
     // group has only 255 ids.
     private void AdvanceJoining(Space space, SpaceMember member, MemberStatus? report)
     {
-        if (gone.Contains(member.Silo) || _catalog.Drained.Contains(member.Silo)
-            || report?.State == MemberCondition.Lost)
+        bool isLost = report?.State == MemberCondition.Lost
+            && !(Plants.Built && Faults.HasFlag(GridFaults.AwaitLostJoiner));
+        if (gone.Contains(member.Silo) || _catalog.Drained.Contains(member.Silo) || isLost)
         {
             Step(
                 space.With(member with { Role = MemberRole.Leaving, Replaces = null }),

@@ -1,7 +1,6 @@
 using System.Globalization;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using Orleans.Coord.Consensus;
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Grains;
 using Orleans.Coord.Replication;
@@ -22,15 +21,10 @@ namespace Orleans.Coord.Server.Grid;
 internal sealed class LocalMember(CoordSettings silo, int id, IServiceProvider services, ILoggerFactory loggers)
     : IAsyncDisposable
 {
-    private const int RetryMs = 2000;
-
+    private readonly MemberKeeper _keeper = new(id, silo.HealAfterMs);
     private readonly ILogger _logger = loggers.CreateLogger(GridLog.Category);
     private volatile MemberHost? _host;
     private volatile RunningSilo? _running;
-    private string? _prepared;
-    private (MemberCondition State, string Text)? _fault;
-    private long? _failingSinceMs;
-    private long _nextTryMs;
 
     /// <summary>The member's id.</summary>
     public int Id => id;
@@ -64,8 +58,7 @@ internal sealed class LocalMember(CoordSettings silo, int id, IServiceProvider s
     {
         try
         {
-            if (_running is null && _fault?.State is null or MemberCondition.Stopped
-                && Environment.TickCount64 >= _nextTryMs)
+            if (_running is null)
             {
                 await StartAsync(space, space.Find(id)!);
             }
@@ -84,9 +77,7 @@ internal sealed class LocalMember(CoordSettings silo, int id, IServiceProvider s
         }
 
         Figures = NamespaceFigures.Of(space.Name, null);
-        return _fault is var (state, text)
-            ? new MemberStatus(space.Id, id, state, Fault: text)
-            : new MemberStatus(space.Id, id, MemberCondition.Prepared, _prepared);
+        return _keeper.Report(space);
     }
 
     /// <summary>Hands leadership over, closes the clients' connections and releases the data.</summary>
@@ -99,31 +90,27 @@ internal sealed class LocalMember(CoordSettings silo, int id, IServiceProvider s
     private MemberStatus Steer(Replica replica, Space space)
     {
         Figures = NamespaceFigures.Of(space.Name, replica);
-        bool leads = replica.Raft.Role == RaftRole.Leader;
-        if (leads && replica.CanServe && MemberList.NextChange(space, replica.Machine.Ensemble) is { } change)
-        {
-            replica.ChangeMembers(change);
-        }
-
-        MemberCondition state = !replica.CanServe ? MemberCondition.Waiting
-            : leads ? MemberCondition.Leader
-            : MemberCondition.Follower;
-        return new MemberStatus(space.Id, id, state, Group: GroupReport.Of(replica));
+        return _keeper.Steer(replica, space);
     }
 
     private async Task StartAsync(Space space, SpaceMember member)
     {
-        var disk = new NativeDisk();
-        string name = string.Create(CultureInfo.InvariantCulture, $"{space.Name}-{space.Id:x}");
-        string folder = Path.Combine(ParentFolder(silo), string.Create(CultureInfo.InvariantCulture, $"{name}-{id}"));
-        if (member.Incarnation is null)
+        MemberStep step = _keeper.NextStep(member, Environment.TickCount64);
+        if (step == MemberStep.Wait)
         {
-            _prepared ??= await OnOwnThread(() => Prepare(folder, disk));
-            (_fault, _failingSinceMs) = (null, null);
             return;
         }
 
-        if (!DataDirectory.Exists(folder))
+        var disk = new NativeDisk();
+        string name = string.Create(CultureInfo.InvariantCulture, $"{space.Name}-{space.Id:x}");
+        string folder = Path.Combine(ParentFolder(silo), string.Create(CultureInfo.InvariantCulture, $"{name}-{id}"));
+        if (step == MemberStep.Prepare)
+        {
+            _keeper.Prepared(await OnOwnThread(() => Prepare(folder, disk)));
+            return;
+        }
+
+        if (!DataDirectory.Exists(folder) && !_keeper.MayRunWith(member, incarnation: null))
         {
             throw new OtherDataException();
         }
@@ -132,10 +119,11 @@ internal sealed class LocalMember(CoordSettings silo, int id, IServiceProvider s
         (settings.ReplicaId, settings.DataDirectory) = (id, folder);
         settings.EnsembleName = space.Id.ToString("x", CultureInfo.InvariantCulture);
         settings.Backup.To = PlaceForBackups(name);
-        var host = new MemberHost(space, member, services, loggers);
+        var host = new MemberHost(space, member, _keeper, services, loggers);
         RunningSilo running = await OnOwnThread(() => RunningSilo.Open(
             settings, host, loggers, new ReplicaStorage(disk, folder), services.GetRequiredService<SiloEnvironment>()));
-        (_host, _running, _fault, _failingSinceMs) = (host, running, null, null);
+        (_host, _running) = (host, running);
+        _keeper.Started();
         await host.StartAsync(running.Replica);
         GridLog.Runs(_logger, id, space.Name, folder);
     }
@@ -167,21 +155,27 @@ internal sealed class LocalMember(CoordSettings silo, int id, IServiceProvider s
     private static Task<T> OnOwnThread<T>(Func<T> work) =>
         Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
-    // A replica that has stopped by itself is not started again: after a failed sync, its files prove nothing.
     private async Task FailAsync(Space space, Exception error)
     {
-        long now = Environment.TickCount64;
-        _failingSinceMs ??= now;
-        MemberCondition state = error is OtherDataException ? MemberCondition.Lost
-            : _running is not null || now - _failingSinceMs >= silo.HealAfterMs ? MemberCondition.Failed
-            : MemberCondition.Stopped;
-        if (_fault?.Text != error.Message)
+        if (_keeper.Fault != error.Message)
         {
             bool isExpected = error is StorageException or StartupException or OtherDataException;
             GridLog.NotRunning(_logger, id, space.Name, isExpected ? error.Message : error.ToString());
         }
 
-        (_fault, _nextTryMs) = ((state, error.Message), now + RetryMs);
+        if (error is OtherDataException)
+        {
+            _keeper.Lost(error.Message);
+        }
+        else if (_running is not null)
+        {
+            _keeper.Halted(error.Message);
+        }
+        else
+        {
+            _keeper.CouldNotStart(error.Message, Environment.TickCount64);
+        }
+
         await DisposeAsync();
     }
 }

@@ -17,10 +17,11 @@ namespace Orleans.Coord.Server.Grid;
 /// <summary>Links a member of a namespace to the others, through their grains.</summary>
 /// <param name="space">The namespace, when the member starts.</param>
 /// <param name="member">The member, with the incarnation that its data must have.</param>
+/// <param name="keeper">Judges those data.</param>
 /// <param name="services">Those of the Orleans silo.</param>
 /// <param name="loggers">For the links.</param>
-internal sealed class MemberHost(Space space, SpaceMember member, IServiceProvider services, ILoggerFactory loggers)
-    : ISiloHost
+internal sealed class MemberHost(
+    Space space, SpaceMember member, MemberKeeper keeper, IServiceProvider services, ILoggerFactory loggers) : ISiloHost
 {
     // The silo of each member id; 0 while it is not known. A member keeps its silo, so nothing here gets out of date.
     private readonly int[] _silos = new int[byte.MaxValue + 1];
@@ -32,9 +33,7 @@ internal sealed class MemberHost(Space space, SpaceMember member, IServiceProvid
 
     public string? Warning => null;
 
-    public IReadOnlyList<ReplicaId> Voters => member.Id <= space.Size
-        ? [.. Enumerable.Range(1, space.Size).Select(static id => new ReplicaId((byte)id))]
-        : [];
+    public IReadOnlyList<ReplicaId> Voters => keeper.FirstVoters(space);
 
     public bool AddsMembers => true;
 
@@ -69,7 +68,7 @@ internal sealed class MemberHost(Space space, SpaceMember member, IServiceProvid
     /// <exception cref="OtherDataException">The directory is not the one that the catalog has recorded.</exception>
     public IPeerTransport OpenLinks(ReplicaHost replica, PeerMemory memory, Beginning beginning)
     {
-        if (IncarnationOf(replica.Directory) != member.Incarnation)
+        if (!keeper.MayRunWith(member, IncarnationOf(replica.Directory)))
         {
             throw new OtherDataException();
         }

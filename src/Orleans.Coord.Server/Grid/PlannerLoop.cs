@@ -14,22 +14,17 @@ namespace Orleans.Coord.Server.Grid;
 internal sealed class PlannerLoop(
     CoordSettings settings, RootTree root, IGrainFactory grains, ReplicaSilos silos, ILogger logger)
 {
-    // A transfer shows in the reports only after a moment, and it pauses the namespace's writes.
-    private const int TransferEveryMs = 3000;
-
     // Other programs may use many of the usual ports, but a search must end.
     private const int MostProbeRounds = 50;
 
-    private readonly Dictionary<int, long> _absentSince = [];
-    private long _nextTransferMs;
+    private readonly PlannerTimers _timers = new(settings.HealAfterMs);
 
     /// <summary>Does one round of work.</summary>
     public async Task RunOnceAsync(CancellationToken cancelled)
     {
         if (!await root.LeadsAsync(cancelled))
         {
-            // The next leader starts to count again.
-            _absentSince.Clear();
+            _timers.Forget();
             return;
         }
 
@@ -61,7 +56,9 @@ internal sealed class PlannerLoop(
             await root.TryWriteAsync([(shown, text)], cancelled);
         }
 
-        var planner = new Planner(catalog, status, Gone(catalog, status));
+        long now = Environment.TickCount64;
+        var planner = new Planner(
+            catalog, status, _timers.Gone(catalog, status, id => silos.Find(new ReplicaId((byte)id)) is not null, now));
         (Catalog next, IReadOnlyList<string> steps) = planner.Plan();
         if (steps.Count > 0)
         {
@@ -71,9 +68,8 @@ internal sealed class PlannerLoop(
                 GridLog.Step(logger, step);
             }
         }
-        else if (Environment.TickCount64 >= _nextTransferMs && planner.NextTransfer() is var (space, from, to))
+        else if (_timers.TakeTransfer(planner, now) is var (space, from, to))
         {
-            _nextTransferMs = Environment.TickCount64 + TransferEveryMs;
             GridLog.Spreads(logger, space.Name, from.Silo, to.Silo);
             await AskAsync(from.Silo, async silo =>
             {
@@ -81,23 +77,6 @@ internal sealed class PlannerLoop(
                 return true;
             }).WaitAsync(cancelled);
         }
-    }
-
-    // A silo that Orleans still lists as active is only slow.
-    private HashSet<int> Gone(Catalog catalog, GridStatus status)
-    {
-        long now = Environment.TickCount64;
-        HashSet<int> absent =
-        [
-            .. catalog.Namespaces.SelectMany(static space => space.Members).Select(static member => member.Silo)
-                .Where(id => status.Find(id) is null && silos.Find(new ReplicaId((byte)id)) is null),
-        ];
-        foreach (int back in _absentSince.Keys.Except(absent).ToArray())
-        {
-            _absentSince.Remove(back);
-        }
-
-        return [.. absent.Where(id => !_absentSince.TryAdd(id, now) && now - _absentSince[id] >= settings.HealAfterMs)];
     }
 
     private async Task<GridStatus> CollectAsync(CancellationToken cancelled)
@@ -180,7 +159,7 @@ internal sealed class PlannerLoop(
             (int Port, int Silo)[] probes =
             [
                 .. from space in next.Namespaces
-                   where catalog.Find(space.Id) is null
+                   where catalog.Namespaces.All(old => old.Port != space.Port)
                    from silo in status.Silos
                    select (space.Port, silo.Id),
             ];

@@ -91,7 +91,9 @@ internal sealed class LocalSpace(CoordSettings silo, Space first, IServiceProvid
 
     private async Task TendPortAsync(Space space, CancellationToken cancelled)
     {
-        RunningSilo? fit = _members.Where(static member => member.IsFit).Select(static member => member.Running)
+        // The founder of a restored namespace is alone at first, and would acknowledge writes that have only one copy.
+        bool hasCopies = space.Members.Count(static member => member.Role == MemberRole.Voter) > space.Size / 2;
+        RunningSilo? fit = _members.Where(member => member.IsFit && hasCopies).Select(static member => member.Running)
             .FirstOrDefault(running => running != _unbound);
         if (fit is null ? _carrier is not null : fit == _serving)
         {

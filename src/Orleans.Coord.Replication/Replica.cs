@@ -310,7 +310,7 @@ public sealed class Replica
         _clock.Now = now;
         _committed.BeginTurn();
         _window.BeginTurn(now.MonotonicMs);
-        _scheduler.BeginTurn();
+        _scheduler.BeginTurn(now.MonotonicMs);
     }
 
     /// <summary>
@@ -507,10 +507,17 @@ public sealed class Replica
     public PartVerdict OfferPart(long id, int part, int parts, ReadOnlySpan<byte> bytes) =>
         _restore.OfferPart(id, part, parts, bytes);
 
+    /// <summary>Serves at most so many requests in a second, pings aside. The others wait. 0 means no limit.</summary>
+    internal void LimitRequests(int perSecond) => _scheduler.Rate =
+        perSecond <= 0 ? null : _scheduler.Rate?.PerSecond == perSecond ? _scheduler.Rate : new RequestRate(perSecond);
+
+    /// <inheritdoc cref="CurrentTree.Limit"/>
+    internal void LimitTree(long bytes) => _tree.Limit(bytes);
+
     // A list in slices keeps the children that are deleted meanwhile.
     private void LimitDeparted()
     {
-        long most = _options.MaxTreeBytes / CoordLimits.DepartedPart;
+        long most = _tree.MaxBytes / CoordLimits.DepartedPart;
         for (int left = ListsEndedPerTurn;
             left > 0 && Machine.ShedDeparted(most, Now.MonotonicMs) is { } id
                 && _table.TryGet(id, out ClientSession? session);

@@ -1,3 +1,5 @@
+using Orleans.Coord.Jute;
+
 namespace Orleans.Coord.Replication;
 
 /// <summary>What a session's next request waits for.</summary>
@@ -32,7 +34,8 @@ internal enum Wait : byte
 /// Decides which session is served next, and for how long: deficit round robin (Shreedhar and Varghese, 1995). Each
 /// visit grants a session the same quantum of <see cref="Cost"/>. One that overdraws it, as with a large request, sits
 /// out as many rounds. Sessions that wait for the write window or the reply budget keep their order in a queue beside
-/// the round, and are served in the same way whenever there is room.
+/// the round, and are served in the same way whenever there is room. While the <see cref="Rate"/> is used up, all
+/// sessions wait in their places.
 /// </summary>
 /// <param name="turnCost">What the requests of one turn may cost.</param>
 /// <param name="window">The write window.</param>
@@ -53,6 +56,9 @@ internal sealed class Scheduler(long turnCost, WriteWindow window, ReplyRoom rep
     private long _sliceEnd;
     private uint _visits;
 
+    /// <summary>The limit on requests in a second; null for none.</summary>
+    public RequestRate? Rate { get; set; }
+
     /// <summary>What this turn has cost so far.</summary>
     public long Spent { get; private set; }
 
@@ -69,12 +75,15 @@ internal sealed class Scheduler(long turnCost, WriteWindow window, ReplyRoom rep
     public bool WantsTurn => HasWork || _nextTurn.Count > 0;
 
     /// <summary>Whether a session waits for something that causes no turn by itself.</summary>
-    public bool WantsTick => _writers.Count + _readers.Count + _retries.Count > 0;
+    public bool WantsTick => _writers.Count + _readers.Count + _retries.Count > 0
+        || (IsSlowed && _round.Count > 0);
 
     /// <summary>Whether a session that has not waited may be served at once.</summary>
-    public bool IsIdle => Spent < turnCost && !HasWork;
+    public bool IsIdle => Spent < turnCost && !HasWork && !IsSlowed;
 
-    private bool HasWork => _round.Count > 0 || HasWriter || HasReader;
+    private bool HasWork => (_round.Count > 0 || HasWriter || HasReader) && !IsSlowed;
+
+    private bool IsSlowed => Rate is { IsUsedUp: true };
 
     private bool HasWriter => _writers.Count > 0 && window.HasRoom;
 
@@ -85,14 +94,25 @@ internal sealed class Scheduler(long turnCost, WriteWindow window, ReplyRoom rep
         _source == _readers ? replies.TryAdmit(session) : replies.HasAdmitted(session);
 
     /// <summary>A turn begins.</summary>
-    public void BeginTurn()
+    public void BeginTurn(long nowMs)
     {
         Spent = 0;
+        Rate?.BeginTurn(nowMs);
         Release(_nextTurn);
     }
 
     /// <summary>Something was done for a session.</summary>
     public void Spend(long cost) => Spent += cost;
+
+    /// <summary>A request was answered, or is under way. The last one that the rate allows ends the slice.</summary>
+    public void Count(OpCode op)
+    {
+        if (Rate is { } rate && op != OpCode.Ping)
+        {
+            rate.Take();
+            _sliceEnd = rate.IsUsedUp ? Math.Min(_sliceEnd, Spent) : _sliceEnd;
+        }
+    }
 
     /// <summary>Gives the rest of the turn to a session that need not wait, see <see cref="IsIdle"/>.</summary>
     public void BeginSlice() => (_source, _sliceEnd) = (null, turnCost);

@@ -8,8 +8,8 @@ namespace Orleans.Coord.Replication.Grid;
 internal sealed class CatalogEditor(
     Catalog catalog, GridStatus status, IReadOnlyDictionary<int, int> busyPorts, Func<long> newId)
 {
-    /// <summary>The least memory of a member. Its log, snapshots and links take half of it.</summary>
-    public const long LeastMemoryBytes = 128L << 20;
+    /// <summary>The least memory of a member. With less, its budgets would not fit together.</summary>
+    public const long LeastMemoryBytes = 384L << 20;
 
     /// <summary>The catalog and the status must each fit into one znode.</summary>
     public const int MostMembers = 3000;
@@ -35,6 +35,9 @@ internal sealed class CatalogEditor(
             catalog with { Drained = [.. catalog.Drained.Except([request.Silo])] },
         GridAction.Undrain => throw new GridRefusedException($"Silo {request.Silo} is not drained."),
         GridAction.Rebalance => catalog with { IsRebalancing = true },
+        GridAction.Rate => catalog.Named(request.Name) is [_, ..] named
+            ? named.Aggregate(catalog, (next, space) => next.With(space with { Rate = RateOf(request) }))
+            : throw Unknown(request.Name),
         _ => throw new GridRefusedException("The silos do not know this kind of request."),
     };
 
@@ -50,6 +53,12 @@ internal sealed class CatalogEditor(
         }
     }
 
+    private static int? RateOf(GridRequest request)
+    {
+        Require(request.Rate >= 0, $"A rate is a number of requests in a second, or 0 for none, not {request.Rate}.");
+        return request.Rate == 0 ? null : request.Rate;
+    }
+
     private Catalog Create(GridRequest request)
     {
         (string name, int count) = (request.Name, request.Stripes ?? 1);
@@ -63,7 +72,7 @@ internal sealed class CatalogEditor(
         Require(count is >= 1 and <= MostStripes, $"A pool has 1 to {MostStripes} stripes, not {count}.");
         Require(
             request.MemoryBytes >= LeastMemoryBytes,
-            $"A member needs at least {LeastMemoryBytes >> 20} MiB of memory.");
+            $"A member needs at least {LeastMemoryBytes >> 20} MiB of memory, or its budgets do not fit.");
         Require(
             catalog.Namespaces.Sum(static space => space.Size) + (count * request.Members) <= MostMembers,
             $"The catalog has room for {MostMembers} members of all namespaces together.");
@@ -80,7 +89,7 @@ internal sealed class CatalogEditor(
             next = Found(next, new Space(
                 request.Stripes is null ? name : $"{name}.{stripe}", newId(), port, request.MemoryBytes,
                 request.Members, NextMember: request.Members + 1, Members: [],
-                Pool: request.Stripes is null ? null : name));
+                Pool: request.Stripes is null ? null : name, Rate: RateOf(request)));
         }
 
         return next;
@@ -94,7 +103,7 @@ internal sealed class CatalogEditor(
                 ?? throw new GridRefusedException(
                     $"Too little memory: {space.Name} needs {space.MemoryBytes >> 20} MiB on each of {space.Size} "
                     + $"silos, but {Placement.Explain(next, status, space with { Members = [] }, null)}. Ask for less "
-                    + "memory, add silos, or raise their Coord:NamespaceMemoryBytes.");
+                    + "memory, add silos, or raise their Coord:MemoryBytes or Coord:NamespaceMemoryBytes.");
             space = space with { Members = [.. space.Members, new SpaceMember(id, silo.Id, MemberRole.Voter)] };
         }
 

@@ -9,12 +9,14 @@ namespace Orleans.Coord.Replication.Grid;
 /// <param name="Stripes">For a new pool, the number of its namespaces.</param>
 /// <param name="Silo">The silo to drain, or the one that a member moves from.</param>
 /// <param name="To">The silo that a member moves to; null for the best one.</param>
+/// <param name="Rate">The most requests that each member serves in a second; 0 for no limit.</param>
 internal sealed record GridRequest(
     GridAction Action, string Name = "", int Members = 3, int? Port = null,
-    long MemoryBytes = GridRequest.DefaultMemoryBytes, int? Stripes = null, int Silo = 0, int? To = null)
+    long MemoryBytes = GridRequest.DefaultMemoryBytes, int? Stripes = null, int Silo = 0, int? To = null,
+    int Rate = 0)
 {
-    /// <summary>The usual memory of a member: the least into which all of its budgets fit together.</summary>
-    public const long DefaultMemoryBytes = 384L << 20;
+    /// <summary>The usual memory of a member.</summary>
+    public const long DefaultMemoryBytes = CatalogEditor.LeastMemoryBytes;
 }
 
 /// <summary>The kinds of <see cref="GridRequest"/>.</summary>
@@ -37,6 +39,9 @@ internal enum GridAction
 
     /// <summary>Moves members until all silos have about as many.</summary>
     Rebalance,
+
+    /// <summary>Changes the rate of requests of a namespace, or of each stripe of a pool.</summary>
+    Rate,
 }
 
 /// <summary>The planner's answer to a request.</summary>

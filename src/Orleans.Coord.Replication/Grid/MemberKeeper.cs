@@ -69,6 +69,7 @@ internal sealed class MemberKeeper(int id, long healAfterMs)
     /// <summary>In a turn of the replica: makes a group that it leads follow the catalog, and reports.</summary>
     public MemberStatus Steer(Replica replica, Space space)
     {
+        replica.LimitRequests(space.Rate ?? 0);
         bool leads = replica.Raft.Role == RaftRole.Leader;
         if (leads && replica.CanServe && MemberList.NextChange(space, replica.Machine.Ensemble) is { } change)
         {

@@ -86,7 +86,7 @@ internal sealed class PeerDisks(
     public long SessionBytes => Reach(DiskState.Spent) ? _sessionBytes : 0;
 
     /// <summary>The largest tree that this member and a majority of the voters have memory for, in bytes.</summary>
-    public long MaxTreeBytes => Math.Min(options.MaxTreeBytes, _groupTreeBytes);
+    public long MaxTreeBytes => Math.Min(tree.MaxBytes, _groupTreeBytes);
 
     /// <summary>Whether the tree is so large that only writes that free space are accepted.</summary>
     public bool IsTreeFull => tree.Machine.MemoryBytes > MaxTreeBytes;
@@ -178,12 +178,12 @@ internal sealed class PeerDisks(
     /// <summary>Judges the group, and reports a change. While any member is full, all keep reporting.</summary>
     public void EndTurn(PeerLinks links)
     {
-        bool isTreeFull = tree.Machine.MemoryBytes > options.MaxTreeBytes;
+        bool isTreeFull = tree.Machine.MemoryBytes > tree.MaxBytes;
         bool isAnyLow = Own != DiskState.Roomy || isTreeFull || clock.Now.MonotonicMs < _lowUntilMs;
         if (isAnyLow)
         {
             _heard[options.Id] =
-                new Report(Own, isTreeFull ? options.MaxTreeBytes : long.MaxValue, long.MaxValue);
+                new Report(Own, isTreeFull ? tree.MaxBytes : long.MaxValue, long.MaxValue);
         }
 
         _group = !isAnyLow || !Blocks(DiskState.Low, long.MinValue, links) ? DiskState.Roomy
@@ -201,7 +201,7 @@ internal sealed class PeerDisks(
             // Older versions read a report with a limit as a roomy disk. So a low disk goes without one.
             if (isTreeFull && Own == DiskState.Roomy)
             {
-                report.WriteLong(options.MaxTreeBytes);
+                report.WriteLong(tree.MaxBytes);
             }
 
             links.SendToOthers(raft.Configuration.Voters);

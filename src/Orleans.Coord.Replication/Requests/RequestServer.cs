@@ -304,7 +304,11 @@ internal sealed class RequestServer(
             if (wait == Wait.None)
             {
                 notRead = offset == notRead ? ReadAhead(bytes, offset) : notRead;
-                wait = Serve(session, Parse(frames, offset + sizeof(int), bytes.Slice(offset + sizeof(int), length)));
+                PendingRequest request = Parse(frames, offset + sizeof(int), bytes.Slice(offset + sizeof(int), length));
+                if ((wait = Serve(session, request)) == Wait.None)
+                {
+                    scheduler.Count(request.Op);
+                }
             }
 
             if (wait != Wait.None)

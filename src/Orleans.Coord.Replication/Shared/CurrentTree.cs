@@ -16,6 +16,12 @@ internal sealed class CurrentTree(CoordStateMachine first, ReplicaOptions option
         }
     } = first;
 
+    /// <summary>See <see cref="ReplicaOptions.MaxTreeBytes"/>.</summary>
+    public long MaxBytes { get; private set; } = options.MaxTreeBytes;
+
+    /// <summary>See <see cref="ReplicaOptions.SnapshotMemoryBytes"/>.</summary>
+    public long MaxBytesWithSnapshot { get; private set; } = options.SnapshotMemoryBytes;
+
     /// <summary>
     /// Whether <see cref="Machine"/> is only a <see cref="HollowState"/>, because a leader's snapshot needed the
     /// memory. This member then serves nobody and applies nothing.
@@ -29,10 +35,14 @@ internal sealed class CurrentTree(CoordStateMachine first, ReplicaOptions option
     public bool IsSnapshotBehind => Machine.RunningSnapshot is { } snapshot
         && snapshot.AsideBytes > LeastAsideBytes
         && Machine.StateBytes + snapshot.AsideBytes
-            > Math.Max(options.SnapshotMemoryBytes, snapshot.StateBytes + LeastAsideBytes);
+            > Math.Max(MaxBytesWithSnapshot, snapshot.StateBytes + LeastAsideBytes);
 
     // A snapshot may keep this much, however large the state is.
-    private long LeastAsideBytes => options.SnapshotMemoryBytes / 8;
+    private long LeastAsideBytes => MaxBytesWithSnapshot / 8;
+
+    /// <summary>Holds the tree below what the options allow, for as long as the host needs the memory.</summary>
+    public void Limit(long bytes) => (MaxBytes, MaxBytesWithSnapshot) =
+        (Math.Min(bytes, options.MaxTreeBytes), Math.Min(bytes, options.SnapshotMemoryBytes));
 
     /// <summary>Whether the tree lacks entries up to one that is known to be committed.</summary>
     public bool IsBehind(LogIndex commit) => IsHollow || Machine.LastApplied < commit.Value;

@@ -40,7 +40,7 @@ internal sealed class StateSwap(
     {
         Cancel();
         _commit = LogIndex.Min(raft.Log.Commit, snapshot.Index - 1);
-        (long bytes, long most) = (tree.Machine.StateBytes, options.SnapshotMemoryBytes);
+        (long bytes, long most) = (tree.Machine.StateBytes, tree.MaxBytesWithSnapshot);
         if (!tree.IsHollow && bytes + peakBytes > (bytes > most / 4 ? most : options.MaxInboundStateBytes))
         {
             gate.Close("this member is far behind and needs its memory for a snapshot");

@@ -30,6 +30,7 @@ internal sealed class GridSilo(
     private static readonly TimeSpan _rootStart = TimeSpan.FromSeconds(10);
 
     private readonly ILogger _logger = loggers.CreateLogger(GridLog.Category);
+    private readonly MemoryShares _memory = new(settings);
     private readonly CancellationTokenSource _stop = new();
     private readonly ConcurrentDictionary<long, LocalSpace> _spaces = new();
     private readonly ConcurrentDictionary<string, LocalSpace> _named = new();
@@ -85,7 +86,7 @@ internal sealed class GridSilo(
     {
         KeyValuePair<long, LocalSpace>[] spaces = [.. _spaces.OrderBy(static pair => pair.Key)];
         return GridZnodes.Write(new SiloReport(
-            settings.ReplicaId, settings.Zone, settings.OfferedMemoryBytes,
+            settings.ReplicaId, settings.Zone, _memory.OfferedBytes,
             [.. new[] { settings.ClientPort, settings.ClientTls.Port }.Where(static port => port > 0)],
             settings.PortOffset, [.. spaces.SelectMany(static pair => pair.Value.Reports)],
             [.. spaces.Where(static pair => pair.Value.IsListening).Select(static pair => pair.Value.Port)],
@@ -134,7 +135,8 @@ internal sealed class GridSilo(
             var planner = new PlannerLoop(
                 settings, root, services.GetRequiredService<IGrainFactory>(),
                 services.GetRequiredService<ReplicaSilos>(), _logger);
-            await Task.WhenAll(RepeatAsync(planner.RunOnceAsync), RepeatAsync(cancel => FollowAsync(root, cancel)));
+            await Task.WhenAll(
+                RepeatAsync(planner.RunOnceAsync), RepeatAsync(cancel => FollowAsync(root, replica, cancel)));
         }
 
         replica?.NamespaceFigures = static () => [];
@@ -168,9 +170,10 @@ internal sealed class GridSilo(
         }
     }
 
-    private async Task FollowAsync(RootTree root, CancellationToken cancelled)
+    private async Task FollowAsync(RootTree root, ReplicaHost replica, CancellationToken cancelled)
     {
         (Catalog catalog, _) = await root.ReadCatalogAsync(cancelled);
+        await _memory.ShareAsync(catalog, replica, cancelled);
         List<Task> ended = [];
         foreach (long id in _spaces.Keys.Union(catalog.Namespaces.Select(static space => space.Id)))
         {

@@ -9,8 +9,8 @@ internal sealed partial class CoordSettings
     public string Zone { get; set; } = "";
 
     [Setting(
-        "The memory that this silo offers to the members of namespaces, in total. 0 means half of `MemoryBytes`, and "
-        + "1 keeps all new members away",
+        "The most of `MemoryBytes` that this silo gives to the members of namespaces, in total. It gives less if the "
+        + "default tree needs the rest. 0 means half, and 1 keeps all new members away",
         Min = 0, Max = 1L << 44, Unit = "bytes", Host = Hosts.Orleans)]
     public long NamespaceMemoryBytes { get; set; }
 

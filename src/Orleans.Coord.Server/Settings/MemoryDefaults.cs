@@ -27,10 +27,13 @@ internal static class MemoryDefaults
     public static void Apply(CoordSettings settings, Func<string, bool> isGiven)
     {
         MemoryScale memory = settings.Memory;
+        var defaults = new CoordSettings();
         foreach (Setting setting in Settings.Where(setting => !isGiven(setting.Path)))
         {
-            long full = Convert.ToInt64(setting.In(settings), CultureInfo.InvariantCulture);
-            long fitted = memory.Fit(full, Least(setting.Path, settings, isGiven));
+            // A namespace starts from its silo's values, which may be fitted already. They must not shrink twice.
+            long own = Convert.ToInt64(setting.In(settings), CultureInfo.InvariantCulture);
+            long full = Math.Max(own, Convert.ToInt64(setting.In(defaults), CultureInfo.InvariantCulture));
+            long fitted = Math.Min(own, memory.Fit(full, Least(setting.Path, settings, isGiven)));
             setting.Property.SetValue(
                 settings, Convert.ChangeType(fitted, setting.Property.PropertyType, CultureInfo.InvariantCulture));
         }

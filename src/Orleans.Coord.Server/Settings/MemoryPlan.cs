@@ -27,6 +27,9 @@ internal static partial class MemoryPlan
     public static long SnapshotBytes(CoordSettings settings) =>
         Math.Max(settings.UsableTreeBytes, TreeMemory.BufferBytes);
 
+    /// <summary>The most memory of a tree of so many bytes, while a snapshot is taken.</summary>
+    public static long WithSnapshot(long treeBytes) => treeBytes / 8 * 9;
+
     /// <summary>Bytes of messages from other members that may wait. Half holds what a leader has in flight.</summary>
     public static long PeerQueueBytes(CoordSettings settings) =>
         settings.Memory.Fit(CoordLimits.MaxQueuedPeerBytes, least: 2 * new RaftOptions().MaxInflightBytes);
@@ -51,7 +54,7 @@ internal static partial class MemoryPlan
         RaftOptions log = LogOptions(settings);
         return
         [
-            ("the tree (MaxTreeBytes), and what a snapshot keeps of it", SnapshotBytes(settings) / 8 * 9),
+            ("the tree (MaxTreeBytes), and what a snapshot keeps of it", WithSnapshot(SnapshotBytes(settings))),
             ("requests (MaxLargeRequestsBytes)", settings.MaxLargeRequestsBytes),
             ("replies and events (MaxUnsentBytes)", settings.MaxUnsentBytes),
             (
@@ -65,6 +68,10 @@ internal static partial class MemoryPlan
             ("messages from and to two other members", PeerQueueBytes(settings) + (2 * log.MaxInflightBytes)),
         ];
     }
+
+    /// <summary>The sum of all parts but the tree.</summary>
+    public static long BytesBesideTree(CoordSettings settings) =>
+        Parts(settings).Sum(static part => part.Bytes) - WithSnapshot(SnapshotBytes(settings));
 
     /// <summary>Warns if the parts add up to more than the memory.</summary>
     public static void WarnIfTooLarge(CoordSettings settings, ILogger logger)

@@ -41,9 +41,21 @@ public sealed class CatalogEditorTests
         var cluster = new TestCluster("", "", "") { SiloBytes = TestCluster.Share * 3 / 2 };
         cluster.Create("a");
         Assert.Contains("silo 1 has 192 MiB free", cluster.Refusal(_create), StringComparison.Ordinal);
-        Assert.Contains("least 128 MiB", cluster.Refusal(_create with { MemoryBytes = 1 }), StringComparison.Ordinal);
-        cluster.Ask(_create with { MemoryBytes = TestCluster.Share / 2 });
-        Assert.Equal([1, 2, 3], cluster.SilosOf("b"));
+        Assert.Contains("least 384 MiB", cluster.Refusal(_create with { MemoryBytes = 1 }), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_rate_is_set_for_each_stripe_and_can_be_lifted()
+    {
+        var cluster = new TestCluster("", "", "") { SiloBytes = 3 * TestCluster.Share };
+        cluster.Create("a");
+        cluster.Ask(_create with { Stripes = 2, Rate = 50 });
+        Assert.Equal([null, 50, 50], cluster.Catalog.Namespaces.Select(space => space.Rate));
+        cluster.Ask(new(GridAction.Rate, "a", Rate: 7));
+        cluster.Ask(new(GridAction.Rate, "b", Rate: 0));
+        Assert.Equal([7, null, null], cluster.Catalog.Namespaces.Select(space => space.Rate));
+        Assert.Contains("not -1", cluster.Refusal(new(GridAction.Rate, "a", Rate: -1)), StringComparison.Ordinal);
+        Assert.Contains("no namespace x", cluster.Refusal(new(GridAction.Rate, "x")), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -72,8 +72,9 @@ internal sealed class GridText(CommandContext context, Catalog catalog, GridStat
                 : $"none on silo {silo.Id}"));
             bool isSame = status.Silos.All(silo => silo.PortOffset == 0 && silo.OpenPorts.Contains(space.Port));
             context.Out.WriteLine(
-                $"{context.Paint.Name(space.Name)}: {HealthOf(space, status)}; {Units.Size(space.MemoryBytes)} for "
-                + $"each member; port {(isSame ? $"{space.Port} on every silo" : ports)}");
+                $"{context.Paint.Name(space.Name)}: {HealthOf(space, status)}; {Units.Size(space.MemoryBytes)} "
+                + (space.Rate is { } rate ? $"and {rate} requests a second " : "")
+                + $"for each member; port {(isSame ? $"{space.Port} on every silo" : ports)}");
             var members = new TextTable(">MEMBER", ">SILO", "ROLE", "STATE", "");
             foreach (SpaceMember member in space.Members)
             {
@@ -161,6 +162,7 @@ internal sealed class GridText(CommandContext context, Catalog catalog, GridStat
         json.WriteString("pool", space.Pool);
         json.WriteNumber("port", space.Port);
         json.WriteNumber("memoryBytes", space.MemoryBytes);
+        json.WriteNumber("rate", space.Rate ?? 0);
         json.WriteString("state", HealthOf(space, status));
         WriteArray(json, "members", space.Members, (_, member) =>
         {

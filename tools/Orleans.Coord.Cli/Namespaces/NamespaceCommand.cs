@@ -17,7 +17,8 @@ internal sealed class NamespaceCommand : CliCommand
     public override IReadOnlyList<CliCommand> Parts { get; } =
     [
         new NamespaceCreateCommand(), new NamespaceListCommand(), new NamespaceShowCommand(),
-        new NamespaceMoveCommand(), new NamespaceRebalanceCommand(), new NamespaceDeleteCommand(),
+        new NamespaceMoveCommand(), new NamespaceRebalanceCommand(), new NamespaceRateCommand(),
+        new NamespaceDeleteCommand(),
     ];
 
     /// <summary>The argument with a namespace's name.</summary>
@@ -60,7 +61,12 @@ internal sealed class NamespaceCreateCommand : CliCommand
 
     private readonly Option<string?> _memory = new("--memory")
     {
-        Description = "The memory of each member, such as 512M or 2G (default 384M)", HelpName = "SIZE",
+        Description = "The memory of each member, such as 512M or 2G (default and least 384M)", HelpName = "SIZE",
+    };
+
+    private readonly Option<int?> _rate = new("--rate")
+    {
+        Description = "The most requests that each member serves in a second (default no limit)", HelpName = "N",
     };
 
     private readonly Option<int?> _stripes = new("--stripes")
@@ -85,7 +91,7 @@ internal sealed class NamespaceCreateCommand : CliCommand
     public override void Define(Command command)
     {
         command.Arguments.Add(_name);
-        foreach (Option option in new Option[] { _members, _port, _memory, _stripes, _wait })
+        foreach (Option option in new Option[] { _members, _port, _memory, _rate, _stripes, _wait })
         {
             command.Options.Add(option);
         }
@@ -98,7 +104,7 @@ internal sealed class NamespaceCreateCommand : CliCommand
         await GridLink.SubmitAsync(context, new GridRequest(
             GridAction.Create, name, context.Get(_members) ?? 3, context.Get(_port),
             context.Get(_memory) is { } size ? ParseSize(size) : GridRequest.DefaultMemoryBytes,
-            context.Get(_stripes)));
+            context.Get(_stripes), Rate: context.Get(_rate) ?? 0));
         (Catalog catalog, GridStatus status) = await GridLink.AwaitAsync(context, wait, (now, reports) =>
             NamespaceCommand.Find(now, name).Select(one => Pending(one, reports)).OfType<string>().FirstOrDefault());
         new GridText(context, catalog, status).WriteDetails(catalog.Named(name));
@@ -245,6 +251,40 @@ internal sealed class NamespaceRebalanceCommand : CliCommand
         (Catalog catalog, GridStatus status) = await GridLink.AwaitAsync(context, wait, static (now, reports) =>
             now.IsRebalancing ? NamespaceCommand.PendingMove(now.Namespaces, reports) ?? "more may move" : null);
         new GridText(context, catalog, status).WriteOverview();
+        return ExitCode.Ok;
+    }
+}
+
+/// <summary><c>coord namespace rate</c>.</summary>
+internal sealed class NamespaceRateCommand : CliCommand
+{
+    private readonly Argument<string> _name = NamespaceCommand.NameArgument();
+    private readonly Argument<int> _rate = new("requests") { Description = "For each member; 0 means no limit" };
+
+    /// <inheritdoc/>
+    public override string Name => "rate";
+
+    /// <inheritdoc/>
+    public override string Summary => "Limit a namespace's requests in a second; further ones wait";
+
+    /// <inheritdoc/>
+    public override IReadOnlyList<(string Line, string Meaning)> Examples =>
+        [("coord namespace rate kafka 5000", "so that it cannot slow the other namespaces down")];
+
+    /// <inheritdoc/>
+    public override void Define(Command command)
+    {
+        command.Arguments.Add(_name);
+        command.Arguments.Add(_rate);
+    }
+
+    /// <inheritdoc/>
+    public override async Task<int> RunAsync(CommandContext context)
+    {
+        string name = context.Get(_name)!;
+        await GridLink.SubmitAsync(context, new GridRequest(GridAction.Rate, name, Rate: context.Get(_rate)));
+        (Catalog catalog, GridStatus status) = await GridLink.ReadAsync(context);
+        new GridText(context, catalog, status).WriteDetails(NamespaceCommand.Find(catalog, name));
         return ExitCode.Ok;
     }
 }

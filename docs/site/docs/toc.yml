@@ -3,16 +3,12 @@
   items:
     - name: Quick start
       href: QUICKSTART.md
-    - name: From ZooKeeper
-      href: MIGRATING.md
-    - name: From Orleans
-      href: FROM-ORLEANS.md
     - name: Glossary
       href: GLOSSARY.md
 - name: Develop
   expanded: true
   items:
-    - name: I want to …
+    - name: The .NET guide
       href: DOTNET.md
     - name: Recipes
       href: recipes/README.md
@@ -59,68 +55,65 @@
           href: recipes/lease.md
     - name: Orleans
       href: ORLEANS.md
-    - name: Packages
-      href: PACKAGES.md
+    - name: The grid
+      href: GRID.md
 - name: Operate
   expanded: true
   items:
     - name: Deployment
       href: DEPLOYMENT.md
-    - name: Upgrades
-      href: UPGRADING.md
     - name: Members
       href: MEMBERSHIP.md
-    - name: Namespaces
-      href: GRID.md
-    - name: Backup and disaster
-      href: BACKUP.md
-    - name: Monitoring and metrics
+    - name: Monitoring
       href: MONITORING.md
     - name: Dashboard
       href: DASHBOARD.md
-    - name: Storage and recovery
+    - name: Backup and disaster
+      href: BACKUP.md
+    - name: Storage
       href: STORAGE.md
+    - name: Upgrades
+      href: UPGRADING.md
     - name: Security
       href: SECURITY.md
-    - name: Logins and Kerberos
-      href: LOGINS.md
-- name: Reference
+- name: From ZooKeeper
   expanded: true
   items:
-    - name: Command line
-      href: CLI.md
-    - name: Commands
-      href: COMMANDS.md
-    - name: Settings
-      href: SETTINGS.md
-    - name: Limits
-      href: LIMITS.md
-    - name: Admission
-      href: ADMISSION.md
-    - name: Messages
-      href: MESSAGES.md
-    - name: Clients that were tested
-      href: CLIENTS.md
-    - name: Differences from ZooKeeper
+    - name: Moving
+      href: MIGRATING.md
+    - name: Differences
       href: DIVERGENCE.md
-    - name: Extensions of the protocol
-      href: EXTENSIONS.md
 - name: How it works
   expanded: true
   items:
+    - name: Guarantees
+      href: RELIABILITY.md
+    - name: Under load
+      href: ADMISSION.md
     - name: Architecture
       href: ARCHITECTURE.md
-    - name: Where do I change …
-      href: CHANGING.md
-    - name: Reliability
-      href: RELIABILITY.md
     - name: Simulator
       href: SIMULATOR.md
     - name: Performance
       href: PERFORMANCE.md
     - name: Benchmarks
       href: ../benchmarks/RESULTS.md
-    - name: Changelog
-      href: ../CHANGELOG.md
+    - name: Where do I change …
+      href: CHANGING.md
     - name: Contributing
       href: ../CONTRIBUTING.md
+- name: Reference
+  expanded: true
+  items:
+    - name: Command line
+      href: CLI.md
+    - name: Settings
+      href: SETTINGS.md
+    - name: Limits
+      href: LIMITS.md
+    - name: Messages
+      href: MESSAGES.md
+    - name: Extensions of the protocol
+      href: EXTENSIONS.md
+    - name: Changelog
+      href: ../CHANGELOG.md

@@ -83,8 +83,12 @@ internal sealed class PeerTls(PeerCertificates certificates)
 
         public bool IsTrusted { get; set; }
 
+        // Before each record, SslStream waits with a read of no bytes, so that an idle connection holds no buffer. That
+        // costs a system call for each message, and a member has few links. So such a read does not wait here.
         public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
-            IsTrusted ? inner.ReadAsync(buffer, cancellationToken) : ReadHandshakeAsync(buffer, cancellationToken);
+            !IsTrusted ? ReadHandshakeAsync(buffer, cancellationToken)
+            : buffer.IsEmpty ? ValueTask.FromResult(0)
+            : inner.ReadAsync(buffer, cancellationToken);
 
         public override ValueTask WriteAsync(
             ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>

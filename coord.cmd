@@ -10,7 +10,7 @@ if "%~1"=="test" goto test
 rem Only `up` looks for changed sources, because that takes some seconds.
 if exist "%program%" if not "%~1"=="up" goto run
 echo coord: building ... 1>&2
-dotnet build "%~dp0silo-host" -c Release -v quiet -nodeReuse:false 1>&2 || exit /b 1
+dotnet build "%~dp0silo-host" -c Release -v quiet -nodeReuse:false -p:RunAnalyzers=false 1>&2 || exit /b 1
 
 :run
 if "%~1"=="" (dotnet "%program%" --help & exit /b)

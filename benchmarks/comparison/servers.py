@@ -220,6 +220,9 @@ class Silo(Server):
         self.name = name
         super().__init__(directory)
         self._template = template
+        # `./coord up` alone may run a quick build, which starts more slowly than what ships.
+        if template.startswith("./coord "):
+            subprocess.run(["./coord", "build"], cwd=REPOSITORY, check=True)
 
     def command(self):
         return silo_command(self._template, self.port, self.data)

@@ -99,11 +99,15 @@ def build(*programs):
             if program.exists() and built > _newest_source():
                 continue
             # Of FOLDER/bin/Release/net10.0/NAME.dll.
-            done = subprocess.run(["dotnet", "build", program.parents[3], "-c", "Release", "--nologo", "-v", "quiet",
-                                   "-nodeReuse:false"], cwd=REPOSITORY, stdin=subprocess.DEVNULL,
+            done = subprocess.run(["tools/build", program.parents[3]], cwd=REPOSITORY, stdin=subprocess.DEVNULL,
                                   stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
             assert done.returncode == 0, done.stdout[-3000:]
             program.touch()
+
+
+def build_silo():
+    """For measurements: `./coord up` alone may run a quick build, which starts more slowly than what ships."""
+    subprocess.run(["./coord", "build"], cwd=REPOSITORY, check=True)
 
 
 def _newest_source():

@@ -177,6 +177,21 @@ public sealed class LogTests : IDisposable
         Assert.Equal(2, _log.Count(361));
     }
 
+    [Theory]
+    [InlineData("Polly", 1)]
+    [InlineData("Orleans.Messaging", 1)]
+    [InlineData("Orleans.Coord.Grid", 2)]
+    public void Orleans_logs_no_stack_trace_for_a_call_to_a_silo_that_leaves(string category, int lines)
+    {
+        ILogger logger = new CalmLoggers(new AnyCategory(_log), _time).CreateLogger(category);
+        foreach (Exception error in new Exception[] { new SiloUnavailableException("It leaves."), new IOException() })
+        {
+            logger.Log(LogLevel.Error, new EventId(3), "A call failed", error, (state, _) => state);
+        }
+
+        Assert.Equal(lines, _log.Count(3));
+    }
+
     [Fact]
     public async Task A_blocked_output_keeps_a_limited_number_of_lines_and_reports_the_rest()
     {
@@ -238,4 +253,13 @@ public sealed class LogTests : IDisposable
 
     private static void Log(ILogger logger, LogLevel level, string text) =>
         logger.Log(level, new EventId(220), text, null, (state, _) => state);
+
+    private sealed class AnyCategory(TestLog log) : ILoggerFactory
+    {
+        public ILogger CreateLogger(string categoryName) => log;
+
+        public void AddProvider(ILoggerProvider provider) => log.AddProvider(provider);
+
+        public void Dispose() => log.Dispose();
+    }
 }

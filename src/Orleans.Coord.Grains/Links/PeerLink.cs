@@ -118,8 +118,6 @@ internal sealed class PeerLink(
 
     private async Task SendQueuedAsync()
     {
-        RequestContext.Set(ReplicaGrain.RunKey, _run);
-        RequestContext.Set(ReplicaGrain.FoundersKey, self.Founders);
         while (TakeQueued() is { } batch)
         {
             Task gone = Volatile.Read(ref _gone).Task;
@@ -127,8 +125,7 @@ internal sealed class PeerLink(
             {
                 // Checked first, because Orleans would log each call that nobody takes, or hold it for a frozen silo.
                 long key = keyOf(peer) ?? throw new SiloUnavailableException("no active silo runs it");
-                Task call = GrainOf(key).ReceiveAsync(
-                    self.Id.Value, self.Data.Incarnation, self.Data.Generation, batch);
+                Task call = CallAsync(GrainOf(key), batch);
                 if (await Task.WhenAny(call, gone) != call)
                 {
                     call.Ignore();
@@ -148,6 +145,19 @@ internal sealed class PeerLink(
         }
     }
 
+    private Task CallAsync(IReplicaGrain grain, byte[] batch)
+    {
+        (byte id, PeerIdentity data) = (self.Id.Value, self.Data);
+        if (grain is INamespaceReplicaGrain member)
+        {
+            return member.ReceiveAsync(id, data.Incarnation, data.Generation, data.Run, data.LastIndex, batch);
+        }
+
+        RequestContext.Set(ReplicaGrain.RunKey, _run);
+        RequestContext.Set(ReplicaGrain.FoundersKey, self.Founders);
+        return grain.ReceiveAsync(id, data.Incarnation, data.Generation, batch);
+    }
+
     private static SiloUnavailableException SiloGone() => new("its silo has ended");
 
     private IPEndPoint? EndpointOfPeer() =>
@@ -159,7 +169,10 @@ internal sealed class PeerLink(
     {
         if (_grain is null || _grainKey != key)
         {
-            (_grain, _grainKey) = (grains.GetGrain<IReplicaGrain>(key), key);
+            _grain = GridKeys.Contains(key)
+                ? grains.GetGrain<INamespaceReplicaGrain>(key)
+                : grains.GetGrain<IReplicaGrain>(key);
+            _grainKey = key;
         }
 
         return _grain;

@@ -12,7 +12,7 @@ namespace Orleans.Coord.Grains.Links;
 [GrainDirectory(EchoDirectory.Name)]
 [KeepAlive]
 internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas)
-    : IGrainBase, IReplicaGrain, IIncomingGrainCallFilter
+    : IGrainBase, INamespaceReplicaGrain, IIncomingGrainCallFilter
 {
     /// <summary>
     /// This key of the request context has the sender's run, and its last index at the start of that run. Older silos
@@ -22,6 +22,10 @@ internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas
 
     /// <summary>This key has the sender's <see cref="GrainPeerTransport.Founders"/>.</summary>
     public const string FoundersKey = "coord.founders";
+
+    // What each member of a namespace has last shown of its data.
+    private readonly Dictionary<byte, PeerIdentity> _shown = [];
+    private readonly IGridSilo? _grid = context.ActivationServices.GetService<IGridSilo>();
 
     public IGrainContext GrainContext { get; } = context;
 
@@ -44,12 +48,7 @@ internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas
         }
 
         LocalReplica local = Local();
-        var sender = new ReplicaId(from);
-        if (sender == ReplicaId.None || sender == local.Id)
-        {
-            throw new ReplicaRefusedException($"No other member of replica {local.Id}'s group has the id {from}.");
-        }
-
+        ReplicaId sender = Sender(local, from);
         if (RequestContext.Get(FoundersKey) is string { Length: > 0 } founders
             && IsOfOtherGroup(local, sender, founders) && !local.HasMet(sender))
         {
@@ -62,7 +61,45 @@ internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas
 
         (long run, long lastIndex) =
             RequestContext.Get(RunKey) is long[] { Length: 2 } two ? (two[0], two[1]) : default;
-        if (!local.Admit(sender, new PeerIdentity(incarnation, generation, (ulong)run, lastIndex)))
+        return Take(local, sender, new PeerIdentity(incarnation, generation, (ulong)run, lastIndex), envelopes);
+    }
+
+    public Task ReceiveAsync(byte from, ulong incarnation, long generation, ulong run, long lastIndex, byte[] envelopes)
+    {
+        LocalReplica local = OfNamespace() ?? throw NotHere();
+        ReplicaId sender = Sender(local, from);
+        var shown = new PeerIdentity(incarnation, generation, run, lastIndex);
+        return _shown.TryGetValue(from, out PeerIdentity last) && last == shown
+            ? Take(local, sender, shown, envelopes)
+            : MeetAsync(local, sender, shown, envelopes);
+    }
+
+    public Task<string> DescribeAsync()
+    {
+        LocalReplica local = Local();
+        bool fits = RequestContext.Get(IReplicaGrain.VotersKey) is not byte[] { Length: > 0 } voters
+            || MayJoin(local, voters);
+        return Task.FromResult(fits ? local.Describe() : IReplicaGrain.OtherGroup);
+    }
+
+    // A new identity is written to the disk. If many members start at once, that would block the whole thread pool, and
+    // with it the calls of all other namespaces.
+    private async Task MeetAsync(LocalReplica local, ReplicaId sender, PeerIdentity shown, byte[] envelopes)
+    {
+        await Task.Factory.StartNew(
+            () => local.Admit(sender, shown), CancellationToken.None, TaskCreationOptions.LongRunning,
+            TaskScheduler.Default);
+        _shown[sender.Value] = shown;
+        await Take(local, sender, shown, envelopes);
+    }
+
+    private static ReplicaId Sender(LocalReplica local, byte from) => from != 0 && from != local.Id.Value
+        ? new ReplicaId(from)
+        : throw new ReplicaRefusedException($"No other member of replica {local.Id}'s group has the id {from}.");
+
+    private static Task Take(LocalReplica local, ReplicaId sender, PeerIdentity shown, byte[] envelopes)
+    {
+        if (!local.Admit(sender, shown))
         {
             throw new ReplicaRefusedException(
                 $"Replica {local.Id} refuses replica {sender}, because it has seen other or newer data of it, or "
@@ -73,14 +110,6 @@ internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas
 
         OffGrain.Run(() => Deliver(local, sender, envelopes));
         return Task.CompletedTask;
-    }
-
-    public Task<string> DescribeAsync()
-    {
-        LocalReplica local = Local();
-        bool fits = RequestContext.Get(IReplicaGrain.VotersKey) is not byte[] { Length: > 0 } voters
-            || MayJoin(local, voters);
-        return Task.FromResult(fits ? local.Describe() : IReplicaGrain.OtherGroup);
     }
 
     // The lists need not be equal, because some operators keep them up to date.
@@ -94,13 +123,13 @@ internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas
             : local.ExpectedFounders.Count > 0 && !local.ExpectedFounders.Contains(sender);
 
     // Looked up each time: a silo that runs another silo's replica may have given it back.
-    private LocalReplica Local() => (IsOfNamespace ? OfNamespace() : replicas.Find(Id))
-        ?? throw new ReplicaRefusedException($"Replica {Id} does not run on this silo.");
+    private LocalReplica Local() => (IsOfNamespace ? OfNamespace() : replicas.Find(Id)) ?? throw NotHere();
+
+    private ReplicaRefusedException NotHere() => new($"Replica {Id} does not run on this silo.");
 
     private LocalReplica? OfNamespace()
     {
-        LocalReplica? member =
-            GrainContext.ActivationServices.GetService<IGridSilo>()?.FindMember(this.GetPrimaryKeyLong());
+        LocalReplica? member = _grid?.FindMember(this.GetPrimaryKeyLong());
         if (member is null)
         {
             // Members of namespaces come and go, and this kind of grain is never collected.
@@ -123,8 +152,10 @@ internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas
                 return;
             }
 
-            local.Peers.Received(sender, rest.Slice(sizeof(int), length));
+            // All envelopes of a call share one turn, and so one append to the log and one call back.
+            ReadOnlyMemory<byte> envelope = rest.Slice(sizeof(int), length);
             rest = rest[(sizeof(int) + length)..];
+            local.Peers.Received(sender, envelope, hasMore: !rest.IsEmpty);
         }
     }
 }

@@ -121,6 +121,13 @@ internal sealed partial class CalmLoggers(ILoggerFactory inner, TimeProvider tim
                 return;
             }
 
+            // Orleans logs several stack traces for each call that meets a silo as it leaves. The caller gets the same
+            // exception, and says what it means.
+            if (exception is SiloUnavailableException && (category is "Polly" or "Orleans.Messaging"))
+            {
+                return;
+            }
+
             string text = formatter(state, null);
             // Orleans logs the keys of grains, and a client may choose megabytes.
             bool isTooLong = text.Length > MostChars;

@@ -184,8 +184,14 @@ internal sealed class RunningSilo : IAsyncDisposable
         await _oversight.DisposeAsync();
         await (_gateway?.DisposeAsync() ?? default);
         await _host.StopAsync();
-        _memory.Dispose();
-        await _replica.DisposeAsync();
+        // This waits for the disk. The thread pool must stay free for the silo's other members.
+        await Task.Factory.StartNew(
+            () =>
+            {
+                _memory.Dispose();
+                return _replica.DisposeAsync().AsTask();
+            },
+            CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default).Unwrap();
         // The next silo may have the directory already.
         if (File.Exists(_pidFile) && await File.ReadAllTextAsync(_pidFile) == PidText)
         {

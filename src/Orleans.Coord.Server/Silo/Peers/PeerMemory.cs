@@ -9,7 +9,7 @@ namespace Orleans.Coord.Server.Silo;
 /// What this member remembers about the other members' data and addresses. Changes are on the disk within a second, or
 /// in a database within ten.
 /// </summary>
-internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IDisposable
+internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IThreadPoolWorkItem, IDisposable
 {
     private readonly TimeSpan _saveEvery;
     private readonly ReplicaStorage _storage;
@@ -18,6 +18,9 @@ internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IDisposable
 
     // Not a Timer, which throws if a late report changes it after it is disposed.
     private readonly ITimer _saver;
+
+    // A silo may have more members than the thread pool has threads, and grain calls must not wait for their syncs.
+    private readonly StandbyThread _writer = new("coord peers");
 
     // Reports that are not saved yet. Only one save runs at a time, because a disk that hangs would block them all.
     private int _unsaved;
@@ -34,7 +37,8 @@ internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IDisposable
         _storage = storage;
         _registry = new PeerRegistry(storage.Path, storage.Disk);
         _saver = TimeProvider.System.CreateTimer(
-            _ => SaveReports(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            _ => _writer.Post(this), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _writer.Start();
     }
 
     public IReadOnlyList<ReplicaId> RefusedBy => _registry.RefusedBy;
@@ -78,8 +82,11 @@ internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IDisposable
     public void Dispose()
     {
         _saver.Dispose();
+        _writer.Stop();
         Save();
     }
+
+    void IThreadPoolWorkItem.Execute() => SaveReports();
 
     private void SaveSoon()
     {

@@ -21,6 +21,7 @@ from kazoo.client import KazooClient
 from kazoo.exceptions import AuthFailedError
 from kazoo.protocol.states import KeeperState
 
+import namespaces
 import servers
 import suite
 import zkwire
@@ -93,6 +94,20 @@ class ManagedServer:
 
     def destroy(self):
         self._server.destroy()
+
+
+class CarryingSilo(ManagedServer):
+    """A silo's port for a namespace of which it has no member."""
+
+    def __init__(self, server, port):
+        super().__init__(server)
+        self.client_port = port
+        self.address = f"{servers.HOST}:{port}"
+
+    def run(self):
+        super().run()
+        # A silo is ready when it serves the default tree. The ports of namespaces open a little later.
+        namespaces.connect(lambda: [self.client_port]).close()
 
 
 class Cluster(list):
@@ -202,6 +217,22 @@ def run_on_three(report, options, cluster, settings):
         cluster.destroy()
 
 
+def run_on_namespace(report, options, cluster, settings):
+    """The tests for one server, on a namespace of three members, through a fourth silo."""
+    # Some tests restart that silo, and expect a session of 10 s to survive. It does if the only server is down, but
+    # here the members go on, and a busy machine needs longer than that.
+    extra = [*options.set, f"Coord:MinSessionTimeoutMs={zkwire.TIMEOUT_MS}"]
+    with namespaces.Cluster(4, extra, **settings) as grid:
+        grid.login = ["--auth", "super:test"]
+        grid.create("kazoo")
+        silo = grid.stranger("kazoo")
+        cluster[:] = [CarryingSilo(grid.silos[silo], grid.port("kazoo", silo))]
+        excluded = read_list("kazoo_excluded.txt", "kazoo_excluded_one.txt")
+        run(report, Plugin(report, excluded, options.match), cluster[0].folder, "-k", "not TestReconfig")
+        if silo in grid.homes("kazoo"):
+            report.add("FAIL", "the silo has no member of the namespace")
+
+
 def take_over_harness():
     """Returns the cluster that kazoo's tests use from here on. The caller puts the servers into it."""
     signal.signal(signal.SIGALRM, _too_long)
@@ -216,14 +247,22 @@ def take_over_harness():
 
 
 def main():
-    options = suite.arguments(__doc__).parse_args()
-    report = suite.Report("kazoo, three Orleans silos" if options.orleans else "kazoo")
+    parser = suite.arguments(__doc__)
+    parser.add_argument("--namespace", action="store_true", help="on a namespace, through a silo without a member")
+    options = parser.parse_args()
+    report = suite.Report(
+        "kazoo, namespace" if options.namespace else "kazoo, three Orleans silos" if options.orleans else "kazoo")
     # As kazoo's harness configures ZooKeeper: the password of `super` is `test`.
     settings = {"super_digest": "super:D/InIHSb7yEEbrWz8b9l71RjZJU=", "sasl_users": {"jaasuser": "jaas_password"}}
     cluster = take_over_harness()
-    if not options.orleans:
+    if options.namespace and options.server != "coord":
+        print(suite.summary(0, 0, 1))
+        return
+    if options.namespace:
+        run_on_namespace(report, options, cluster, settings)
+    elif not options.orleans:
         run_on_one(report, options, cluster, settings)
-    if options.server == "coord":
+    if options.server == "coord" and not options.namespace:
         run_on_three(report, options, cluster, settings)
     code = report.finish()
     # Some tests leave clients behind, whose threads would keep the process alive while they try to reconnect.

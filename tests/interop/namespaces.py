@@ -2,8 +2,10 @@
 """Namespaces on silos that are processes: made, refused, carried, moved, drained and healed, under writers."""
 
 import contextlib
+import functools
 import json
 import logging
+import re
 import shutil
 import socket
 import subprocess
@@ -25,6 +27,8 @@ import zkwire
 
 NAMES = ("a", "b", "c", "d", "e", "f")
 EPHEMERAL, SYSTEM_ERROR, NO_AUTH = 1, -1, -102
+PING, PING_XID = 11, -2
+SHORT_SESSION_MS = 15_000
 BROKEN = (OSError, zkwire.Disconnected)
 
 
@@ -32,7 +36,7 @@ class Cluster:
     """Silos of one machine. Silo N adds N - 1 to the port of each namespace."""
 
     def __init__(self, count, extra=(), **settings):
-        common = [servers.LONG_SESSIONS, f"Coord:NamespaceMemoryBytes={2 << 30}", *extra]
+        common = [servers.LONG_SESSIONS, f"Coord:NamespaceMemoryBytes={3 << 30}", *extra]
         self.silos = dict(enumerate(servers.silos(count, common, **settings), 1))
         self.ports = {}
         self.login = []
@@ -70,7 +74,7 @@ class Cluster:
 
     def create(self, name, *options):
         self.ports[name] = servers.free_port(len(self.silos))
-        self.coord("namespace", "create", name, "--port", self.ports[name], "--memory", "128M", *options)
+        self.coord("namespace", "create", name, "--port", self.ports[name], *options)
 
     def ask(self, **request):
         """Does what `coord` does, at a fraction of its cost. Returns the planner's refusal, or None."""
@@ -110,7 +114,7 @@ class Cluster:
     def folders(self, silo, name):
         return list((self.silos[silo].data / "namespaces").glob(f"{name}-*"))
 
-    def is_whole(self):
+    def is_whole(self, but=None):
         """Whether each namespace has three voters on living silos, and all of them serve."""
         serving = {(member["space"], member["id"]) for silo in self.read("grid-status")["silos"]
                    for member in silo["members"] if member["state"] in ("Leader", "Follower")}
@@ -118,7 +122,15 @@ class Cluster:
             len(space["members"]) == 3 and all(
                 one["role"] == "Voter" and one["silo"] in self.living and (space["id"], one["id"]) in serving
                 for one in space["members"])
-            for space in self.read("grid")["namespaces"])
+            for space in self.read("grid")["namespaces"] if space["name"] != but)
+
+    def elections(self):
+        """For the default tree and the six namespaces: the terms so far, less the hand-overs that spread leaders."""
+        ports = {name: self.port(name, self.homes(name)[0]) for name in NAMES} | {"default": self.silos[1].port}
+        terms = {name: int(re.search(r"zk_coord_term\t(\d+)", servers.four_letter_word(port, "mntr"))[1])
+                 for name, port in ports.items()}
+        said = "".join(silo.log.read_text() for silo in self.silos.values())
+        return {name: term - said.count(f"Namespace {name} hands its leadership") for name, term in terms.items()}
 
     def wait(self, condition, what):
         def holds():
@@ -196,6 +208,27 @@ def writing(cluster, folder):
 
 
 @contextlib.contextmanager
+def undisturbed(cluster):
+    """The default tree and the six namespaces have no election, and clients with short sessions keep writing."""
+    ports = [cluster.silos[1].port, *(cluster.port(name, cluster.homes(name)[0]) for name in NAMES)]
+    clients = [connect(lambda: [port], timeout_ms=SHORT_SESSION_MS) for port in ports]
+    before = cluster.elections()
+
+    def write(client):
+        # It never reconnects, so even a lost connection fails the test.
+        client.must(zkwire.put("/", b""))
+        time.sleep(0.2)
+    with contextlib.ExitStack() as running:
+        for client in clients:
+            running.enter_context(suite.Background(functools.partial(write, client)))
+        yield
+    for client in clients:
+        client.close()
+    after = cluster.elections()
+    assert all(after[name] <= before[name] for name in before), f"{before} became {after}\n{cluster.logs()}"
+
+
+@contextlib.contextmanager
 def six_on_five():
     with Cluster(5, ["Coord:HealAfterMs=10000"]) as cluster:
         client = zkwire.Client(cluster.silos[1].port)
@@ -203,7 +236,7 @@ def six_on_five():
         client.close()
         for name in NAMES:
             cluster.ports[name] = servers.free_port(5)
-            assert cluster.ask(action="Create", name=name, port=cluster.ports[name], memoryBytes=128 << 20) is None
+            assert cluster.ask(action="Create", name=name, port=cluster.ports[name]) is None
         cluster.wait(cluster.is_whole, "all namespaces have three members")
         yield cluster
 
@@ -217,12 +250,15 @@ def test_apart(cluster):
         assert zkwire.read_data(client.must(zkwire.get("/only-a")))[0] == "grüße".encode()
         client.close()
     assert "only-a" not in cluster.coord("ls", "/", "--namespace", "b") + cluster.coord("ls", "/")
-    client = cluster.client("a")
-    with contextlib.suppress(zkwire.SessionRefused):
-        cluster.client("b", session=client.session)
-        raise AssertionError("b takes a session of a")
-    client.must(zkwire.exists("/only-a"))
-    client.close()
+    client, other = cluster.client("a"), cluster.client("b")
+    for port in (cluster.port("b", cluster.homes("b")[0]), cluster.port("b", cluster.stranger("b")),
+                 cluster.silos[1].port):
+        with contextlib.suppress(zkwire.SessionRefused):
+            connect(lambda: [port], session=client.session)
+            raise AssertionError(f"port {port} takes a session of a")
+    for unharmed in (client, other):
+        unharmed.must(zkwire.create("/unharmed", flags=EPHEMERAL))
+        unharmed.close()
     assert "Mode: " in servers.four_letter_word(cluster.port("a", cluster.stranger("a")), "srvr")
 
 
@@ -240,13 +276,16 @@ def test_carried(cluster):
 
 def test_refusals(cluster):
     """bad input is refused with its cause, and changes nothing"""
-    before = [(space["name"], space["id"]) for space in cluster.read("grid")["namespaces"]]
+    before = cluster.read("grid")
     with socket.create_server((servers.HOST, (taken := servers.free_port(5)) + 3)):
         for fields, cause in [
             ({"port": cluster.ports["a"]}, "namespace a has"),
             ({"port": taken}, "in use, or not allowed, on silo 4"),
             ({"members": 7}, "Too few silos"),
-            ({"memoryBytes": 3 << 30}, "Too little memory"),
+            ({"memoryBytes": 4 << 30}, "Too little memory"),
+            ({"memoryBytes": 128 << 20}, "at least 384 MiB"),
+            ({"rate": -1}, "A rate is a number"),
+            ({"action": "Move", "silo": 1}, "There is no namespace x"),
             ({"action": "Explode"}, "cannot be read"),
         ]:
             assert cause in (said := cluster.ask(**{"action": "Create", "name": "x", **fields})), said
@@ -254,7 +293,7 @@ def test_refusals(cluster):
     assert "There is no namespace x" in cluster.coord("ls", "/", "--namespace", "x", code=1)
     assert "--yes" in cluster.coord("namespace", "delete", "a", code=2)
     assert "Remove --namespace" in cluster.coord("member", "list", "--namespace", "a", code=2)
-    assert [(space["name"], space["id"]) for space in cluster.read("grid")["namespaces"]] == before
+    assert cluster.read("grid") == before
     client = zkwire.Client(cluster.silos[1].port)
     assert client.call(zkwire.delete("/zookeeper/config/grid")).error == NO_AUTH
     assert client.call(zkwire.put("/zookeeper/config/grid", b"")).error == NO_AUTH
@@ -265,8 +304,8 @@ def test_full_and_deleted(cluster):
     """a full namespace refuses only its own writes, and deleting it frees its name, port and disk"""
     cluster.create("full")
     client = cluster.client("full", cluster.homes("full")[0])
-    with writing(cluster, "/beside-full"):
-        errors = (client.call(zkwire.create(f"/{number}", bytes(500_000))).error for number in range(200))
+    with undisturbed(cluster):
+        errors = (client.call(zkwire.create(f"/{number}", bytes(500_000))).error for number in range(400))
         assert next(error for error in errors if error != zkwire.OK) == SYSTEM_ERROR
     client.abort()
     metrics = f"http://{servers.HOST}:{cluster.silos[cluster.homes('full')[0]].admin_port}/metrics"
@@ -276,6 +315,70 @@ def test_full_and_deleted(cluster):
     cluster.coord("namespace", "create", "full", "--port", cluster.ports["full"])
     assert cluster.coord("ls", "/", "--namespace", "full").split() == ["zookeeper"]
     cluster.coord("namespace", "delete", "full", "--yes")
+
+
+def test_flooded(cluster):
+    """a flooded namespace costs no other an election or a session, and a rate slows it without disconnecting"""
+    cluster.create("loud")
+    clients = [cluster.client("loud", silo) for silo in cluster.living for _ in range(2)]
+
+    def flood(client):
+        client.send(*[zkwire.put("/", bytes(1000)), zkwire.get("/")] * 500)
+        assert all(client.receive_reply().error == zkwire.OK for _ in range(1000))
+        rounds.append(client)
+    rounds = []
+    with undisturbed(cluster), contextlib.ExitStack() as floods:
+        for client in clients:
+            floods.enter_context(suite.Background(functools.partial(flood, client)))
+        cluster.wait(lambda: len(rounds) >= 100, "the flood has 100,000 answers")
+
+    assert "and 1 requests a second" in cluster.coord("namespace", "rate", "loud", 1)
+
+    def ping_passes():
+        # Without a rate, reads are answered before a later ping. At this rate they need longer than any test waits.
+        client.send(*[zkwire.exists("/")] * 1000)
+        replies = [client.receive_reply()]
+        client.send_bytes(zkwire.frame(zkwire.integer(PING_XID) + zkwire.integer(PING)))
+        while replies[-1].xid != PING_XID:
+            replies.append(client.receive_reply())
+        return 1001 - len(replies)
+    for silo in (cluster.homes("loud")[0], cluster.stranger("loud")):
+        client = clients[2 * cluster.living.index(silo)]
+        waiting = []
+        cluster.wait(lambda: waiting.append(ping_passes()) or waiting[-1], "a ping passes requests that wait")
+        cluster.coord("namespace", "rate", "loud", 0)
+        assert all(client.receive_reply().error == zkwire.OK for _ in range(waiting[-1]))
+        cluster.coord("namespace", "rate", "loud", 1)
+    for client in clients:
+        client.abort()
+    cluster.coord("namespace", "delete", "loud", "--yes")
+
+
+def test_leaderless(cluster):
+    """a namespace without a leader costs no other an election or a session"""
+    cluster.create("headless")
+    *wiped, survivor = sorted(cluster.homes("headless"), reverse=True)
+    client = cluster.client("headless", survivor)
+    # Two of its three members find no data after a restart. Meanwhile the third cannot have them replaced.
+    for silo in wiped:
+        cluster.silos[silo].kill()
+        shutil.rmtree(*cluster.folders(silo, "headless"))
+    cluster.start(*wiped)
+    cluster.wait(lambda: cluster.is_whole(but="headless"), "the others have three members")
+    refusals = []
+
+    def knock():
+        with contextlib.suppress(*BROKEN):
+            zkwire.Client(cluster.port("headless", cluster.living[len(refusals) % 5])).abort()
+            raise AssertionError("a namespace without a majority grants a session")
+        refusals.append(time.monotonic())
+        time.sleep(0.02)
+    with undisturbed(cluster), suite.Background(knock):
+        # Its last member stands for election several times meanwhile.
+        cluster.wait(lambda: len(refusals) > 10 and refusals[-1] - refusals[0] > 15, "its clients keep trying")
+    client.abort()
+    assert "no leader" in cluster.coord("namespace", "show", "headless")
+    cluster.coord("namespace", "delete", "headless", "--yes")
 
 
 def test_leaders(cluster):
@@ -309,6 +412,18 @@ def test_wiped(cluster):
         shutil.rmtree(*cluster.folders(wiped["silo"], "b"))
         cluster.start(wiped["silo"])
         cluster.wait(lambda: wiped not in cluster.members("b") and cluster.is_whole(), "b has three members again")
+
+
+def test_orderly_stop(cluster):
+    """a silo that is stopped in order logs no stack trace, and nor do the others"""
+    with writing(cluster, "/stopped"):
+        known = {number: silo.log.stat().st_size for number, silo in cluster.silos.items()}
+        assert cluster.silos[3].stop() == 0
+        cluster.start(3)
+        cluster.wait(cluster.is_whole, "all namespaces have three members")
+    traces = [f"silo {number}: {line[:600]}" for number, silo in cluster.silos.items()
+              for line in silo.log.read_bytes()[known[number]:].decode().splitlines() if "   at " in line]
+    assert not traces, "\n".join(traces)
 
 
 def test_kill_one(cluster):

@@ -88,6 +88,7 @@ SUITES = {
     "mistakes": ("mistakes.py", "operations", 20),
     "own-cluster": ("own_cluster.py", "cluster", 60),
     "namespaces": ("namespaces.py", "cluster", 40),
+    "kazoo-namespace": ("kazoo_suite.py", "cluster", 30, "--namespace"),
 }
 assert {part for _, part, *_ in SUITES.values()} == set(PARTS), "each suite needs one of PARTS, and each part a suite"
 # Clients against three silos of an Orleans cluster.
@@ -98,15 +99,17 @@ LONG_AT_ONCE = 3
 # With `--long` these report waits. So silos must run as they do for users, without the shortcuts of `tests/run`.
 MEASURING = {"hostile", "admission", "memory", "fulltrees"}
 SHORTCUTS = {"DOTNET_TieredPGO", "DOTNET_EnableWriteXorExecute"}
-# With `--long` these have the machine to themselves. They measure, or they build and so change the others' programs.
-ALONE = MEASURING | {"released-programs", "packages", "shipping", "portable", "production", "kubernetes", "site"}
+# With `--long` these have the machine to themselves. They measure, they count elections, or they build and so change
+# the others' programs.
+ALONE = MEASURING | {"released-programs", "packages", "shipping", "portable", "production", "kubernetes", "site",
+                     "namespaces"}
 # Only with `--long`, or when named.
 LONG_ONLY = {"duties", "released-programs", "portable",
              "others", "applications", "upgrade", "shipping", "kubernetes", "production", "site", "packages", "samples",
              "dashboard", "operating", "recovery", "backup", "chaos", "diskless", "dotnet-orleans", "kazoo-orleans",
              "clouds", "secured", "clickhouse",
              "zkcli-orleans", "cclient-orleans", "disks", "mistakes", "conformance-orleans", "fulltrees",
-             "own-cluster", "namespaces", "chaos-proxies"}
+             "own-cluster", "namespaces", "kazoo-namespace", "chaos-proxies"}
 # What `--long` adds.
 LONGER = {
     "kill9": ["--rounds", "100"],

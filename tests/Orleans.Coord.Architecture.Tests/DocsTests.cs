@@ -43,6 +43,36 @@ public sealed partial class DocsTests
                 Path.Exists(Path.Combine(Path.GetDirectoryName(link.File)!, link.Value)),
                 $"{Path.GetRelativePath(Repository.Root, link.File)} links to {link.Value}"));
 
+    [Fact]
+    public void Every_link_to_a_section_leads_to_one() =>
+        Assert.All(
+            Documents.SelectMany(f => SectionLink().Matches(File.ReadAllText(f))
+                .Select(m => (File: f, Page: m.Groups["page"].Value, Section: m.Groups["section"].Value))),
+            link => Assert.Contains(link.Section, SectionsOf(
+                link.Page.Length == 0 ? link.File : Path.Combine(Path.GetDirectoryName(link.File)!, link.Page))));
+
+    // Suites and classes of tests that the page on guarantees names as evidence.
+    [Fact]
+    public void Every_guarantee_names_tests_that_exist()
+    {
+        HashSet<string> tests =
+        [
+            .. Repository.Sources().Select(file => Path.GetFileName(file).Split('.')[0]),
+            .. Directory.EnumerateFiles(Path.Combine(Repository.Root, "tests", "interop"))
+                .Select(file => Path.GetFileName(file).Split('.')[0]),
+        ];
+        string[] evidence =
+        [
+            .. File.ReadLines(Path.Combine(Repository.Root, "docs", "RELIABILITY.md"))
+                .Where(line => line.StartsWith('|'))
+                .SelectMany(row => Code().Matches(row.Split('|')[2]))
+                .Select(name => name.Value.Trim('`').Split('.')[0]),
+        ];
+
+        Assert.NotEmpty(evidence);
+        Assert.All(evidence, name => Assert.Contains(name, tests));
+    }
+
     // A wrong indentation keeps the whole site from being built.
     [Fact]
     public void Each_page_stands_below_its_name_in_the_contents_of_the_site()
@@ -74,7 +104,9 @@ public sealed partial class DocsTests
         string page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "CHANGING.md"));
         string text = Assert.Single(
             page.Split("\n## "), one => one.StartsWith(section + "\n", StringComparison.Ordinal));
-        string[] named = [.. NamedPath().Matches(text).Select(match => match.Groups[1].Value)];
+        string whole = ShortPath().Replace(text, "`src/Orleans.Coord.");
+        string[] named = [.. NamedPath().Matches(whole).Select(match => match.Groups[1].Value)];
+        Assert.All(named, path => Assert.True(Path.Exists(Path.Combine(Repository.Root, path)), path));
         Assert.Contains(named, path => path.StartsWith("tests/", StringComparison.Ordinal));
         foreach (string example in examples)
         {
@@ -107,6 +139,14 @@ public sealed partial class DocsTests
     public void The_front_page_is_read_in_five_minutes() =>
         Assert.InRange(new FileInfo(Path.Combine(Repository.Root, "README.md")).Length, 1, 7_000);
 
+    // The anchors that GitHub and the site make of headings.
+    private static IEnumerable<string> SectionsOf(string page) => File
+        .ReadLines(page)
+        .Where(line => line.StartsWith('#'))
+        .Select(line => string.Concat(line.TrimStart('#', ' ')
+            .Where(c => char.IsLetterOrDigit(c) || c is ' ' or '-' or '_')
+            .Select(c => c == ' ' ? '-' : char.ToLowerInvariant(c))));
+
     private static bool IsCode(string file) =>
         file.Split('/')[0] is "src" or "silo-host" or "client-sdk";
 
@@ -117,6 +157,12 @@ public sealed partial class DocsTests
 
     [GeneratedRegex(@"\]\((?!\w+:|#)([^)#\s]+)(?:#[^)\s]*)?\)")]
     private static partial Regex Link();
+
+    [GeneratedRegex(@"\]\((?<page>[\w./-]+\.md)?#(?<section>[^)\s]+)\)")]
+    private static partial Regex SectionLink();
+
+    [GeneratedRegex(@"`(?=[A-Z]\w+/)")]
+    private static partial Regex ShortPath();
 
     [GeneratedRegex("`[^`\n]+`")]
     private static partial Regex Code();

@@ -128,6 +128,28 @@ public sealed class LocalSessionTests
     }
 
     [Fact]
+    public void Pings_keep_a_session_alive_while_its_member_has_not_applied_the_upgrade()
+    {
+        var group = new TestGroup(3, 5, _local);
+        TestMember leader = group.StartAll();
+        TestMember follower = group.Follower(leader);
+        TestClient client = Connect(group, follower, timeoutMs: 4000);
+        Assert.True(client.Welcomed());
+        group.Loses = (_, to, bytes) => to == follower.Id && TestGroup.IsAppend(bytes);
+        client.AddCreate("/a");
+        client.Send();
+        group.RunUntil(() => leader.Replica.Machine.Sessions.Count == 1, "the session in the log");
+        for (int ms = 0; ms < 2 * client.TimeoutMs; ms += 500)
+        {
+            client.Add(OpCode.Ping, xid: -2);
+            client.Send();
+            Assert.Equal(-2, group.Next(client).Xid);
+            Assert.Equal(1, leader.Replica.Machine.Sessions.Count);
+            group.Run(500);
+        }
+    }
+
+    [Fact]
     public void A_session_that_has_ended_cannot_come_back_even_if_its_client_missed_that_it_became_known()
     {
         var silo = new TestSilo(_local);

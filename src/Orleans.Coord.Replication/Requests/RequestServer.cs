@@ -217,7 +217,9 @@ internal sealed class RequestServer(
         return true;
     }
 
-    private bool PingsLeader(ClientSession session) => !status.IsAlone && !session.IsUnlogged;
+    // The leader counts a local session's time as soon as it has applied the upgrade. This member may do so much later.
+    private bool PingsLeader(ClientSession session) =>
+        !status.IsAlone && !session.IsReadOnly && (!session.IsLocal || local.IsUpgrading(session.Id));
 
     // It is answered once the leader has confirmed it.
     private Wait AskPing(ClientSession session)

@@ -66,7 +66,8 @@ internal sealed class Planner(Catalog catalog, GridStatus status, IReadOnlySet<i
     // After a restore of the default tree, the catalog may be older than a group. It would give out ids a second time.
     private bool IsUpToDate(Space space) => !(GroupOf(space)?.HighestId >= space.NextMember);
 
-    private bool IsBusy(Space space) => space.IsMoving && status.LeaderOf(space) is not null;
+    private bool IsBusy(Space space) =>
+        status.LeaderOf(space) is not null && (space.IsMoving || GroupOf(space) is null);
 
     private GroupReport? GroupOf(Space space) =>
         status.LeaderOf(space) is { } leader ? status.Find(space, leader)!.Group : null;
@@ -156,8 +157,8 @@ internal sealed class Planner(Catalog catalog, GridStatus status, IReadOnlySet<i
 
     private bool TryMove(Space space, SpaceMember member, SiloReport? to, string reason)
     {
-        // Without a leader nobody could add the new member.
-        if (to is null || status.LeaderOf(space) is null || space.NextMember > byte.MaxValue
+        // Only a leader can add the new member, and only its report on the group shows that the id is unused.
+        if (to is null || GroupOf(space) is null || space.NextMember > byte.MaxValue
             || JoiningOn(to.Id) >= MostJoiningOnSilo)
         {
             return false;

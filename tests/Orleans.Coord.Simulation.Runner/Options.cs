@@ -6,8 +6,8 @@ using Orleans.Coord.Simulation;
 internal sealed record Options
 {
     private const string Usage = """
-        usage: ./coord sim [--seeds N] [--from S] [--threads T] [--bug NAME] [--hunt] [--hostile] [--keep-going]
-                           [--lines L] [--hashes]
+        usage: ./coord sim [--seeds N] [--from S] [--threads T] [--bug NAME] [--hunt] [--hostile] [--grid]
+                           [--keep-going] [--lines L] [--hashes]
 
           --seeds N     number of seeds (default 500); with --hunt, the most seeds for each bug (default 1200)
           --from S      the first seed (default 1)
@@ -15,6 +15,7 @@ internal sealed record Options
           --bug NAME    plant a bug, and show which seeds find it
           --hunt        find the first seed for each bug that can be planted
           --hostile     add hostile clients, and lower the limits on what one entry may do
+          --grid        run 2 to 4 namespaces on 4 to 6 silos, placed and healed by the planner
           --keep-going  continue after a failure, and print one line for each
           --lines L     number of the newest events to show after a failure; above 80, each seed runs only once
           --hashes      print a hash of each seed's events; two builds that behave the same print the same hashes
@@ -35,6 +36,8 @@ internal sealed record Options
     public bool Hunt { get; init; }
 
     public bool Hostile { get; init; }
+
+    public bool Grid { get; init; }
 
     public bool KeepGoing { get; init; }
 
@@ -70,6 +73,9 @@ internal sealed record Options
                     continue;
                 case "--hostile":
                     read = read with { Hostile = true };
+                    continue;
+                case "--grid":
+                    read = read with { Grid = true };
                     continue;
                 case "--keep-going":
                     read = read with { KeepGoing = true };

@@ -15,12 +15,18 @@ internal static class Runner
         var clock = Stopwatch.StartNew();
         TimeSpan nextLine = _progressEvery;
         long done = 0, failures = 0, virtualMs = 0, entries = 0, replies = 0;
+        List<GridFigures> grids = [];
         ForEachSeed(options, options.Seeds, outcome =>
         {
             done++;
             virtualMs += outcome.Figures.VirtualMs;
             entries += outcome.Figures.Entries;
             replies += outcome.Figures.Replies;
+            if (outcome.Figures.Grid is { } grid)
+            {
+                grids.Add(grid);
+            }
+
             if (options.Hashes)
             {
                 Console.WriteLine(string.Create(
@@ -44,6 +50,15 @@ internal static class Runner
             return failures == 0 || options.KeepGoing;
         });
         Console.WriteLine(Line(options, clock, done, failures, virtualMs, entries, replies));
+        if (grids.Count > 0)
+        {
+            Console.WriteLine(string.Create(
+                CultureInfo.InvariantCulture,
+                $"{grids.Sum(grid => grid.Retired)} members retired, {grids.Sum(grid => grid.Wiped)} wiped; "
+                + $"{grids.Sum(grid => grid.Conflicts)} outdated plans refused; {grids.Sum(grid => grid.StaleStarts)} "
+                + $"starts with an older catalog; {grids.Sum(grid => grid.Abandoned)} namespaces lost a majority"));
+        }
+
         return failures == 0 ? 0 : 1;
     }
 
@@ -61,13 +76,14 @@ internal static class Runner
     private static string Replay(ulong seed, Options options) => string.Create(
         CultureInfo.InvariantCulture,
         $"to see it again: ./coord sim --seeds 1 --from {seed}{(options.Hostile ? " --hostile" : "")}"
-        + $"{(options.Bug == PlantedBug.None ? "" : " --bug " + options.Bug)}\n");
+        + $"{(options.Grid ? " --grid" : "")}{(options.Bug == PlantedBug.None ? "" : " --bug " + options.Bug)}\n");
 
     private static int Hunt(Options options)
     {
         int missed = 0;
-        PlantedBug[] bugs = options.Bug == PlantedBug.None ? Enum.GetValues<PlantedBug>() : [options.Bug];
-        foreach (PlantedBug bug in bugs.Where(b => b != PlantedBug.None))
+        IEnumerable<PlantedBug> bugs = options.Bug != PlantedBug.None ? [options.Bug]
+            : Enum.GetValues<PlantedBug>().Where(bug => bug != PlantedBug.None && (!options.Grid || bug.NeedsGrid()));
+        foreach (PlantedBug bug in bugs)
         {
             SimOutcome? found = null;
             ForEachSeed(options with { Bug = bug }, options.Seeds, outcome =>
@@ -103,8 +119,8 @@ internal static class Runner
                 running[thread] = (seed, Environment.TickCount64);
                 bool twice = options.Bug == PlantedBug.None && !options.Hashes
                     && options.Lines == SimWorld.DefaultTraceLines;
-                SimOutcome outcome = twice ? SimRun.Twice(seed, options.Hostile)
-                    : SimRun.Once(seed, options.Bug, options.Lines, options.Hostile);
+                SimOutcome outcome = twice ? SimRun.Twice(seed, options.Hostile, options.Grid)
+                    : SimRun.Once(seed, options.Bug, options.Lines, options.Hostile, options.Grid);
                 lock (gate)
                 {
                     goOn &= take(outcome);

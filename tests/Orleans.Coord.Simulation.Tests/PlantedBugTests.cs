@@ -78,5 +78,5 @@ public sealed class PlantedBugTests
 
     [Fact]
     public void Every_planted_bug_has_a_seed() =>
-        Assert.Equal(Enum.GetValues<PlantedBug>().Length - 1, Known.Count);
+        Assert.Equal(Enum.GetValues<PlantedBug>().Length - 1, Known.Count + GridTests.Bugs.Count);
 }

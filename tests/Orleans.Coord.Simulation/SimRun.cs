@@ -20,20 +20,20 @@ public static class SimRun
     /// <summary>Runs a seed once.</summary>
     public static SimOutcome Once(
         ulong seed, PlantedBug bug = PlantedBug.None, int traceLines = SimWorld.DefaultTraceLines,
-        bool hostile = false) =>
-        Run(new SimWorld(seed, bug, traceLines, hostile || bug.NeedsHostiles()));
+        bool hostile = false, bool grid = false) =>
+        Run(Prepare(seed, bug, traceLines, hostile || bug.NeedsHostiles(), grid || bug.NeedsGrid()));
 
     /// <summary>Runs a seed twice; both runs must be the same to the last event.</summary>
-    public static SimOutcome Twice(ulong seed, bool hostile = false)
+    public static SimOutcome Twice(ulong seed, bool hostile = false, bool grid = false)
     {
-        var first = new SimWorld(seed, hostile: hostile);
+        ISimulation first = Prepare(seed, PlantedBug.None, SimWorld.DefaultTraceLines, hostile, grid);
         SimOutcome outcome = Run(first);
         if (outcome.Failure is not null)
         {
             return outcome;
         }
 
-        var second = new SimWorld(seed, hostile: hostile);
+        ISimulation second = Prepare(seed, PlantedBug.None, SimWorld.DefaultTraceLines, hostile, grid);
         outcome = Run(second);
         if (outcome.Failure is null && first.TraceHash != second.TraceHash)
         {
@@ -45,7 +45,10 @@ public static class SimRun
         return outcome;
     }
 
-    private static SimOutcome Run(SimWorld world)
+    private static ISimulation Prepare(ulong seed, PlantedBug bug, int traceLines, bool hostile, bool grid) =>
+        grid ? new SimGrid(seed, bug, traceLines, hostile) : new SimWorld(seed, bug, traceLines, hostile);
+
+    private static SimOutcome Run(ISimulation world)
     {
         try
         {
@@ -60,7 +63,7 @@ public static class SimRun
         }
     }
 
-    private static SimOutcome Failed(SimWorld world, Exception e) =>
+    private static SimOutcome Failed(ISimulation world, Exception e) =>
         new(
             world.Seed, $"{world.Describe()}{(e is SimViolationException ? e.Message : e)}\n", e, world.Figures,
             world.TraceHash);

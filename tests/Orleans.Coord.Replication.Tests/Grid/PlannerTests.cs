@@ -108,20 +108,14 @@ public sealed class PlannerTests
     }
 
     [Fact]
-    public void Placement_is_safe_and_settles_with_two_planners_old_catalogs_and_wiped_disks()
+    public void No_id_is_given_out_before_the_leader_has_reported_the_ids_of_its_group()
     {
-        int seeds = Environment.GetEnvironmentVariable("COORD_GRID_SEEDS") is { } text ? int.Parse(text, null) : 200;
-        int moves = Enumerable.Range(1, seeds).Sum(seed => new GridModel((ulong)seed, ModelBug.None).Run());
-        Assert.True(moves > seeds, $"Only {moves} members were replaced.");
+        var cluster = TestCluster.Of(4);
+        cluster.Create("a");
+        cluster.Gone.Add(2);
+        cluster.Edit = report => report with { Group = null };
+        Assert.False(cluster.Step());
+        cluster.Edit = report => report;
+        Assert.True(cluster.Step());
     }
-
-    [Theory]
-    [InlineData(nameof(ModelBug.RunsWithAnyData), "second set of data")]
-    [InlineData(nameof(ModelBug.DeletesWhenLeaving), "deleted before its removal")]
-    [InlineData(nameof(ModelBug.WritesUnconditionally), "used twice")]
-    [InlineData(nameof(ModelBug.NeverReportsRemovals), "does not settle")]
-    public void Each_check_of_the_model_finds_its_planted_bug(string bug, string finding) => Assert.Contains(
-        Enumerable.Range(1, 200),
-        seed => Record.Exception(() => new GridModel((ulong)seed, Enum.Parse<ModelBug>(bug)).Run())
-            ?.Message.Contains(finding, StringComparison.Ordinal) == true);
 }

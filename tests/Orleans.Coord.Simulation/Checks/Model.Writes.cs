@@ -148,7 +148,8 @@ internal sealed partial class Model
             return refused;
         }
 
-        ModelEnsemble next = Ensemble.After(command.SessionId == 0 ? all : joining, leaving, _index);
+        ModelEnsemble next =
+            command.SessionId == 0 ? Ensemble.Replaced(all, _index) : Ensemble.After(joining, leaving, _index);
         refused = Ensemble.RefuseNext(command, next);
         if (refused != CoordErrorCode.Ok)
         {

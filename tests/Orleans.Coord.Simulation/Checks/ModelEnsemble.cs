@@ -54,12 +54,15 @@ internal sealed class ModelEnsemble
         return new ModelEnsemble(members, removed, version);
     }
 
+    /// <summary>What it would be with a whole new list.</summary>
+    public ModelEnsemble Replaced(string all, long version) => After(all, string.Join(',', Ids), version);
+
     /// <summary>
-    /// Why a change is refused, whatever it asks for. Session 0 is the first leader, which writes down whom the group
-    /// began with.
+    /// Why a change is refused, whatever it asks for. Session 0 is a leader, which writes down whom the group began
+    /// with, or what its silo's catalog says.
     /// </summary>
     public CoordErrorCode Refuse(in Command change, long expectedVersion) =>
-        change.SessionId == 0 ? IsEmpty ? CoordErrorCode.Ok : CoordErrorCode.BadVersion
+        change.SessionId == 0 ? IsEmpty || expectedVersion == Version ? CoordErrorCode.Ok : CoordErrorCode.BadVersion
         : IsEmpty ? CoordErrorCode.Unimplemented
         : change.Options.HasFlag(CommandOptions.ReconfigUnderWay) ? CoordErrorCode.ReconfigInProgress
         : expectedVersion != -1 && expectedVersion != Version ? CoordErrorCode.BadVersion
@@ -91,7 +94,7 @@ internal sealed class ModelEnsemble
     private bool Same(ReadOnlySpan<ReplicaId> ids, Func<int, bool> wanted) =>
         ids.ToArray().Select(id => (int)id.Value).Order().SequenceEqual(_members.Keys.Where(wanted));
 
-    private static bool IsVoter(string line) => !line.Contains(":observer;", StringComparison.Ordinal);
+    private static bool IsVoter(string line) => !line.Contains(":observer", StringComparison.Ordinal);
 
     private static int Number(string text) => int.Parse(text, CultureInfo.InvariantCulture);
 }

@@ -16,6 +16,8 @@ internal sealed class FaultSchedule(SimWorld world)
     // How many members may be lost for good: the others must still be a majority. A group of one may be lost.
     private int SpareMembers => Math.Max(1, (world.Options.Members - 1) / 2);
 
+    private int Machines => world.Space?.Grid.Silos.Length ?? world.Members.Count;
+
     public void Begin() => ScheduleNext();
 
     /// <summary>Whether a member's disk is lost or damaged: it may be gone at any time.</summary>
@@ -37,6 +39,12 @@ internal sealed class FaultSchedule(SimWorld world)
             member.Start();
         }
     }
+
+    /// <summary>No further fault comes.</summary>
+    public void End() => _over = true;
+
+    /// <summary>Each old copy makes way for the newest disk.</summary>
+    public void PutAllBack() => world.Members.ForEach(PutBack);
 
     private void ScheduleNext() => world.Time.After(_random.Below(2000 * world.Options.FaultEveryMs), Next);
 
@@ -79,9 +87,9 @@ internal sealed class FaultSchedule(SimWorld world)
                 Isolate(_random.OneIn(2) ? Leader() ?? victim : victim, _random.Below(4));
                 break;
             case Faults.Clog:
-                for (int other = 1; other <= world.Members.Count; other++)
+                for (int other = 1; other <= Machines; other++)
                 {
-                    world.Network.Clog(victim.Id, other, world.NowUs + _random.Below(1_500_000));
+                    world.Network.Links.Clog(victim.Machine, other, world.NowUs + _random.Below(1_500_000));
                 }
 
                 break;
@@ -160,10 +168,11 @@ internal sealed class FaultSchedule(SimWorld world)
                 }
 
                 break;
-            case Faults.WipedDisk when world.HaveAllMet && Spoil(victim):
+            // In a grid, the catalog knows a member's data before anybody meets it.
+            case Faults.WipedDisk when (world.Space is not null || world.HaveAllMet) && Spoil(victim):
                 victim.Wipe();
                 break;
-            case Faults.RolledBack when world.HaveAllMet && !world.Options.HasOperator:
+            case Faults.RolledBack when world.Space?.IsSteady ?? (world.HaveAllMet && !world.Options.HasOperator):
                 RollBack(world.Members.Find(member => member.HasOldCopy) ?? victim);
                 break;
         }
@@ -213,7 +222,7 @@ internal sealed class FaultSchedule(SimWorld world)
     // Halves, one direction of some links, a bridge, a ring, single links.
     private void Split(int shape)
     {
-        int members = world.Members.Count;
+        int members = Machines;
         int side = _random.Below(1 << members);
         int bridge = _random.Below(members);
         for (int a = 0; a < members; a++)
@@ -232,7 +241,7 @@ internal sealed class FaultSchedule(SimWorld world)
                 };
                 if (cut)
                 {
-                    world.Network.Cut(a + 1, b + 1);
+                    world.Network.Links.Cut(a + 1, b + 1);
                 }
             }
         }
@@ -240,21 +249,21 @@ internal sealed class FaultSchedule(SimWorld world)
 
     private void Isolate(SimMember member, int shape)
     {
-        for (int other = 1; other <= world.Members.Count; other++)
+        for (int other = 1; other <= Machines; other++)
         {
             if (shape != 1)
             {
-                world.Network.Cut(member.Id, other);
+                world.Network.Links.Cut(member.Machine, other);
             }
 
             if (shape != 2)
             {
-                world.Network.Cut(other, member.Id);
+                world.Network.Links.Cut(other, member.Machine);
             }
 
             if (_random.OneIn(4))
             {
-                world.Members[other - 1].Process?.Post(
+                world.Members.FindLast(one => one.Machine == other)?.Process?.Post(
                     replica => replica.PeerUnreachable(new ReplicaId((byte)member.Id)));
             }
         }
@@ -279,7 +288,8 @@ internal sealed class FaultSchedule(SimWorld world)
     private void SecondCopy(SimMember victim)
     {
         // A member that is about to join must not meet the copy before the member.
-        bool mistakable = !world.HaveAllMet || world.Operator is { AsksNothing: false };
+        // A silo runs no member on an empty disk, which wiped disks show.
+        bool mistakable = world.Space is not null || !world.HaveAllMet || world.Operator is { AsksNothing: false };
         if (_random.OneIn(2) || mistakable)
         {
             victim.TrySecondProcess();
@@ -308,7 +318,8 @@ internal sealed class FaultSchedule(SimWorld world)
 
     private bool Spoil(SimMember member)
     {
-        bool spare = world.Options.HasOperator ? MayLose(member) : _spoilt.Count < SpareMembers;
+        bool spare = world.Space?.MayLose(member)
+            ?? (world.Options.HasOperator ? MayLose(member) : _spoilt.Count < SpareMembers);
         if (!spare || member.IsGone || !_spoilt.Add(member.Id))
         {
             return false;

@@ -1,5 +1,6 @@
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Replication;
+using Orleans.Coord.Replication.Grid;
 using Orleans.Coord.Tree;
 using Orleans.Coord.Wal;
 
@@ -13,7 +14,7 @@ public enum PlantedBug
 {
     /// <summary>None: the code as it is shipped.</summary>
     None,
-#pragma warning disable CS1591 // RaftFaults, ReplicaFaults, TreeFaults and WalFaults describe them.
+#pragma warning disable CS1591 // RaftFaults, ReplicaFaults, TreeFaults, WalFaults and GridFaults describe them.
     VoteTwice,
     PromiseEarly,
     VoteForStaleLog,
@@ -58,7 +59,15 @@ public enum PlantedBug
     TrimUncovered,
     TrustOldCopy,
     KeepOlder,
+    RunWithAnyData,
+    StrikeEarly,
+    ReportListedRemoval,
+    ReuseId,
+    AwaitLostJoiner,
 #pragma warning restore CS1591
+
+    /// <summary>A planner's write ignores the catalog's version. The simulator has this switch itself.</summary>
+    WriteAnyVersion,
 }
 
 /// <summary>Where a planted bug goes: the switch of the same name.</summary>
@@ -68,6 +77,12 @@ public static class PlantedBugs
     public static bool NeedsHostiles(this PlantedBug bug) =>
         bug is PlantedBug.IgnoreBudget or PlantedBug.KeepAllResults or PlantedBug.ReviveEnding or PlantedBug.ApplyAll
             or PlantedBug.ReadAll or PlantedBug.CutAll or PlantedBug.ThrowInApply;
+
+    /// <summary>Whether only a grid can bring it to light.</summary>
+    public static bool NeedsGrid(this PlantedBug bug) =>
+        bug == PlantedBug.WriteAnyVersion || bug.InGrid() != GridFaults.None;
+
+    internal static GridFaults InGrid(this PlantedBug bug) => Named<GridFaults>(bug);
 
     internal static RaftFaults InRaft(this PlantedBug bug) => Named<RaftFaults>(bug);
 

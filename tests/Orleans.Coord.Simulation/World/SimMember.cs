@@ -11,7 +11,8 @@ namespace Orleans.Coord.Simulation;
 /// <param name="world">The world it is in.</param>
 /// <param name="id">Its id.</param>
 /// <param name="firstVoters">Whom it is started with; nobody if it waits to be added.</param>
-internal sealed class SimMember(SimWorld world, int id, IReadOnlyList<ReplicaId> firstVoters)
+/// <param name="clock">That of its silo; null if it has a machine of its own.</param>
+internal class SimMember(SimWorld world, int id, IReadOnlyList<ReplicaId> firstVoters, SimClock? clock = null)
 {
     private readonly SplitMix64 _random = new(world.Random.Next());
     private SimProcess? _ghost;
@@ -24,11 +25,14 @@ internal sealed class SimMember(SimWorld world, int id, IReadOnlyList<ReplicaId>
 
     public int Id => id;
 
+    /// <summary>Where it is on the network.</summary>
+    public virtual int Machine => id;
+
     public IReadOnlyList<ReplicaId> FirstVoters => firstVoters;
 
     public SimDisk Disk { get; private set; } = new(world.Random.Next()) { CapacityBytes = 64 << 20 };
 
-    public SimClock Clock { get; } = new(
+    public SimClock Clock { get; } = clock ?? new(
         world.Time, world.Options.DriftPermille == 0 ? 0
             : world.Random.Between(-world.Options.DriftPermille, world.Options.DriftPermille));
 
@@ -42,7 +46,7 @@ internal sealed class SimMember(SimWorld world, int id, IReadOnlyList<ReplicaId>
     public bool IsDamaged { get; private set; }
 
     /// <summary>It has refused its damaged disk, or lost it: it does not come back.</summary>
-    public bool IsGone { get; private set; }
+    public bool IsGone { get; protected set; }
 
     /// <summary>Whether an operator has a copy of its disk.</summary>
     public bool HasOldCopy => _copy is not null;
@@ -59,7 +63,7 @@ internal sealed class SimMember(SimWorld world, int id, IReadOnlyList<ReplicaId>
     public long DiskDelayUs(SplitMix64 random) => 20 + ((long)random.Below(world.Options.DiskUs) * DiskSlowness);
 
     /// <summary>Starts a process, unless one runs.</summary>
-    public void Start()
+    public virtual void Start()
     {
         // An old copy is started once. Each start raises its number, until it is higher than the one that was met last;
         // then only the entries that it lacks tell it, and those of the last second may not be known.
@@ -70,7 +74,7 @@ internal sealed class SimMember(SimWorld world, int id, IReadOnlyList<ReplicaId>
 
         _copyRan = IsRolledBack;
         PausedUntilUs = 0;
-        try
+        Attempt(() =>
         {
             Process = new SimProcess(world, this, Disk);
             world.Trace.Add(world.NowUs, TraceKind.Start, id, Process.Replica.Machine.LastApplied);
@@ -82,19 +86,14 @@ internal sealed class SimMember(SimWorld world, int id, IReadOnlyList<ReplicaId>
                 $"member {id} opens its log with {Process.Durable} as the last entry; {_durable} was durable");
             Process.Seen = Process.Replica.Machine.LastApplied;
             Process.Begin();
-        }
-        catch (SimCrashException)
-        {
-            Crashed();
-        }
-        catch (StorageException e)
-        {
-            Refused(e);
-        }
+        });
     }
 
+    /// <summary>Whether it knows where another member is.</summary>
+    public virtual bool CanAddress(int member) => true;
+
     /// <summary>Ends the process, if one runs, in the way named; it is started again after a while.</summary>
-    public void Stop(CrashKind kind, int downMs)
+    public virtual void Stop(CrashKind kind, int downMs)
     {
         if (Process is null)
         {
@@ -108,7 +107,7 @@ internal sealed class SimMember(SimWorld world, int id, IReadOnlyList<ReplicaId>
 
     public void Wake() => PausedUntilUs = 0;
 
-    public void PauseFor(long us) => PausedUntilUs = Math.Max(PausedUntilUs, world.NowUs + us);
+    public virtual void PauseFor(long us) => PausedUntilUs = Math.Max(PausedUntilUs, world.NowUs + us);
 
     /// <summary>The machine stops at one of the next disk operations.</summary>
     public void CrashSoon(CrashKind kind, int operations)
@@ -128,7 +127,7 @@ internal sealed class SimMember(SimWorld world, int id, IReadOnlyList<ReplicaId>
 
         world.Trace.Add(world.NowUs, TraceKind.Halted, id, 0, 0, error.Message);
         EndProcess(CrashKind.Kill);
-        StartAfter(_random.Between(50, 1000));
+        OnHalted(error);
     }
 
     /// <summary>Runs a part of the process; a stop of the machine ends it there.</summary>
@@ -216,7 +215,7 @@ internal sealed class SimMember(SimWorld world, int id, IReadOnlyList<ReplicaId>
     }
 
     /// <summary>The disk is replaced by an empty one; the id is used on, which the others must not fall for.</summary>
-    public void Wipe()
+    public virtual void Wipe()
     {
         EndProcess(CrashKind.Kill);
         Disk = new SimDisk(_random.Next());
@@ -274,6 +273,55 @@ internal sealed class SimMember(SimWorld world, int id, IReadOnlyList<ReplicaId>
     public override string ToString() =>
         $"member {id}: {(IsGone ? "gone" : Process is null ? "down" : (IsPaused ? "paused, " : "") + Process)}";
 
+    /// <summary>The replica has stopped itself.</summary>
+    protected virtual void OnHalted(StorageException error) => StartAfter(_random.Between(50, 1000));
+
+    /// <summary>The machine has stopped in the middle of a disk operation.</summary>
+    protected virtual void OnCrashed(CrashKind kind) => StartAfter(_random.Between(20, 1000));
+
+    /// <summary>The disk could not be opened. If it is only failing or full, another attempt comes later.</summary>
+    protected virtual void OnRefused(StorageException error)
+    {
+        if (error.InnerException is DiskException)
+        {
+            StartAfter(_random.Between(200, 1000));
+        }
+    }
+
+    /// <summary>Opens the disk, which may be refused, or stop the machine.</summary>
+    protected void Attempt(Action open)
+    {
+        try
+        {
+            open();
+        }
+        catch (SimCrashException)
+        {
+            Crashed();
+        }
+        catch (StorageException e)
+        {
+            Refused(e);
+        }
+    }
+
+    protected void EndProcess(CrashKind kind)
+    {
+        SimProcess? process = Process;
+        Process = null;
+        _durable = process?.Durable ?? _durable;
+        Disk.Restart(kind);
+        process?.End();
+        world.ProcessEnded(this);
+    }
+
+    /// <summary>Ends the process, and leaves it an empty disk and no copy.</summary>
+    protected void ReplaceDisk()
+    {
+        EndProcess(CrashKind.Kill);
+        (Disk, _durable, _copy, _newest, IsGone) = (new SimDisk(_random.Next()), 0, null, null, true);
+    }
+
     // Whom it meets for the first time, or in a new life, it writes down.
     private bool Admits(SimProcess own, SimProcess other)
     {
@@ -296,17 +344,7 @@ internal sealed class SimMember(SimWorld world, int id, IReadOnlyList<ReplicaId>
     {
         world.Trace.Add(world.NowUs, TraceKind.Died, id, (long)_pendingCrash, 1);
         EndProcess(_pendingCrash);
-        StartAfter(_random.Between(20, 1000));
-    }
-
-    private void EndProcess(CrashKind kind)
-    {
-        SimProcess? process = Process;
-        Process = null;
-        _durable = process?.Durable ?? _durable;
-        Disk.Restart(kind);
-        process?.End();
-        world.ProcessEnded(this);
+        OnCrashed(_pendingCrash);
     }
 
     private void StartAfter(int ms) => world.Time.After(ms * 1000L, Start);
@@ -315,10 +353,9 @@ internal sealed class SimMember(SimWorld world, int id, IReadOnlyList<ReplicaId>
     {
         world.Trace.Add(world.NowUs, TraceKind.Refused, id, 0, 0, error.Message);
         Disk.Restart(CrashKind.Kill);
+        OnRefused(error);
         if (error.InnerException is DiskException)
         {
-            // A failing or full disk: another attempt later.
-            StartAfter(_random.Between(200, 1000));
             return;
         }
 

@@ -9,24 +9,19 @@ namespace Orleans.Coord.Simulation;
 internal sealed class SimNetwork(SimWorld world)
 {
     private readonly SplitMix64 _random = new(world.Random.Next());
-    private readonly bool[,] _cut = new bool[SimOptions.MaxIds + 1, SimOptions.MaxIds + 1];
     private readonly HashSet<(int Client, int Member)> _clientCuts = [];
-    private readonly long[,] _cloggedUntilUs = new long[SimOptions.MaxIds + 1, SimOptions.MaxIds + 1];
     private bool _calm;
 
-    public void Cut(int from, int to) => _cut[from, to] = true;
+    public SimLinks Links { get; } = world.Space?.Grid.Links ?? new();
 
     public void CutClient(int client, int member) => _clientCuts.Add((client, member));
 
     public bool IsClientCut(int client, int member) => _clientCuts.Contains((client, member));
 
-    public void Clog(int from, int to, long untilUs) => _cloggedUntilUs[from, to] = untilUs;
-
     /// <summary>All links work again; what is under way stays under way.</summary>
     public void Heal()
     {
-        Array.Clear(_cut);
-        Array.Clear(_cloggedUntilUs);
+        Links.Heal();
         _clientCuts.Clear();
     }
 
@@ -43,7 +38,9 @@ internal sealed class SimNetwork(SimWorld world)
         SimOptions options = world.Options;
         world.Trace.Add(world.NowUs, TraceKind.Sent, from.Id, to, ((long)bytes.Length << 8) | bytes[0]);
         world.Trace.Mix(Crc32C.Compute(0, bytes));
-        bool lost = _cut[from.Id, to] || (!_calm && _random.Percent(options.DropPercent));
+        (SimMember sender, int target) = (world.Members[from.Id - 1], world.Members[to - 1].Machine);
+        bool lost = Links.IsCut(sender.Machine, target) || !sender.CanAddress(to)
+            || (!_calm && _random.Percent(options.DropPercent));
         if (lost)
         {
             world.Trace.Add(world.NowUs, TraceKind.Lost, from.Id, to);
@@ -51,7 +48,7 @@ internal sealed class SimNetwork(SimWorld world)
         }
 
         long delay = Delay();
-        delay = Math.Max(delay, _cloggedUntilUs[from.Id, to] - world.NowUs);
+        delay = Math.Max(delay, Links.CloggedUntilUs(sender.Machine, target) - world.NowUs);
         if (!_calm && options.Faults.HasFlag(Faults.Delay) && _random.OneIn(40))
         {
             delay += _random.Between(10_000, 600_000);
@@ -60,7 +57,7 @@ internal sealed class SimNetwork(SimWorld world)
         if (_calm && world.IsStrained)
         {
             // A healthy link keeps the order, as a socket does. Otherwise a long backlog is refused again and again.
-            _cloggedUntilUs[from.Id, to] = world.NowUs + delay + 1;
+            Links.Clog(sender.Machine, target, world.NowUs + delay + 1);
         }
 
         world.Time.After(delay, () => world.Members[to - 1].Arrive(from, bytes));

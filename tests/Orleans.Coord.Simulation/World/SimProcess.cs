@@ -13,7 +13,8 @@ namespace Orleans.Coord.Simulation;
 /// </summary>
 internal sealed class SimProcess : ILogStoreObserver, IPeerTransport, IPeerMemory
 {
-    private const string Folder = "/data";
+    public const string Folder = "/data";
+
     private const int SpaceCheckMs = 500;
     private readonly SimWorld _world;
     private readonly SimMember _member;
@@ -62,7 +63,7 @@ internal sealed class SimProcess : ILogStoreObserver, IPeerTransport, IPeerMemor
                 options with { PeerMemory = this },
                 _log,
                 _directory.Snapshots,
-                world.Options.Members == 1 && !world.Options.HasOperator ? null : this,
+                world.Options.Members == 1 && !world.Options.HasOperator && world.Space is null ? null : this,
                 new SplitMix64(_random.Next()),
                 member.Clock.Now);
         }
@@ -162,10 +163,11 @@ internal sealed class SimProcess : ILogStoreObserver, IPeerTransport, IPeerMemor
     void IPeerTransport.Send(ReplicaId to, ReadOnlySpan<byte> envelope) =>
         _world.Network.Send(this, to.Value, envelope.ToArray());
 
-    bool IPeerTransport.IsTrusted => true;
+    bool IPeerTransport.IsTrusted => _world.Space is null;
 
     // Its settings list the members that came before it. It knows later ones only from its configuration.
-    bool IPeerTransport.IsGuest(ReplicaId sender) => sender.Value > Id;
+    // A namespace has no guests, because each sender is a silo of the cluster.
+    bool IPeerTransport.IsGuest(ReplicaId sender) => _world.Space is null && sender.Value > Id;
 
     void IPeerTransport.SetPeers(
         IReadOnlyDictionary<ReplicaId, DnsEndPoint> peers, IReadOnlySet<ReplicaId> refused) => _refused = refused;

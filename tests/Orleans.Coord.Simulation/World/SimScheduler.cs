@@ -21,6 +21,33 @@ internal sealed class SimScheduler
         _due.Enqueue(action, (us, _order++));
     }
 
+    public void RunFor(int ms)
+    {
+        long until = NowUs + (ms * 1000L);
+        while (RunNext(until))
+        {
+        }
+    }
+
+    /// <summary>Runs until a condition holds, which it must within a bound.</summary>
+    public void RunUntil(int boundMs, string what, Func<bool> condition) => SimViolationException.Unless(
+        TryRunUntil(boundMs, condition, everyActions: 16), "liveness", $"never came within {boundMs} ms: {what}");
+
+    /// <summary>Runs until a condition holds. Returns false if it does not within a bound.</summary>
+    public bool TryRunUntil(int boundMs, Func<bool> condition, int everyActions)
+    {
+        long until = NowUs + (boundMs * 1000L);
+        for (int i = 0; RunNext(until); i++)
+        {
+            if (i % everyActions == 0 && condition())
+            {
+                return true;
+            }
+        }
+
+        return condition();
+    }
+
     /// <summary>Runs the next thing that is due by a time; false, at that time, if there is none.</summary>
     public bool RunNext(long untilUs)
     {

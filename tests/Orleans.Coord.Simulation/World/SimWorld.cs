@@ -11,7 +11,7 @@ namespace Orleans.Coord.Simulation;
 /// may happen and nothing promised may break; then all is healed, and the group must serve everyone again and come
 /// to rest within a bound.
 /// </summary>
-public sealed class SimWorld
+public sealed class SimWorld : ISimulation
 {
     /// <summary>How many of the newest events a failure shows.</summary>
     public const int DefaultTraceLines = 80;
@@ -22,9 +22,9 @@ public sealed class SimWorld
     private const int FirstHostileId = 50;
     private readonly ModelParts _parts = new();
     private readonly List<SimConnection> _connections = [];
-    private readonly FaultSchedule _faults;
     private readonly HashSet<int> _met = [];
     private readonly SplitMix64 _secrets;
+    private int[] _acknowledgedWhenHealed = [];
 
     /// <summary>Prepares a run; nothing has happened yet.</summary>
     public SimWorld(
@@ -38,12 +38,17 @@ public sealed class SimWorld
 
     /// <summary>Prepares a run with options of one's own.</summary>
     public SimWorld(ulong seed, SimOptions options, int traceLines = DefaultTraceLines)
+        : this(seed, options, new SimScheduler(), new SimTrace(traceLines), space: null)
     {
+    }
+
+    internal SimWorld(ulong seed, SimOptions options, SimScheduler time, SimTrace trace, SimSpace? space)
+    {
+        (Time, Trace, Space) = (time, trace, space);
         Seed = seed;
         Options = options;
         Random = new SplitMix64(seed ^ 0x5EED);
         _secrets = new SplitMix64(seed ^ 0xD15C);
-        Trace = new SimTrace(traceLines);
         Network = new SimNetwork(this);
         Model = new Model { IsTiny = options.Hostiles > 0 };
         Log = new LogChecker(this);
@@ -52,16 +57,16 @@ public sealed class SimWorld
         Replies = new ReplyChecker(this);
         Changes = new ChangeChecker(this);
         ReplicaId[] voters = [.. Enumerable.Range(1, options.Members).Select(i => new ReplicaId((byte)i))];
-        Members = [.. voters.Select(voter => new SimMember(this, voter.Value, voters))];
+        Members = space is not null ? [] : [.. voters.Select(voter => new SimMember(this, voter.Value, voters))];
         Clients = [.. Enumerable.Range(1, options.Clients).Select(i => new SimClient(this, i, i <= options.Lockers))];
-        _faults = new FaultSchedule(this);
+        Faults = new FaultSchedule(this);
         Harm = options.Hostiles > 0 ? new HostileChecker(this) : null;
         Hostiles = [.. Enumerable.Range(FirstHostileId, options.Hostiles).Select(i => new SimHostile(this, i))];
     }
 
     // Links change the order here, as no socket does. A long backlog in tiny messages would be refused and sent again
     // all the time, and hostile clients make long backlogs.
-    private static SimOptions Draw(ulong seed, bool hostile)
+    internal static SimOptions Draw(ulong seed, bool hostile)
     {
         SimOptions drawn = SimOptions.Draw(new SplitMix64(seed));
         return !hostile ? drawn : drawn with
@@ -88,9 +93,14 @@ public sealed class SimWorld
         Harm?.LongEnds ?? 0);
 
     /// <summary>See <see cref="SimStrain"/>. Hostile clients bring their own strain.</summary>
-    internal bool IsStrained => Seed >= SimStrain.FirstSeed && Options.Hostiles == 0;
+    internal bool IsStrained => (Space?.Grid.Seed ?? Seed) >= SimStrain.FirstSeed && Options.Hostiles == 0;
 
-    internal SimScheduler Time { get; } = new();
+    /// <summary>The namespace that this group is; null unless it is part of a grid, which then runs it.</summary>
+    internal SimSpace? Space { get; }
+
+    internal SimScheduler Time { get; }
+
+    internal FaultSchedule Faults { get; }
 
     internal SplitMix64 Random { get; }
 
@@ -146,13 +156,17 @@ public sealed class SimWorld
         m => m.IsGone || (m.Process is { } p && Model.Ensemble.IsWhat(p.Replica.Raft)));
 
     /// <summary>Whether a member's disk is lost or damaged.</summary>
-    internal bool IsSpoilt(int id) => _faults.IsSpoilt(id);
+    internal bool IsSpoilt(int id) => Faults.IsSpoilt(id);
 
     /// <summary>Whether faults are over.</summary>
     internal bool IsHealed { get; private set; }
 
     /// <summary>Where clients look for a member: at the end their users have given them a list that is right.</summary>
     internal IReadOnlyList<SimMember> Servers => IsHealed ? [.. Joined] : Members;
+
+    /// <summary>Whether all members serve, and each client has written since the faults ended.</summary>
+    internal bool HasRecovered => Joined.All(Serves)
+        && Clients.Select((c, i) => c.IsSilent || c.Acknowledged > _acknowledgedWhenHealed[i]).All(ok => ok);
 
     // Whoever belongs to the group now.
     private IReadOnlyCollection<int> MemberIds => Model.Ensemble.IsEmpty
@@ -169,27 +183,44 @@ public sealed class SimWorld
             member.Start();
         }
 
-        _faults.Begin();
-        RunFor(Options.UnsafeMs);
+        Faults.Begin();
+        Time.RunFor(Options.UnsafeMs);
         Trace.Add(NowUs, TraceKind.Phase, 0, 0, 0, "all is healed");
-        IsHealed = true;
-        _faults.HealForGood();
-        int[] before = [.. Clients.Select(client => client.Acknowledged)];
-        RunUntil(
-            SimTimes.RecoverMs, "all members and clients to be served once healed",
-            () => IsLost || (Joined.All(Serves)
-                && Clients.Select((c, i) => c.IsSilent || c.Acknowledged > before[i]).All(ok => ok)));
+        Heal();
+        Time.RunUntil(
+            SimTimes.RecoverMs, "all members and clients to be served once healed", () => IsLost || HasRecovered);
         if (Options.HasOperator)
         {
-            RunUntil(SimTimes.RecoverMs, "the group to be as it is wanted", IsAsWanted);
+            Time.RunUntil(SimTimes.RecoverMs, "the group to be as it is wanted", IsAsWanted);
         }
 
         if (Harm is { Unmet.Count: > 0 })
         {
-            RunUntil(SimTimes.RecoverMs, "hostile clients to reach each limit", () => IsLost || Harm.Unmet.Count == 0);
+            Time.RunUntil(
+                SimTimes.RecoverMs, "hostile clients to reach each limit", () => IsLost || Harm.Unmet.Count == 0);
         }
 
         Trace.Add(NowUs, TraceKind.Phase, 0, 0, 0, "clients fall quiet");
+        Quieten();
+        Time.RunUntil(QuietMs, "all to come to rest", IsAtRest);
+        Verify(isAtRest: true);
+    }
+
+    /// <summary>The newest events and the state of everyone, for the message of a failure.</summary>
+    public string Describe() => string.Create(
+        CultureInfo.InvariantCulture, $"seed {Seed}\noptions {Options}\n{Trace.Describe()}{DescribeState()}");
+
+    /// <summary>The faults end.</summary>
+    internal void Heal()
+    {
+        IsHealed = true;
+        Faults.HealForGood();
+        _acknowledgedWhenHealed = [.. Clients.Select(client => client.Acknowledged)];
+    }
+
+    /// <summary>The clients only keep their sessions alive from now on.</summary>
+    internal void Quieten()
+    {
         foreach (SimClient client in Clients)
         {
             client.Quieten();
@@ -199,9 +230,12 @@ public sealed class SimWorld
         {
             hostile.Quieten();
         }
+    }
 
-        RunUntil(QuietMs, "all to come to rest", IsAtRest);
-        foreach (SimMember member in Joined.Where(m => m.Process is not null))
+    /// <summary>The checks at the end. Only a group at rest must have the model's state.</summary>
+    internal void Verify(bool isAtRest)
+    {
+        foreach (SimMember member in Joined.Where(m => isAtRest && m.Process is not null))
         {
             StateChecker.Verify(member.Process!, Model, Harm is not null);
         }
@@ -213,12 +247,14 @@ public sealed class SimWorld
         }
     }
 
-    /// <summary>The newest events and the state of everyone, for the message of a failure.</summary>
-    public string Describe()
+    internal bool IsAtRest() => IsLost || (
+        Clients.All(client => client.IsSilent || (client.IsServed && client.IsIdle))
+        && Model.Sessions.Keys.All(id => Clients.Any(client => !client.IsSilent && client.SessionId == id))
+        && Joined.All(member => Serves(member) && HasAll(member)));
+
+    internal string DescribeState()
     {
-        var text = new StringBuilder();
-        text.Append(CultureInfo.InvariantCulture, $"seed {Seed}\noptions {Options}\n").Append(Trace.Describe());
-        text.Append(Model.Ensemble.IsEmpty ? "" : Model.Ensemble + "\n");
+        var text = new StringBuilder(Model.Ensemble.IsEmpty ? "" : Model.Ensemble + "\n");
         foreach (SimMember member in Members)
         {
             text.AppendLine(member.ToString());
@@ -244,6 +280,7 @@ public sealed class SimWorld
         {
             Log.AfterTurn(process);
             Harm?.AfterTurn(process);
+            Space?.Checker.AfterTurn(process);
         }
     }
 
@@ -323,36 +360,9 @@ public sealed class SimWorld
 
     private bool Serves(SimMember member) => member.IsGone || member.Process is { Replica.CanServe: true };
 
-    private bool IsAtRest() => IsLost || (
-        Clients.All(client => client.IsSilent || (client.IsServed && client.IsIdle))
-        && Model.Sessions.Keys.All(id => Clients.Any(client => !client.IsSilent && client.SessionId == id))
-        && Joined.All(member => Serves(member) && HasAll(member)));
-
     private bool HasAll(SimMember member) =>
         member.IsGone || (member.Process!.Replica.Machine.LastApplied == Log.Applied
             && member.Process.Replica.Raft.Log.LastIndex.Value == Log.Applied);
-
-    private void RunFor(int ms)
-    {
-        long until = NowUs + (ms * 1000L);
-        while (Time.RunNext(until))
-        {
-        }
-    }
-
-    private void RunUntil(int boundMs, string what, Func<bool> condition)
-    {
-        long until = NowUs + (boundMs * 1000L);
-        for (int i = 0; Time.RunNext(until); i++)
-        {
-            if (i % 16 == 0 && condition())
-            {
-                return;
-            }
-        }
-
-        SimViolationException.Unless(condition(), "liveness", $"never came within {boundMs} ms: {what}");
-    }
 }
 
 /// <summary>What a run amounted to.</summary>
@@ -371,4 +381,17 @@ public sealed class SimWorld
 public readonly record struct SimFigures(
     long Entries, int Elections, int Replies, int Repeats, int RegisterOps, int LocksTaken, int Changes,
     int HistoriesLost, long Events, long VirtualMs,
-    IReadOnlyDictionary<CoordErrorCode, int> Refusals, int LongEnds);
+    IReadOnlyDictionary<CoordErrorCode, int> Refusals, int LongEnds)
+{
+    /// <summary>What happened in the grid; null for one group alone.</summary>
+    public GridFigures? Grid { get; init; }
+
+    /// <summary>Those of several groups together, without the events and the time that they share.</summary>
+    internal static SimFigures Sum(SimFigures[] all) => new(
+        all.Sum(one => one.Entries), all.Sum(one => one.Elections), all.Sum(one => one.Replies),
+        all.Sum(one => one.Repeats), all.Sum(one => one.RegisterOps), all.Sum(one => one.LocksTaken),
+        all.Sum(one => one.Changes), all.Sum(one => one.HistoriesLost), Events: 0, VirtualMs: 0,
+        all.SelectMany(one => one.Refusals).GroupBy(pair => pair.Key, pair => pair.Value)
+            .ToDictionary(code => code.Key, code => code.Sum()),
+        all.Sum(one => one.LongEnds));
+}

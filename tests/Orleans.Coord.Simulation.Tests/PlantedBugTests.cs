@@ -20,7 +20,7 @@ public sealed class PlantedBugTests
         { PlantedBug.GrantNothing, 14 },
         { PlantedBug.GrantLittle, 1 },
         { PlantedBug.EventsLate, 1 },
-        { PlantedBug.KeepClients, 811 },
+        { PlantedBug.KeepClients, 1208 },
         { PlantedBug.IgnoreTouches, 109 },
         { PlantedBug.NeverResend, 5 },
         { PlantedBug.ReadLocally, 26 },

@@ -102,6 +102,9 @@ public sealed record ReplicaOptions
     /// </summary>
     public byte FeatureLevel { get; init; } = Tree.FeatureLevels.Latest;
 
+    /// <summary>The level that even a member which is not linked surely knows; 0 if it may be of any version.</summary>
+    internal byte LevelOfAbsent { get; init; }
+
     /// <summary>How often to look for containers and TTL znodes to delete, in milliseconds.</summary>
     public int ContainerCheckMs { get; init; } = 60_000;
 

@@ -50,5 +50,6 @@ public sealed class GridTests
 
     [Theory]
     [InlineData(83)] // A follower answered the pings of a local session that the leader had begun to time.
+    [InlineData(4410)] // A new group refused to change its members, because a founder had not confirmed its level.
     public void A_seed_that_once_failed_is_clean(ulong seed) => Assert.Null(SimRun.Once(seed, grid: true).Failure);
 }

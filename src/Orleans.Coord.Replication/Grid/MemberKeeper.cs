@@ -1,4 +1,5 @@
 using Orleans.Coord.Consensus;
+using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Replication.Grid;
 
@@ -22,6 +23,13 @@ internal sealed class MemberKeeper(int id, long healAfterMs)
 
     /// <summary>Why the member does not run; null if nothing went wrong.</summary>
     public string? Fault => _fault?.Text;
+
+    /// <summary>
+    /// The options of a namespace's replica. A leader can change the members only from the level of the extensions on.
+    /// If the group waited for an absent founder to confirm that level, it could never replace that founder.
+    /// </summary>
+    public static ReplicaOptions Complete(ReplicaOptions options) =>
+        options with { LevelOfAbsent = FeatureLevels.Extensions };
 
     /// <summary>The voters that the member's data begin with; nobody if it waits until it is added.</summary>
     public ReplicaId[] FirstVoters(Space space) =>

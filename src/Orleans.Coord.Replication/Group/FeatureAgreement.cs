@@ -50,7 +50,7 @@ internal sealed class FeatureAgreement(ReplicaOptions options, RaftNode raft, Cu
             // A new group waits for no absent member, because that one has no state that could differ.
             byte known = links.FeatureLevelOf(member);
             bool counts = member != options.Id && (known > 0 || tree.Machine.LastTime != 0);
-            level = counts ? Math.Min(level, known) : level;
+            level = counts ? Math.Min(level, known > 0 ? known : options.LevelOfAbsent) : level;
         }
 
         return level;

@@ -1,6 +1,7 @@
 using System.Net;
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Replication;
+using Orleans.Coord.Replication.Grid;
 using Orleans.Coord.Tree;
 using Orleans.Coord.Wal;
 
@@ -58,6 +59,7 @@ internal sealed class SimProcess : ILogStoreObserver, IPeerTransport, IPeerMemor
             var id = new ReplicaId((byte)member.Id);
             ReplicaOptions usual = world.Options.ReplicaOptions(id, voters, world.NewSecret());
             ReplicaOptions options = world.IsStrained ? SimStrain.Add(usual, world.Seed) : usual;
+            options = world.Space is null ? options : MemberKeeper.Complete(options);
             Budgets = options.Budgets!;
             Replica = Replica.Open(
                 options with { PeerMemory = this },

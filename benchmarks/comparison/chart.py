@@ -1,4 +1,4 @@
-"""Draws figures as bars, or as curves."""
+"""Draws figures as bars."""
 
 import math
 
@@ -32,40 +32,6 @@ def draw(title, names, rows):
             y += BAR + 2
         y += 12
     return picture(title, parts, y)
-
-
-def curves(title, names, points, panels, band):
-    """An SVG picture with a panel for each entry: a title, and for each name its figures at the points.
-
-    Figures are shares of the first one. The band is what they may lose.
-    """
-    colours = [OURS, *OTHERS]
-    parts = heading(title, zip(names, colours))
-    columns, wide, high, gap = 3, 200, 110, 58
-
-    for number, (label, lines) in enumerate(panels.items()):
-        left, top = 30 + number % columns * (wide + 35), 66 + number // columns * (high + gap)
-
-        def at(point, share):
-            x = left + wide * point / (len(points) - 1)
-            return f"{x:.0f},{top + high - high * min(share, 1.5) / 1.5:.0f}"
-
-        last = len(points) - 1
-        parts += [
-            f'<text x="{left}" y="{top - 6}">{label}</text>',
-            f'<polygon points="{at(0, 1 - band)} {at(last, 1 - band)} {at(last, 1 + band)} {at(0, 1 + band)}" '
-            'fill="#e8edf5"/>',
-            f'<polyline points="{left},{top} {left},{top + high} {left + wide},{top + high}" fill="none" '
-            'stroke="#c3c9d4"/>',
-            f'<text x="{left - 4}" y="{top + high / 3 + 4:.0f}" text-anchor="end" class="figure">1</text>',
-        ]
-        parts += [f'<text x="{at(point, 0).split(",")[0]}" y="{top + high + 14}" class="figure" '
-                  f'text-anchor="{"start" if point == 0 else "end" if point == last else "middle"}">{text}</text>'
-                  for point, text in enumerate(points)]
-        for figures, colour in zip(lines, colours):
-            line = " ".join(at(point, figure / figures[0]) for point, figure in enumerate(figures))
-            parts.append(f'<polyline points="{line}" fill="none" stroke="{colour}" stroke-width="2"/>')
-    return picture(title, parts, 66 + (len(panels) + columns - 1) // columns * (high + gap) - 26)
 
 
 def heading(title, colours):

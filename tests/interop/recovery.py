@@ -36,12 +36,15 @@ def stopped(group):
         silo.destroy()
 
 
+def logs_of(group):
+    return "\n".join(f"== {silo.address}\n{silo.log_tail()}" for silo in group)
+
+
 def eventually(group, condition, what):
     try:
         suite.eventually(condition, what, DEADLINE)
     except AssertionError as failure:
-        tails = "\n".join(f"== {silo.address}\n{silo.log_tail()}" for silo in group)
-        raise AssertionError(f"{failure}\n{tails}") from None
+        raise AssertionError(f"{failure}\n{logs_of(group)}") from None
 
 
 def lose_two_and_recover(group):
@@ -101,6 +104,8 @@ def lose_two_and_recover(group):
         assert f"ready {second.address}" not in second.log.read_text()[second._log_start:]
         client.must(zkwire.put("/kept", b"still"))
         client.close()
+    except zkwire.Disconnected as failure:
+        raise AssertionError(f"{failure}\n{logs_of(group)}") from failure
     finally:
         stopped(group)
 

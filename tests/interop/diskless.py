@@ -4,6 +4,7 @@ while others stand in for them."""
 
 import concurrent.futures
 import contextlib
+import inspect
 import os
 import re
 import shutil
@@ -93,7 +94,7 @@ class Silos(ensemble.Ensemble):
         return time.monotonic() - start
 
 
-def test_kill(silos, _):
+def test_kill(silos):
     """kill -9 of the leader's silo under load, for good: its replica runs elsewhere, and comes back"""
     seconds = []
 
@@ -108,7 +109,7 @@ def test_kill(silos, _):
     return f"{note}, elsewhere after {seconds[0]:.1f} s"
 
 
-def test_one_left(silos, _):
+def test_one_left(silos):
     """two of three silos are killed for good, one after the other: the last one continues alone, and nothing is lost"""
     client = zkwire.Client(silos.ports[0])
     client.must(zkwire.create("/before", b"x"))
@@ -130,7 +131,7 @@ def test_one_left(silos, _):
         client.close()
 
 
-def test_new_silos(_, database):
+def test_new_silos(database):
     """silos with new ids run the voters that are gone, although no leader can tell them who these are"""
     with Silos([database.setting(), "Coord:Storage=GrainStorage", "Coord:ClusterId=newcomers"]) as silos:
         client = zkwire.Client(silos.ports[0])
@@ -144,7 +145,7 @@ def test_new_silos(_, database):
         silos.wait(lambda: _has(silos, 6, "/kept"), "the new silo to serve the old tree")
 
 
-def test_removed_silo(_, database):
+def test_removed_silo(database):
     """a removed silo runs voters that it has never heard of; the last silo then removes the voters that it runs"""
     def change(*words):
         command = ["member", *words, "--servers", f"127.0.0.1:{silos.ports[0]}", "--auth", admin.SUPER]
@@ -186,7 +187,7 @@ def _has(silos, number, path):
         return False
 
 
-def test_mistakes(_, database):
+def test_mistakes(database):
     """one silo with a wrong ClusterId makes up no majority; a database that may forget or cannot delete is refused"""
     stored = ["Coord:Host=orleans", "Coord:Storage=GrainStorage", "Coord:ClusterId=mistyped"]
     alone = servers.Server("coord", [database.setting(), *stored, "Coord:Voters=1,2,3"])
@@ -206,8 +207,9 @@ def test_mistakes(_, database):
         assert code == 1 and reason in text, text
 
 
-def test_taken_id(silos, database):
+def test_taken_id(silos):
     """a second silo with the id of a running member waits, and that member goes on"""
+    database = silos.database
     twin = servers.Server(
         "coord", [database.setting(), "Coord:Host=orleans", "Coord:Storage=GrainStorage", "Coord:Voters=1,2,3"])
     with twin.launched():
@@ -217,7 +219,7 @@ def test_taken_id(silos, database):
         zkwire.Client(silos.ports[0]).must(zkwire.create("/beside-a-twin"))
 
 
-def test_other_storage(_, database):
+def test_other_storage(database):
     """a silo whose Storage was changed refuses to start, and serves no empty tree"""
     for before, after in (("Disk", "GrainStorage"), ("GrainStorage", "Disk")):
         same = [database.setting(), "Coord:Host=orleans", f"Coord:ClusterId=was-{before}"]
@@ -230,7 +232,7 @@ def test_other_storage(_, database):
                 assert "The setting moves no data" in second.log_tail(), second.log_tail()
 
 
-def test_forgotten_database(_, database):
+def test_forgotten_database(database):
     """a silo that starts without the settings for its database serves no empty tree"""
     with servers.Server("coord", [database.setting(), "Coord:Host=orleans", "Coord:ClusterId=forgotten",
                                   "Coord:Storage=GrainStorage"]) as first:
@@ -242,7 +244,7 @@ def test_forgotten_database(_, database):
             assert "data are in a database" in second.log_tail(), second.log_tail()
 
 
-def test_init_during_backup(_, database):
+def test_init_during_backup(database):
     """init-db, which runs at each start of a pod, does not wait for a backup of the database"""
     command = ["./coord", "init-db", "--set", database.setting()]
     with subprocess.Popen([postgres.PROGRAMS / "psql", "--host=127.0.0.1", f"--port={database.port}",
@@ -253,8 +255,9 @@ def test_init_during_backup(_, database):
         subprocess.run(command, cwd=servers.REPOSITORY, check=True, stdout=subprocess.DEVNULL)
 
 
-def test_rolled_back(silos, database):
+def test_rolled_back(silos):
     """a replica whose rows are put back to an old copy is refused by name, and serves again with its newest rows"""
+    database = silos.database
     def restart(sql):
         for process in silos.processes.values():
             process.terminate()
@@ -292,7 +295,7 @@ def test_rolled_back(silos, database):
     client.close()
 
 
-def test_freeze(silos, _):
+def test_freeze(silos):
     """SIGSTOP of the leader's silo under load until another silo replaces it: it then exits and is restarted"""
     def disturb():
         leader = silos.leader()
@@ -306,8 +309,9 @@ def test_freeze(silos, _):
     return ensemble.under_load(silos, disturb)
 
 
-def test_database(silos, database):
+def test_database(silos):
     """the database killed and started again under load: writes wait, no silo ends, nothing is lost"""
+    database = silos.database
     def disturb():
         for _ in range(2):
             database.restart(pause=3)
@@ -318,7 +322,7 @@ def test_database(silos, database):
     return note
 
 
-def test_stop(silos, _):
+def test_stop(silos):
     """stopped in order, the silos end with code 0 and find everything again"""
     client = zkwire.Client(silos.ports[0])
     client.must(zkwire.create("/kept", b"x" * 100_000))
@@ -335,7 +339,7 @@ def test_stop(silos, _):
     assert left == ["IN-DATABASE", "silo.pid"] * ensemble.MEMBERS, left
 
 
-def test_little_memory(silos, _):
+def test_little_memory(silos):
     """the last silo runs only as many replicas as its memory has room for, and serves"""
     silos.end(1, signal.SIGTERM)
     silos.start(1, DOTNET_GCHeapHardLimit=f"{400 << 20:x}")
@@ -379,33 +383,33 @@ def _waits_for_standby(database, client, disturb=lambda: None):
     assert not early, "the write was acknowledged without the standby"
 
 
-def test_standby_and_timeout(*_):
+def test_standby_and_timeout(_):
     """a write waits for the database's synchronous standby, even beyond the driver's time-out"""
     with _own_database(timeout_s=2) as (database, client):
         _waits_for_standby(database, client)
 
 
-def test_standby_and_lost_connection(*_):
+def test_standby_and_lost_connection(_):
     """a write waits for the database's synchronous standby, even if its connection is ended"""
     with _own_database() as (database, client):
         _waits_for_standby(database, client, lambda: database.query(END_CONNECTIONS))
 
 
-def test_standby_and_cancellation(*_):
+def test_standby_and_cancellation(_):
     """a write waits for the database's synchronous standby, even if an operator cancels that wait"""
     cancel = "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'"
     with _own_database() as (database, client):
         _waits_for_standby(database, client, lambda: database.query(cancel))
 
 
-def test_standby_and_forgetful_setting(*_):
+def test_standby_and_forgetful_setting(_):
     """a write waits for the database's synchronous standby, even if synchronous_commit is turned off later"""
     with _own_database() as (database, client):
         _configure(database, "synchronous_commit = off")
         _waits_for_standby(database, client)
 
 
-def test_read_only_connections(*_):
+def test_read_only_connections(_):
     """a silo gives up connections that reached a read-only standby, and writes again"""
     with _own_database() as (database, client), concurrent.futures.ThreadPoolExecutor() as pool:
         # Each connection keeps this setting, just as it keeps its server when a name moves to another one.
@@ -415,6 +419,13 @@ def test_read_only_connections(*_):
         suite.eventually(lambda: (database.folder / "log").read_text().count("read-only transaction") > 3, "refusals")
         database.query("BEGIN READ WRITE; ALTER DATABASE postgres RESET default_transaction_read_only; COMMIT")
         write.result()
+
+
+@contextlib.contextmanager
+def _three_silos(database):
+    with Silos([database.setting(), "Coord:Storage=GrainStorage"]) as silos:
+        silos.database = database
+        yield silos
 
 
 def main():
@@ -430,8 +441,10 @@ def main():
     with postgres.Postgres() as database:
         code, text = postgres.coord("init-db", "--set", database.setting())
         assert code == 0, text
-        with Silos([database.setting(), "Coord:Storage=GrainStorage"]) as silos:
-            suite.run_tests(report, options.match, tests, silos, database)
+        # The shared silos run only for the tests that use them. Even idle, they would slow the others.
+        sharing = [test for test in tests if "silos" in inspect.signature(test).parameters]
+        suite.run_with(_three_silos(database), report, options.match, sharing)
+        suite.run_tests(report, options.match, [test for test in tests if test not in sharing], database)
     sys.exit(report.finish())
 
 

@@ -18,10 +18,10 @@ NAMES = ("Orleans.Coord.Primitives", "Orleans.Coord.Jute", "Orleans.Coord.Client
          "Orleans.Coord.Client.Hosting", "Orleans.Coord.OpenTelemetry", "Orleans.Coord.Grains.Abstractions",
          "Orleans.Coord.Client.Grains", "Orleans.Coord.Clustering", "Orleans.Coord.DistributedLock",
          "Orleans.Coord.RateLimiting", "Orleans.Coord.ServiceDiscovery", "Orleans.Coord.Aspire",
-         "Orleans.Coord.Aspire.Hosting", "Orleans.Coord.Testing",
+         "Orleans.Coord.Aspire.Hosting", "Orleans.Coord.Testing", "Orleans.Coord.Net",
          "Orleans.Coord.Server", "Orleans.Coord.Consensus", "Orleans.Coord.Tree", "Orleans.Coord.Replication",
          "Orleans.Coord.Wal", "Orleans.Coord.Tcp", "Orleans.Coord.Gateway", "Orleans.Coord.Grains",
-         "Orleans.Coord.Diagnostics")
+         "Orleans.Coord.Diagnostics", "Orleans.Coord.Membership")
 # .NET 9 takes their libraries for .NET 8.
 WITHOUT_NET9 = ("Orleans.Coord.Grains.Abstractions", "Orleans.Coord.Client.Grains", "Orleans.Coord.Clustering",
                 "Orleans.Coord.Testing", "Orleans.Coord.Aspire.Hosting", *NAMES[NAMES.index("Orleans.Coord.Server"):])

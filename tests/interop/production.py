@@ -234,7 +234,7 @@ def test_majority_lost(site):
 @contextlib.contextmanager
 def begin():
     machines.need()
-    package = servers.REPOSITORY / shipping.run("deploy/deb/build").splitlines()[-1]
+    package = shipping.debian_package()
     with machines.Network() as network:
         yield Site(network, package)
 

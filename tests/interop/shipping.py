@@ -105,6 +105,11 @@ def test_one_file_for_arm(folder):
     return f"served after {started:.1f} s"
 
 
+def debian_package():
+    """Builds it, without analyzers: the tests' own build has run them on the same code."""
+    return servers.REPOSITORY / run("deploy/deb/build", env=dict(os.environ, RunAnalyzers="false")).splitlines()[-1]
+
+
 def repacked(package, folder, version):
     """The same package as a later version, whose own settings differ as well."""
     run("dpkg-deb", "-R", package, folder / "root")
@@ -121,7 +126,7 @@ def test_debian_package(folder):
     if os.geteuid() != 0 or SETTINGS.parent.exists() or DATA.exists():
         raise unittest.SkipTest("wants root, and a machine without the package")
     had_user = any(entry.pw_name == "coord" for entry in pwd.getpwall())
-    package = servers.REPOSITORY / run("deploy/deb/build").splitlines()[-1]
+    package = debian_package()
     try:
         run("dpkg", "-i", package)
         assert DATA.stat().st_mode & 0o777 == 0o700 and DATA.owner() == "coord"

@@ -383,6 +383,10 @@ def test_leaderless(cluster):
 
 def test_leaders(cluster):
     """leaders spread over the silos"""
+    # A test that has failed may have left one. This and the next tests count the members.
+    for space in cluster.read("grid")["namespaces"][len(NAMES):]:
+        assert cluster.ask(action="Delete", name=space["name"]) is None
+
     def is_spread():
         leaders = [sum(member["state"] == "Leader" for member in silo["members"])
                    for silo in cluster.read("grid-status")["silos"]]

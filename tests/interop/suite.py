@@ -134,10 +134,11 @@ class Background:
     def __enter__(self):
         self._thread.start()
 
-    def __exit__(self, *_):
+    def __exit__(self, kind, *_):
         self._stop.set()
         self._thread.join()
-        if self._failure:
+        # A suite that is told to end must not go on with its next test.
+        if self._failure and kind is not KeyboardInterrupt:
             raise self._failure
 
     def _run(self):

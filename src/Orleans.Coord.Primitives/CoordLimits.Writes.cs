@@ -101,13 +101,17 @@ public static partial class CoordLimits
     public const long MaxTimeLagMs = 60_000;
 
     /// <summary>
-    /// Watch events that one entry fires for the sessions of one member. An event with a long path counts once for
-    /// every 64 bytes. Judging an access control list for a watcher counts too: as hundreds of events, if the watcher
-    /// has kilobytes of identities. Each list after its first adds three. One that lets everybody read is free.
-    /// Consecutive changes with the same recursive watchers and the same list count less: once for every 256 bytes that
-    /// a session gets. So 70 such watchers can follow a multi of 10,000 writes with paths of 18 bytes. Near the limit,
-    /// repeated events for a parent's children count by their bytes too. Beyond it, these repeats are left out.
+    /// Watch events that one entry fires for the sessions of one member. Long paths and long access control lists count
+    /// for more, and many changes under the same recursive watchers for less.
     /// </summary>
+    /// <remarks>
+    /// An event with a long path counts once for every 64 bytes. Judging an access control list for a watcher counts
+    /// too: as hundreds of events, if the watcher has kilobytes of identities. Each list after its first adds three.
+    /// One that lets everybody read is free. Consecutive changes with the same recursive watchers and the same list
+    /// count once for every 256 bytes that a session gets. So 70 such watchers can follow a multi of 10,000 writes with
+    /// paths of 18 bytes. Near the limit, repeated events for a parent's children count by their bytes too. Beyond it,
+    /// these repeats are left out.
+    /// </remarks>
     [Limit(
         LimitTopic.Clients, "",
         "Sessions with more than an equal share lose their connections, and set their watches again")]

@@ -12,6 +12,9 @@ public sealed class LockClassifierTests
     [Theory]
     [InlineData("{0}__lock__{1:D10}")]
     [InlineData("_c_01234567-0123-0123-0123-0123456789ab-lock-{1:D10}")]
+    [InlineData("x-{0}-lock-{1:D10}")]
+    [InlineData("x-72057594037927936-{1:D10}")]
+    [InlineData("n_{1:D10}")]
     public void A_lock_has_a_holder_and_a_line_behind_it(string name)
     {
         Add("/locks/a/" + string.Format(null, name, Second, 12), "second");
@@ -47,6 +50,36 @@ public sealed class LockClassifierTests
         Assert.Equal("read-write lock", report.Kind);
         Assert.Equal(["r1", "r2"], report.Holders.Select(p => p.Who));
         Assert.Equal(["w", "r3"], report.Waiters.Select(p => p.Who));
+    }
+
+    [Theory]
+    [InlineData("read-", "write-")]
+    [InlineData("x-1f-read-", "x-2e-lock-")]
+    public void Readers_and_writers_of_the_dotnet_libraries_share_a_line(string reader, string writer)
+    {
+        Add($"/rw/{reader}2147483646", "r1");
+        Add($"/rw/{reader}2147483647", "r2");
+        Add($"/rw/{writer}-2147483648", "w");
+
+        LockReport report = Assert.Single(Classify());
+
+        Assert.Equal("read-write lock", report.Kind);
+        Assert.Equal(["r1", "r2"], report.Holders.Select(p => p.Who));
+        Assert.Equal(["w"], report.Waiters.Select(p => p.Who));
+    }
+
+    [Fact]
+    public void Holders_of_numbered_places_have_marked_their_znodes()
+    {
+        Add("/sem/semaphore-0000000004", "ACQUIRED");
+        Add("/sem/semaphore-0000000005", "ACQUIRED");
+        Add("/sem/semaphore-0000000006", "third");
+
+        LockReport report = Assert.Single(Classify());
+
+        Assert.Equal("semaphore (DistributedLock)", report.Kind);
+        Assert.Equal(["semaphore-0000000004", "semaphore-0000000005"], report.Holders.Select(p => p.Who));
+        Assert.Equal(["third"], report.Waiters.Select(p => p.Who));
     }
 
     [Fact]

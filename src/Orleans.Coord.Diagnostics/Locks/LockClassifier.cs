@@ -1,10 +1,12 @@
+using System.Globalization;
 using System.Text;
 using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Diagnostics;
 
 /// <summary>
-/// Finds the recipes of this SDK, kazoo and Curator among a tree's ephemeral znodes, by the znodes' names.
+/// Finds the recipes of this SDK, kazoo, Curator, ZooKeeperNetEx and DistributedLock among a tree's ephemeral znodes,
+/// by the znodes' names.
 /// </summary>
 /// <param name="ephemerals">The ephemeral znodes, by parent.</param>
 /// <param name="exists">Whether a znode exists. It is asked for znodes without ephemeral children.</param>
@@ -14,6 +16,8 @@ internal sealed class LockClassifier(
     private const string SemaphoreLine = "-__lock__";
     private const string LatchMarker = "latch-";
     private const string LeaseMarker = "-lease-";
+    private const string PlaceMarker = "semaphore-";
+    private const string Acquired = "ACQUIRED";
     private const int Digits = 10;
     private const int UniqueLength = 32;
 
@@ -33,6 +37,7 @@ internal sealed class LockClassifier(
         {
             AddIfAny(reports, Line(parent));
             AddIfAny(reports, Latch(parent));
+            AddIfAny(reports, NumberedPlaces(parent));
             AddIfAny(reports, Group(parent));
         }
 
@@ -124,7 +129,8 @@ internal sealed class LockClassifier(
 
         line.Sort(static (a, b) => a.Name.IsBefore(b.Name) ? -1 : b.Name.IsBefore(a.Name) ? 1 : 0);
         bool isShared = line.Exists(static one => one.Name.IsShared
-            || Znodes.Name(one.Person.Path).Contains("__WRIT__", StringComparison.Ordinal));
+            || Znodes.Name(one.Person.Path).Contains("__WRIT__", StringComparison.Ordinal)
+            || Numbered(one.Person) is ("write-", _));
         var holders = new List<LockPerson>();
         var waiters = new List<LockPerson>();
         (string? previous, string? lastWriter) = (null, null);
@@ -151,11 +157,23 @@ internal sealed class LockClassifier(
                 [.. line.Skip(1).Select((p, i) => p with { Behind = line[i].Path })]);
     }
 
+    /// <summary>
+    /// DistributedLock's semaphore: one line, whose first ones hold. No znode has the number of places, but each holder
+    /// marks its own.
+    /// </summary>
+    private LockReport NumberedPlaces(string parent)
+    {
+        List<LockPerson> line = InOrder(Of(parent).Where(static p => Numbered(p) is (PlaceMarker, _)));
+        int holders = Math.Min(line.Count, Math.Max(1, line.FindLastIndex(static p => p.Who == Acquired) + 1));
+        line = line.ConvertAll(static p => p.Who == Acquired ? p with { Who = Znodes.Name(p.Path) } : p);
+        return new(parent, "semaphore (DistributedLock)", line[..holders], line[holders..]);
+    }
+
     /// <summary>Znodes with names of their own: members of a group, services, or participants of a barrier.</summary>
     private LockReport? Group(string parent)
     {
         List<LockPerson> members = InOrder(Of(parent).Where(static p =>
-            ContenderOf(p) is null && SequenceOf(p.Path, LatchMarker) is null));
+            ContenderOf(p) is null && SequenceOf(p.Path, LatchMarker) is null && Numbered(p) is not (PlaceMarker, _)));
         bool isBarrier = members.Count > 0 && members.TrueForAll(static p => IsUnique(Znodes.Name(p.Path)));
         return new(
             parent,
@@ -172,7 +190,23 @@ internal sealed class LockClassifier(
     private void Use(params string[] paths) => _used.UnionWith(paths);
 
     private static ContenderName? ContenderOf(LockPerson person) =>
-        ContenderName.TryParse(Encoding.UTF8.GetBytes(Znodes.Name(person.Path)), out ContenderName name) ? name : null;
+        ContenderName.TryParse(Encoding.UTF8.GetBytes(Znodes.Name(person.Path)), out ContenderName name) ? name
+        // ZooKeeperNetEx and DistributedLock have names that the server's rule does not know.
+        : Numbered(person) is (("n_" or "read-" or "write-" or ['x', '-', .., '-']) and var marker, var number)
+            ? new(marker.EndsWith("read-", StringComparison.Ordinal), number)
+        : null;
+
+    // Splits a name before the server's number. Once that has overflowed, it may have a sign before its ten digits.
+    private static (string Marker, int Number)? Numbered(LockPerson person)
+    {
+        string name = Znodes.Name(person.Path);
+        int start = name.Length - Digits;
+        start -= start > 1 && name[start - 1] == '-' && name[start - 2] is '-' or '_' ? 1 : 0;
+        return start > 0 && int.TryParse(
+            name.AsSpan(start), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out int number)
+            ? (name[..start], number)
+            : null;
+    }
 
     private static bool IsUnique(string name) => name.Length == UniqueLength && name.All(char.IsAsciiHexDigitLower);
 

@@ -163,6 +163,28 @@ public sealed class RestoreTests
         Assert.Equal(config, new Harness(grid.Machine.Successor).Data("/zookeeper/config"));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void The_catalog_of_namespaces_stays_as_it_is(bool isInSnapshot)
+    {
+        const string Catalog = "/zookeeper/config/grid";
+        var grid = new Harness();
+        grid.Who.Add("super", "");
+        byte[] without = [.. Parts(grid.Machine).SelectMany(part => part)];
+        Assert.Equal(CoordErrorCode.Ok, grid.Create(Catalog, data: "old", acl: Acl.ReadOnly));
+        byte[] old = isInSnapshot ? [.. Parts(grid.Machine).SelectMany(part => part)] : without;
+        Assert.Equal(CoordErrorCode.Ok, grid.SetData(Catalog, "new"));
+        Stat before = grid.Stat(Catalog);
+
+        grid.Apply(Body.Of(w => CommandCodec.WriteRestorePart(w, 0, 1, 1, 1, old)));
+
+        var restored = new Harness(CoordStateMachine.Restore(Harness.Finish(grid.Machine.Successor!.BeginSnapshot())));
+        Assert.Equal("new", restored.Data(Catalog));
+        Assert.Equal((before.Version, before.Mzxid), (restored.Stat(Catalog).Version, restored.Stat(Catalog).Mzxid));
+        Assert.Equal(CoordErrorCode.NoAuth, restored.SetData(Catalog, "by a stranger"));
+    }
+
     [Fact]
     public void Before_the_level_is_agreed_it_is_unknown()
     {

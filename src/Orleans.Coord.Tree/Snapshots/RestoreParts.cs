@@ -62,6 +62,13 @@ internal sealed class RestoreParts(TreeCore core)
                 return CoordErrorCode.DataInconsistency;
             }
 
+            // That level and namespaces came in the same release.
+            if (core.FeatureLevel >= FeatureLevels.MultiStat)
+            {
+                Keep(restored.Tree, "/zookeeper/config/grid"u8);
+                Keep(restored.Tree, "/zookeeper/config/grid-status"u8);
+            }
+
             Successor = restored.At(core.LastApplied, core.LastTime, core.Ensemble, core.FeatureLevel);
             return CoordErrorCode.Ok;
         }
@@ -78,6 +85,24 @@ internal sealed class RestoreParts(TreeCore core)
         {
             ForgetParts();
         }
+    }
+
+    // The catalog of namespaces describes groups that go on running, as the list of members does. An older one would
+    // stop the namespaces that it lacks, and name members that are gone.
+    private void Keep(ZnodeTree restored, ReadOnlySpan<byte> path)
+    {
+        if (core.Tree.Find(path) is not { Kind: ZnodeKind.Persistent } now)
+        {
+            return;
+        }
+
+        AclList acl = restored.Acls.Intern(now.Acl.Encoded);
+        Stat stat = now.ToStat();
+        Znode kept = restored.Find(path) ?? restored.Create(
+            restored.Find(Reconfiguration.ConfigPath)!.Value, now.Name, null, acl, ZnodeKind.Persistent, 0,
+            new Change(core.LastApplied, core.LastTime));
+        restored.SetAcl(kept, acl, stat.Aversion);
+        restored.ImportData(kept, now.Data.ToArray(), stat.Version, new Change(stat.Mzxid, stat.Mtime));
     }
 
     private void ForgetParts()

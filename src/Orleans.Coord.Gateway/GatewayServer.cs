@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Microsoft.AspNetCore.Routing;
+using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Replication;
@@ -20,11 +20,14 @@ public sealed partial class GatewayServer : IAsyncDisposable
     private readonly ClientConnectionHandler _handler;
     private readonly ILogger _logger;
     private readonly AdminServer? _admin;
-    private readonly Dashboard? _dashboard;
+    private readonly Func<AdminFront, AdminRoutes> _makeRoutes;
+    private readonly Lock _routesGate = new();
     private readonly CancellationTokenSource _stopping = new();
     private readonly List<Socket> _listeners = [];
     private Task _accepting = Task.CompletedTask;
     private Task? _adminStarted;
+    private AdminRoutes? _routes;
+    private bool _isDisposed;
     private Task _sweeping = Task.CompletedTask;
 
     /// <summary>Creates a gateway that does not listen yet.</summary>
@@ -64,26 +67,28 @@ public sealed partial class GatewayServer : IAsyncDisposable
             budgets,
             new TokenBucket(options.MaxConnectsPerSecond, static () => Environment.TickCount64));
         Reports = reports;
-        if (options.AdminEndPoint is { } admin)
-        {
-            var wire = new AdminWire(options, _context.Log, counters, why => GatewayLog.OldCertificates(_logger, why));
+        _makeRoutes = front => new AdminRoutes(
+            front.Access,
             // The dashboard needs a login. It has its own line for lists, so that strangers cannot block it.
-            _dashboard = !options.Dashboard || tree is null ? null : new Dashboard(
-                reports, new AdminAnswers(AnswerLine.ForLists(), wire), tree,
-                new TreeWriter(frontend, options.MaxFrameBytes));
-            var access = new AdminAccess(authority, options.AdminHosts, options.AdminLogin);
-            _admin = new AdminServer(admin, wire, access, Map, loggers);
-
-            void Map(IEndpointRouteBuilder routes)
+            !front.HasDashboard || tree is null ? null : new Dashboard(
+                reports, new AdminAnswers(AnswerLine.ForLists(), front.Wire), tree,
+                new TreeWriter(frontend, options.MaxFrameBytes)),
+            routes =>
             {
                 new AdminProbes(reports).Map(routes);
-                new AdminCommands(reports, new AdminAnswers(reports.Lists, wire)).Map(routes);
-                _dashboard?.Map(routes);
+                new AdminCommands(reports, new AdminAnswers(reports.Lists, front.Wire)).Map(routes);
+                new AdminNamespaces(() => Namespaces(), front).Map(routes);
                 if (snapshots is not null)
                 {
                     new AdminSnapshots(snapshots, options.AdminSnapshotInterval, counters.Snapshots).Map(routes);
                 }
-            }
+            });
+        if (options.AdminEndPoint is { } admin)
+        {
+            var wire = new AdminWire(options, _context.Log, counters, why => GatewayLog.OldCertificates(_logger, why));
+            var access = new AdminAccess(authority, options.AdminHosts, options.AdminLogin);
+            _routes = _makeRoutes(new AdminFront(wire, access, options.Dashboard));
+            _admin = new AdminServer(admin, wire, _routes, loggers);
         }
 
         _handler = new ClientConnectionHandler(_context);
@@ -91,6 +96,9 @@ public sealed partial class GatewayServer : IAsyncDisposable
 
     /// <summary>Where clients connect. It has the real port once started.</summary>
     public IPEndPoint EndPoint { get; private set; }
+
+    /// <summary>The silo's namespaces, for the admin port; null while it carries none.</summary>
+    internal Func<INamespaceAdmin?> Namespaces { get; init; } = static () => null;
 
     /// <summary>What all connections hold.</summary>
     internal ClientBudgets Budgets => _context.Budgets;
@@ -136,7 +144,8 @@ public sealed partial class GatewayServer : IAsyncDisposable
         }
 
         await StartAdminAsync(cancellationToken);
-        _sweeping = Task.WhenAll(SweepAsync(), _dashboard?.RecordAsync(_stopping.Token) ?? Task.CompletedTask);
+        Task recording = _admin is null ? Task.CompletedTask : _routes!.RecordAsync(_stopping.Token);
+        _sweeping = Task.WhenAll(SweepAsync(), recording);
     }
 
     /// <summary>Stops accepting clients and closes all connections. Their sessions live until they expire.</summary>
@@ -189,7 +198,32 @@ public sealed partial class GatewayServer : IAsyncDisposable
     {
         await StopAsync();
         await (_admin?.DisposeAsync() ?? default);
+        AdminRoutes? routes;
+        lock (_routesGate)
+        {
+            (routes, _routes, _isDisposed) = (_routes, null, true);
+        }
+
+        await (routes?.DisposeAsync() ?? default);
         _stopping.Dispose();
+    }
+
+    /// <summary>
+    /// The admin routes of a namespace's member, for the admin port of its silo; null once it has stopped. They are
+    /// made at the first request, so a member that nobody asks pays nothing for them.
+    /// </summary>
+    internal RequestDelegate? AdminBehind(AdminFront front)
+    {
+        lock (_routesGate)
+        {
+            if (_routes is null && !_isDisposed)
+            {
+                _routes = _makeRoutes(front);
+                _ = _routes.RecordAsync(CancellationToken.None);
+            }
+
+            return _routes is { } routes ? routes.AnswerAsync : null;
+        }
     }
 
     private IPEndPoint Listen(IPEndPoint endPoint, bool tls)

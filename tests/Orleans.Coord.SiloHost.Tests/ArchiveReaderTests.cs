@@ -4,7 +4,6 @@ using System.Text;
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Migration.Backup;
-using Orleans.Coord.Migration.Import;
 using Orleans.Coord.Server.Backup;
 using Orleans.Coord.Tree;
 

@@ -56,7 +56,7 @@ public sealed class SavedStateTests : IDisposable
     }
 
     private void ImportEmptyTree() =>
-        Migration.Import.ImportTarget.Write(_folder.FullName, [new ReplicaId(1)], new Tree.TreeImport().Finish(5));
+        ImportTarget.Write(_folder.FullName, [new ReplicaId(1)], new Tree.TreeImport().Finish(5));
 
     private string[] Contents() =>
     [

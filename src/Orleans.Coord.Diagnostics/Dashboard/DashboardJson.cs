@@ -25,6 +25,28 @@ internal static class DashboardJson
     /// </summary>
     public static string Hex(long number) => "0x" + number.ToString("x", CultureInfo.InvariantCulture);
 
+    /// <summary>The catalog of namespaces and the silos' reports, as their znodes have them.</summary>
+    /// <param name="catalog">Null if there is none.</param>
+    /// <param name="status">Null if there is none.</param>
+    /// <param name="isStale">Whether the default tree has no leader, so that nobody renews the reports.</param>
+    public static JsonObject Grid(byte[]? catalog, byte[]? status, bool isStale)
+    {
+        try
+        {
+            return new JsonObject
+            {
+                ["catalog"] = catalog is null ? null : JsonNode.Parse(catalog),
+                ["status"] = status is null ? null : JsonNode.Parse(status),
+                ["stale"] = isStale,
+                ["error"] = null,
+            };
+        }
+        catch (System.Text.Json.JsonException e)
+        {
+            return new JsonObject { ["error"] = $"The catalog of namespaces cannot be read: {e.Message}" };
+        }
+    }
+
     /// <summary>A znode that cannot be shown at all.</summary>
     public static JsonObject Failed(string path, string error) => new() { ["path"] = path, ["error"] = error };
 

@@ -37,6 +37,9 @@ internal sealed record HealthReport(string State, long Zxid, IReadOnlyList<Healt
     /// <summary>The four-letter word that asks for it. A silo answers it whatever its whitelist says.</summary>
     public const string Word = "hlth";
 
+    /// <summary>Whether the silo that was asked has no member of the namespace, so another has answered.</summary>
+    public bool IsCarried { get; init; }
+
     /// <summary>Reads a server's answer; null if it is something else.</summary>
     public static HealthReport? TryParse(string? text)
     {
@@ -44,6 +47,9 @@ internal sealed record HealthReport(string State, long Zxid, IReadOnlyList<Healt
         {
             return JsonNode.Parse(text ?? "null") is JsonObject json && json["problems"] is JsonArray problems
                 ? new(Text(json, "state"), Convert.ToInt64(Text(json, "zxid"), 16), [.. problems.Select(Problem)])
+                {
+                    IsCarried = json.ContainsKey("carried"),
+                }
                 : null;
         }
         catch (Exception e) when (e is JsonException or FormatException or InvalidOperationException
@@ -71,6 +77,11 @@ internal sealed record HealthReport(string State, long Zxid, IReadOnlyList<Healt
             ["what"] = one.What,
             ["advice"] = one.Advice,
         })]);
+        if (IsCarried)
+        {
+            answer["carried"] = true;
+        }
+
         return answer;
     }
 }

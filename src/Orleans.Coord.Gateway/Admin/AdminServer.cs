@@ -1,21 +1,17 @@
-using System.Diagnostics;
 using System.Net;
-using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
-using Microsoft.AspNetCore.Routing;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
 namespace Orleans.Coord.Gateway;
 
 /// <summary>
-/// The admin port: Kestrel with ASP.NET Core's routing, and <see cref="AdminAccess"/> as its middleware. It has no
-/// generic host, which would listen for signals and trace each probe in the application that a silo may be part of.
+/// The admin port: Kestrel before the <see cref="AdminRoutes"/>. It has no generic host, which would listen for signals
+/// and trace each probe in the application that a silo may be part of.
 /// </summary>
 internal sealed class AdminServer : IHttpApplication<HttpContext>, IAsyncDisposable
 {
@@ -25,29 +21,17 @@ internal sealed class AdminServer : IHttpApplication<HttpContext>, IAsyncDisposa
     // Kestrel reads an unwanted body to its end. Megabytes of tiny chunks would keep the thread pool busy.
     private const int ChunkedBytes = 1024;
 
-    private readonly ServiceProvider _services;
-    private readonly RequestDelegate _pipeline;
+    private readonly AdminRoutes _routes;
     private readonly KestrelServer _server;
     private ListenOptions _listener = null!;
 
     /// <param name="endPoint">Where to listen.</param>
     /// <param name="wire">Prepares each connection.</param>
-    /// <param name="access">Decides who is answered.</param>
-    /// <param name="map">Adds the routes.</param>
+    /// <param name="routes">Answer the requests.</param>
     /// <param name="loggers">For Kestrel's errors.</param>
-    public AdminServer(
-        IPEndPoint endPoint, AdminWire wire, AdminAccess access, Action<IEndpointRouteBuilder> map,
-        ILoggerFactory loggers)
+    public AdminServer(IPEndPoint endPoint, AdminWire wire, AdminRoutes routes, ILoggerFactory loggers)
     {
-        // Routing gets a log without a sink, because it would write two lines for each probe.
-        _services = new ServiceCollection().AddLogging().AddMetrics().AddRouting()
-            .AddSingleton(static _ => new DiagnosticListener("Orleans.Coord.Admin")).BuildServiceProvider();
-        var app = new ApplicationBuilder(_services);
-        app.Use(BeginAsync).UseRouting().Use(access.CheckAsync).UseEndpoints(map).Run(static context =>
-            context.WriteTextAsync(
-                "There are /commands, /metrics, /livez, /readyz and /healthz.\n", StatusCodes.Status404NotFound));
-        _pipeline = app.Build();
-
+        _routes = routes;
         var options =
             new KestrelServerOptions { AddServerHeader = false, Limits = { MaxRequestBodySize = ChunkedBytes } };
         options.Listen(endPoint, listen =>
@@ -85,12 +69,10 @@ internal sealed class AdminServer : IHttpApplication<HttpContext>, IAsyncDisposa
         using var now = new CancellationTokenSource(TimeSpan.Zero);
         await _server.StopAsync(now.Token);
         _server.Dispose();
-        await _services.DisposeAsync();
     }
 
     /// <inheritdoc/>
-    public HttpContext CreateContext(IFeatureCollection contextFeatures) =>
-        new DefaultHttpContext(contextFeatures) { RequestServices = _services };
+    public HttpContext CreateContext(IFeatureCollection contextFeatures) => new DefaultHttpContext(contextFeatures);
 
     /// <inheritdoc/>
     public void DisposeContext(HttpContext context, Exception? exception)
@@ -99,9 +81,7 @@ internal sealed class AdminServer : IHttpApplication<HttpContext>, IAsyncDisposa
     }
 
     /// <inheritdoc/>
-    public Task ProcessRequestAsync(HttpContext context) => _pipeline(context);
-
-    private static async Task BeginAsync(HttpContext context, RequestDelegate next)
+    public async Task ProcessRequestAsync(HttpContext context)
     {
         // A pipeline of requests must not keep a thread of the pool. New clients need those threads too.
         await Task.Yield();
@@ -117,6 +97,6 @@ internal sealed class AdminServer : IHttpApplication<HttpContext>, IAsyncDisposa
             context.AllowBody(CoordLimits.MaxAdminBodyBytes);
         }
 
-        await next(context);
+        await _routes.AnswerAsync(context);
     }
 }

@@ -61,6 +61,9 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
     /// <inheritdoc/>
     public IPEndPoint RemoteEndPoint { get; }
 
+    /// <summary>Whether another silo has accepted it, and passes its bytes on.</summary>
+    public bool IsCarried { get; init; }
+
     /// <summary>Whether the client speaks TLS.</summary>
     public bool IsSecure => _wire is TlsWire;
 
@@ -220,7 +223,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
         Statistics.NoteFirstFrame();
         _gateway.Counters.AddReceived(1, FrameDecoder.PrefixBytes);
         Volatile.Write(ref _deadline, long.MaxValue);
-        string answer = await _gateway.Words.AnswerAsync(word, argument, _admission.Eviction.Token);
+        string answer = await _gateway.Words.AnswerAsync(word, argument, IsCarried, _admission.Eviction.Token);
         _gateway.Log.Word(RemoteEndPoint, word);
         _output.Turn.WriteRaw(Encoding.UTF8.GetBytes(answer));
         // A long answer stays here until the client reads it, so that MaxUnsentBytes counts it.

@@ -44,7 +44,7 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway)
             }
             else if (wire is not null)
             {
-                var served = new ClientConnection(gateway, wire, client, admission);
+                var served = new ClientConnection(gateway, wire, client, admission) { IsCarried = carried is not null };
                 gateway.Connections.Add(served);
                 await served.RunAsync();
                 gateway.Connections.Remove(served);

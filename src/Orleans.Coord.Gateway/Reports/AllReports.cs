@@ -208,5 +208,6 @@ internal static class AllReports
     private static void AddTraceMask(JsonObject answer, ReportSource from) =>
         answer["tracemask"] = from.TraceMask.Value;
 
-    private static HealthReport HealthOf(ReportSource from) => new SiloReading(from, from.Server).Report;
+    private static HealthReport HealthOf(ReportSource from) =>
+        new SiloReading(from, from.Server).Report with { IsCarried = from.IsCarried };
 }

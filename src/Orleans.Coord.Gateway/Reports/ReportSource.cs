@@ -23,6 +23,9 @@ internal sealed record ReportSource(
     /// <summary>The number that came with the request; 0 for most.</summary>
     public long Argument { get; private init; }
 
+    /// <summary>Whether the request came through another silo, which has no member of this namespace.</summary>
+    public bool IsCarried { get; init; }
+
     /// <summary>
     /// Collects the data for a report, and makes the report's change. Null if the replica does not answer in time, or
     /// if the report needs a replica that serves and this one does not.

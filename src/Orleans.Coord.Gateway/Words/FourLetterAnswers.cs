@@ -13,8 +13,9 @@ internal sealed class FourLetterAnswers(ReportSource source)
     /// <summary>The answer to a word. Never fails: a server that cannot tell says that it is not serving.</summary>
     /// <param name="word">The word.</param>
     /// <param name="argument">What followed it; 0 for most.</param>
+    /// <param name="isCarried">Whether the asker has connected to another silo.</param>
     /// <param name="evicted">Cancelled if this server ends the asker's connection.</param>
-    public async ValueTask<string> AnswerAsync(string word, long argument, CancellationToken evicted)
+    public async ValueTask<string> AnswerAsync(string word, long argument, bool isCarried, CancellationToken evicted)
     {
         Report report = AllReports.ByWord[word];
         if (!report.IsHealth && !_allowed.Contains(word))
@@ -24,16 +25,16 @@ internal sealed class FourLetterAnswers(ReportSource source)
 
         if (!report.IsLong && !report.HasAllFigures)
         {
-            return await ComposeAsync(report, argument);
+            return await ComposeAsync(report, argument, isCarried);
         }
 
         string answer = AnswerLine.Refusal + ".\n";
         await (report.IsLong ? source.Lists : _figures).TryRunAsync(
-            async () => answer = await ComposeAsync(report, argument), evicted);
+            async () => answer = await ComposeAsync(report, argument, isCarried), evicted);
         return answer;
     }
 
-    private async Task<string> ComposeAsync(Report report, long argument)
+    private async Task<string> ComposeAsync(Report report, long argument, bool isCarried)
     {
         if (await source.AskAsync(report, argument) is not { } found)
         {
@@ -41,7 +42,7 @@ internal sealed class FourLetterAnswers(ReportSource source)
         }
 
         var text = new StringBuilder();
-        report.Text!(text, found);
+        report.Text!(text, found with { IsCarried = isCarried });
         if (found.Server.IsCutShort)
         {
             text.Append("This list is not complete, because it is too long (MaxReportBytes). mntr has the totals.\n");

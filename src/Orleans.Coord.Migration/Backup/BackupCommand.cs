@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using Orleans.Coord.Cli;
 using Orleans.Coord.Migration.Import;
 using Orleans.Coord.Server.Backup;
 using Orleans.Coord.Tree;
@@ -55,15 +56,24 @@ internal static class BackupCommand
         Description = "Only read everything that a restore needs, and compare the digests",
     };
 
+    private static readonly Option<string?> FromNamespace = new("--from-namespace")
+    {
+        HelpName = "NAME",
+        Description = "Whose backup to restore into --namespace, if not its own",
+    };
+
     /// <summary>The command with its subcommands.</summary>
     public static Command Create()
     {
-        var list = new Command("list", "Show what can be restored");
+        var list = new Command("list", "Show what can be restored") { NamespaceOption.Option };
         list.SetAction((parsed, cancelled) => GuardAsync(parsed, ListAsync, cancelled));
-        var restore = new Command("restore", "Create the data of a new ensemble, as it was at any point in time")
+        var restore = new Command(
+            "restore", "Create the data of a new ensemble, or restore a namespace, as it was at any point in time")
         {
-            Line, ToTime, ToZxid, BeforeZxid, NewData.Data, NewData.Voters, Check,
+            Line, ToTime, ToZxid, BeforeZxid, NewData.Data, NewData.Voters, Check, FromNamespace,
+            NamespaceRestore.ForceNewGroup, NamespaceRestore.Yes, GlobalOptions.Auth,
         };
+        IntoNamespace.AddOptions(restore);
         restore.SetAction((parsed, cancelled) => GuardAsync(parsed, RestoreAsync, cancelled));
         return new Command("backup", "Show and restore the scheduled backups of Coord:Backup:To")
         {
@@ -72,16 +82,13 @@ internal static class BackupCommand
     }
 
     private static async Task<int> GuardAsync(
-        ParseResult parsed, Func<ParseResult, IBackupStore, CancellationToken, Task> action,
+        ParseResult parsed, Func<ParseResult, BackupPlaces, CancellationToken, Task> action,
         CancellationToken cancelled)
     {
         try
         {
-            using IBackupStore store = S3Store.Open(new BackupSettings
-            {
-                To = parsed.GetValue(From)!, S3Endpoint = parsed.GetValue(Endpoint)!,
-            });
-            await action(parsed, store, cancelled);
+            using var places = new BackupPlaces();
+            await action(parsed, places, cancelled);
             return 0;
         }
         catch (Exception e) when (e is StartupException or BackupException or Replication.StorageException
@@ -92,18 +99,24 @@ internal static class BackupCommand
         }
     }
 
-    private static async Task ListAsync(ParseResult parsed, IBackupStore store, CancellationToken cancelled)
+    private static BackupSettings PlaceOf(ParseResult parsed) =>
+        new() { To = parsed.GetValue(From)!, S3Endpoint = parsed.GetValue(Endpoint)! };
+
+    private static async Task ListAsync(ParseResult parsed, BackupPlaces places, CancellationToken cancelled)
     {
-        foreach (ArchiveLine line in await LinesAsync(store, cancelled))
+        string? name = parsed.GetValue(NamespaceOption.Option);
+        await places.ReadAsync(PlaceOf(parsed), name, cancelled);
+        foreach (ArchiveLine line in places.Lines)
         {
             Console.WriteLine(Describe(line));
         }
-    }
 
-    private static async Task<IReadOnlyList<ArchiveLine>> LinesAsync(IBackupStore store, CancellationToken cancelled)
-    {
-        IReadOnlyList<ArchiveLine> lines = ArchiveLine.Of(await store.ListAsync(cancelled));
-        return lines.Count > 0 ? lines : throw new StartupException("There are no backups there.");
+        if (name is null && await BackupPlaces.NamespacesAsync(PlaceOf(parsed), cancelled) is { Count: > 0 } spaces)
+        {
+            await Console.Error.WriteLineAsync(
+                "coord: that is the default tree. --namespace shows the backups of "
+                + string.Join(", ", spaces.Select(static one => one.Key)));
+        }
     }
 
     private static string Describe(ArchiveLine line)
@@ -123,33 +136,59 @@ internal static class BackupCommand
             + $"{line.Pieces.Count} pieces of the log{gaps}");
     }
 
-    private static async Task RestoreAsync(ParseResult parsed, IBackupStore store, CancellationToken cancelled)
+    private static async Task RestoreAsync(ParseResult parsed, BackupPlaces places, CancellationToken cancelled)
     {
         bool isCheck = parsed.GetValue(Check);
-        var data = NewData.Of(parsed, isCheck);
+        string? name = IntoNamespace.NameOf(parsed);
+        NewData? data = name is null || isCheck || parsed.GetValue(NewData.Data) is [_, ..]
+            ? NewData.Of(parsed, isCheck)
+            : null;
         var point = RestorePoint.Parse(
             parsed.GetValue(ToZxid), parsed.GetValue(BeforeZxid), parsed.GetValue(ToTime));
-        IReadOnlyList<ArchiveLine> lines = await LinesAsync(store, cancelled);
-        ArchiveLine line = Choose(lines, parsed.GetValue(Line), point);
-        string scratch = isCheck ? Path.GetTempFileName() : data.Beside(".restore");
-        Directory.CreateDirectory(Path.GetDirectoryName(scratch)!);
-        if (lines.Count > 1)
+        await places.ReadAsync(PlaceOf(parsed), parsed.GetValue(FromNamespace) ?? name, cancelled);
+        ArchiveLine line = Choose(places.Lines, parsed.GetValue(Line), point);
+        long highest = places.Lines.Max(static one => one.Tip.Last);
+        if (data is null)
         {
-            await Console.Error.WriteLineAsync($"coord: the backup has {lines.Count} lines; reading {line.Name}");
+            await IntoNamespace.RunAsync(parsed, auth: null, async context =>
+            {
+                using NamespaceRestore restore = await NamespaceRestore.PrepareAsync(context);
+                (CoordStateMachine tree, string found) =
+                    await ReadAsync(places, line, point, Path.GetTempFileName(), cancelled);
+                Console.WriteLine("read " + found);
+                restore.Confirm("this state");
+                await IntoNamespace.SendAsync(restore, tree, highest);
+            }, cancelled);
+            return;
         }
 
-        var reader = new ArchiveReader(store, line, scratch, static text => Console.Error.WriteLine("coord: " + text));
-        CoordStateMachine old = await reader.ReadAsync(point, cancelled);
-        string report = Report(reader, line, old);
+        (CoordStateMachine old, string report) = await ReadAsync(
+            places, line, point, isCheck ? Path.GetTempFileName() : data.Beside(".restore"), cancelled);
         if (!isCheck)
         {
-            long zxid = Math.Max(old.LastApplied, lines.Max(static one => one.Tip.Last)) + NewData.ZxidLeap;
+            long zxid = Math.Max(old.LastApplied, highest) + ImportTarget.ZxidLeap;
             CoordStateMachine machine = old.At(zxid, old.LastTime, EnsembleConfig.None, old.FeatureLevel);
             data.Write(machine, static text => Console.Error.WriteLine("coord: " + text));
             report += $"; the new ensemble begins at zxid 0x{zxid:x}, above all that clients have seen";
         }
 
         Console.WriteLine((isCheck ? "checked " : "restored ") + report);
+    }
+
+    private static async Task<(CoordStateMachine State, string Report)> ReadAsync(
+        BackupPlaces places, ArchiveLine line, RestorePoint point, string scratch, CancellationToken cancelled)
+    {
+        Directory.CreateDirectory(Path.GetDirectoryName(scratch)!);
+        if (places.Lines.Count > 1)
+        {
+            await Console.Error.WriteLineAsync(
+                $"coord: the backup has {places.Lines.Count} lines; reading {line.Name}");
+        }
+
+        var reader = new ArchiveReader(
+            places.StoreOf(line), line, scratch, static text => Console.Error.WriteLine("coord: " + text));
+        CoordStateMachine state = await reader.ReadAsync(point, cancelled);
+        return (state, Report(reader, line, state));
     }
 
     private static string Report(ArchiveReader reader, ArchiveLine line, CoordStateMachine state)

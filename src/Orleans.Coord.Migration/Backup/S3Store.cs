@@ -102,7 +102,9 @@ internal sealed class S3Store : IBackupStore
                     ListObjectsV2Response page = await ListPageAsync(request, cancellationToken);
                     page.S3Objects?.ForEach(one => found(one.Key[_prefix.Length..]));
                     request.ContinuationToken = page.NextContinuationToken;
-                    more = page.IsTruncated == true;
+                    // The backups of namespaces sort after all lines, and may be many times as many files.
+                    more = page.IsTruncated == true && page.S3Objects?.Exists(
+                        one => one.Key.StartsWith(_prefix + "namespaces/", StringComparison.Ordinal)) != true;
                 }
             },
             cancellationToken);

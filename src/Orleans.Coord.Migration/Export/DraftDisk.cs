@@ -6,7 +6,8 @@ namespace Orleans.Coord.Migration.Export;
 /// Shows the files of a real directory, and keeps all changes in memory. Opening a log repairs it, for instance by
 /// cutting a damaged batch. A command that only reads must not do that to what may be the last copy.
 /// </summary>
-internal sealed class DraftDisk : IDisk
+/// <param name="isIdle">Whether a silo may have the directory, because its member is known not to write.</param>
+internal sealed class DraftDisk(bool isIdle = false) : IDisk
 {
     private const int CopyBytes = 1 << 20;
 
@@ -54,7 +55,7 @@ internal sealed class DraftDisk : IDisk
             _files[file] = new Draft(file);
         }
 
-        return held;
+        return held ?? (isIdle ? Stream.Null : null);
     }
 
     private static IDiskFile NewCopy() => new MemoryDisk().Create("copy");

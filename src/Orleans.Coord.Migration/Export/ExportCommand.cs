@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Orleans.Coord.Cli;
 using Orleans.Coord.Migration.Import;
 using Orleans.Coord.Tree;
 
@@ -62,7 +63,7 @@ internal static class ExportCommand
         var command = new System.CommandLine.Command(
             "export", "Write a snapshot for ZooKeeper, or copy znodes to a running ZooKeeper")
         {
-            FromData, FromSnapshot, ToData, From, To, Subtree, Overwrite, Auth,
+            FromData, FromSnapshot, ToData, From, To, Subtree, Overwrite, Auth, NamespaceOption.Option,
         };
         command.SetAction(parsed => Run(parsed));
         return command;
@@ -86,13 +87,18 @@ internal static class ExportCommand
     {
         string? toData = parsed.GetValue(ToData);
         string? to = parsed.GetValue(To);
+        string? name = parsed.GetValue(NamespaceOption.Option);
         return (parsed.GetValue(FromData), parsed.GetValue(FromSnapshot), parsed.GetValue(From)) switch
         {
             ({ } folder, null, null) when toData is not null && to is null =>
-                Write(SavedState.OfDirectory(folder), toData),
+                Write(SavedState.OfDirectory(name is null ? folder : MemberFolder.Find(folder, name)), toData),
+            (null, not null, null) when name is not null => throw new StartupException(
+                $"A snapshot has one tree. Save it with `coord snapshot save --namespace {name}`, and remove "
+                + "--namespace here."),
             (null, { } file, null) when toData is not null && to is null =>
                 Write(SavedState.OfSnapshot(file), toData),
-            (null, null, { } source) when toData is null && to is not null => Copy(source, to, parsed),
+            (null, null, { } source) when toData is null && to is not null =>
+                Copy(name is null ? source : Locate(source, name, parsed), to, parsed),
             _ => throw new StartupException(
                 "Pass --from-data FOLDER or --from-snapshot FILE with --to-data FOLDER, or --from HOST:PORT with --to "
                 + "HOST:PORT."),
@@ -117,6 +123,23 @@ internal static class ExportCommand
         return $"exported {machine.ZnodeCount} znodes at zxid 0x{machine.LastApplied:x} to {file}: "
             + $"{machine.ApproximateDataSize} bytes of paths and data, {machine.AclCount} access control lists; left "
             + $"behind {ephemerals} ephemeral znodes; ZooKeeper's digest {ZooKeeperDigest.Of(machine.Visit):x}";
+    }
+
+    private static string Locate(string silo, string name, ParseResult parsed)
+    {
+        try
+        {
+            var settings = new ConnectionSettings
+            {
+                Servers = ServerAddress.ParseList(silo).Servers,
+                Auth = [.. LiveZooKeeper.Credentials(parsed.GetValue(Auth)).Select(ConnectionSettings.ParseAuth)],
+            };
+            return NamespaceOption.LocateAsync(settings, name, default).GetAwaiter().GetResult().ServerNames;
+        }
+        catch (Exception e) when (Failures.Explain(e) is { } explained)
+        {
+            throw new StartupException(explained.Message, e);
+        }
     }
 
     private static string Copy(string source, string to, ParseResult parsed)

@@ -60,12 +60,13 @@ internal sealed record SavedState(CoordStateMachine Machine, QuorumConfig Group,
     /// </summary>
     /// <param name="path">The directory.</param>
     /// <param name="acceptTailLoss">Whether to cut off a damaged last batch.</param>
+    /// <param name="isIdle">Whether the member may run, because it has no quorum and so appends nothing.</param>
     /// <exception cref="StartupException">It is in use, damaged, or from a newer version.</exception>
-    public static SavedState OfMember(string path, bool acceptTailLoss = false) => Reading(() =>
+    public static SavedState OfMember(string path, bool acceptTailLoss = false, bool isIdle = false) => Reading(() =>
     {
         var options = new WalOptions { OwnThreads = false, AcceptTailLoss = acceptTailLoss };
         string folder = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
-        using DataDirectory directory = DataDirectory.Open(folder, options, new DraftDisk());
+        using DataDirectory directory = DataDirectory.Open(folder, options, new DraftDisk(isIdle));
         CoordStateMachine machine = directory.Snapshots.Latest is { } latest
             ? CoordStateMachine.Restore(directory.Snapshots.ReadChunks(latest))
             : new CoordStateMachine();

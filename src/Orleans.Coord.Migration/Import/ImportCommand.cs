@@ -1,10 +1,11 @@
 using System.CommandLine;
+using Orleans.Coord.Cli;
 using Orleans.Coord.Migration.Export;
 using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Migration.Import;
 
-/// <summary><c>coord import</c>: makes a new silo's data directory from a ZooKeeper.</summary>
+/// <summary><c>coord import</c>: makes a new silo's data directory, or a namespace, from a ZooKeeper.</summary>
 internal static class ImportCommand
 {
     private static readonly Option<string?> From = new("--from")
@@ -51,6 +52,13 @@ internal static class ImportCommand
         AllowMultipleArgumentsPerToken = false,
     };
 
+    private static readonly Option<string[]> ToAuth = new("--to-auth")
+    {
+        HelpName = "SCHEME:CREDENTIALS",
+        Description = "Credentials for the cluster that gets the namespace; can be repeated",
+        AllowMultipleArgumentsPerToken = false,
+    };
+
     private static readonly Option<long> LeastZxid = new("--above-zxid")
     {
         HelpName = "ZXID",
@@ -68,12 +76,13 @@ internal static class ImportCommand
     public static System.CommandLine.Command Create()
     {
         var command = new System.CommandLine.Command(
-            "import", "Create a new silo's data from a live ZooKeeper, from its data directory, or from a silo's "
-                + "snapshot")
+            "import", "Create a new silo's data, or a namespace, from a live ZooKeeper, from its data directory, or "
+                + "from a silo's snapshot")
         {
             From, FromData, FromLogs, FromSnapshot, Follow, Check, Auth, NewData.Data, NewData.Voters, LeastZxid,
-            IgnoreDigest,
+            IgnoreDigest, ToAuth,
         };
+        IntoNamespace.AddOptions(command);
         command.SetAction(parsed => Run(parsed));
         return command;
     }
@@ -82,7 +91,17 @@ internal static class ImportCommand
     {
         try
         {
-            Import(parsed);
+            if (IntoNamespace.NameOf(parsed) is null)
+            {
+                Import(parsed);
+            }
+            else
+            {
+                // An action without a token leaves Ctrl-C to end the process, which a long read needs.
+                IntoNamespace.RunAsync(parsed, parsed.GetValue(ToAuth) ?? [], ImportAsync, CancellationToken.None)
+                    .GetAwaiter().GetResult();
+            }
+
             return 0;
         }
         catch (Exception e) when (e is StartupException or IOException or UnauthorizedAccessException)
@@ -98,13 +117,7 @@ internal static class ImportCommand
         var data = NewData.Of(parsed, isCheck);
         using var progress = new ProgressBar(Console.Error);
         string? spool = isCheck ? null : data.Beside(".import");
-        ImportedTree tree = Read(parsed, spool, progress);
-        progress.Dispose();
-        if (ForeignTree.FaultOf(tree.Machine) is { } fault)
-        {
-            throw new StartupException(fault);
-        }
-
+        ImportedTree tree = ReadAndJudge(parsed, spool, progress);
         data.Write(tree.Machine, progress.Say);
         if (spool is not null)
         {
@@ -112,6 +125,33 @@ internal static class ImportCommand
         }
 
         Console.WriteLine(tree.Report(isCheck ? "checked" : "imported"));
+    }
+
+    private static async Task ImportAsync(CommandContext context)
+    {
+        if (context.Get(NewData.Data) is [_, ..])
+        {
+            throw new StartupException("Pass either --data FOLDER or --namespace NAME.");
+        }
+
+        using NamespaceRestore restore = await NamespaceRestore.PrepareAsync(context, RestoreKind.Import);
+        using var progress = new ProgressBar(Console.Error);
+        ImportedTree tree = ReadAndJudge(context.Parsed, spool: null, progress);
+        bool isCheck = context.Get(Check);
+        if (!isCheck)
+        {
+            // After --follow, the source may be stopped already.
+            await IntoNamespace.SendAsync(restore, tree.Machine, aboveZxid: 0, isDear: context.Get(Follow));
+        }
+
+        Console.WriteLine(tree.Report(isCheck ? "checked" : "imported"));
+    }
+
+    private static ImportedTree ReadAndJudge(ParseResult parsed, string? spool, ProgressBar progress)
+    {
+        ImportedTree tree = Read(parsed, spool, progress);
+        progress.Dispose();
+        return ForeignTree.FaultOf(tree.Machine) is { } fault ? throw new StartupException(fault) : tree;
     }
 
     private static ImportedTree Read(ParseResult parsed, string? spool, ProgressBar progress)
@@ -153,7 +193,7 @@ internal static class ImportCommand
         CoordStateMachine saved = SavedState.OfSnapshot(file);
         int ephemerals = saved.EphemeralCount;
         int sessions = saved.Sessions.Count;
-        long zxid = Math.Max(leastZxid, saved.LastApplied + NewData.ZxidLeap);
+        long zxid = Math.Max(leastZxid, saved.LastApplied + ImportTarget.ZxidLeap);
         return new ImportedTree(
             saved.At(zxid, saved.LastTime, EnsembleConfig.None, saved.FeatureLevel), ephemerals, sessions);
     }

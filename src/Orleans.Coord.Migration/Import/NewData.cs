@@ -8,12 +8,6 @@ namespace Orleans.Coord.Migration.Import;
 /// <param name="Members">The voters of the new group.</param>
 internal sealed record NewData(string[] Folders, ReplicaId[] Members)
 {
-    /// <summary>
-    /// How far above the old data a new group's zxids begin: one epoch of ZooKeeper. Clients may have seen zxids that
-    /// these data lack. They would refuse a server that is behind them, and fencing tokens would repeat.
-    /// </summary>
-    public const long ZxidLeap = 1L << 32;
-
     /// <summary>Where to write.</summary>
     public static readonly Option<string[]> Data = new("--data")
     {
@@ -69,7 +63,7 @@ internal sealed record NewData(string[] Folders, ReplicaId[] Members)
     {
         foreach (string folder in Folders)
         {
-            ImportTarget.Write(folder, Members, machine);
+            ImportTarget.Write(TargetFolder.ForSilo(folder), Members, machine);
             written($"wrote {folder}, verified");
         }
     }

@@ -1,5 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
+using Orleans.Coord.Cli;
+using Orleans.Coord.Migration.Export;
 
 namespace Orleans.Coord.Migration.Recovery;
 
@@ -11,22 +13,21 @@ internal static class RecoverCommand
 
     private static readonly Option<bool> ForceNewGroup = new("--force-new-group")
     {
-        Description = "Start a new group that consists only of this member and its data. Writes that only the others "
-            + "had are lost",
+        Description = "Start a new group with only the data of this member. Writes that only the others had are lost",
     };
 
     private static readonly Option<string> Data = new("--data")
     {
         HelpName = "FOLDER",
-        Description = "The data directory of the survivor, whose silo must be stopped. It does not change",
+        Description = "The data directory of the survivor, whose silo must be stopped. With --namespace, that of "
+            + "a silo with a surviving member, which may run. It does not change",
         Required = true,
     };
 
     private static readonly Option<string> To = new("--to")
     {
         HelpName = "FOLDER",
-        Description = "A new directory for the new group's first member",
-        Required = true,
+        Description = "A new directory for the new group's first member; not with --namespace",
     };
 
     private static readonly Option<bool> AcceptTailLoss = new("--accept-tail-loss")
@@ -44,8 +45,9 @@ internal static class RecoverCommand
     {
         var command = new Command("recover", "Start a new group from one survivor, after a majority is lost for good")
         {
-            ForceNewGroup, Data, To, AcceptTailLoss, Yes,
+            ForceNewGroup, Data, To, AcceptTailLoss, Yes, GlobalOptions.Auth,
         };
+        IntoNamespace.AddOptions(command);
         command.SetAction(parsed => Run(parsed));
         return command;
     }
@@ -73,7 +75,18 @@ internal static class RecoverCommand
                 + "back a majority of the voters with their data, start those instead, and nothing is lost.");
         }
 
-        string target = Path.GetFullPath(parsed.GetValue(To)!);
+        if ((IntoNamespace.NameOf(parsed) is null) == (parsed.GetValue(To) is null))
+        {
+            throw new StartupException("Pass either --to FOLDER for the new group's data, or --namespace NAME.");
+        }
+
+        if (parsed.GetValue(To) is not { } to)
+        {
+            IntoNamespace.RunAsync(parsed, auth: null, RecoverAsync, CancellationToken.None).GetAwaiter().GetResult();
+            return parsed.GetValue(Yes) ? 0 : NotConfirmed;
+        }
+
+        string target = Path.GetFullPath(to);
         Survivor survivor = Survivor.Read(parsed.GetValue(Data)!, target, parsed.GetValue(AcceptTailLoss));
         Console.WriteLine(Describe(survivor, target));
         foreach (string note in survivor.Notes)
@@ -98,6 +111,33 @@ internal static class RecoverCommand
             $"recovered: member {survivor.Id} of a new group at zxid 0x{survivor.Zxid:x} in {target}, verified. Start "
             + $"it with --data {target}, then add members under new ids."));
         return 0;
+    }
+
+    private static async Task RecoverAsync(CommandContext context)
+    {
+        string name = context.Link.Settings.Namespace!;
+        // This refuses unless the majority is gone. So the survivor appends nothing while its log is read.
+        using NamespaceRestore restore = await NamespaceRestore.PrepareAsync(context, RestoreKind.Recovery);
+        string folder = MemberFolder.Find(context.Get(Data)!, name, restore.OldId);
+        SavedState saved = SavedState.OfMember(folder, context.Get(AcceptTailLoss), isIdle: true);
+        long undecided = Math.Max(0, saved.Last.Value - saved.Committed.Value);
+        Console.WriteLine(string.Create(
+            CultureInfo.InvariantCulture,
+            $"""
+            This starts a new group for namespace {name}, with the data in {folder}.
+              It has {saved.Machine.ZnodeCount} znodes, up to zxid 0x{saved.Last.Value:x}. Later writes are lost.
+              Its last entry has term {saved.LastTerm.Value}. Use the survivor with the highest term, then zxid.
+              Its last {undecided} entries may or may not have been acknowledged. They are kept.
+              All sessions expire, and their {saved.Machine.EphemeralCount} ephemeral znodes are deleted.
+            """));
+        foreach (string note in saved.Notes)
+        {
+            Console.WriteLine($"For the new group only: {note}");
+        }
+
+        await (context.Get(Yes)
+            ? IntoNamespace.SendAsync(restore, saved.Machine, aboveZxid: 0)
+            : Console.Error.WriteLineAsync("coord: nothing was changed. Add --yes to do it."));
     }
 
     private static string Describe(Survivor survivor, string target)

@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text;
 using Orleans.Coord.Migration.Export;
-using Orleans.Coord.Migration.Import;
 using Orleans.Coord.Tree;
 using Orleans.Coord.Wal;
 
@@ -28,7 +27,7 @@ internal sealed class Survivor
         LastTerm = saved.LastTerm;
         Undecided = Math.Max(0, saved.Last.Value - saved.Committed.Value);
         EphemeralCount = saved.Machine.EphemeralCount;
-        Zxid = LastZxid + NewData.ZxidLeap;
+        Zxid = LastZxid + ImportTarget.ZxidLeap;
         EnsembleConfig config = Alone(saved);
         Others = [.. saved.Machine.Ensemble.Members.Where(member => member.Id != id.Value).Select(member => member.Id)];
         _machine = saved.Machine.At(Zxid, saved.Machine.LastTime, config, saved.Machine.FeatureLevel);
@@ -89,7 +88,7 @@ internal sealed class Survivor
     /// <exception cref="Replication.StorageException">It cannot be written, or does not read back.</exception>
     public void Write(string target)
     {
-        ImportTarget.Write(target, [Id], _machine);
+        ImportTarget.Write(TargetFolder.ForSilo(target), [Id], _machine);
         DirectoryOwner.Settle(target, new NativeDisk(), Id, _ensemble);
     }
 

@@ -55,9 +55,10 @@ internal sealed record Catalog(int Format, Space[] Namespaces, long[] Deleted, i
 /// <param name="Members">By ascending id, including those that join or leave.</param>
 /// <param name="Pool">The pool of which it is a stripe; null for none.</param>
 /// <param name="Rate">The most requests that each member serves in a second; null for no limit.</param>
+/// <param name="FirstZxid">Where its restored tree began. A later restore begins above, so no zxid repeats.</param>
 internal sealed record Space(
     string Name, long Id, int Port, long MemoryBytes, int Size, int NextMember, SpaceMember[] Members,
-    string? Pool = null, int? Rate = null)
+    string? Pool = null, int? Rate = null, long? FirstZxid = null)
 {
     /// <summary>Whether a member is joining or leaving.</summary>
     [JsonIgnore]

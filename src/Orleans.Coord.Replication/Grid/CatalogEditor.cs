@@ -38,6 +38,7 @@ internal sealed class CatalogEditor(
         GridAction.Rate => catalog.Named(request.Name) is [_, ..] named
             ? named.Aggregate(catalog, (next, space) => next.With(space with { Rate = RateOf(request) }))
             : throw Unknown(request.Name),
+        GridAction.Restore when request.Seed is { } seed => Restore(request, seed),
         _ => throw new GridRefusedException("The silos do not know this kind of request."),
     };
 
@@ -67,6 +68,22 @@ internal sealed class CatalogEditor(
             && name.All(static c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c is '-' or '_'),
             $"'{name}' cannot be a name. Use 1 to {LongestName} of the characters a-z, 0-9, - and _.");
         Require(catalog.Named(name).Length == 0, $"The name {name} is in use.");
+        RequireRoom(request, count);
+        Catalog next = catalog;
+        for (int stripe = 0; stripe < count; stripe++)
+        {
+            int port = request.Port is { } first ? CheckedPort(next, first + (stripe * PortStep)) : FreePort(next);
+            next = Found(next, new Space(
+                request.Stripes is null ? name : $"{name}.{stripe}", newId(), port, request.MemoryBytes,
+                request.Members, NextMember: request.Members + 1, Members: [],
+                Pool: request.Stripes is null ? null : name, Rate: RateOf(request)));
+        }
+
+        return next;
+    }
+
+    private void RequireRoom(GridRequest request, int count)
+    {
         Require(
             request.Members is 1 or 3 or 5 or 7, $"A namespace has 1, 3, 5 or 7 members, not {request.Members}.");
         Require(count is >= 1 and <= MostStripes, $"A pool has 1 to {MostStripes} stripes, not {count}.");
@@ -81,18 +98,57 @@ internal sealed class CatalogEditor(
             usable >= request.Members,
             $"Too few silos: {request.Members} members need one each, and the cluster has {usable} that can take "
             + "members. Start more silos, or ask for fewer members.");
+    }
 
-        Catalog next = catalog;
-        for (int stripe = 0; stripe < count; stripe++)
+    // The namespace is planned as an empty one, which proves that the silos have room for all its members.
+    private Catalog Restore(GridRequest request, Seed seed)
+    {
+        Space? old = catalog.Find(request.Name);
+        Require(old?.Id == seed.Replaces, $"Somebody else has made or deleted {request.Name} meanwhile.");
+        Catalog rest = catalog with { Namespaces = [.. catalog.Namespaces.Where(other => other != old)] };
+        Space planned = old is null
+            ? Create(request with { Stripes = null }).Find(request.Name)!
+            : Refound(rest, old, request);
+        SiloReport silo = status.Find(seed.Silo)
+            ?? throw new GridRefusedException($"Silo {seed.Silo} is not in this cluster, or does not answer.");
+        string? refusal = Placement.Refuse(rest, status, planned with { Members = [] }, replaced: null, silo);
+        Require(refusal is null, $"The silo that receives the tree gets the first member, but {refusal}.");
+        if (seed.Incarnation is null)
         {
-            int port = request.Port is { } first ? CheckedPort(next, first + (stripe * PortStep)) : FreePort(next);
-            next = Found(next, new Space(
-                request.Stripes is null ? name : $"{name}.{stripe}", newId(), port, request.MemoryBytes,
-                request.Members, NextMember: request.Members + 1, Members: [],
-                Pool: request.Stripes is null ? null : name, Rate: RateOf(request)));
+            return catalog;
         }
 
-        return next;
+        Require(
+            catalog.Find(seed.Space) is null && !catalog.Deleted.Contains(seed.Space),
+            "That restored tree has been used before.");
+        Space restored = planned with
+        {
+            Id = seed.Space,
+            FirstZxid = seed.Zxid,
+            Members = [new SpaceMember(1, silo.Id, MemberRole.Voter, seed.Incarnation)],
+        };
+        // The old one is not listed as deleted. So the silos stop its members, and keep their data.
+        return old is null
+            ? catalog.With(restored)
+            : catalog with { Namespaces = [.. catalog.Namespaces.Select(other => other == old ? restored : other)] };
+    }
+
+    // It keeps its name, port, pool and rate.
+    private Space Refound(Catalog rest, Space old, GridRequest request)
+    {
+        int running = old.Members.Count(member => member.Role != MemberRole.Joining
+            && (status.Serves(old, member) || status.Find(old, member)?.State == MemberCondition.Waiting));
+        Require(
+            status.LeaderOf(old) is null && running <= old.Members.Count(static m => m.Role == MemberRole.Voter) / 2,
+            $"A majority of the members of {old.Name} runs, so it needs no new group. Two groups would be two trees.");
+        Require((request.Port ?? old.Port) == old.Port, $"{old.Name} keeps its port, {old.Port}.");
+        RequireRoom(request, count: 1);
+        Space space = old with
+        {
+            Id = newId(), Size = request.Members, NextMember = request.Members + 1, Members = [],
+            MemoryBytes = request.MemoryBytes,
+        };
+        return Found(rest, space).Find(space.Id)!;
     }
 
     private Catalog Found(Catalog next, Space space)
@@ -159,7 +215,14 @@ internal sealed class CatalogEditor(
         Space space = catalog.Find(request.Name) ?? throw Unknown(request.Name);
         SpaceMember member = Array.Find(space.Members, m => m.Silo == request.Silo && m.Role == MemberRole.Voter)
             ?? throw new GridRefusedException($"{space.Name} has no voter on silo {request.Silo}.");
-        Require(status.LeaderOf(space) is not null, $"{space.Name} has no leader, so its members cannot change.");
+        SpaceMember leader = status.LeaderOf(space)
+            ?? throw new GridRefusedException($"{space.Name} has no leader, so its members cannot change.");
+        GroupReport group = status.Find(space, leader)!.Group
+            ?? throw new GridRefusedException($"The members of {space.Name} are changing. Try again in a moment.");
+        Require(
+            group.HighestId < space.NextMember,
+            $"The catalog was restored from a backup, and does not know all members of {space.Name}. Save the "
+            + "namespace with `coord snapshot save`, delete it, and restore it.");
         if (space.SuccessorOf(member) is { } earlier)
         {
             space = space.With(earlier with { Role = MemberRole.Leaving, Replaces = null });

@@ -10,10 +10,11 @@ namespace Orleans.Coord.Replication.Grid;
 /// <param name="Silo">The silo to drain, or the one that a member moves from.</param>
 /// <param name="To">The silo that a member moves to; null for the best one.</param>
 /// <param name="Rate">The most requests that each member serves in a second; 0 for no limit.</param>
+/// <param name="Seed">For a restore, the founder's data.</param>
 internal sealed record GridRequest(
     GridAction Action, string Name = "", int Members = 3, int? Port = null,
     long MemoryBytes = GridRequest.DefaultMemoryBytes, int? Stripes = null, int Silo = 0, int? To = null,
-    int Rate = 0)
+    int Rate = 0, Seed? Seed = null)
 {
     /// <summary>The usual memory of a member.</summary>
     public const long DefaultMemoryBytes = CatalogEditor.LeastMemoryBytes;
@@ -42,6 +43,9 @@ internal enum GridAction
 
     /// <summary>Changes the rate of requests of a namespace, or of each stripe of a pool.</summary>
     Rate,
+
+    /// <summary>Makes a namespace from a <see cref="Seed"/>, or replaces one that has lost its majority.</summary>
+    Restore,
 }
 
 /// <summary>The planner's answer to a request.</summary>

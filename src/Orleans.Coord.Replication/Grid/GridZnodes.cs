@@ -66,4 +66,5 @@ internal static class GridZnodes
 [JsonSerializable(typeof(GridStatus))]
 [JsonSerializable(typeof(GridRequest))]
 [JsonSerializable(typeof(GridAnswer))]
+[JsonSerializable(typeof(Seed))]
 internal sealed partial class GridJson : JsonSerializerContext;

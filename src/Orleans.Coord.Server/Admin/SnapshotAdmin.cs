@@ -16,7 +16,6 @@ internal sealed class SnapshotAdmin(
         + "They do not fit together. Delete znodes first, give all members more memory, or create a new ensemble with "
         + "./coord import --from-snapshot. Nothing was restored.";
 
-    private const int CopyBytes = 1 << 20;
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan _longestSnapshot = TimeSpan.FromMinutes(30);
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(10);
@@ -75,52 +74,16 @@ internal sealed class SnapshotAdmin(
         string copy = Path.Combine(directory.Path, "restore.tmp");
         try
         {
-            return await ReceiveAsync(snapshot, copy, cancellationToken)
-                ?? await CheckAsync(copy)
-                ?? await ProposeAsync(copy, cancellationToken);
+            var upload = new SnapshotUpload(disk, settings.DiskReserveBytes, UploadPatience);
+            return await upload.ReceiveAsync(snapshot, copy, cancellationToken) is { } refusal
+                ? new RestoreResult(0, refusal)
+                : await CheckAsync(copy) ?? await ProposeAsync(copy, cancellationToken);
         }
         finally
         {
             await Task.Run(() => File.Delete(copy), CancellationToken.None)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             Volatile.Write(ref _restoring, 0);
-        }
-    }
-
-    // Reads the whole file first: the members must not wait for a slow client.
-    private async Task<RestoreResult?> ReceiveAsync(
-        Stream snapshot, string copy, CancellationToken cancellationToken)
-    {
-        await using FileStream file = File.Create(copy);
-        byte[] buffer = new byte[CopyBytes];
-        int? read;
-        while ((read = await TryReadAsync(snapshot, buffer, cancellationToken)) > 0)
-        {
-            // The snapshot needs its space twice: here and in the log.
-            if (disk.FreeBytes(directory.Path) < settings.DiskReserveBytes + file.Length + CopyBytes)
-            {
-                return new RestoreResult(0, "The disk does not have enough space for the snapshot and its copy in the "
-                    + "log.");
-            }
-
-            await file.WriteAsync(buffer.AsMemory(0, read.Value), cancellationToken);
-        }
-
-        return read is null ? new RestoreResult(0, "The upload has stalled. Nothing was restored. Try again.") : null;
-    }
-
-    // Returns null if it takes too long. Kestrel's least rate is an average, so a large upload could stall for days.
-    private async Task<int?> TryReadAsync(Stream snapshot, byte[] buffer, CancellationToken cancellationToken)
-    {
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        deadline.CancelAfter(UploadPatience);
-        try
-        {
-            return await snapshot.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, deadline.Token);
-        }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
-        {
-            return null;
         }
     }
 
@@ -171,7 +134,7 @@ internal sealed class SnapshotAdmin(
             : !fits
             ? $"The snapshot stands at zxid 0x{machine.LastApplied:x}, which this ensemble has not reached. It belongs "
                 + "to another ensemble, or to a later state. Create a new ensemble from it: ./coord import "
-                + "--from-snapshot."
+                + "--from-snapshot. For a namespace, restore it under a name that does not exist."
             : null;
         return refusal is null ? null : new RestoreResult(0, refusal);
     }

@@ -66,6 +66,9 @@ internal sealed class Archiver : IAsyncDisposable
     /// <summary>The progress of the backups.</summary>
     public IEnumerable<Figure> Figures => _progress.Figures;
 
+    /// <inheritdoc cref="BackupProgress.Age"/>
+    public TimeSpan Age => _progress.Age;
+
     /// <summary>Starts to write backups.</summary>
     /// <param name="host">The running replica.</param>
     /// <param name="snapshots">Takes its snapshots.</param>

@@ -127,7 +127,10 @@ internal sealed class PlannerLoop(
             }
 
             Catalog next = await EditAsync(GridZnodes.Read<GridRequest>(request.Data), catalog, status, cancelled);
-            changes = [(request, GridZnodes.Write(answer)), (stored, GridZnodes.Write(next))];
+            // A request may only ask whether it would be granted.
+            changes = ReferenceEquals(next, catalog)
+                ? [(request, GridZnodes.Write(answer))]
+                : [(request, GridZnodes.Write(answer)), (stored, GridZnodes.Write(next))];
         }
         catch (GridRefusedException e)
         {

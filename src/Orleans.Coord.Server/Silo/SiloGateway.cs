@@ -35,7 +35,10 @@ internal static class SiloGateway
         return new GatewayServer(
             OptionsOf(settings, ListenAddress.Parse(settings)) with { OpenStream = replica.Sockets.Open },
             replica.Pump, loggers, new ReplicaReport(replica, settings, surroundings), snapshots,
-            new AdminAuthority(replica.Pump, tokenFile, replica.Audit), new ReplicaTreeReader(replica.Pump));
+            new AdminAuthority(replica.Pump, tokenFile, replica.Audit), new ReplicaTreeReader(replica.Pump))
+        {
+            Namespaces = () => replica.Namespaces,
+        };
     }
 
     private static GatewayOptions OptionsOf(CoordSettings settings, IPEndPoint listenOn) => new()

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 
 namespace Orleans.Coord.Cli;
 
@@ -11,8 +12,10 @@ internal sealed class AdminLink : IDisposable
 {
     private readonly HttpClient _http;
     private readonly string _address;
+    private readonly string _prefix;
 
-    private AdminLink(HttpClient http, string address) => (_http, _address) = (http, address);
+    private AdminLink(HttpClient http, string address, string prefix) =>
+        (_http, _address, _prefix) = (http, address, prefix);
 
     /// <summary>The option with the server's address.</summary>
     public static Option<string?> AddressOption() => new("--admin")
@@ -43,8 +46,12 @@ internal sealed class AdminLink : IDisposable
         string where = context.Get(address) ?? context.Variable("COORD_ADMIN") ?? throw CliException.Usage(
             "--admin HOST:PORT is missing: the silo's admin server, which Coord:AdminPort opens.");
         string? file = context.Get(tokenFile) ?? context.Variable("COORD_ADMIN_TOKEN_FILE");
-        return new AdminLink(ClientFor(where, context.Link.Settings, file), where);
+        return new AdminLink(ClientFor(where, context.Link.Settings, file), where, PrefixOf(context));
     }
+
+    /// <summary>What comes before each route: nothing, or the path of the silo's member of a namespace.</summary>
+    public static string PrefixOf(CommandContext context) =>
+        context.Link.Settings.Namespace is { } name ? "/namespaces/" + Uri.EscapeDataString(name) : "";
 
     /// <summary>A client for an admin server: with TLS if its address or the options ask for it.</summary>
     /// <param name="where">HOST:PORT, http://HOST:PORT or https://HOST:PORT.</param>
@@ -82,7 +89,28 @@ internal sealed class AdminLink : IDisposable
     /// <exception cref="CliException">
     /// The server does not answer, or refuses the request. The message says why.
     /// </exception>
-    public async Task<HttpResponseMessage> SendAsync(
+    public Task<HttpResponseMessage> SendAsync(
+        HttpMethod method, string path, HttpContent? content, CancellationToken cancellation) =>
+        SendToSiloAsync(method, _prefix + path, content, cancellation);
+
+    /// <summary>Posts a file.</summary>
+    /// <exception cref="CliException">The server does not answer, or refuses it.</exception>
+    public async Task<HttpResponseMessage> UploadAsync(string path, string file, CancellationToken cancellation)
+    {
+        using var content = new StreamContent(File.OpenRead(file));
+        content.Headers.ContentType = new MediaTypeHeaderValue("application/octet-stream");
+        return await SendAsync(HttpMethod.Post, path, content, cancellation);
+    }
+
+    /// <summary>The silo's id. Only administrators learn it, and only from a silo that can carry namespaces.</summary>
+    /// <exception cref="CliException">The server does not answer, or refuses.</exception>
+    public async Task<int> ReadSiloAsync(CancellationToken cancellation)
+    {
+        using HttpResponseMessage answer = await SendToSiloAsync(HttpMethod.Get, "/namespaces", null, cancellation);
+        return (int)JsonNode.Parse(await answer.Content.ReadAsStringAsync(cancellation))!["silo"]!;
+    }
+
+    private async Task<HttpResponseMessage> SendToSiloAsync(
         HttpMethod method, string path, HttpContent? content, CancellationToken cancellation)
     {
         HttpResponseMessage answer;

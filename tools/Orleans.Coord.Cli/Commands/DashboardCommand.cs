@@ -47,7 +47,10 @@ internal sealed class DashboardCommand : CliCommand
     public override async Task<int> RunAsync(CommandContext context)
     {
         using AdminLink? admin = AdminLink.OpenIfNamed(context, _admin, _token);
-        using var server = DashboardServer.Start(context.Get(_port), new EnsembleView(context, admin));
+        ConnectionSettings settings = context.Link.Settings;
+        await using Link? cluster = settings is { Namespace: null, Root: "" } ? null : new Link(settings.OfCluster());
+        using var server =
+            DashboardServer.Start(context.Get(_port), new EnsembleView(context, admin, cluster ?? context.Link));
         if (context.Json)
         {
             context.WriteJson(json =>

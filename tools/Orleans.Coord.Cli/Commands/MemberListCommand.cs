@@ -1,4 +1,5 @@
 using System.Globalization;
+using Orleans.Coord.Replication.Grid;
 using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Cli;
@@ -19,6 +20,14 @@ internal sealed class MemberListCommand : CliCommand
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)
     {
+        if (context.Link.Settings.Namespace is { } name)
+        {
+            // Its members have no addresses of their own to ask. Their silos report on them.
+            (Catalog catalog, GridStatus status) = await GridLink.ReadAsync(context);
+            new GridText(context, catalog, status).WriteDetails(NamespaceCommand.Find(catalog, name));
+            return ExitCode.Ok;
+        }
+
         EnsembleConfig config;
         try
         {

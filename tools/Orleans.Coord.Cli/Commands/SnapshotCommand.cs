@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Net.Http.Headers;
 using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Cli;
@@ -108,9 +107,6 @@ internal sealed class SnapshotSaveCommand : CliCommand
 internal sealed class SnapshotRestoreCommand : CliCommand
 {
     private readonly Argument<string> _file = new("file") { Description = "The snapshot file" };
-    private readonly Option<bool> _yes = new("--yes", "-y") { Description = "Do not ask" };
-    private readonly Option<string?> _admin = AdminLink.AddressOption();
-    private readonly Option<string?> _token = AdminLink.TokenOption();
 
     /// <inheritdoc/>
     public override string Name => "restore";
@@ -120,34 +116,52 @@ internal sealed class SnapshotRestoreCommand : CliCommand
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>
-        [("coord snapshot restore monday.snap --admin a:8080 --token-file data/admin-token", "to the leader")];
+    [
+        ("coord snapshot restore monday.snap --admin a:8080 --token-file data/admin-token", "to the leader"),
+        ("coord snapshot restore monday.snap --namespace copy --admin a:8080", "makes the namespace, if there is none"),
+    ];
 
     /// <inheritdoc/>
     public override void Define(Command command)
     {
         command.Arguments.Add(_file);
-        command.Options.Add(_yes);
-        command.Options.Add(_admin);
-        command.Options.Add(_token);
+        foreach (Option option in (Option[])[NamespaceRestore.Yes, .. NamespaceRestore.Options])
+        {
+            command.Options.Add(option);
+        }
+
+        command.Options.Add(NamespaceRestore.ForceNewGroup);
     }
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)
     {
         string file = context.Get(_file)!;
-        await using FileStream input = File.Exists(file)
-            ? File.OpenRead(file)
-            : throw CliException.Usage($"There is no file {file}.");
-        using AdminLink admin = AdminLink.Open(context, _admin, _token);
-        if (!context.Get(_yes))
+        if (!File.Exists(file))
+        {
+            throw CliException.Usage($"There is no file {file}.");
+        }
+
+        if (context.Link.Settings.Namespace is not null)
+        {
+            using NamespaceRestore restore = await NamespaceRestore.PrepareAsync(context);
+            restore.Confirm(file);
+            await restore.RunAsync(file);
+            return ExitCode.Ok;
+        }
+
+        if (NamespaceRestore.OptionOfNewGroup(context.Parsed) is { } stray)
+        {
+            throw CliException.Usage($"{stray} is for a namespace. Add --namespace NAME, or remove it.");
+        }
+
+        using AdminLink admin = AdminLink.Open(context, NamespaceRestore.Admin, NamespaceRestore.Token);
+        if (!context.Get(NamespaceRestore.Yes))
         {
             context.Confirm($"Replace the whole tree with {file}? Everything written since then is lost.");
         }
 
-        using var content = new StreamContent(input);
-        content.Headers.ContentType = new MediaTypeHeaderValue("application/octet-stream");
-        using HttpResponseMessage answer = await admin.SendAsync(
-            HttpMethod.Post, "/commands/restore", content, context.Cancellation);
+        (await admin.UploadAsync("/commands/restore", file, context.Cancellation)).Dispose();
         context.Note($"{file} is restored on all members");
         return ExitCode.Ok;
     }

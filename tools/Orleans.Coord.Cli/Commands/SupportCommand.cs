@@ -113,7 +113,7 @@ internal sealed partial class SupportCommand : CliCommand
         Add("about.txt", string.Create(
             CultureInfo.InvariantCulture,
             $"coord {version}\n{Environment.OSVersion}\n.NET {Environment.Version}\nservers {settings.ServerNames}\n"
-            + $"gathered {DateTime.UtcNow:u}\n"));
+            + $"{(settings.Namespace is { } space ? $"namespace {space}\n" : "")}gathered {DateTime.UtcNow:u}\n"));
         foreach (ServerAddress server in settings.Servers)
         {
             foreach (string word in _words)
@@ -129,10 +129,16 @@ internal sealed partial class SupportCommand : CliCommand
         }
 
         Add("doctor.txt", findings.ToString());
+        foreach ((string name, string text) in await ReadGridAsync(context))
+        {
+            Add(name, text);
+        }
+
+        string prefix = AdminLink.PrefixOf(context);
         foreach (string admin in context.Get(_admin) ?? [])
         {
-            Add($"{FileName(admin)}/metrics.txt", await ReadAsync(context, admin, "/metrics"));
-            Add($"{FileName(admin)}/readyz.txt", await ReadAsync(context, admin, "/readyz"));
+            Add($"{FileName(admin)}/metrics.txt", await ReadAsync(context, admin, prefix + "/metrics"));
+            Add($"{FileName(admin)}/readyz.txt", await ReadAsync(context, admin, prefix + "/readyz"));
         }
 
         foreach (string log in context.Get(_log) ?? [])
@@ -141,6 +147,26 @@ internal sealed partial class SupportCommand : CliCommand
         }
 
         return parts;
+    }
+
+    // The catalog and the silos' reports, if the cluster has namespaces.
+    private static async Task<(string Name, string Text)[]> ReadGridAsync(CommandContext context)
+    {
+        await using var link = new Link(context.Link.Settings.OfCluster());
+        try
+        {
+            (byte[]? catalog, byte[]? status) = await GridLink.ReadZnodesAsync(link, context.Cancellation);
+            return catalog is null ? [] :
+            [
+                ("namespaces/catalog.json", Encoding.UTF8.GetString(catalog)),
+                ("namespaces/status.json", Encoding.UTF8.GetString(status ?? [])),
+            ];
+        }
+        catch (Exception e) when (e is CliException or CoordException)
+        {
+            // doctor.txt says why there is no session.
+            return [];
+        }
     }
 
     private static async Task<string> AskAsync(CommandContext context, ServerAddress server, string word)

@@ -9,7 +9,8 @@ namespace Orleans.Coord.Cli;
 /// </summary>
 /// <param name="context">The command's session and settings.</param>
 /// <param name="admin">A silo's admin server, which knows all elections; null for none.</param>
-internal sealed class EnsembleView(CommandContext context, AdminLink? admin)
+/// <param name="cluster">A session of the default tree, which has the catalog of namespaces.</param>
+internal sealed class EnsembleView(CommandContext context, AdminLink? admin, Link cluster)
 {
     /// <summary>Answers one request of the page.</summary>
     /// <returns>Null if the request is unknown.</returns>
@@ -24,6 +25,7 @@ internal sealed class EnsembleView(CommandContext context, AdminLink? admin)
             ("overview", false) => EnsembleOverview.Compose(
                 await StatusReader.ReadAsync(context.Link.Settings, cancellation)),
             ("elections", false) => await ElectionsAsync(cancellation),
+            ("grid", false) => await GridAsync(cancellation),
             ("sessions", false) => await SessionsAsync(cancellation),
             ("locks", false) => DashboardJson.Locks(await new LockReader(context).ReadAsync("/"), 0),
             ("znode", false) => await ReadAsync(path),
@@ -46,6 +48,14 @@ internal sealed class EnsembleView(CommandContext context, AdminLink? admin)
         using HttpResponseMessage answer = await admin.SendAsync(
             HttpMethod.Get, "/commands/elections", null, cancellation);
         return JsonNode.Parse(await answer.Content.ReadAsStringAsync(cancellation))!.AsObject();
+    }
+
+    private async Task<JsonObject> GridAsync(CancellationToken cancellation)
+    {
+        (byte[]? catalog, byte[]? status) = await GridLink.ReadZnodesAsync(cluster, cancellation);
+        JsonObject answer = DashboardJson.Grid(catalog, status, isStale: cluster.IsReadOnly);
+        answer["namespace"] = context.Link.Settings.Namespace;
+        return answer;
     }
 
     private async Task<JsonObject> SessionsAsync(CancellationToken cancellation)

@@ -204,9 +204,11 @@ internal sealed class CommandRunner
         Link? own = null;
         try
         {
-            Link link = Shared ?? (own = new Link(
-                await NamespaceOption.ApplyAsync(parsed, ConnectionSettings.From(parsed, _environment), cancellation)));
-            var context = new CommandContext(parsed, link, _terminal, Folder, Shared is not null, cancellation)
+            ConnectionSettings settings = await NamespaceOption.ApplyAsync(
+                parsed, Shared?.Settings ?? ConnectionSettings.From(parsed, _environment), cancellation);
+            // A line of a shell may name another namespace than that of the shell's session.
+            Link link = ReferenceEquals(settings, Shared?.Settings) ? Shared! : own = new Link(settings);
+            var context = new CommandContext(parsed, link, _terminal, Folder, link == Shared, cancellation)
             {
                 Variables = _environment,
             };
@@ -224,7 +226,7 @@ internal sealed class CommandRunner
         }
         catch (Exception e) when (Failures.Explain(e) is { } explained)
         {
-            Complain(explained.Code == ExitCode.Failed && (Shared ?? own) is { IsOpen: true } link
+            Complain(explained.Code == ExitCode.Failed && (own ?? Shared) is { IsOpen: true } link
                 ? await Causes.AddAsync(explained.Message, link, cancellation)
                 : explained.Message);
             return explained.Code;

@@ -16,6 +16,12 @@ internal sealed record ConnectionSettings
     /// <summary>The servers, at least one.</summary>
     public required IReadOnlyList<ServerAddress> Servers { get; init; }
 
+    /// <summary>The namespace that the command is about; null for the default tree.</summary>
+    public string? Namespace { get; init; }
+
+    /// <summary>Where the default tree is served, if <see cref="Servers"/> are a namespace's ports.</summary>
+    public IReadOnlyList<ServerAddress>? ClusterServers { get; init; }
+
     /// <summary>The znode that all paths are below; empty for the root.</summary>
     public string Root { get; init; } = "";
 
@@ -74,8 +80,12 @@ internal sealed record ConnectionSettings
     public ConnectionSettings With(string servers)
     {
         (IReadOnlyList<ServerAddress> parsed, string root) = ServerAddress.ParseList(servers);
-        return this with { Servers = parsed, Root = root };
+        return OfCluster() with { Servers = parsed, Root = root };
     }
+
+    /// <summary>The settings for the whole default tree of the same silos, which has the catalog.</summary>
+    public ConnectionSettings OfCluster() =>
+        this with { Servers = ClusterServers ?? Servers, Root = "", Namespace = null, ClusterServers = null };
 
     /// <summary>Converts the settings for the client library.</summary>
     public CoordClientOptions ToClientOptions()

@@ -43,8 +43,9 @@ internal static class PathCompletion
     {
         (string typed, string prefix) = Split(word);
         using var limit = new CancellationTokenSource(_patience);
-        Link link = Shell?.Link
-            ?? new Link(ConnectionSettings.From(context.ParseResult, Environment.GetEnvironmentVariable));
+        Link link = Shell?.Link ?? new Link(await NamespaceOption.ApplyAsync(
+            context.ParseResult, ConnectionSettings.From(context.ParseResult, Environment.GetEnvironmentVariable),
+            limit.Token));
         try
         {
             string parent = Znodes.Resolve(Shell?.Folder() ?? "/", typed.Length == 0 ? "." : typed);

@@ -24,6 +24,16 @@ internal static class GridLink
             await ReadAsync<GridStatus>(context, GridZnodes.Status) ?? new GridStatus([]));
     }
 
+    /// <summary>The same as the JSON of their znodes, from one server's copy; null for one that is missing.</summary>
+    public static async Task<(byte[]? Catalog, byte[]? Status)> ReadZnodesAsync(
+        Link link, CancellationToken cancellation)
+    {
+        async Task<byte[]?> GetAsync(string path) =>
+            (await link.AskAsync((client, limit) => client.TryGetAsync(path, limit), cancellation))?.Data.ToArray();
+
+        return (await GetAsync(GridZnodes.Catalog), await GetAsync(GridZnodes.Status));
+    }
+
     /// <summary>Has the planner change the catalog.</summary>
     /// <exception cref="CliException">It refuses, or none answers.</exception>
     public static async Task SubmitAsync(CommandContext context, GridRequest request)

@@ -9,7 +9,8 @@ internal sealed class GridText(CommandContext context, Catalog catalog, GridStat
     /// <summary>One word for a namespace's state, or two.</summary>
     public static string HealthOf(Space space, GridStatus status) =>
         status.LeaderOf(space) is null ? "no leader"
-        : space.Members.Any(member => member.Role == MemberRole.Voter && !status.Serves(space, member)) ? "degraded"
+        : space.Members.Count(member => member.Role == MemberRole.Voter && status.Serves(space, member)) < space.Size
+            ? "degraded"
         : space.IsMoving ? "moving"
         : "healthy";
 

@@ -123,7 +123,8 @@ internal sealed class NamespaceCreateCommand : CliCommand
             : throw CliException.Usage($"--memory {text} is not a valid size. Write for instance 512M or 2G.");
     }
 
-    private static string? Pending(Space space, GridStatus status) =>
+    /// <summary>Why a new namespace is not ready for its clients; null if it is.</summary>
+    internal static string? Pending(Space space, GridStatus status) =>
         GridText.HealthOf(space, status) != "healthy" ? $"not all members of {space.Name} serve yet"
         : Array.Find(status.Silos, silo => !silo.OpenPorts.Contains(space.Port)) is { } closed
             ? $"silo {closed.Id} does not listen for {space.Name} yet"

@@ -16,26 +16,45 @@ internal static class NamespaceOption
         Recursive = true,
     };
 
-    // These use the admin port or the root group, and so would act on the default tree in silence.
-    private static readonly string[] _ofCluster = ["snapshot", "support", "dashboard", "member", "namespace", "drain"];
-
-    /// <summary>The same settings, with the namespace's port on each server if the command line names one.</summary>
+    /// <summary>The settings with which a command runs; the same object if no namespace changes them.</summary>
+    /// <param name="parsed">The command line.</param>
+    /// <param name="settings">Its other options, or the settings of the shell in which it runs.</param>
+    /// <param name="cancellation">Ctrl-C.</param>
     /// <exception cref="CliException">There is no such namespace, or the command cannot use one.</exception>
     public static async Task<ConnectionSettings> ApplyAsync(
         ParseResult parsed, ConnectionSettings settings, CancellationToken cancellation)
     {
-        if (parsed.GetValue(Option) is not { } name)
+        string? typed = parsed.GetValue(Option);
+        if ((typed ?? settings.Namespace) is not { } name)
         {
             return settings;
         }
 
-        string command = parsed.RootCommandResult.Children.OfType<CommandResult>().First().Command.Name;
-        if (_ofCluster.Contains(command) || parsed.Tokens.Any(static token => token.Value == "--admin"))
+        ConnectionSettings cluster = settings.OfCluster();
+        string[] command = [.. Words(parsed.CommandResult)];
+        return command switch
         {
-            throw CliException.Usage($"This use of `coord {command}` is for the default tree. Remove --namespace.");
-        }
+            ["namespace" or "drain", ..] => typed is null ? cluster : throw CliException.Usage(
+                $"`coord {string.Join(' ', command)}` is for the whole cluster, or takes a namespace as its argument. "
+                + "Remove --namespace."),
+            ["member", "add" or "remove" or "replace" or "promote"] => throw CliException.Usage(
+                $"The cluster chooses the members of a namespace, and replaces lost ones. `coord namespace move {name} "
+                + "FROM TO` moves one to another silo, and `coord drain SILO` moves all that a silo has."),
+            // These ask no server.
+            ["cert" or "completion", ..] or ["member", "digest"] or ["snapshot", "inspect"] => settings,
+            // These ask the catalog and the admin port, so they work while the namespace serves nobody.
+            ["snapshot", _] or ["member", "list"] => cluster with { Namespace = name },
+            _ => name == settings.Namespace ? settings : await LocateAsync(settings, name, cancellation),
+        };
+    }
 
-        await using var link = new Link(settings with { Root = "" });
+    /// <summary>The same settings, with a namespace's port on each server.</summary>
+    /// <exception cref="CliException">There is no such namespace.</exception>
+    public static async Task<ConnectionSettings> LocateAsync(
+        ConnectionSettings settings, string name, CancellationToken cancellation)
+    {
+        ConnectionSettings cluster = settings.OfCluster();
+        await using var link = new Link(cluster);
         NamespaceDirectory directory = await link.AskAsync(NamespaceDirectory.ReadAsync, cancellation);
         try
         {
@@ -43,18 +62,27 @@ internal static class NamespaceOption
         }
         catch (CoordException)
         {
-            throw new CliException(directory.StripesOf(name) is [var first, ..]
-                ? $"{name} is a pool. Name one of its stripes, such as {first}."
-                : CatalogEditor.Unknown(name).Message);
+            throw directory.StripesOf(name).Length > 0
+                ? IsPool(name)
+                : new CliException(CatalogEditor.Unknown(name).Message);
         }
 
         return settings with
         {
+            Namespace = name,
+            ClusterServers = cluster.Servers,
             Servers =
             [
-                .. from server in settings.Servers
+                .. from server in cluster.Servers
                    select server with { Port = directory.Locate(name, new DnsEndPoint(server.Host, server.Port)).Port },
             ],
         };
     }
+
+    /// <summary>The refusal of a pool's name where one tree is needed.</summary>
+    public static CliException IsPool(string name) =>
+        new($"{name} is a pool. Name one of its stripes, such as {name}.0.");
+
+    private static IEnumerable<string> Words(CommandResult command) =>
+        command.Parent is CommandResult parent ? Words(parent).Append(command.Command.Name) : [];
 }

@@ -7,9 +7,19 @@ namespace Orleans.Coord.Cli;
 /// </summary>
 internal static class StatusReader
 {
-    /// <summary>The state of each server, in the order of the settings.</summary>
-    public static Task<ServerStatus[]> ReadAsync(ConnectionSettings settings, CancellationToken cancellation) =>
-        Task.WhenAll(settings.Servers.Select(server => ReadOneAsync(settings, server, cancellation)));
+    /// <summary>
+    /// The state of each server, in the order of the settings. A silo without a member of a namespace answers for
+    /// another silo's, so it is left out: that member would count twice, and might seem to be a second leader.
+    /// </summary>
+    public static async Task<ServerStatus[]> ReadAsync(ConnectionSettings settings, CancellationToken cancellation)
+    {
+        ServerStatus[] all =
+            await Task.WhenAll(settings.Servers.Select(server => ReadOneAsync(settings, server, cancellation)));
+        ServerStatus? standIn = Array.Exists(all, static one => one.Report is { IsCarried: false })
+            ? null
+            : Array.Find(all, static one => one.Report is { IsCarried: true });
+        return Array.FindAll(all, one => one.Report is not { IsCarried: true } || ReferenceEquals(one, standIn));
+    }
 
     private static async Task<ServerStatus> ReadOneAsync(
         ConnectionSettings settings, ServerAddress server, CancellationToken cancellation)

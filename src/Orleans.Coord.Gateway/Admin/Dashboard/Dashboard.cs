@@ -5,6 +5,8 @@ using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using Orleans.Coord.Jute;
+using Orleans.Coord.Replication.Grid;
 
 namespace Orleans.Coord.Gateway;
 
@@ -46,6 +48,7 @@ internal sealed class Dashboard(ReportSource source, AdminAnswers answers, ITree
             new ChildSearch(context.Request.Query["filter"].ToString())));
         GetAsCaller("locks", async (context, caller) => await new DashboardLocks(tree, caller, context.RequestAborted)
             .ReadAsync(await source.Replica.TryReadAsync(ReportParts.Sessions)));
+        GetAsCaller("grid", (context, caller) => ReadGridAsync(caller, context.RequestAborted));
         api.MapPost("znode", ChangeAsync);
     }
 
@@ -92,6 +95,23 @@ internal sealed class Dashboard(ReportSource source, AdminAnswers answers, ITree
         answer["points"] = _history.Since(
             long.TryParse(context.Request.Query["since"], CultureInfo.InvariantCulture, out long since) ? since : 0);
         await context.WriteJsonAsync(answer);
+    }
+
+    private async Task<JsonObject> ReadGridAsync(TreeCaller caller, CancellationToken cancelled)
+    {
+        static byte[]? DataOf(TreeReply reply) =>
+            reply.Code == CoordErrorCode.Ok ? new JuteReader(reply.Body.Span).ReadBuffer().ToArray() : null;
+
+        (OpCode, string)[] reads = [(OpCode.GetData, GridZnodes.Catalog), (OpCode.GetData, GridZnodes.Status)];
+        if (await tree.ReadAsync(caller, reads, cancelled) is not [var catalog, var status])
+        {
+            return new JsonObject { ["error"] = DashboardJson.NotServed };
+        }
+
+        ServerStatistics? server = await source.Replica.TryReadAlwaysAsync(ReportParts.None);
+        JsonObject answer = DashboardJson.Grid(DataOf(catalog), DataOf(status), isStale: !(server?.LeaderId > 0));
+        answer["silo"] = server?.Configuration.ServerId;
+        return answer;
     }
 
     // Changes a znode in the caller's name.

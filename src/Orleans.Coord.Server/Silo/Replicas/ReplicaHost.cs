@@ -109,6 +109,9 @@ internal sealed class ReplicaHost : IAsyncDisposable
     /// <summary>The metrics of the namespaces on the same silo. Any thread may ask.</summary>
     public Func<IEnumerable<Figure>> NamespaceFigures { get; set; } = static () => [];
 
+    /// <summary>The namespaces on the same silo, for its admin port; null while it carries none.</summary>
+    public INamespaceAdmin? Namespaces { get; set; }
+
     /// <summary>Takes ownership of the data, and recovers it. <see cref="Start"/> then runs the replica.</summary>
     /// <exception cref="StorageException">The data cannot be used or trusted.</exception>
     /// <exception cref="StartupException">The audit log cannot be written.</exception>

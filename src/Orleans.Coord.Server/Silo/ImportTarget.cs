@@ -4,7 +4,7 @@ using Orleans.Coord.Replication;
 using Orleans.Coord.Tree;
 using Orleans.Coord.Wal;
 
-namespace Orleans.Coord.Migration.Import;
+namespace Orleans.Coord.Server.Silo;
 
 /// <summary>
 /// Writes a tree as the first snapshot of a new data directory. Its index is above every imported zxid, so it can serve
@@ -12,6 +12,12 @@ namespace Orleans.Coord.Migration.Import;
 /// </summary>
 internal sealed class ImportTarget : ILogStoreObserver
 {
+    /// <summary>
+    /// How far above the old data a new group's zxids begin: one epoch of ZooKeeper. Clients may have seen zxids that
+    /// these data lack. They would refuse a server that is behind them, and fencing tokens would repeat.
+    /// </summary>
+    public const long ZxidLeap = 1L << 32;
+
     private const int SliceZnodes = 1000;
 
     private bool _persisted;
@@ -24,7 +30,6 @@ internal sealed class ImportTarget : ILogStoreObserver
     /// <exception cref="StorageException">It cannot be written, or does not read back.</exception>
     public static void Write(string path, IEnumerable<ReplicaId> voters, CoordStateMachine machine)
     {
-        TargetFolder.ForSilo(path);
         var target = new ImportTarget();
         var metadata = new SnapshotMetadata(
             new LogIndex(machine.LastApplied), TermOf(machine.LastApplied), QuorumConfig.Create([.. voters]).Encode());

@@ -48,6 +48,16 @@ async function ask(url, options) {
 /** Reads one of the dashboard's own endpoints. */
 export const get = (name, query = {}) => ask(`api/${name}?${new URLSearchParams(query)}`, {});
 
+// A silo serves the page of a namespace below /namespaces/NAME. The catalog is in the default tree all the same.
+const [, inside] = location.pathname.match(/\/namespaces\/([^/]+)\/dashboard\/[^/]*$/) ?? [];
+const SILO = inside ? '../../../' : '../';
+
+/** Reads the catalog of namespaces and the silos' reports. `namespace` is the one that the other views show. */
+export const grid = async () => ({ namespace: inside, ...await ask(`${SILO}dashboard/api/grid`, {}) });
+
+/** The address of a namespace's page on this silo; without a name, that of the default tree. */
+export const linkTo = (name) => `${SILO}${name ? `namespaces/${encodeURIComponent(name)}/` : ''}dashboard/`;
+
 /** Creates, changes or deletes a znode. Returns its path, and an error message or null. */
 export const change = (path, wish) => ask(`api/znode?${new URLSearchParams({ path })}`,
   { method: 'POST', body: JSON.stringify(wish) });

@@ -1,15 +1,16 @@
 // Login, views and polling: every two seconds, and not while the page is hidden.
 import { el, grow, problem } from './dom.js';
-import { get, login, LoginNeeded } from './api.js';
+import { get, grid, linkTo, login, LoginNeeded } from './api.js';
 import { overview } from './overview.js';
 import { tree } from './tree.js';
 import { sessions } from './sessions.js';
 import { locks } from './locks.js';
 import { jobs } from './jobs.js';
 import { elections } from './elections.js';
+import { namespaces } from './namespaces.js';
 
 const PERIOD_MS = 2000;
-const views = { overview, locks, jobs, sessions, tree, elections };
+const views = { overview, locks, jobs, sessions, tree, elections, namespaces };
 const main = document.getElementById('main');
 const state = document.getElementById('state');
 const tabs = document.getElementById('tabs');
@@ -76,17 +77,37 @@ async function refresh() {
   timer = setTimeout(refresh, PERIOD_MS);
 }
 
-function open() {
-  const { name, path } = place();
+function markTab() {
   for (const tab of tabs.children) {
-    if (tab.hash === `#${name}`) tab.setAttribute('aria-current', 'page');
+    if (tab.hash === `#${place().name}`) tab.setAttribute('aria-current', 'page');
     else tab.removeAttribute('aria-current');
   }
+}
+
+// Only a cluster with namespaces gets their tab. The view itself reports it if the silo does not answer.
+async function offerMap() {
+  const answer = await grid().catch(() => ({}));
+  if (answer.namespace && !document.getElementById('inside')) {
+    // Whoever edits a znode must see in which tree.
+    document.querySelector('.brand').append(el('b', { id: 'inside', class: 'badge leader', text: answer.namespace }));
+    if (answer.silo) document.querySelector('.brand').append(el('a', { href: linkTo(), text: 'Default tree' }));
+  }
+  if (answer.catalog?.namespaces.length > 0 && !document.getElementById('map')) {
+    // Second, so that a phone shows it without scrolling.
+    tabs.firstElementChild.after(el('a', { id: 'map', href: '#namespaces', text: 'Namespaces' }));
+    markTab();
+  }
+}
+
+function open() {
+  const { name, path } = place();
+  markTab();
+  if (!document.getElementById('map')) offerMap();
   const title = path === '/' ? `${name[0].toUpperCase()}${name.slice(1)}` : path;
   document.title = `${title} – Orleans.Coord`;
   main.setAttribute('aria-label', title);
   main.replaceChildren();
-  current = views[name](main, { path, state, get });
+  current = views[name](main, { path, state, get, grid, linkTo });
   refresh();
 }
 

@@ -164,3 +164,43 @@ groups:
         annotations:
           summary: "The backup is {{ humanizeDuration $value }} old."
           action: "Event 452 in the members' logs says why it cannot be written. Clients are not affected."
+  # The label name is that of a namespace of the cluster. Without namespaces, these rules have nothing to look at.
+  - name: coord-namespaces
+    rules:
+      - alert: CoordNamespaceNoQuorum
+        expr: >-
+          max by (job, namespace, service, name) (coord_namespace_size)
+          unless max by (job, namespace, service, name) (coord_namespace_serving) == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "No member of the namespace {{ $labels.name }} serves, so all its clients wait."
+          action: "`coord namespace show {{ $labels.name }}` names the silos of its members. Start those that are down. If they are lost for good: docs/GRID.md."
+      # A lost member is rebuilt after Coord:HealAfterMs, five minutes by default.
+      - alert: CoordNamespaceDegraded
+        expr: >-
+          0 < sum by (job, namespace, service, name) (coord_namespace_serving)
+          < max by (job, namespace, service, name) (coord_namespace_size)
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "The namespace {{ $labels.name }} has only {{ $value }} members that serve, and has not healed."
+          action: "`coord namespace list` shows whether a silo has room for a new member. Start the missing silo, or add one."
+      - alert: CoordNamespaceFull
+        expr: max by (job, namespace, service, name) (coord_namespace_full) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The namespace {{ $labels.name }} refuses writes other than deletes: its memory or a disk is full."
+          action: "`coord status --namespace {{ $labels.name }}` says which. Delete znodes, or free disk space."
+      - alert: CoordNamespaceManyElections
+        expr: sum by (job, namespace, service, name) (changes(coord_namespace_leader[15m])) > 8
+        labels: {severity: warning}
+        annotations:
+          summary: "The leader of the namespace {{ $labels.name }} changed more than four times in 15 minutes."
+          action: "Check the load, the disks and the network of the silos that have its members."
+      - alert: CoordNamespaceBackupOld
+        expr: min by (job, namespace, service, name) (coord_namespace_backup_overdue_seconds) > 900
+        labels: {severity: warning}
+        annotations:
+          summary: "The backup of the namespace {{ $labels.name }} is {{ humanizeDuration $value }} overdue."
+          action: "Event 452 in the silos' logs says why it cannot be written. Clients are not affected."

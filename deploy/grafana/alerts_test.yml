@@ -213,3 +213,91 @@ tests:
             exp_annotations:
               summary: "The backup is 1h 0m 0s old."
               action: "Event 452 in the members' logs says why it cannot be written. Clients are not affected."
+  - name: one namespace heals, one does not, and one has a member more while it moves
+    interval: 15s
+    input_series:
+      - {series: 'coord_namespace_size{job="coord", instance="a", name="healed"}', values: '3x80'}
+      - {series: 'coord_namespace_size{job="coord", instance="a", name="stuck"}', values: '3x80'}
+      - {series: 'coord_namespace_size{job="coord", instance="a", name="moving"}', values: '3x80'}
+      - {series: 'coord_namespace_serving{job="coord", instance="a", name="healed"}', values: '1x80'}
+      - {series: 'coord_namespace_serving{job="coord", instance="b", name="healed"}', values: '1x80'}
+      - {series: 'coord_namespace_serving{job="coord", instance="a", name="stuck"}', values: '1x80'}
+      - {series: 'coord_namespace_serving{job="coord", instance="b", name="stuck"}', values: '1x80'}
+      - {series: 'coord_namespace_serving{job="coord", instance="a", name="moving"}', values: '1x80'}
+      - {series: 'coord_namespace_serving{job="coord", instance="b", name="moving"}', values: '1x80'}
+      - {series: 'coord_namespace_serving{job="coord", instance="c", name="healed"}', values: '1x4 stale'}
+      - {series: 'coord_namespace_serving{job="coord", instance="d", name="healed"}', values: '_x26 1x54'}
+      - {series: 'coord_namespace_serving{job="coord", instance="c", name="stuck"}', values: '1x4 stale'}
+      - {series: 'coord_namespace_serving{job="coord", instance="c", name="moving"}', values: '1x80'}
+      - {series: 'coord_namespace_serving{job="coord", instance="d", name="moving"}', values: '1x80'}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: CoordNamespaceDegraded, exp_alerts: []}
+      - eval_time: 12m
+        alertname: CoordNamespaceDegraded
+        exp_alerts:
+          - exp_labels: {severity: critical, job: coord, name: stuck}
+            exp_annotations:
+              summary: "The namespace stuck has only 2 members that serve, and has not healed."
+              action: "`coord namespace list` shows whether a silo has room for a new member. Start the missing silo, or add one."
+      - {eval_time: 12m, alertname: CoordNamespaceNoQuorum, exp_alerts: []}
+  - name: a namespace loses its quorum, and then its last member
+    interval: 15s
+    input_series:
+      - {series: 'coord_namespace_size{job="coord", instance="d", name="orders"}', values: '3x80'}
+      - {series: 'coord_namespace_serving{job="coord", instance="a", name="orders"}', values: '1x4 0x60 stale'}
+      - {series: 'coord_namespace_serving{job="coord", instance="b", name="orders"}', values: '1x4 stale'}
+      - {series: 'coord_namespace_serving{job="coord", instance="c", name="orders"}', values: '1x4 stale'}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: CoordNamespaceNoQuorum, exp_alerts: []}
+      - eval_time: 2m
+        alertname: CoordNamespaceNoQuorum
+        exp_alerts:
+          - exp_labels: {severity: critical, job: coord, name: orders}
+            exp_annotations:
+              summary: "No member of the namespace orders serves, so all its clients wait."
+              action: "`coord namespace show orders` names the silos of its members. Start those that are down. If they are lost for good: docs/GRID.md."
+      - {eval_time: 14m, alertname: CoordNamespaceDegraded, exp_alerts: []}
+      - eval_time: 19m
+        alertname: CoordNamespaceNoQuorum
+        exp_alerts:
+          - exp_labels: {severity: critical, job: coord, name: orders}
+            exp_annotations:
+              summary: "No member of the namespace orders serves, so all its clients wait."
+              action: "`coord namespace show orders` names the silos of its members. Start those that are down. If they are lost for good: docs/GRID.md."
+  - name: a namespace fills, changes its leader again and again, and has no backups
+    interval: 15s
+    input_series:
+      - {series: 'coord_namespace_full{job="coord", instance="a", name="orders"}', values: '0x4 1x80'}
+      - {series: 'coord_namespace_full{job="coord", instance="a", name="calm"}', values: '0x84'}
+      - {series: 'coord_namespace_leader{job="coord", instance="a", name="orders"}', values: '1 0 1 0 1 0x80'}
+      - {series: 'coord_namespace_leader{job="coord", instance="b", name="orders"}', values: '0 1 0 1 0 1x80'}
+      - {series: 'coord_namespace_leader{job="coord", instance="a", name="calm"}', values: '1 0x84'}
+      - {series: 'coord_namespace_leader{job="coord", instance="b", name="calm"}', values: '0 1x84'}
+      - {series: 'coord_namespace_backup_overdue_seconds{job="coord", instance="a", name="orders"}', values: '0+15x84'}
+      - {series: 'coord_namespace_backup_overdue_seconds{job="coord", instance="a", name="calm"}', values: '0+15x84'}
+      - {series: 'coord_namespace_backup_overdue_seconds{job="coord", instance="b", name="calm"}', values: '0x84'}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: CoordNamespaceFull, exp_alerts: []}
+      - eval_time: 2m
+        alertname: CoordNamespaceFull
+        exp_alerts:
+          - exp_labels: {severity: critical, job: coord, name: orders}
+            exp_annotations:
+              summary: "The namespace orders refuses writes other than deletes: its memory or a disk is full."
+              action: "`coord status --namespace orders` says which. Delete znodes, or free disk space."
+      - {eval_time: 1m, alertname: CoordNamespaceManyElections, exp_alerts: []}
+      - eval_time: 2m
+        alertname: CoordNamespaceManyElections
+        exp_alerts:
+          - exp_labels: {severity: warning, job: coord, name: orders}
+            exp_annotations:
+              summary: "The leader of the namespace orders changed more than four times in 15 minutes."
+              action: "Check the load, the disks and the network of the silos that have its members."
+      - {eval_time: 15m, alertname: CoordNamespaceBackupOld, exp_alerts: []}
+      - eval_time: 16m
+        alertname: CoordNamespaceBackupOld
+        exp_alerts:
+          - exp_labels: {severity: warning, job: coord, name: orders}
+            exp_annotations:
+              summary: "The backup of the namespace orders is 16m 0s overdue."
+              action: "Event 452 in the silos' logs says why it cannot be written. Clients are not affected."

@@ -88,6 +88,7 @@ SUITES = {
     "mistakes": ("mistakes.py", "operations", 20),
     "own-cluster": ("own_cluster.py", "cluster", 60),
     "namespaces": ("namespaces.py", "cluster", 40),
+    "namespace-operations": ("namespace_operations.py", "cluster", 40),
     "kazoo-namespace": ("kazoo_suite.py", "cluster", 30, "--namespace"),
 }
 assert {part for _, part, *_ in SUITES.values()} == set(PARTS), "each suite needs one of PARTS, and each part a suite"
@@ -102,14 +103,14 @@ SHORTCUTS = {"DOTNET_TieredPGO", "DOTNET_EnableWriteXorExecute"}
 # With `--long` these have the machine to themselves. They measure, they count elections, or they build and so change
 # the others' programs.
 ALONE = MEASURING | {"released-programs", "packages", "shipping", "portable", "production", "kubernetes", "site",
-                     "namespaces"}
+                     "namespaces", "applications"}
 # Only with `--long`, or when named.
 LONG_ONLY = {"duties", "released-programs", "portable",
              "others", "applications", "upgrade", "shipping", "kubernetes", "production", "site", "packages", "samples",
              "dashboard", "operating", "recovery", "backup", "chaos", "diskless", "dotnet-orleans", "kazoo-orleans",
              "clouds", "secured", "clickhouse",
              "zkcli-orleans", "cclient-orleans", "disks", "mistakes", "conformance-orleans", "fulltrees",
-             "own-cluster", "namespaces", "kazoo-namespace", "chaos-proxies"}
+             "own-cluster", "namespaces", "namespace-operations", "kazoo-namespace", "chaos-proxies"}
 # What `--long` adds.
 LONGER = {
     "kill9": ["--rounds", "100"],
@@ -139,6 +140,7 @@ LONGER = {
 KAZOO = ("zookeeper", "python3-kazoo")
 NEEDS = {
     "namespaces.py": ("python3-kazoo", "openssl"),
+    "namespace_operations.py": (*KAZOO, "prometheus", "chromium"),
     "kazoo_suite.py": ("python3-kazoo", "python3-pytest", "python3-mock", "python3-objgraph"),
     "secured.py": ("zookeeper", "python3-kazoo", "python3-pytest", "python3-mock", "python3-objgraph", "krb5-kdc",
                    "krb5-admin-server", "krb5-user", "python3-kerberos", "python3-pure-sasl", "default-jdk-headless"),

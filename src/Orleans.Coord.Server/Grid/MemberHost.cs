@@ -63,7 +63,7 @@ internal sealed class MemberHost(
 
     // The holder of the ensemble's key is a super user here too.
     public ReplicaOptions Complete(ReplicaOptions options) =>
-        services.GetRequiredService<PeerSecurity>().AddLogin(options);
+        MemberKeeper.Complete(services.GetRequiredService<PeerSecurity>().AddLogin(options));
 
     /// <exception cref="OtherDataException">The directory is not the one that the catalog has recorded.</exception>
     public IPeerTransport OpenLinks(ReplicaHost replica, PeerMemory memory, Beginning beginning)

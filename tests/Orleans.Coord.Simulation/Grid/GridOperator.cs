@@ -64,7 +64,9 @@ internal sealed class GridOperator(SimGrid grid)
             2 or 3 => new(GridAction.Drain, Silo: silo),
             4 or 5 when catalog.Drained.Length > 0 => new(GridAction.Undrain, Silo: _random.PickOf(catalog.Drained)),
             6 or 7 => new(GridAction.Rebalance),
-            8 => new(GridAction.Rate, space.Name, Rate: _random.Pick(0, 20, 1000)),
+            // At a low rate, hostile clients would not reach their limits in time.
+            8 when grid.Options.Group.Hostiles == 0 =>
+                new(GridAction.Rate, space.Name, Rate: _random.Pick(0, 20, 1000)),
             _ => new(
                 GridAction.Move, space.Name, Silo: _random.PickOf(space.Members).Silo,
                 To: _random.OneIn(4) ? silo : null),

@@ -35,23 +35,49 @@ internal sealed class GrainConnection : IDisposable
     {
         CoordClientOptions own = options.Clone();
         own.ConnectCallback = cancellationToken => OpenAsync(grains, cancellationToken);
+        own.NamespaceCallback = (name, cancellationToken) => OpenAsync(grains, name, cancellationToken);
         return own;
     }
 
     /// <summary>Opens a connection. The returned socket carries ZooKeeper's protocol.</summary>
-    public static async ValueTask<Socket> OpenAsync(IGrainFactory grains, CancellationToken cancellationToken)
-    {
-        (Socket own, Socket client) = await SocketPair.CreateAsync(cancellationToken).ConfigureAwait(false);
-        var connection = new GrainConnection(own, grains.GetGrain<ISessionGrain>(Guid.NewGuid()));
-        // Not on the caller's thread, which may be in a grain's turn.
-        _ = Task.Run(connection.RunAsync, CancellationToken.None);
-        return client;
-    }
+    public static ValueTask<Socket> OpenAsync(IGrainFactory grains, CancellationToken cancellationToken) =>
+        OpenAsync(grains.GetGrain<ISessionGrain>(Guid.NewGuid()), cancellationToken);
 
     public void Dispose()
     {
         _socket.Dispose();
         _over.Dispose();
+    }
+
+    private static async ValueTask<Socket> OpenAsync(
+        IGrainFactory grains, string name, CancellationToken cancellationToken)
+    {
+#pragma warning disable CA2263 // The generic method takes an extension only for interfaces whose keys all have one.
+        var grain = grains.GetGrain(typeof(ISessionGrain), Guid.NewGuid(), name).AsReference<ISessionGrain>();
+#pragma warning restore CA2263
+        RequestContext.Clear();
+        try
+        {
+            // This sends nothing. But if there is no such namespace, the client learns why, and not only that its
+            // connection has closed.
+            await grain.SendAsync(0, 0, []).WaitAsync(cancellationToken).ConfigureAwait(false);
+        }
+        catch
+        {
+            grain.CloseAsync().Ignore();
+            throw;
+        }
+
+        return await OpenAsync(grain, cancellationToken).ConfigureAwait(false);
+    }
+
+    private static async ValueTask<Socket> OpenAsync(ISessionGrain grain, CancellationToken cancellationToken)
+    {
+        (Socket own, Socket client) = await SocketPair.CreateAsync(cancellationToken).ConfigureAwait(false);
+        var connection = new GrainConnection(own, grain);
+        // Not on the caller's thread, which may be in a grain's turn.
+        _ = Task.Run(connection.RunAsync, CancellationToken.None);
+        return client;
     }
 
     private async Task RunAsync()

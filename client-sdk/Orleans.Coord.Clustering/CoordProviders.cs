@@ -15,7 +15,7 @@ namespace Orleans.Coord.Clustering;
 /// <summary>
 /// Lets Orleans' configuration choose this membership: <c>Orleans:Clustering:ProviderType=Coord</c>.
 /// <c>ConnectionString</c> beside it names the servers, or <c>ConnectionName</c> or <c>ServiceKey</c> names a
-/// connection string.
+/// connection string. <c>Namespace</c> chooses a namespace of those servers.
 /// </summary>
 internal sealed class CoordClusteringProvider : IProviderBuilder<ISiloBuilder>, IProviderBuilder<IClientBuilder>
 {
@@ -34,6 +34,7 @@ internal sealed class CoordClusteringProvider : IProviderBuilder<ISiloBuilder>, 
             ?? throw new InvalidOperationException(
                 $"{section.Path} has the provider Coord, but names no servers: set {section.Path}:ConnectionString to "
                 + $"host:port,host:port, or {section.Path}:ConnectionName to the name of a connection string.");
+        options.Namespace = section["Namespace"];
     }
 }
 

@@ -14,6 +14,18 @@ public sealed class OptionsTests
         Assert.Equal(root, list.Root);
     }
 
+    [Theory]
+    [InlineData("a:1,b;Namespace=orders", null, "a:1,b", "orders")]
+    [InlineData("a/x;y;namespace=locks.0", null, "a/x;y", "locks.0")]
+    [InlineData("a;Namespace=orders", "other", "a", "other")]
+    [InlineData("a/x;y", null, "a/x;y", null)]
+    public void A_connection_string_may_name_the_namespace(string text, string? set, string servers, string? name)
+    {
+        CoordClientOptions options = new CoordClientOptions { ConnectionString = text, Namespace = set }.Clone();
+        options.Validate();
+        Assert.Equal((servers, name), (options.Servers, options.Namespace));
+    }
+
     [Fact]
     public void Hands_out_every_server_in_each_round_also_when_shuffled()
     {
@@ -30,6 +42,9 @@ public sealed class OptionsTests
     [InlineData("a:x")]
     [InlineData("a:70000")]
     [InlineData("::1:2181")]
+    [InlineData("a;Namespace=")]
+    [InlineData("a;Namespace=orders/root")]
+    [InlineData(";Namespace=orders")]
     public void Refuses_connection_strings_without_sense(string text) =>
         Assert.Throws<FormatException>(() => new CoordClient(new CoordClientOptions { ConnectionString = text }));
 

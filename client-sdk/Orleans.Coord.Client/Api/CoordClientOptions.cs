@@ -13,15 +13,21 @@ public sealed class CoordClientOptions
     /// <summary>
     /// Servers and an optional root: <c>host:port,host:port/root</c>. The port may be left out (2181). IPv6 addresses
     /// are in brackets. With a root, all paths of this client are below it. Null, the default, means
-    /// <c>localhost:2181</c>. With dependency injection there is no default.
+    /// <c>localhost:2181</c>. With dependency injection there is no default. It may end in
+    /// <c>;Namespace=NAME</c>.
     /// </summary>
     public string? ConnectionString { get; set; }
 
     /// <summary>
     /// The namespace to use; null or empty for the default tree. <see cref="ConnectionString"/> names the servers of
-    /// the default tree all the same: each session first asks them for the namespace's port.
+    /// the default tree all the same: each session first asks them for the namespace's port. Unless you set this,
+    /// it is the one that the connection string names.
     /// </summary>
-    public string? Namespace { get; set; }
+    public string? Namespace
+    {
+        get => field ?? Split(ConnectionString).Namespace;
+        set;
+    }
 
     /// <summary>
     /// Opens a connection that speaks ZooKeeper's protocol, instead of connecting to the servers of
@@ -125,8 +131,11 @@ public sealed class CoordClientOptions
     /// </summary>
     public TimeProvider TimeProvider { get; set; } = TimeProvider.System;
 
-    /// <summary>The connection string, or the default if there is none.</summary>
-    internal string Servers => ConnectionString ?? "localhost:2181";
+    /// <summary>The connection string without its namespace, or the default if there is none.</summary>
+    internal string Servers => Split(ConnectionString).Servers ?? "localhost:2181";
+
+    /// <summary>Does for a namespace what <see cref="ConnectCallback"/> does for the default tree.</summary>
+    internal Func<string, CancellationToken, ValueTask<Socket>>? NamespaceCallback { get; set; }
 
     /// <summary>
     /// Copies the options. Later changes to one copy do not affect the other, except changes to the TLS options.
@@ -158,14 +167,27 @@ public sealed class CoordClientOptions
         ArgumentOutOfRangeException.ThrowIfLessThan(WatchBufferCapacity, 1, nameof(WatchBufferCapacity));
         ArgumentNullException.ThrowIfNull(DefaultAcl);
         ArgumentNullException.ThrowIfNull(TimeProvider);
-        if (!string.IsNullOrEmpty(Namespace) && ConnectCallback is not null)
+        if (!string.IsNullOrEmpty(Namespace) && ConnectCallback is not null && NamespaceCallback is null)
         {
             throw new ArgumentException(
                 "A namespace has a port of its own, so a client with a connect callback cannot choose one.",
                 nameof(Namespace));
         }
 
+        if (Split(ConnectionString).Namespace is { } named && (named.Length == 0 || named.AsSpan().ContainsAny("/;,")))
+        {
+            throw new FormatException($"'{ConnectionString}' is not host:port,host:port/root;Namespace=NAME");
+        }
+
         _ = new Chroot(ServerList.Parse(Servers, shuffle: false).Root);
+    }
+
+    private static (string? Servers, string? Namespace) Split(string? connectionString)
+    {
+        const string Mark = ";Namespace=";
+        return connectionString?.IndexOf(Mark, StringComparison.OrdinalIgnoreCase) is >= 0 and int at
+            ? (connectionString[..at], connectionString[(at + Mark.Length)..].Trim())
+            : (connectionString, null);
     }
 
     private static void CheckLimit(TimeSpan value, string name)

@@ -66,9 +66,9 @@ internal sealed class Dialer(CoordClientOptions options, ILogger log)
     /// <summary>Connects to the server, with TLS if the options say so.</summary>
     public Socket Open(DnsEndPoint server, Attempt attempt)
     {
-        Socket socket = options.ConnectCallback is { } connect
-            ? connect(attempt.Token).AsTask().GetAwaiter().GetResult()
-            : Dial(Locate(server, attempt), attempt);
+        Socket socket = options.ConnectCallback is null
+            ? Dial(Locate(server, attempt), attempt)
+            : CallBackAsync(attempt.Token).AsTask().GetAwaiter().GetResult();
         attempt.Limit(socket);
         return options.Tls is { } tls ? attempt.Limit(TlsBridge.Open(socket, server.Host, tls)) : socket;
     }
@@ -115,6 +115,11 @@ internal sealed class Dialer(CoordClientOptions options, ILogger log)
         OwnThread.Sleep(most * Random.Shared.NextDouble(), options.TimeProvider, cancellationToken);
         cancellationToken.ThrowIfCancellationRequested();
     }
+
+    private ValueTask<Socket> CallBackAsync(CancellationToken cancellationToken) =>
+        options.Namespace is { Length: > 0 } name
+            ? options.NamespaceCallback!(name, cancellationToken)
+            : options.ConnectCallback!(cancellationToken);
 
     // A look-up that outlasts one attempt goes on for the next.
     private DnsEndPoint Locate(DnsEndPoint server, Attempt attempt)

@@ -107,6 +107,14 @@ public sealed class CoordSiloOptions
                 $"Setting {refused[0]} belongs to the silo program. An application configures this in Orleans itself.");
         }
 
+        if (Array.Find(["Zone", "NamespaceMemoryBytes", "NamespacePortOffset", "HealAfterMs"], settings.ContainsKey)
+            is { } ofGrid)
+        {
+            throw new StartupException(
+                $"Setting {ofGrid} is for namespaces, and an application's silo carries none. Run the program coord "
+                + "for them.");
+        }
+
         if (!hasGateway && Array.Find(["AdminPort", "ClientTls:Port"], IsOpen) is { } port)
         {
             throw new StartupException($"Setting {port} has no effect without ClientPort. Set both, or neither.");

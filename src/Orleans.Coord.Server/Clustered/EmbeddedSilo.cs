@@ -6,6 +6,7 @@ using Orleans.Configuration;
 using Orleans.Coord.Grains;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Server.Figures;
+using Orleans.Coord.Server.Grid;
 using Orleans.Coord.Server.Silo;
 using Orleans.Coord.Tree;
 
@@ -27,6 +28,7 @@ internal sealed partial class EmbeddedSilo : OrleansHost, ILifecycleParticipant<
 
     private RunningSilo? _silo;
     private Task _run = Task.CompletedTask;
+    private Task _refusing = Task.CompletedTask;
     private Task _comparing = Task.CompletedTask;
 
     private EmbeddedSilo(IServiceProvider services, CoordSettings settings, QueuedLoggers queued)
@@ -165,6 +167,7 @@ internal sealed partial class EmbeddedSilo : OrleansHost, ILifecycleParticipant<
     private Task ServeAsync(CancellationToken cancellationToken)
     {
         _run = RunAsync(_silo!);
+        _refusing = GridRefusals.RunAsync(_silo!.Replica, Settings, _stop.Token);
         return Task.CompletedTask;
     }
 
@@ -216,7 +219,7 @@ internal sealed partial class EmbeddedSilo : OrleansHost, ILifecycleParticipant<
     private async Task CloseReplicaAsync()
     {
         await _stop.CancelAsync();
-        await _comparing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll(_comparing, _refusing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _run;
         await (Interlocked.Exchange(ref _silo, null)?.DisposeAsync() ?? default);
     }

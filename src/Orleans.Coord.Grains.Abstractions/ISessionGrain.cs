@@ -6,6 +6,10 @@ namespace Orleans.Coord.Grains;
 /// request and its answer, then requests, replies and watch events. A session outlives its connections: a client that
 /// loses one continues through another grain, with the session's id and password.
 /// <para>
+/// For a namespace, its name is the extension of the key, and the grain lives on a silo with one of its members. To
+/// address a session by its id, see <see cref="IClientSessionGrain"/>.
+/// </para>
+/// <para>
 /// Any Orleans client can list the keys of all grains. So put a random <see cref="Guid"/> into the request context,
 /// under <see cref="CallerCredentials.SecretKey"/>. After the first batch, the grain refuses calls with another one.
 /// </para>

@@ -2,7 +2,8 @@ namespace Orleans.Coord.Grains;
 
 /// <summary>
 /// One znode. The key is its path. The grain runs on the calling silo, or on an Orleans client's gateway silo, and uses
-/// that silo's replica: <c>grains.GetGrain&lt;IZnodeGrain&gt;("/config/db").GetAsync()</c>.
+/// that silo's replica: <c>grains.GetGrain&lt;IZnodeGrain&gt;("/config/db").GetAsync()</c>. A key <c>NAME:/path</c>
+/// names a znode of a namespace. Its grain runs on a silo that has a member of that namespace.
 /// </summary>
 /// <remarks>
 /// <para>

@@ -2,9 +2,10 @@ namespace Orleans.Coord.Grains;
 
 /// <summary>
 /// One stream of changes. The key is a new one for each stream. It is a grain of its own because
-/// <see cref="IZnodeGrain"/> is a stateless worker: Orleans may send the calls that carry a stream to any worker. It
-/// lives on the silo that the first call reaches and holds only the stream, so a broken stream continues through
-/// another grain. Applications use <see cref="ZnodeWatch.WatchAsync"/>.
+/// an <see cref="IZnodeGrain"/> may run on many silos, and the calls that carry a stream must reach the same one. It
+/// lives on the silo that the first call reaches, or on one with a member of the namespace that extends its key. It
+/// holds only the stream, so a broken stream continues through another grain. Applications use
+/// <see cref="ZnodeWatch.WatchAsync"/>.
 /// </summary>
 [Alias("coord.IZnodeWatchGrain")]
 public interface IZnodeWatchGrain : IGrainWithGuidKey

@@ -42,8 +42,8 @@ public static class ZnodeWatch
         }
     }
 
-    // Whether another attempt, perhaps at another silo, may succeed.
-    private static bool IsPassing(Exception e) => e switch
+    /// <summary>Whether another attempt, perhaps at another silo, may succeed.</summary>
+    internal static bool IsPassing(Exception e) => e switch
     {
         ZnodeException refusal => refusal.Code is CoordErrorCode.ConnectionLoss or CoordErrorCode.ThrottledOp,
         ReplicaRefusedException or OrleansException or EnumerationAbortedException or TimeoutException => true,

@@ -6,6 +6,7 @@ using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Grains.Znodes;
 using Orleans.Runtime.GrainDirectory;
 using Orleans.Runtime.Hosting;
+using Orleans.Runtime.Placement;
 
 namespace Orleans.Coord.Grains;
 
@@ -23,7 +24,11 @@ public static class CoordSiloBuilderExtensions
     {
         ArgumentNullException.ThrowIfNull(replicas);
         silo.AddPlacementDirector<PinnedPlacement, PinnedPlacementDirector>();
-        silo.AddGrainDirectory(EchoDirectory.Name, (_, _) => new EchoDirectory());
+        silo.AddPlacementDirector<AddressedPlacement, AddressedPlacementDirector>();
+        silo.AddPlacementDirector<MemberPlacement, MemberPlacementDirector>();
+        silo.Services.AddSingleton<IPlacementStrategyResolver, MemberPlacementResolver>().AddSingleton<MemberHomes>();
+        silo.AddGrainDirectory(
+            EchoDirectory.Name, (services, _) => new EchoDirectory(services.GetRequiredService<MemberHomes>()));
         silo.Services.AddSingleton<IGrainDirectoryResolver, EchoDirectory>();
         silo.Services.AddSingleton(services =>
         {

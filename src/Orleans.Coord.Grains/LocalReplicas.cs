@@ -49,8 +49,8 @@ public sealed partial class LocalReplicas
         }
     }
 
-    /// <summary>The budgets that grain callers share with the replica's other clients.</summary>
-    internal ClientBudgets Budgets => (Own.Frontend as IBudgetedFrontend)?.Budgets ?? _budgets;
+    /// <summary>For a namespace, finds its member that serves on this silo. That comes before what was added.</summary>
+    internal Func<LocalReplica?>? FindMember { get; init; }
 
     internal GrainPlaces Sessions { get; private init; }
 
@@ -66,7 +66,7 @@ public sealed partial class LocalReplicas
 
     /// <summary>The silo's own replica.</summary>
     /// <exception cref="ReplicaRefusedException">It has not started yet.</exception>
-    public LocalReplica Own => Find(OwnId)
+    public LocalReplica Own => FindMember?.Invoke() ?? Find(OwnId)
         ?? throw new ReplicaRefusedException($"Replica {OwnId} of this silo has not started yet. Try again.");
 
     /// <summary>The replicas that other members have called at this silo within the last minute.</summary>
@@ -85,6 +85,10 @@ public sealed partial class LocalReplicas
 
     /// <summary>Removes a replica that no longer runs here.</summary>
     public void Remove(ReplicaId id) => _replicas.TryRemove(id, out _);
+
+    /// <summary>The budgets that grain callers share with a replica's other clients.</summary>
+    internal ClientBudgets BudgetsOf(LocalReplica replica) =>
+        (replica.Frontend as IBudgetedFrontend)?.Budgets ?? _budgets;
 
     /// <summary>Another member has sent a message to a replica that is not this silo's own.</summary>
     internal void NoteCalled(ReplicaId id) => _calledAt[id] = Environment.TickCount64;

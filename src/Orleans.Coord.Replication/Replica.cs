@@ -51,6 +51,7 @@ public sealed class Replica
     private readonly ReplyRoom _replies;
 
     // The clients.
+    private readonly Administrators _admins;
     private readonly ClientTable _table;
     private readonly RequestServer _server;
     private readonly Attaching _attaching;
@@ -79,7 +80,7 @@ public sealed class Replica
         _status = new ReplicaStatus(raft, isAlone: transport is null);
         var tickets = new Tickets(firstTicket);
         var buffers = new WriteBuffers();
-        var admins = new Administrators(options, _tree, _status);
+        Administrators admins = _admins = new Administrators(options, _tree, _status);
 
         _lag = new Lag(_tree, _clock);
         _pace = new GroupPace(options, raft, _tree, _clock, _status, Counters, _lag);
@@ -470,6 +471,13 @@ public sealed class Replica
 
     /// <summary>Milliseconds until a local session expires, negative once it has; null if there is none.</summary>
     public long? LocalSessionRemaining(long sessionId) => _local.Remaining(sessionId);
+
+    /// <summary>The connection that a session has at this member, or null.</summary>
+    internal ClientSession? FindClient(long sessionId) =>
+        _table.TryGet(sessionId, out ClientSession? session) ? session : null;
+
+    /// <summary>Whether a connection's identities make it an administrator.</summary>
+    internal bool IsAdministrator(CallerIdentities who) => _admins.Include(who);
 
     /// <summary>Ends a session at an operator's request, as its expiry would.</summary>
     /// <returns>False if the session does not exist, or the log has no room.</returns>

@@ -26,6 +26,9 @@ public sealed class TestGrid : IAsyncLifetime
         OperationTimeout = Eventually.Patience,
     };
 
+    /// <summary>Changes the settings of each member.</summary>
+    internal Action<CoordSettings>? Configure { get; init; }
+
     internal IReadOnlyList<TestMember> Members => _members;
 
     internal IClusterClient Client => _cluster!.Client;
@@ -59,7 +62,7 @@ public sealed class TestGrid : IAsyncLifetime
     {
         for (byte i = 0; i < Size; i++)
         {
-            _members[i] = new TestMember((byte)(i + 1), Size);
+            _members[i] = new TestMember((byte)(i + 1), Size, configure: Configure);
         }
 
         int next = 0;

@@ -23,9 +23,10 @@ internal sealed class TestMember : ISiloHost
     /// <param name="folder">Where its data are; null for a new folder.</param>
     /// <param name="address">Where it says that it is.</param>
     /// <param name="change">Changes what its grain knows about it.</param>
+    /// <param name="configure">Changes its settings.</param>
     public TestMember(
         byte id, byte voters, string? folder = null, string address = "127.0.0.1",
-        Func<LocalReplica, LocalReplica>? change = null)
+        Func<LocalReplica, LocalReplica>? change = null, Action<CoordSettings>? configure = null)
     {
         Id = new ReplicaId(id);
         _folder = folder ?? Directory.CreateTempSubdirectory("coord-grains-").FullName;
@@ -42,6 +43,7 @@ internal sealed class TestMember : ISiloHost
             ElectionTimeoutMs = 2_000,
             AuthProviders = $"{typeof(TestTokens).Assembly.Location}:{typeof(TestTokens).FullName}",
         };
+        configure?.Invoke(settings);
         _silo = RunningSilo.Open(
             settings, this, NullLoggerFactory.Instance);
         _serving = _silo.ServeAsync(CancellationToken.None);

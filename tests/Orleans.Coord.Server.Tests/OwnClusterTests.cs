@@ -31,6 +31,10 @@ public sealed class OwnClusterTests : IDisposable
         Assert.Equal([1], (await GrainsOf(further).GetGrain<IZnodeGrain>("/a").GetAsync()).Data);
         CoordClient session = await further.Services.GetRequiredService<CoordDataSource>().GetAsync();
         await session.CreateAsync("/a/held", default, CreateMode.Ephemeral);
+        IClientSessionGrain own = GrainsOf(further).GetSession(session.SessionId);
+        Assert.Equal(["/a/held"], await own.GetEphemeralsAsync());
+        Assert.Equal(1, (await own.DescribeAsync())?.Connection?.Member);
+        Assert.Null(await GrainsOf(client).GetSession(1).DescribeAsync());
 
         var grain = GrainId.Create("test", "one");
         await further.Services.GetRequiredService<IGrainStorage>().WriteStateAsync("n", grain, new GrainState<int>(7));

@@ -33,6 +33,26 @@ public sealed class OwnSiloTests : IDisposable
     }
 
     [Fact]
+    public async Task A_silo_says_that_it_carries_no_namespaces()
+    {
+        const string Request = "/zookeeper/grid-request";
+        await using InProcessTestCluster cluster = await StartAsync(1, static _ => { });
+        IPEndPoint port = (await cluster.Silos[0].ServiceProvider.GetRequiredService<CoordSilo>().Serving)!;
+        await using CoordClient client = await PatientClient.ConnectAsync(port.ToString());
+        await client.CreateAsync(Request, """{"action":"Create","name":"a"}"""u8.ToArray(), CreateMode.Ephemeral);
+        await Eventually.TrueAsync(async () => (await client.GetAsync(Request)).Stat.Version > 0, "it is answered");
+        Assert.Contains("carry no namespaces", (await client.GetAsync(Request)).GetText(), StringComparison.Ordinal);
+
+        Exception[] refusals =
+        [
+            await Assert.ThrowsAsync<ZnodeException>(() => cluster.Client.GetZnode("a", "/").GetAsync()),
+            Assert.Throws<CoordServerException>(() => Host.CreateEmptyApplicationBuilder(new())
+                .UseOrleans(static silo => silo.AddCoord(static options => options.Settings["Zone"] = "east"))),
+        ];
+        Assert.All(refusals, static refusal => Assert.Matches("carries no(ne| namespaces)", refusal.Message));
+    }
+
+    [Fact]
     public async Task Two_silos_without_voters_say_that_they_have_different_trees()
     {
         var log = new TestLog();

@@ -4,6 +4,7 @@
 import base64
 import os
 import sys
+import tempfile
 import unittest
 
 import namespaces
@@ -46,10 +47,11 @@ def make_and_heal(cluster):
 def test_listed():
     """with a list of members and no database, a namespace is made, carried and healed"""
     addresses = [f"{servers.HOST}:{servers.free_port()}" for _ in range(SILOS)]
-    key = base64.b64encode(os.urandom(32)).decode()
-    with Cluster(lambda number: [f"Coord:Cluster={','.join(addresses)}", f"Coord:EnsembleKey={key}",
-                                 f"Coord:MemberAddress={addresses[number - 1]}"]) as cluster:
-        make_and_heal(cluster)
+    with tempfile.NamedTemporaryFile(prefix="interop-", buffering=0) as key:
+        key.write(base64.b64encode(os.urandom(32)))
+        shared = [f"Coord:Cluster={','.join(addresses)}", f"Coord:EnsembleKeyFile={key.name}"]
+        with Cluster(lambda number: [*shared, f"Coord:MemberAddress={addresses[number - 1]}"]) as cluster:
+            make_and_heal(cluster)
 
 
 def test_postgres():

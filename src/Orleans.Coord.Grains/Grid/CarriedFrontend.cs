@@ -5,8 +5,8 @@ using Orleans.Coord.Replication;
 namespace Orleans.Coord.Grains.Grid;
 
 /// <summary>
-/// Stands for a namespace's replica in front of this silo's znode grains. It carries each of their connections to a
-/// member, on this silo if it has one. So the grains keep working when members move.
+/// Stands for a namespace's member while none serves on the silo of its grains: the member is catching up, or has just
+/// left. It carries each of their connections to another member, so that their calls succeed all the same.
 /// </summary>
 /// <param name="silo">Finds a member.</param>
 /// <param name="name">The namespace.</param>

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Orleans.Coord.Replication.Grid;
 
 namespace Orleans.Coord.Grains.Grid;
 
@@ -20,6 +21,12 @@ internal interface IGridSilo
 
     /// <summary>Whether this silo's catalog has a namespace.</summary>
     bool Knows(string name);
+
+    /// <summary>A namespace in the newest catalog that this silo follows, or null.</summary>
+    Space? Find(string name);
+
+    /// <summary>The member of a namespace that has caught up on this silo, or null.</summary>
+    LocalReplica? FindServing(string name);
 
     /// <summary>Opens a connection to a member of a namespace on any silo; null if none serves. Never fails.</summary>
     Task<ICarriedSessionGrain?> CarryAsync(string name, IPEndPoint client);

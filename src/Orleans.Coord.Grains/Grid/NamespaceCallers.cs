@@ -1,11 +1,12 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Grains.Znodes;
 
 namespace Orleans.Coord.Grains.Grid;
 
-/// <summary>The sessions of this silo's znode grains in each namespace.</summary>
-internal sealed class NamespaceCallers(IGridSilo silo, LocalReplicas root) : IDisposable
+/// <summary>The sessions of this silo's grains in each namespace.</summary>
+internal sealed class NamespaceCallers(IGridSilo silo, LocalReplicas root, MemberHomes homes) : IDisposable
 {
     private readonly ConcurrentDictionary<string, Lazy<CallerSessions>> _sessions = new();
 
@@ -20,10 +21,43 @@ internal sealed class NamespaceCallers(IGridSilo silo, LocalReplicas root) : IDi
     /// <param name="name">The namespace in its key; null for none.</param>
     /// <param name="ofDefaultTree">Those for a key without one.</param>
     /// <exception cref="ZnodeException">There is no such namespace.</exception>
-    public static CallerSessions Of(IGrainContext grain, string? name, CallerSessions ofDefaultTree) => name is null
-        ? ofDefaultTree
-        : grain.ActivationServices.GetService<NamespaceCallers>()?.Find(name)
-            ?? throw ZnodeArguments.Refusal(name, "this silo knows no namespace of that name");
+    public static CallerSessions Of(IGrainContext grain, string? name, CallerSessions ofDefaultTree)
+    {
+        if (name is null)
+        {
+            return ofDefaultTree;
+        }
+
+        NamespaceCallers all = grain.ActivationServices.GetService<NamespaceCallers>() ?? throw ZnodeArguments.Refusal(
+            name, "this silo carries no namespaces. Only the program coord does, with the Orleans host and disks");
+        return all.Find(name) ?? throw ZnodeArguments.Refusal(name, "this silo knows no namespace of that name");
+    }
+
+    /// <summary>
+    /// Ends a grain whose member has moved to another silo, and returns whether it did. Its running calls finish here,
+    /// and Orleans passes later ones on.
+    /// </summary>
+    public static bool FollowMember(IGrainContext grain)
+    {
+        bool hasMoved = grain.ActivationServices.GetService<NamespaceCallers>()?.HasMoved(grain.GrainId) == true;
+        if (hasMoved)
+        {
+            grain.Deactivate(new(DeactivationReasonCode.ApplicationRequested, "Its member has moved."));
+        }
+
+        return hasMoved;
+    }
+
+    /// <summary>Does the same as <see cref="Of"/> for a grain that may move between two calls, and moves it.</summary>
+    public static CallerSessions ForCall(IGrainContext grain, string? name, CallerSessions ofDefaultTree)
+    {
+        if (name is not null)
+        {
+            FollowMember(grain);
+        }
+
+        return Of(grain, name, ofDefaultTree);
+    }
 
     public void Dispose()
     {
@@ -42,6 +76,8 @@ internal sealed class NamespaceCallers(IGridSilo silo, LocalReplicas root) : IDi
         }
     }
 
+    private bool HasMoved(GrainId grain) => homes.FindBetter(grain) is not null;
+
     private CallerSessions? Find(string name) => silo.Knows(name)
         ? _sessions.GetOrAdd(name, static (name, self) => new(() => self.Open(name)), this).Value
         : null;
@@ -49,8 +85,13 @@ internal sealed class NamespaceCallers(IGridSilo silo, LocalReplicas root) : IDi
     private CallerSessions Open(string name)
     {
         var frontend = new CarriedFrontend(silo, name);
-        // The member's gateway has the namespace's budgets. These only limit what waits here to be carried.
-        var replicas = new LocalReplicas(root.OwnId) { Refusals = root.Refusals, MaxUnreadBytes = 16 << 20 };
+        var replicas = new LocalReplicas(root.OwnId)
+        {
+            FindMember = () => silo.FindServing(name),
+            Refusals = root.Refusals,
+            // A member has budgets of its own. These only limit what waits here to be carried.
+            MaxUnreadBytes = 16 << 20,
+        };
         replicas.Add(new LocalReplica(root.OwnId, frontend, frontend, static (_, _) => false));
         return new CallerSessions(replicas);
     }

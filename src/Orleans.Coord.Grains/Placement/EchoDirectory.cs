@@ -6,27 +6,37 @@ using Orleans.Runtime.GrainDirectory;
 namespace Orleans.Coord.Grains.Placement;
 
 /// <summary>
-/// A grain directory that knows nothing and agrees with everything. A grain's placement alone says where it lives. So a
-/// dying silo that holds part of the distributed directory cannot stall the others. This directory does not keep a
-/// grain from running twice: data directories and session generations do that.
+/// A grain directory that stores nothing. A grain's placement alone says where it lives. So a dying silo that holds
+/// part of the distributed directory cannot stall the others. This directory does not keep a grain from running twice:
+/// data directories and session generations do that.
 /// </summary>
-internal sealed class EchoDirectory : IGrainDirectory, IGrainDirectoryResolver
+internal sealed class EchoDirectory(MemberHomes homes) : IGrainDirectory, IGrainDirectoryResolver
 {
     /// <summary>What grains name in their <see cref="GrainDirectoryAttribute"/>.</summary>
     public const string Name = "coord.echo";
 
     /// <summary>
-    /// Takes our stateless workers too. Orleans would ask another silo for each of their keys. They lack the attribute,
-    /// because silos without our grains could then not call them.
+    /// Takes the grains of <see cref="MemberPlacement"/> too. Some lack the attribute, because silos without our grains
+    /// could then not call them.
     /// </summary>
     public bool TryResolveGrainDirectory(
         GrainType grainType, GrainProperties? properties, [NotNullWhen(true)] out IGrainDirectory? grainDirectory)
     {
-        grainDirectory = grainType.ToString() is "znode" or "znodebatch" ? this : null;
+        grainDirectory = MemberHomes.Covers(grainType) ? this : null;
         return grainDirectory is not null;
     }
 
-    public Task<GrainAddress?> Register(GrainAddress address) => Task.FromResult<GrainAddress?>(address);
+    /// <summary>
+    /// Agrees, unless the grain's namespace has no member here. Callers remember where a grain was, also after its
+    /// member has moved. If the answer names another silo, Orleans passes the calls on, and corrects the callers.
+    /// </summary>
+    public Task<GrainAddress?> Register(GrainAddress address) => Task.FromResult<GrainAddress?>(
+        homes.FindBetter(address.GrainId) is { } silo
+            ? new GrainAddress
+            {
+                GrainId = address.GrainId, SiloAddress = silo, MembershipVersion = address.MembershipVersion,
+            }
+            : address);
 
     public Task<GrainAddress?> Register(GrainAddress address, GrainAddress? previousAddress) => Register(address);
 

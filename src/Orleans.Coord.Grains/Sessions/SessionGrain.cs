@@ -1,6 +1,8 @@
 using System.Runtime.CompilerServices;
 using Orleans.Concurrency;
+using Orleans.Coord.Grains.Grid;
 using Orleans.Coord.Grains.Placement;
+using Orleans.Coord.Grains.Znodes;
 using Orleans.Coord.Jute;
 using Orleans.GrainDirectory;
 using Orleans.Placement;
@@ -8,8 +10,8 @@ using Orleans.Placement;
 namespace Orleans.Coord.Grains.Sessions;
 
 /// <summary>
-/// Carries one connection's frames between Orleans and the silo's replica. A call does its work before it waits. So
-/// calls may overlap: while one waits for room, another one confirms what the client has read.
+/// Carries one connection's frames between Orleans and the silo's member of its tree. A call does its work before it
+/// waits. So calls may overlap: while one waits for room, another one confirms what the client has read.
 /// </summary>
 [Reentrant]
 [PreferLocalPlacement]
@@ -22,16 +24,17 @@ internal sealed class SessionGrain : IGrainBase, ISessionGrain, ICountedGrain, I
 
     private readonly LocalReplicas _replicas;
     private readonly OutputLog _output = new();
-    private readonly ReplicaConnection _connection;
+    private readonly CallerSessions _callers;
+    private ReplicaConnection? _connection;
     private Guid? _secret;
     private long _taken;
 
-    public SessionGrain(IGrainContext context, LocalReplicas replicas)
+    public SessionGrain(IGrainContext context, LocalReplicas replicas, CallerSessions callers)
     {
         GrainContext = context;
         _replicas = replicas;
         Place = new GrainPlace(replicas.Sessions);
-        _connection = new ReplicaConnection(replicas.Own, replicas.Budgets, _output, replicas.Refusals);
+        _callers = callers;
     }
 
     public IGrainContext GrainContext { get; }
@@ -42,6 +45,7 @@ internal sealed class SessionGrain : IGrainBase, ISessionGrain, ICountedGrain, I
     {
         RequirePlace();
         RequireOwner();
+        _connection ??= Open();
         _output.Forget(received);
         _connection.CountOutput();
         if (number <= _taken)
@@ -85,7 +89,7 @@ internal sealed class SessionGrain : IGrainBase, ISessionGrain, ICountedGrain, I
 
     public Task OnDeactivateAsync(DeactivationReason reason, CancellationToken token)
     {
-        _connection.Abort();
+        _connection?.Abort();
         _output.Drop();
         return Task.CompletedTask;
     }
@@ -145,13 +149,29 @@ internal sealed class SessionGrain : IGrainBase, ISessionGrain, ICountedGrain, I
         }
     }
 
+    private ReplicaConnection Open()
+    {
+        LocalReplicas tree;
+        try
+        {
+            tree = NamespaceCallers.Of(GrainContext, MemberHomes.NameOf(GrainContext.GrainId), _callers).Replicas;
+        }
+        catch (ZnodeException e)
+        {
+            throw new ReplicaRefusedException(e.Message);
+        }
+
+        LocalReplica replica = tree.Own;
+        return new ReplicaConnection(replica, tree.BudgetsOf(replica), _output, tree.Refusals);
+    }
+
     // Returns the frames that follow the connect request.
     private ReadOnlyMemory<byte> Connect(byte[] frames)
     {
         int length = new JuteReader(frames).ReadInt();
         ConnectRequest request = ConnectRequest.TryRead(frames.AsSpan(FrameDecoder.PrefixBytes, length))
             ?? throw new ReplicaRefusedException("The first frame is not a connect request.");
-        _connection.Origin = Place.Client!;
+        _connection!.Origin = Place.Client!;
         _connection.Connect(request);
         return frames.AsMemory(FrameDecoder.PrefixBytes + length);
     }

@@ -1,5 +1,7 @@
 using System.Security.Cryptography;
+using Orleans.Coord.Grains.Sessions;
 using Orleans.Coord.Jute;
+using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Grains.Znodes;
 
@@ -26,9 +28,16 @@ internal sealed class CallerSessions : IDisposable
     public CallerSessions(LocalReplicas replicas)
     {
         _replicas = replicas;
+        Ends = new SessionEnds(replicas);
         _anonymous = new CallerSession(replicas, []);
         _sweeper = new Timer(_ => Sweep(), null, _sweep, _sweep);
     }
+
+    /// <summary>Has the replica that these sessions use.</summary>
+    public LocalReplicas Replicas => _replicas;
+
+    /// <summary>Waits for the end of any session of that replica.</summary>
+    public SessionEnds Ends { get; }
 
     /// <summary>How many callers with credentials there are.</summary>
     public int Count => _callers.Count;
@@ -244,6 +253,35 @@ internal sealed class CallerLease(CallerSession caller, CallerSessions? pool = n
     public Task<Answer> WriteAsync(ZnodeRequest request, long bytes) =>
         (request.IsLong(bytes) ? caller.LongWrites : request.Op == OpCode.Multi ? caller.Batches : caller.Writes)
             .AskAsync(request);
+
+    /// <summary>Asks the replica to end a session. It agrees only if the caller is an administrator.</summary>
+    public async Task<CoordErrorCode> EndSessionAsync(long id) =>
+        (await caller.Writes.AskAsync(ZnodeRequest.EndSession(id))).Code;
+
+    /// <summary>
+    /// Waits until the replica has applied everything acknowledged by any silo. Returns it, and who the caller is to
+    /// it. Use those identities only in its turns.
+    /// </summary>
+    /// <param name="subject">What the call is about, for an error's message.</param>
+    /// <exception cref="ZnodeException">The caller was refused, or the replica does not serve.</exception>
+    public async Task<(LocalReplica Replica, CallerIdentities Caller)> CatchUpAsync(string subject)
+    {
+        for (bool isRepeat = false; ; isRepeat = true)
+        {
+            (SiloConnection? connection, CoordErrorCode code) = await caller.Reads.ConnectAsync();
+            code = connection is null ? code : (await connection.AskAsync(ZnodeRequest.Sync("/"))).Code;
+            if (code == CoordErrorCode.Ok && await connection!.IdentifyAsync() is { } who)
+            {
+                return (connection.Replica, who);
+            }
+
+            code = code == CoordErrorCode.Ok ? CoordErrorCode.ConnectionLoss : code;
+            if (isRepeat || connection is null || code != CoordErrorCode.ConnectionLoss)
+            {
+                throw new ZnodeException(code, subject);
+            }
+        }
+    }
 
     /// <summary>For watches.</summary>
     public SiloSession Watches => caller.Watches;

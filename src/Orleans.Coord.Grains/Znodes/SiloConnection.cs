@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
 using Orleans.Coord.Grains.Sessions;
 using Orleans.Coord.Jute;
+using Orleans.Coord.Replication;
+using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Grains.Znodes;
 
@@ -22,7 +24,8 @@ internal sealed class SiloConnection : IOutputSink
 
     public SiloConnection(LocalReplicas replicas)
     {
-        _connection = new ReplicaConnection(replicas.Own, replicas.Budgets, this, replicas.Refusals);
+        Replica = replicas.Own;
+        _connection = new ReplicaConnection(Replica, replicas.BudgetsOf(Replica), this, replicas.Refusals);
         _refusals = replicas.Refusals;
         Welcomed = WelcomeAsync();
 
@@ -38,6 +41,9 @@ internal sealed class SiloConnection : IOutputSink
     /// answered and the credentials are posted, so that no call passes them.
     /// </summary>
     public Task<int> Welcomed { get; }
+
+    /// <summary>The other end.</summary>
+    public LocalReplica Replica { get; }
 
     /// <summary>Whether the connection is over, so that nothing can be asked.</summary>
     public bool IsOver => _connection.IsClosed;
@@ -143,10 +149,17 @@ internal sealed class SiloConnection : IOutputSink
         }
     }
 
+    /// <summary>Who the replica takes the caller for; null if the connection is over.</summary>
+    public Task<CallerIdentities?> IdentifyAsync() =>
+        Replica.LookAsync(_ => (_connection.Attachment as ClientSession)?.Identities);
+
+    /// <summary>Ends the session once its requests are answered.</summary>
+    public void Finish() => Post(ZnodeRequest.Close, ZnodeRequest.UnaskedXid);
+
     /// <summary>Ends the session, and the calls that still wait for an answer.</summary>
     public void Leave()
     {
-        Post(ZnodeRequest.Close, ZnodeRequest.UnaskedXid);
+        Finish();
         _connection.Abort();
     }
 

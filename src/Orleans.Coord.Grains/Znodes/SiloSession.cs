@@ -112,10 +112,12 @@ internal sealed class SiloSession : IDisposable
     private SiloConnection Connect()
     {
         SiloConnection made;
+        SiloConnection? last;
         lock (_lock)
         {
             ObjectDisposedException.ThrowIf(_disposed, this);
-            if (_current is { IsOver: false })
+            // In a namespace, the silo's member may have come or gone since.
+            if (_current is { IsOver: false } && ReferenceEquals(_current.Replica, _replicas.Own))
             {
                 return _current;
             }
@@ -125,7 +127,13 @@ internal sealed class SiloSession : IDisposable
                 return refused;
             }
 
+            last = _current;
             _current = made = new SiloConnection(_replicas);
+        }
+
+        if (last is { IsOver: false })
+        {
+            last.Finish();
         }
 
         made.Start(WantedTimeoutMs, _credentials);

@@ -1,24 +1,28 @@
 using Orleans.Concurrency;
 using Orleans.Coord.Grains.Grid;
+using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Jute;
+using Orleans.Placement;
 
 namespace Orleans.Coord.Grains.Znodes;
 
 /// <summary>Several operations as one request to the silo's replica.</summary>
 [StatelessWorker(1)]
 [Reentrant]
+[Immovable]
 [CollectionAgeLimit(Minutes = 2)]
 internal sealed class ZnodeBatchGrain(IGrainContext context, CallerSessions callers, LocalReplicas replicas)
     : IGrainBase, IZnodeBatchGrain, ICountedGrain, IDisposable
 {
     private const string Batch = "a batch";
 
+    private readonly string? _namespace = MemberHomes.NameOf(context.GrainId);
+
     public IGrainContext GrainContext { get; } = context;
 
     public GrainPlace Place { get; } = new(replicas.Znodes);
 
-    private CallerSessions Callers => NamespaceCallers.Of(
-        GrainContext, GrainContext.GrainId.TryGetIntegerKey(out _, out string? name) ? name : null, callers);
+    private CallerSessions Callers => NamespaceCallers.ForCall(GrainContext, _namespace, callers);
 
     /// <summary>Orleans does this at the end of every grain, even if it never became active.</summary>
     public void Dispose() => Place.Dispose();

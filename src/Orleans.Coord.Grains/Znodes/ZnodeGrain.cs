@@ -1,12 +1,14 @@
 using Orleans.Concurrency;
 using Orleans.Coord.Grains.Grid;
 using Orleans.Coord.Jute;
+using Orleans.Placement;
 
 namespace Orleans.Coord.Grains.Znodes;
 
 /// <summary>A znode's operations as requests to the silo's replica.</summary>
 [StatelessWorker(1)]
 [Reentrant]
+[Immovable]
 [CollectionAgeLimit(Minutes = 2)]
 internal sealed class ZnodeGrain : IGrainBase, IZnodeGrain, ICountedGrain, IDisposable
 {
@@ -33,7 +35,7 @@ internal sealed class ZnodeGrain : IGrainBase, IZnodeGrain, ICountedGrain, IDisp
 
     public GrainPlace Place { get; }
 
-    private CallerSessions Callers => NamespaceCallers.Of(GrainContext, _namespace, _callers);
+    private CallerSessions Callers => NamespaceCallers.ForCall(GrainContext, _namespace, _callers);
 
     /// <summary>Orleans does this at the end of every grain, even if it never became active.</summary>
     public void Dispose() => Place.Dispose();
@@ -129,7 +131,11 @@ internal sealed class ZnodeGrain : IGrainBase, IZnodeGrain, ICountedGrain, IDisp
     public Task<IZnodeWatchGrain> GetWatchAsync(Guid stream)
     {
         ZnodeArguments.CheckPath(_path);
-        return Task.FromResult(_grains.GetGrain<IZnodeWatchGrain>(stream));
+#pragma warning disable CA2263 // The generic method takes an extension only for interfaces whose keys all have one.
+        return Task.FromResult(_namespace is null
+            ? _grains.GetGrain<IZnodeWatchGrain>(stream)
+            : _grains.GetGrain(typeof(IZnodeWatchGrain), stream, _namespace).AsReference<IZnodeWatchGrain>());
+#pragma warning restore CA2263
     }
 
     private async Task<ZnodeNames> ReadNamesAsync(ZnodeRequest request, long? atLeast)

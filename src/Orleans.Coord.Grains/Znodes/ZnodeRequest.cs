@@ -44,6 +44,9 @@ internal sealed record ZnodeRequest(OpCode Op, string Path, Action<JuteWriter> W
     /// <summary>Asks for the session's identities.</summary>
     public static ZnodeRequest WhoAmI { get; } = new(OpCode.WhoAmI, "", static _ => { });
 
+    /// <summary>Ends another session.</summary>
+    public static ZnodeRequest EndSession(long id) => new(OpCode.EndSession, "", writer => writer.WriteLong(id));
+
     /// <summary>Authenticates the caller.</summary>
     public static ZnodeRequest Auth(CallerCredential credential) => new(OpCode.Auth, "", writer =>
     {

@@ -72,10 +72,13 @@ internal sealed class ZnodeWatchGrain(IGrainContext context, CallerSessions call
         {
             using CallerLease caller = sessions.Lease(credentials);
             using var stream = new ChangeStream(caller.Watches, path, scope, since);
-            while (true)
+            do
             {
                 yield return await stream.NextAsync(cancellationToken);
             }
+            while (!NamespaceCallers.FollowMember(GrainContext));
+
+            throw new ReplicaRefusedException("The namespace's member has left this silo. Use a new key.");
         }
         finally
         {

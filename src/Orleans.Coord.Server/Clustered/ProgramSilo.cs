@@ -423,8 +423,6 @@ internal sealed partial class ProgramSilo : OrleansHost
             // A dead client's connection ends after two minutes.
             .Configure<SocketConnectionOptions>(options =>
                 (options.KeepAliveIntervalSeconds, options.KeepAliveRetryCount) = (10, 3))
-            // Each znode's grain has one worker, so there are no idle ones to look for twice a second.
-            .Configure<StatelessWorkerOptions>(options => options.RemoveIdleWorkers = false)
             .UseCoordMembershipTimings(homes)
             .AddCoordGrains(_replicas, homes));
         builder.UseOrleans(UseClustering);

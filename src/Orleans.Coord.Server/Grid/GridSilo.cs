@@ -107,6 +107,10 @@ internal sealed class GridSilo(
     // Before the catalog is read, callers get a lost connection, and try again.
     public bool Knows(string name) => !_hasReadCatalog || _named.ContainsKey(name);
 
+    public Space? Find(string name) => _named.GetValueOrDefault(name)?.Space;
+
+    public LocalReplica? FindServing(string name) => _named.GetValueOrDefault(name)?.Replica;
+
     public async Task<ICarriedSessionGrain?> CarryAsync(string name, IPEndPoint client) =>
         _named.TryGetValue(name, out LocalSpace? space) ? await space.Carrier.OpenAsync(client, []) : null;
 

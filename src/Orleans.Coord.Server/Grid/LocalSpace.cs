@@ -2,6 +2,7 @@ using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Gateway;
+using Orleans.Coord.Grains;
 using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Replication.Grid;
 using Orleans.Coord.Server.Silo;
@@ -24,6 +25,7 @@ internal sealed class LocalSpace(CoordSettings silo, Space first, IServiceProvid
     private volatile LocalMember[] _members = [];
     private volatile MemberStatus[] _reports = [];
     private volatile RunningSilo? _serving;
+    private volatile LocalMember? _forGrains;
     private RunningSilo? _unbound;
     private GatewayServer? _carrier;
     private bool _hasWarned;
@@ -36,6 +38,12 @@ internal sealed class LocalSpace(CoordSettings silo, Space first, IServiceProvid
 
     /// <summary>The gateway of the member that serves clients here; null if none does.</summary>
     public GatewayServer? Gateway => _serving?.Gateway;
+
+    /// <summary>The member that grains may use here, even if its port is taken; null if there is none.</summary>
+    public LocalReplica? Replica => _forGrains is { IsFit: true } member ? member.Local : null;
+
+    /// <summary>The namespace, in the newest catalog that this silo follows.</summary>
+    public Space Space => _space;
 
     /// <summary>The namespace's port, without this silo's offset.</summary>
     public int Port => _space.Port;
@@ -93,6 +101,7 @@ internal sealed class LocalSpace(CoordSettings silo, Space first, IServiceProvid
     {
         // The founder of a restored namespace is alone at first, and would acknowledge writes that have only one copy.
         bool hasCopies = space.Members.Count(static member => member.Role == MemberRole.Voter) > space.Size / 2;
+        _forGrains = Array.Find(_members, member => member.IsFit && hasCopies);
         RunningSilo? fit = _members.Where(member => member.IsFit && hasCopies).Select(static member => member.Running)
             .FirstOrDefault(running => running != _unbound);
         if (fit is null ? _carrier is not null : fit == _serving)

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Orleans.Coord.Gateway;
 using Orleans.Coord.Grains;
 using Orleans.Coord.Grains.Grid;
 using Orleans.Coord.Grains.Links;
@@ -25,6 +26,7 @@ internal sealed class MemberHost(
 {
     // The silo of each member id; 0 while it is not known. A member keeps its silo, so nothing here gets out of date.
     private readonly int[] _silos = new int[byte.MaxValue + 1];
+    private readonly CancellationTokenSource _ends = new();
     private GrainPeerTransport? _links;
     private PeerAdmission? _admission;
     private PeerIdentity _identity;
@@ -91,17 +93,22 @@ internal sealed class MemberHost(
     {
         if (Local is null)
         {
-            Local = _admission!.Guard(new ReplicaId((byte)member.Id), replica.Pump);
+            Local = _admission!.Guard(new ReplicaId((byte)member.Id), replica.Pump) with
+            {
+                LargeBuffers = LargeBuffers.Shared,
+                Failed = _ends.Token,
+            };
             _links!.Start(services, _identity, replica.Pump);
         }
 
         return Task.CompletedTask;
     }
 
+    // The grains' connections end too, because the replica answers no more.
     public ValueTask StopAsync()
     {
         Local = null;
-        return default;
+        return new(_ends.CancelAsync());
     }
 
     public ValueTask DisposeAsync()

@@ -1,11 +1,13 @@
 using System.Net;
 using System.Text;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Configuration;
 using Orleans.Coord.Client;
 using Orleans.Coord.Grains;
+using Orleans.Coord.Recipes;
 
 namespace Orleans.Coord.SiloHost.Tests;
 
@@ -91,12 +93,7 @@ public sealed class NamespaceTests : IAsyncLifetime
         await CreateAsync($"\"name\":\"orders\",\"port\":{FreePorts.Find()}");
         await using CoordClient client = await CoordClient.ConnectAsync(Options("orders"));
         await client.CreateAsync("/secret", acl: [new Acl(Permissions.All, "ip", "127.0.0.1")]);
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
-        builder.UseOrleansClient(orleans => orleans
-            .UseStaticClustering(new IPEndPoint(IPAddress.Loopback, _grainPort))
-            .Configure<ClusterOptions>(cluster => cluster.ClusterId = cluster.ServiceId = "coord"));
-        using IHost host = builder.Build();
-        await host.StartAsync();
+        using IHost host = await ConnectOrleansAsync();
         var grains = host.Services.GetRequiredService<IGrainFactory>();
 
         IZnodeGrain znode = grains.GetZnode("orders", "/a");
@@ -114,10 +111,100 @@ public sealed class NamespaceTests : IAsyncLifetime
 
         Assert.Equal(CoordErrorCode.NoAuth, (await RefusalAsync("orders")).Code);
         Assert.Contains("no namespace", (await RefusalAsync("unknown")).Message, StringComparison.Ordinal);
+        CoordClientOptions unknown = Options("unknown");
+        unknown.OperationTimeout = TimeSpan.FromSeconds(1);
+        await using CoordClient lost = grains.NewCoordClient(unknown);
+        await Eventually.TrueAsync(
+            async () => (await Assert.ThrowsAsync<CoordTimeoutException>(() => lost.ExistsAsync("/")))
+                .Message.Contains("no namespace", StringComparison.Ordinal),
+            "a client through grains says why it does not connect");
         await host.StopAsync();
 
         Task<ZnodeException> RefusalAsync(string name) =>
             Assert.ThrowsAsync<ZnodeException>(() => grains.GetZnode(name, "/secret").GetAsync());
+    }
+
+    [Fact]
+    public async Task Recipes_work_on_the_stripes_of_a_pool_over_sockets_and_through_grains()
+    {
+        await CreateAsync("\"name\":\"locks\",\"stripes\":2");
+        using IHost host = await ConnectOrleansAsync();
+        await using (CoordPool ann = await CoordPool.OpenAsync(Options("locks")))
+        await using (CoordPool bob =
+            await host.Services.GetRequiredService<IGrainFactory>().OpenCoordPoolAsync(Options("locks")))
+        {
+            string[] some = [.. Enumerable.Range(0, 99).Select(static number => $"/key-{number}")];
+            string[] keys = [.. ann.Stripes.Select(stripe => some.First(key => ann.For(key) == stripe))];
+            foreach (string key in keys)
+            {
+                await TakeTurnsAsync(ann.For(key), bob.For(key), key);
+            }
+
+            CoordClient first = await ann.Stripes[0].GetAsync();
+            Assert.Equal([keys[0][1..], "zookeeper"], (await first.GetChildrenAsync("/")).Names.Order());
+        }
+
+        await host.StopAsync();
+    }
+
+    [Fact]
+    public async Task Configuration_names_the_namespace_by_a_key_or_in_the_connection_string()
+    {
+        await CreateAsync($"\"name\":\"orders\",\"port\":{FreePorts.Find()}");
+        await using CoordClient client = await CoordClient.ConnectAsync(Options("orders"));
+        await client.CreateAsync("/app");
+        await client.CreateAsync("/app/limit", "10"u8.ToArray());
+        IConfiguration configuration = new ConfigurationBuilder().AddInMemoryCollection(new Dictionary<string, string?>
+        {
+            ["ConnectionStrings:inside"] = $"127.0.0.1:{_port}/app;Namespace=orders",
+            ["Coord:ConnectionString"] = $"127.0.0.1:{_port}/app",
+            ["Coord:Namespace"] = "orders",
+        }).Build();
+        await using ServiceProvider services = new ServiceCollection().AddSingleton(configuration)
+            .AddCoordClient(configuration.GetSection("Coord"), BePatient)
+            .AddKeyedCoordClient("inside", BePatient)
+            .BuildServiceProvider();
+
+        foreach (string? key in new[] { null, "inside" })
+        {
+            CoordClient configured = await services.GetRequiredKeyedService<CoordDataSource>(key).GetAsync();
+            Assert.Equal("10", (await configured.GetAsync("/limit")).GetText());
+        }
+
+        static void BePatient(CoordClientOptions options) => options.ConnectTimeout = Eventually.Patience;
+    }
+
+    private static async Task TakeTurnsAsync(CoordDataSource ann, CoordDataSource bob, string key)
+    {
+        CoordHandle held = await ann.CreateLock($"{key}/lock").AcquireAsync().Soon();
+        Assert.Null(await bob.CreateLock($"{key}/lock").TryAcquireAsync());
+        Task<CoordHandle> waiting = bob.CreateLock($"{key}/lock").AcquireAsync();
+        await held.DisposeAsync();
+        await using CoordHandle next = await waiting.Soon();
+        Assert.True(next.FencingToken > held.FencingToken);
+
+        CoordHandle leading = await ann.CreateElection($"{key}/leader", "ann").CampaignAsync().Soon();
+        CoordElection election = bob.CreateElection($"{key}/leader", "bob");
+        Task<CoordHandle> campaign = election.CampaignAsync();
+        Assert.Equal("ann", (await election.GetLeaderAsync())?.Identifier);
+        await leading.DisposeAsync();
+        await using CoordHandle successor = await campaign.Soon();
+        Assert.Equal("bob", (await election.GetLeaderAsync())?.Identifier);
+
+        long[] counts = await Task.WhenAll(
+            new[] { ann, bob, ann, bob }.Select(source => source.CreateCounter($"{key}/count").IncrementAsync()));
+        Assert.Equal([1, 2, 3, 4], counts.Order());
+    }
+
+    private async Task<IHost> ConnectOrleansAsync()
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
+        builder.UseOrleansClient(orleans => orleans
+            .UseStaticClustering(new IPEndPoint(IPAddress.Loopback, _grainPort))
+            .Configure<ClusterOptions>(cluster => cluster.ClusterId = cluster.ServiceId = "coord"));
+        IHost host = builder.Build();
+        await host.StartAsync();
+        return host;
     }
 
     private async Task StopAsync()

@@ -1,0 +1,109 @@
+using System.Diagnostics.CodeAnalysis;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Coord.Grains.Grid;
+using Orleans.Coord.Grains.Sessions;
+using Orleans.Coord.Replication.Grid;
+using Orleans.Metadata;
+using Orleans.Runtime.Placement;
+
+namespace Orleans.Coord.Grains.Placement;
+
+/// <summary>
+/// A grain that serves callers lives on a silo with a member of its tree: the calling silo if it has one, else one that
+/// the catalog names. Each such silo may have an activation, because the grains keep no state.
+/// </summary>
+[Serializable]
+[GenerateSerializer]
+[Alias("coord.MemberPlacement")]
+internal sealed class MemberPlacement : PlacementStrategy;
+
+/// <summary>
+/// Gives our grains their <see cref="MemberPlacement"/>. An attribute would not do: Orleans tells all silos about it,
+/// and those of an older release, or without our grains, could then not call them. Such silos follow the attributes
+/// that the classes have.
+/// </summary>
+internal sealed class MemberPlacementResolver : IPlacementStrategyResolver
+{
+    public bool TryResolvePlacementStrategy(
+        GrainType grainType, GrainProperties? properties, [MaybeNullWhen(false)] out PlacementStrategy result)
+    {
+        result = MemberHomes.Covers(grainType) ? new MemberPlacement() : null;
+        return result is not null;
+    }
+}
+
+/// <summary>Places a grain by <see cref="MemberPlacement"/>.</summary>
+internal sealed class MemberPlacementDirector(MemberHomes homes) : IPlacementDirector
+{
+    public Task<SiloAddress> OnAddActivation(
+        PlacementStrategy strategy, PlacementTarget target, IPlacementContext context)
+    {
+        if (homes.FindVoter(target.GrainIdentity) is { } voter)
+        {
+            return Task.FromResult(voter);
+        }
+
+        SiloAddress[] able = context.GetCompatibleSilos(target);
+        return Task.FromResult(!context.LocalSiloStatus.IsTerminating() && able.Contains(context.LocalSilo)
+            ? context.LocalSilo
+            : able[target.GrainIdentity.GetUniformHashCode() % able.Length]);
+    }
+}
+
+/// <summary>Says where the catalog wants the grains of a namespace.</summary>
+/// <param name="services">Those of the silo. They are asked late, because Orleans' own need this object.</param>
+internal sealed class MemberHomes(IServiceProvider services)
+{
+    private static readonly GrainType _znode = GrainType.Create("znode");
+    private static readonly GrainType _batch = GrainType.Create("znodebatch");
+    private static readonly GrainType _watch = GrainType.Create("znodewatch");
+    private static readonly GrainType _connection = GrainType.Create("session");
+    private static readonly GrainType _session = GrainType.Create(ClientSessionGrain.TypeName);
+
+    private IGridSilo? Grid => field ??= services.GetService<IGridSilo>();
+
+    private ReplicaSilos Silos => field ??= services.GetRequiredService<ReplicaSilos>();
+
+    private LocalReplicas Replicas => field ??= services.GetRequiredService<LocalReplicas>();
+
+    /// <summary>Whether the grains of a type serve callers from a member.</summary>
+    public static bool Covers(GrainType type) =>
+        type == _znode || type == _batch || type == _watch || type == _connection || type == _session;
+
+    /// <summary>The namespace that a grain's key names; null for the default tree, and for other grains.</summary>
+    public static string? NameOf(GrainId grain) =>
+        grain.Type == _znode && grain.Key.AsSpan() is not [(byte)'/', ..] ? NamespaceCallers.Split($"{grain.Key}").Name
+        : grain.Type == _batch || grain.Type == _session ? grain.TryGetIntegerKey(out _, out string? of) ? of : null
+        : grain.Type == _watch || grain.Type == _connection ? grain.TryGetGuidKey(out _, out string? on) ? on : null
+        : null;
+
+    /// <summary>
+    /// The silo for a new grain: this one if it has a voter of the grain's namespace, else the same other one each
+    /// time. Null if the key names no known namespace, or if no silo with a voter is active.
+    /// </summary>
+    public SiloAddress? FindVoter(GrainId grain) => SpaceOf(grain) is { } space ? FindVoter(space, grain) : null;
+
+    /// <summary>
+    /// Where a grain has to go, because this silo has no member of its namespace or loses it. Null if it may stay. A
+    /// member that joins is enough: the caller may have a newer catalog, and would send the call straight back.
+    /// </summary>
+    public SiloAddress? FindBetter(GrainId grain) => SpaceOf(grain) is { } space
+        && !Array.Exists(space.Members, member => IsHere(member) && member.Role != MemberRole.Leaving)
+            ? FindVoter(space, grain)
+            : null;
+
+    private Space? SpaceOf(GrainId grain) => NameOf(grain) is { } name ? Grid?.Find(name) : null;
+
+    private bool IsHere(SpaceMember member) => member.Silo == Replicas.OwnId.Value;
+
+    private SiloAddress? FindVoter(Space space, GrainId grain)
+    {
+        SpaceMember[] voters = Array.FindAll(
+            space.Members, member => member.Role == MemberRole.Voter && SiloOf(member) is not null);
+        return voters.Length == 0
+            ? null
+            : SiloOf(Array.Find(voters, IsHere) ?? voters[grain.GetUniformHashCode() % voters.Length]);
+    }
+
+    private SiloAddress? SiloOf(SpaceMember member) => Silos.Find(new ReplicaId((byte)member.Silo));
+}

@@ -90,6 +90,7 @@ SUITES = {
     "namespaces": ("namespaces.py", "cluster", 40),
     "namespace-operations": ("namespace_operations.py", "cluster", 40),
     "kazoo-namespace": ("kazoo_suite.py", "cluster", 30, "--namespace"),
+    "namespace-clusters": ("namespace_clusters.py", "cluster", 20),
 }
 assert {part for _, part, *_ in SUITES.values()} == set(PARTS), "each suite needs one of PARTS, and each part a suite"
 # Clients against three silos of an Orleans cluster.
@@ -110,7 +111,8 @@ LONG_ONLY = {"duties", "released-programs", "portable",
              "dashboard", "operating", "recovery", "backup", "chaos", "diskless", "dotnet-orleans", "kazoo-orleans",
              "clouds", "secured", "clickhouse",
              "zkcli-orleans", "cclient-orleans", "disks", "mistakes", "conformance-orleans", "fulltrees",
-             "own-cluster", "namespaces", "namespace-operations", "kazoo-namespace", "chaos-proxies"}
+             "own-cluster", "namespaces", "namespace-operations", "kazoo-namespace", "chaos-proxies",
+             "namespace-clusters"}
 # What `--long` adds.
 LONGER = {
     "kill9": ["--rounds", "100"],
@@ -140,6 +142,7 @@ LONGER = {
 KAZOO = ("zookeeper", "python3-kazoo")
 NEEDS = {
     "namespaces.py": ("python3-kazoo", "openssl"),
+    "namespace_clusters.py": ("python3-kazoo",),
     "namespace_operations.py": (*KAZOO, "prometheus", "chromium"),
     "kazoo_suite.py": ("python3-kazoo", "python3-pytest", "python3-mock", "python3-objgraph"),
     "secured.py": ("zookeeper", "python3-kazoo", "python3-pytest", "python3-mock", "python3-objgraph", "krb5-kdc",

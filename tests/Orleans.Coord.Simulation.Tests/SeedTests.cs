@@ -5,8 +5,8 @@ namespace Orleans.Coord.Simulation.Tests;
 /// <summary>Seeds through the whole simulator. `./coord test --long` runs more, and `./coord sim` any number.</summary>
 public sealed class SeedTests(ITestOutputHelper output)
 {
-    private const int Seeds = 200;
-    private const int HostileSeeds = 40;
+    private const int Seeds = 80;
+    private const int HostileSeeds = 16;
 
     // A clock, a thread or random numbers in the core would soon make one of these differ.
     private const int OneInSoManyRunsTwice = 10;

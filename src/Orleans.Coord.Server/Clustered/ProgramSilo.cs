@@ -423,6 +423,9 @@ internal sealed partial class ProgramSilo : OrleansHost
             // A dead client's connection ends after two minutes.
             .Configure<SocketConnectionOptions>(options =>
                 (options.KeepAliveIntervalSeconds, options.KeepAliveRetryCount) = (10, 3))
+            // None of our grains is placed by load, so each silo need not tell all others its load every second.
+            .Configure<DeploymentLoadPublisherOptions>(options =>
+                options.DeploymentLoadPublisherRefreshTime = TimeSpan.FromMinutes(1))
             .UseCoordMembershipTimings(homes)
             .AddCoordGrains(_replicas, homes));
         builder.UseOrleans(UseClustering);

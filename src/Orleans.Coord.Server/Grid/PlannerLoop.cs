@@ -118,12 +118,18 @@ internal sealed class PlannerLoop(
         (RootZnode, byte[])[] changes;
         try
         {
-            if (request.Path == GridZnodes.LocalRequest && !(status.Silos.All(static silo => silo.TrustsLocalUser)
-                && status.Silos.Length == silos.ActiveMembers.Count && TrustsLocalUser(settings)))
+            bool isLocal = request.Path == GridZnodes.LocalRequest;
+            if (isLocal && !(status.Silos.All(static silo => silo.TrustsLocalUser) && TrustsLocalUser(settings)))
             {
                 throw new GridRefusedException(
                     "Changing namespaces needs the same right as changing members. Pass the ensemble's key with "
                     + "--key FILE, or log in as the super user with --auth super:PASSWORD.");
+            }
+
+            if (isLocal && status.Silos.Length != silos.ActiveMembers.Count)
+            {
+                // A silo that is slow to report may have logins. The next round decides.
+                return;
             }
 
             Catalog next = await EditAsync(GridZnodes.Read<GridRequest>(request.Data), catalog, status, cancelled);

@@ -16,7 +16,7 @@ namespace Orleans.Coord.Server.Grid;
 /// <summary>
 /// A silo's part in the grid, for as long as it is active in its Orleans cluster. It follows the catalog: runs the
 /// members that belong here, listens on every namespace's port, and deletes the data of retired members. Without a
-/// catalog it only looks for one, twice a second.
+/// catalog it only looks for one, once a second.
 /// </summary>
 /// <param name="settings">Checked settings.</param>
 /// <param name="findRoot">This silo's member of the root group; null until it runs.</param>
@@ -26,7 +26,8 @@ internal sealed class GridSilo(
     CoordSettings settings, Func<ReplicaHost?> findRoot, IServiceProvider services, ILoggerFactory loggers)
     : IGridSilo, ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
-    private static readonly TimeSpan _period = TimeSpan.FromMilliseconds(500);
+    private const int PeriodMs = 500;
+
     private static readonly TimeSpan _rootStart = TimeSpan.FromSeconds(10);
 
     private readonly ILogger _logger = loggers.CreateLogger(GridLog.Category);
@@ -148,8 +149,15 @@ internal sealed class GridSilo(
         await Task.WhenAll(_spaces.Values.Select(static space => Task.Run(() => space.DisposeAsync().AsTask())));
     }
 
-    private async Task PauseAsync() =>
-        await Task.Delay(_period, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    // Both loops sleep until the same moment, so that an idle silo wakes once for them.
+    private async Task PauseAsync()
+    {
+        int periodMs = _hasReadCatalog && _spaces.IsEmpty ? 2 * PeriodMs : PeriodMs;
+        // A timer that fires a little early must not cause a second round.
+        const int LeastMs = 20;
+        await Task.Delay(LeastMs + periodMs - (int)((Environment.TickCount64 + LeastMs) % periodMs), _stop.Token)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
 
     private async Task RepeatAsync(Func<CancellationToken, Task> round)
     {

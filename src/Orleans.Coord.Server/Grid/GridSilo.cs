@@ -42,6 +42,8 @@ internal sealed class GridSilo(
     private Catalog? _sweptFor;
     private volatile bool _hasReadCatalog;
 
+    private NamespaceAdmin Admin => field ??= new(settings, _named);
+
     /// <summary>Lets an Orleans silo carry namespaces.</summary>
     public static void AddTo(
         IServiceCollection services, CoordSettings settings, Func<ReplicaHost?> findRoot, ILoggerFactory loggers)
@@ -133,9 +135,7 @@ internal sealed class GridSilo(
         {
             // Until it serves, it has the catalog of its last snapshot. That is safe, but would start former members.
             await Task.WhenAny(replica.Pump.Serving, Task.Delay(_rootStart, _stop.Token));
-            replica.NamespaceFigures = () => _named.Values
-                .SelectMany(static space => space.Members is [.., var newest] ? newest.Figures : [])
-                .OrderBy(static figure => figure.Key, StringComparer.Ordinal);
+            (replica.Namespaces, replica.NamespaceFigures) = (Admin, Admin.Figures);
             var root = new RootTree(replica, settings);
             var planner = new PlannerLoop(
                 settings, root, services.GetRequiredService<IGrainFactory>(),
@@ -145,6 +145,7 @@ internal sealed class GridSilo(
         }
 
         replica?.NamespaceFigures = static () => [];
+        replica?.Namespaces = null;
         await Task.WhenAll(_tending.Values).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await Task.WhenAll(_spaces.Values.Select(static space => Task.Run(() => space.DisposeAsync().AsTask())));
     }
@@ -213,6 +214,7 @@ internal sealed class GridSilo(
 
         _hasReadCatalog = true;
         Sweep(catalog);
+        Admin.Follow(catalog);
         await Task.WhenAll(ended);
     }
 

@@ -292,7 +292,7 @@ def test_refusals(cluster):
     assert "The name a is in use" in cluster.coord("namespace", "create", "a", code=1)
     assert "There is no namespace x" in cluster.coord("ls", "/", "--namespace", "x", code=1)
     assert "--yes" in cluster.coord("namespace", "delete", "a", code=2)
-    assert "Remove --namespace" in cluster.coord("member", "list", "--namespace", "a", code=2)
+    assert "Remove --namespace" in cluster.coord("drain", 2, "--namespace", "a", code=2)
     assert cluster.read("grid") == before
     client = zkwire.Client(cluster.silos[1].port)
     assert client.call(zkwire.delete("/zookeeper/config/grid")).error == NO_AUTH

@@ -21,7 +21,7 @@ public sealed class DependencyRuleTests
         ["Gateway"] = ["Primitives", "Jute", "Replication", "Diagnostics"],
         ["Tcp"] = ["Primitives", "Jute", "Replication"],
         ["Grains.Abstractions"] = ["Primitives"],
-        ["Grains"] = ["Primitives", "Jute", "Replication", "Grains.Abstractions", "Membership"],
+        ["Grains"] = ["Primitives", "Jute", "Consensus", "Tree", "Replication", "Grains.Abstractions", "Membership"],
         ["Client"] = ["Primitives", "Jute"],
         ["Server"] =
         [

@@ -56,7 +56,8 @@ public sealed class SavedStateTests : IDisposable
     }
 
     private void ImportEmptyTree() =>
-        ImportTarget.Write(_folder.FullName, [new ReplicaId(1)], new Tree.TreeImport().Finish(5));
+        ImportTarget.Write(
+            TargetFolder.ForSilo(_folder.FullName), [new ReplicaId(1)], new Tree.TreeImport().Finish(5));
 
     private string[] Contents() =>
     [

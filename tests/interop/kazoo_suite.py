@@ -202,12 +202,15 @@ def run_on_one(report, options, cluster, settings):
 def run_on_three(report, options, cluster, settings):
     """The tests that stop servers or change the members, or all tests on request."""
     extra = [*options.set, "Coord:ReadOnlyMode=true", "Coord:ReconfigEnabled=true"]
+    wants_all = options.ensemble or options.orleans
+    if wants_all:
+        # Sessions must outlive the restart of a silo, however long a busy machine takes for it. Some tests make a
+        # client of their own, so the server must lengthen them.
+        extra.append("Coord:MinSessionTimeoutMs=40000")
+    if options.orleans:
+        kazoo.testing.harness.KazooTestHarness.DEFAULT_CLIENT_TIMEOUT = 40
     start = servers.silos if options.orleans else servers.ensemble
     cluster[:] = [ManagedServer(server) for server in start(3, extra, **settings)]
-    wants_all = options.ensemble or options.orleans
-    if options.orleans:
-        # Sessions must outlive the restart of a silo, however long a busy machine takes for it.
-        kazoo.testing.harness.KazooTestHarness.DEFAULT_CLIENT_TIMEOUT = 40
     excluded = read_list("kazoo_excluded.txt") if wants_all else {}
     chosen = [] if wants_all else ["-k", "TestReadOnlyMode or TestReconfig or test_update_host_list"]
     try:

@@ -222,12 +222,8 @@ def test_strangers(group):
         stranger.sendall(greeting(1, silo.number, 7))
         assert _rest(stranger) == b""
     with socket.create_connection((servers.HOST, silo.peer_port), timeout=DEADLINE) as stranger:
+        # The opening of 339de3a0's cipher, which a group of this feature level refuses.
         stranger.sendall(b"OCPK" + struct.pack(">HH", 1, 40) + os.urandom(32))
-        answer = b""
-        while len(answer) < 72:
-            answer += stranger.recv(4096)
-        assert b"coord" not in answer
-        stranger.sendall(os.urandom(300))
         assert _rest(stranger) == b""
     _return_through_silent(group, silo)
 
@@ -274,7 +270,7 @@ def test_wrong_key(group):
     assert silo.mode() not in ("leader", "follower")
     silo.stop()
     silo.start("Coord:EnsembleKeyFile=")
-    group.wait(lambda: silo.says("it uses an ensemble key, but this member has none"), "it to be told")
+    group.wait(lambda: silo.says("Give all members the same ensemble key"), "it to be told")
     silo.stop()
     silo.start()
     group.serve()

@@ -540,7 +540,7 @@ def test_subtree(_):
 
 
 def test_large(_):
-    """1,000,000 znodes come in within 30 s, from files and as a check"""
+    """1,000,000 znodes come in from files"""
     folder = Path(tempfile.mkdtemp(prefix="interop-"))
     try:
         large_snapshot(folder)

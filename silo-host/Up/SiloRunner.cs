@@ -19,6 +19,7 @@ internal static class SiloRunner
     public static async Task<int> RunAsync(
         CoordSettings settings, IConfiguration configuration, CancellationToken cancelled)
     {
+        ProgramFiles.Hold();
         OtlpTarget? collector = OtlpTarget.Of(settings);
         using var loggers = new CalmLoggers(CreateLoggers(configuration, collector), TimeProvider.System);
         ILogger log = loggers.CreateLogger("Orleans.Coord.Silo");

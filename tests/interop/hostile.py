@@ -930,7 +930,14 @@ def test_many_cores():
             time.sleep(1)
             for client in clients:
                 client.abort()
-        suite.eventually(lambda: heap_mib() < 700, "the heap to shrink")
+        writer = zkwire.Client(server.port)
+
+        def has_shrunk():
+            # .NET collects only while something is allocated.
+            for _ in range(50):
+                writer.must(zkwire.put("/", bytes(1_000_000)))
+            return heap_mib() < 700
+        suite.eventually(has_shrunk, "the heap to shrink")
         return f"{heap_mib()} MiB"
 
 

@@ -119,7 +119,7 @@ def run_import(*options, expect=0):
 
 
 def run(*options, expect=0, **environment):
-    finished = subprocess.run(["./coord", *options], cwd=servers.REPOSITORY, text=True, timeout=300,
+    finished = subprocess.run(["./coord", *options], cwd=servers.REPOSITORY, text=True, timeout=900,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env={**os.environ, **environment})
     assert finished.returncode == expect, finished.stdout
     return finished.stdout

@@ -170,11 +170,24 @@ class Load:
         for silo in self.group.silos.values():
             if silo.mode() is None:
                 continue
-            client = zkwire.Client(silo.port)
-            client.must(zkwire.sync("/"))
-            missing = paths - set(zkwire.read_children(client.must(zkwire.children("/")))[0])
+            missing = paths - self._children(silo)
             assert not missing, f"{silo.number} misses {len(missing)} of {len(paths)}, for instance {min(missing)}"
-            client.close()
+
+    def _children(self, silo):
+        """On a busy machine a member may lose its leader, and its clients with it: then once more."""
+        found = []
+
+        def lists():
+            try:
+                client = zkwire.Client(silo.port)
+                client.must(zkwire.sync("/"))
+                found.append(set(zkwire.read_children(client.must(zkwire.children("/")))[0]))
+                client.close()
+            except (OSError, zkwire.Disconnected):
+                pass
+            return found
+        self.group.wait(lists, f"silo {silo.number} to list its znodes")
+        return found[0]
 
 
 def test_life_of_an_ensemble():

@@ -358,6 +358,8 @@ internal sealed partial class ProgramSilo : OrleansHost
                     _stop.Token);
             }
 
+            // On a busy machine, starting Orleans only to stop it again takes longer than a stop may.
+            _stop.Token.ThrowIfCancellationRequested();
             Task started = StartOrDiscardAsync(host, attempt.Token);
             if (await Task.WhenAny(started, dropped) == dropped)
             {

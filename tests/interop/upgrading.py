@@ -143,12 +143,17 @@ def exchange_all(kind):
         begin(group, old)
         with membership.Load(group):
             first, *others = followers_first(group)
-            exchange(group, first, new)
-            # The way back.
-            exchange(group, first, old)
-            for silo in (first, *others):
-                exchange(group, silo, new)
+            # The second step is the way back.
+            for silo, program in ((first, new), (first, old), (first, new), *((other, new) for other in others)):
+                # On a busy machine, a silo that is still joining Orleans' cluster may need too long for its stop.
+                group.wait(lambda: is_ready(silo), f"silo {silo.number} to be ready")
+                exchange(group, silo, program)
         return f"from {PREVIOUS}"
+
+
+def is_ready(silo):
+    """Whether a silo has said `ready` since its last start."""
+    return "\nready " in silo.log.read_text().rpartition("Silo[400]")[2]
 
 
 def test_members():

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Orleans.Coord.Migration;
 using Orleans.Coord.Migration.Export;
 using Orleans.Coord.Wal;
 

@@ -172,12 +172,15 @@ internal sealed class ClientSessionGrain(
             answer.Ignore();
         }
 
-        await foreach (Task<SessionSighting?> answer in Task.WhenEach(asked.Keys))
+        while (asked.Count > 0)
         {
+            Task<SessionSighting?> answer = await Task.WhenAny(asked.Keys);
             if (answer.IsCompletedSuccessfully && await answer is { } session && fits(session))
             {
                 return (session, asked[answer]);
             }
+
+            asked.Remove(answer);
         }
 
         return null;

@@ -12,7 +12,9 @@ namespace Orleans.Hosting;
 /// <summary>Makes an application's silos a cluster that needs no other service.</summary>
 public static class CoordClusterExtensions
 {
-    /// <inheritdoc cref="UseCoordCluster(ISiloBuilder, Action{CoordClusterOptions})"/>
+    /// <summary>
+    /// <see cref="UseCoordCluster(ISiloBuilder, Action{CoordClusterOptions})"/> with the options that every silo needs.
+    /// </summary>
     /// <param name="silo">The silo under construction.</param>
     /// <param name="members">See <see cref="CoordClusterOptions.Members"/>.</param>
     /// <param name="keyFile">See <see cref="CoordClusterOptions.KeyFile"/>.</param>
@@ -55,7 +57,9 @@ public static class CoordClusterExtensions
         return silo;
     }
 
-    /// <inheritdoc cref="UseCoordCluster(IClientBuilder, Action{CoordClusterOptions})"/>
+    /// <summary>
+    /// <see cref="UseCoordCluster(IClientBuilder, Action{CoordClusterOptions})"/> with the two options that it needs.
+    /// </summary>
     /// <param name="client">The Orleans client under construction.</param>
     /// <param name="members">See <see cref="CoordClusterOptions.Members"/>.</param>
     /// <param name="keyFile">See <see cref="CoordClusterOptions.KeyFile"/>.</param>

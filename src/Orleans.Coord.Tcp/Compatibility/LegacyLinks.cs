@@ -138,7 +138,7 @@ internal sealed class LegacyLinks(EnsembleKey key, Func<byte> featureLevel)
                 stream = await shakeHands(plain, timeout.Token);
             }
 
-            connection.Transport = new StreamPipe(PipeReader.Create(stream), PipeWriter.Create(stream));
+            connection.Transport = new StreamPipe(PipeReader.Create(stream), new Output(PipeWriter.Create(stream)));
             await next(connection);
         }
         catch (InvalidDataException e)
@@ -160,6 +160,26 @@ internal sealed class LegacyLinks(EnsembleKey key, Func<byte> featureLevel)
     }
 
     private sealed record StreamPipe(PipeReader Input, PipeWriter Output) : IDuplexPipe;
+
+    // After a failed write, Orleans completes the output, and only then closes the connection. A plain writer would try
+    // its bytes again and throw. The connection would stay in use, and swallow every call.
+    private sealed class Output(PipeWriter inner) : PipeWriter
+    {
+        public override Memory<byte> GetMemory(int sizeHint = 0) => inner.GetMemory(sizeHint);
+
+        public override Span<byte> GetSpan(int sizeHint = 0) => inner.GetSpan(sizeHint);
+
+        public override void Advance(int bytes) => inner.Advance(bytes);
+
+        public override ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken = default) =>
+            inner.FlushAsync(cancellationToken);
+
+        public override void CancelPendingFlush() => inner.CancelPendingFlush();
+
+        // Given an exception, the writer drops what it has not sent.
+        public override void Complete(Exception? exception = null) =>
+            inner.Complete(exception ?? new ConnectionAbortedException());
+    }
 
     // The pipe belongs to Orleans, so this stream does not close it.
     private sealed class PipeStream(IDuplexPipe pipe) : AsyncStream

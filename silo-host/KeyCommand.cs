@@ -56,8 +56,8 @@ internal static class KeyCommand
         }
 
         Console.WriteLine(
-            $"coord: {file} contains a new key. Copy it to all members, and start each with --set "
-            + $"Coord:EnsembleKeyFile={file}. Keep it secret: anybody who has it can pose as a member.");
+            $"coord: {file} contains a new key. Copy it to all members, and start each with --key {file} "
+            + "(Coord:EnsembleKeyFile). Keep it secret: anybody who has it can pose as a member.");
         return 0;
     }
 }

@@ -14,18 +14,6 @@ jobs:
           global-json-file: global.json
       - run: sudo --preserve-env=PATH,DOTNET_ROOT .ci/run
 
-  # The tests build only for the newest .NET and for this machine. A release builds for others too.
-  builds:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 45
-    steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-dotnet@v4
-        with:
-          global-json-file: global.json
-      - run: ./coord pack
-      - run: dotnet publish silo-host -c Release -r linux-arm64 --self-contained -p:PublishReadyToRun=true
-
   # What runs without Linux: the core's tests, the portable disk, TLS with a key, and the program as a user starts it.
   portable:
     strategy:

@@ -186,10 +186,11 @@ internal sealed class FakeConnection(Socket socket) : IDisposable
     /// <summary>Answers pings with blocking calls, on the caller's own thread.</summary>
     public void AnswerPingsSynchronously(int count)
     {
-        socket.ReceiveTimeout = (int)Eventually.Patience.TotalMilliseconds;
         byte[] ping = new byte[12];
         for (int i = 0; i < count; i++)
         {
+            // A read that has to wait may need the thread pool, because this socket has been used asynchronously.
+            Assert.True(socket.Poll(Eventually.Patience, SelectMode.SelectRead));
             _stream.ReadExactly(ping);
             var frame = new JuteWriter();
             frame.WriteInt(16);

@@ -1,5 +1,8 @@
 using System.Net;
+using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Cryptography.X509Certificates;
+using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Client.Tests;
@@ -60,19 +63,49 @@ public sealed class StarvationTests
             });
 
             // The search for extensions, which finds none, and a ping.
-            foreach (CoordErrorCode code in (CoordErrorCode[])[CoordErrorCode.NoNode, CoordErrorCode.Ok])
-            {
-                int xid = new JuteReader(ReadFrame(second)).ReadInt();
-                WriteFrame(second, writer =>
-                {
-                    writer.WriteInt(xid);
-                    writer.WriteLong(1);
-                    writer.WriteInt((int)code);
-                });
-            }
+            Reply(second, CoordErrorCode.NoNode);
+            Reply(second, CoordErrorCode.Ok);
 
             Assert.True(SpinWait.SpinUntil(() => client.State != SessionState.Disconnected, Eventually.Patience));
             Assert.Equal(SessionState.Connected, client.State);
+        });
+    }
+
+    // An answer that arrives just as the client begins to wait for it must wake the client too. Few answers hit that
+    // moment, so the test asks many times.
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_starved_thread_pool_hides_no_answer_from_a_client_that_connects(bool tls)
+    {
+        const int Questions = 20_000;
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        using X509Certificate2 certificate = TlsTests.NewCertificate("coord.test");
+        var options = new CoordClientOptions
+        {
+            ConnectionString = $"127.0.0.1:{((IPEndPoint)listener.LocalEndpoint).Port}",
+            AttemptTimeout = Eventually.Patience,
+        };
+        if (tls)
+        {
+            options.Tls = new()
+            {
+                RemoteCertificateValidationCallback = (_, shown, _, _) =>
+                    shown!.GetCertHashString() == certificate.GetCertHashString(),
+            };
+        }
+
+        OwnThread.RunAfter(Task.CompletedTask, () => Answer(listener, tls ? certificate : null));
+        WhileStarved(() =>
+        {
+            var dialer = new Dialer(options, NullLogger.Instance);
+            using var attempt = new Attempt(options, CancellationToken.None);
+            using Socket socket = dialer.Open(dialer.Next(), attempt);
+            for (int xid = 1; xid <= Questions; xid++)
+            {
+                Assert.Equal(CoordErrorCode.Ok, Handshake.Ask<CloseOperation, Nothing>(socket, xid, default).Code);
+            }
         });
     }
 
@@ -105,7 +138,43 @@ public sealed class StarvationTests
         Assert.True(client.SessionLost.IsCancellationRequested);
     }
 
-    private static byte[] ReadFrame(NetworkStream stream)
+    // Makes only blocking calls on a socket that has seen no others, so it needs no thread of the pool.
+    private static void Answer(TcpListener listener, X509Certificate2? certificate)
+    {
+        using var plain = new NetworkStream(listener.AcceptSocket(), ownsSocket: true);
+        plain.Socket.NoDelay = true;
+        using var secure = new SslStream(plain);
+        if (certificate is not null)
+        {
+            secure.AuthenticateAsServer(certificate);
+        }
+
+        Stream stream = certificate is null ? plain : secure;
+        try
+        {
+            while (true)
+            {
+                Reply(stream, CoordErrorCode.Ok);
+            }
+        }
+        catch (IOException)
+        {
+            // The client has hung up.
+        }
+    }
+
+    private static void Reply(Stream stream, CoordErrorCode code)
+    {
+        int xid = new JuteReader(ReadFrame(stream)).ReadInt();
+        WriteFrame(stream, writer =>
+        {
+            writer.WriteInt(xid);
+            writer.WriteLong(1);
+            writer.WriteInt((int)code);
+        });
+    }
+
+    private static byte[] ReadFrame(Stream stream)
     {
         byte[] head = new byte[sizeof(int)];
         stream.ReadExactly(head);
@@ -114,13 +183,15 @@ public sealed class StarvationTests
         return body;
     }
 
-    private static void WriteFrame(NetworkStream stream, Action<JuteWriter> body)
+    private static void WriteFrame(Stream stream, Action<JuteWriter> body)
     {
         var writer = new JuteWriter();
         writer.WriteInt(0);
         body(writer);
         writer.PatchInt(0, writer.Length - sizeof(int));
-        stream.Write(writer.Written);
+        // In two pieces, so that the second may arrive while the reader begins to wait for it.
+        stream.Write(writer.Written[..sizeof(int)]);
+        stream.Write(writer.Written[sizeof(int)..]);
     }
 
     /// <summary>Runs something on this thread while the pool has none left.</summary>

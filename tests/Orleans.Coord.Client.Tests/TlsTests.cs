@@ -63,7 +63,7 @@ public sealed class TlsTests
         Assert.Equal(SessionState.Connecting, client.State);
     }
 
-    private static X509Certificate2 NewCertificate(string name)
+    internal static X509Certificate2 NewCertificate(string name)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest($"CN={name}", key, HashAlgorithmName.SHA256);

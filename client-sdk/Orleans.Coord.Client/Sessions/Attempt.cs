@@ -30,7 +30,7 @@ internal sealed class Attempt(CoordClientOptions options, CancellationToken stop
     public T Await<T>(Task<T> task) =>
         Task.WaitAny([task], LeftMs, Token) < 0 ? throw new TimeoutException() : task.GetAwaiter().GetResult();
 
-    /// <summary>Opens a TCP connection.</summary>
+    /// <summary>Opens a TCP connection. Read and write it through a <see cref="BlockingStream"/>.</summary>
     public Socket Connect(IPAddress address, int port)
     {
         // A blocking connect has no time limit.
@@ -50,7 +50,6 @@ internal sealed class Attempt(CoordClientOptions options, CancellationToken stop
                 AwaitConnection(socket);
             }
 
-            socket.Blocking = true;
             return socket;
         }
         catch

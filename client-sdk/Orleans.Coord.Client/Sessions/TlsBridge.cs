@@ -19,7 +19,7 @@ internal static class TlsBridge
     /// <exception cref="System.Security.Authentication.AuthenticationException">One side refused the other.</exception>
     public static Socket Open(Socket server, string host, SslClientAuthenticationOptions options)
     {
-        var secure = new SslStream(new NetworkStream(server, ownsSocket: true));
+        var secure = new SslStream(new BlockingStream(server, ownsSocket: true));
         try
         {
             secure.AuthenticateAsClient(For(host, options));
@@ -93,7 +93,8 @@ internal static class TlsBridge
                 to.Write(buffer, 0, read);
             }
         }
-        catch (Exception e) when (e is IOException or ObjectDisposedException or InvalidOperationException)
+        catch (Exception e) when (e is IOException or SocketException or ObjectDisposedException
+            or InvalidOperationException)
         {
             // The connection is gone. Its owner's socket reports it.
         }

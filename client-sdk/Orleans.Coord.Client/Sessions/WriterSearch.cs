@@ -47,7 +47,7 @@ internal sealed class WriterSearch(CoordClientOptions options, Dialer dialer)
     // With ZooKeeper's word `isro`. The server closes the connection after its answer.
     private static bool TakesWrites(Socket socket)
     {
-        using var stream = new NetworkStream(socket, ownsSocket: false);
+        using var stream = new BlockingStream(socket);
         stream.Write("isro"u8);
         byte[] answer = new byte[2];
         stream.ReadExactly(answer);

@@ -38,7 +38,7 @@ internal static class Handshake
         writer.PatchInt(0, writer.Length - sizeof(int));
 
         long askedAt = HeartbeatThread.NowMs;
-        using var stream = new NetworkStream(socket, ownsSocket: false);
+        using var stream = new BlockingStream(socket);
         stream.Write(writer.Written);
         return Parse(ReadFrame(stream), askedAt);
     }
@@ -53,7 +53,7 @@ internal static class Handshake
         writer.WriteInt((int)operation.Code);
         operation.Write(writer, watch: false);
         writer.PatchInt(0, writer.Length - sizeof(int));
-        using var stream = new NetworkStream(socket, ownsSocket: false);
+        using var stream = new BlockingStream(socket);
         stream.Write(writer.Written);
         while (true)
         {
@@ -78,7 +78,7 @@ internal static class Handshake
         return reader.Failed ? throw new IOException("The server's answer is not valid") : answered == xid;
     }
 
-    private static byte[] ReadFrame(NetworkStream stream)
+    private static byte[] ReadFrame(BlockingStream stream)
     {
         byte[] head = new byte[sizeof(int)];
         stream.ReadExactly(head);

@@ -85,6 +85,33 @@ public sealed class FeatureLevelTests
         Assert.Throws<SnapshotFormatException>(() => CoordStateMachine.Restore([chunk]));
     }
 
+    [Theory]
+    [InlineData(15, 1_800_000_000_000)]
+    [InlineData(16, 0)]
+    [InlineData(127, -5)]
+    public void A_level_beyond_four_bits_keeps_the_command_and_is_refused_by_older_releases(byte level, long time)
+    {
+        byte[] narrow = Body.Of(w => CommandCodec.WriteExpireSession(w, time, 99, 1));
+        CommandCodec.SetLevel(narrow, FeatureLevels.MultiStat);
+        byte[] wide = [.. narrow];
+        CommandCodec.SetLevel(wide, level);
+        _ = Command.TryRead(wide, out Command read);
+        Assert.Equal((level, time, CommandKind.ExpireSession, 99), (read.Level, read.Time, read.Kind, read.SessionId));
+        // What 0.2.0 takes for the level.
+        Assert.Equal(15, wide[0] >> 4);
+
+        byte[] stamped = Body.Of(w =>
+        {
+            w.WriteRaw(wide);
+            CommandCodec.Stamp(w, time + 1);
+        });
+        _ = Command.TryRead(stamped, out read);
+        Assert.Equal((level, time + 1), (read.Level, read.Time));
+
+        CommandCodec.SetLevel(wide, FeatureLevels.MultiStat);
+        Assert.Equal(narrow, wide);
+    }
+
     [Fact]
     public void The_exception_can_be_made_in_the_usual_ways()
     {

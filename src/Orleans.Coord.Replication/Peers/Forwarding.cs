@@ -72,11 +72,12 @@ internal sealed class Forwarding(ReplicaOptions options, CurrentTree tree, Repli
     public void Clear() => _forward.Clear();
 
     // A command is written with the newest feature level that this member knows. During an upgrade the leader may be
-    // older, and would close the link. It knows the group's level, and sets the entry's level itself anyway.
+    // older, and would close the link. It knows the group's level, and sets the entry's level itself anyway. So this
+    // names a level that fits into the first byte.
     private byte FirstByte(ReadOnlySpan<byte> command)
     {
         Span<byte> first = [command[0]];
-        CommandCodec.SetLevel(first, tree.Machine.FeatureLevel);
+        CommandCodec.SetLevel(first, Math.Min(tree.Machine.FeatureLevel, FeatureLevels.MultiStat));
         return first[0];
     }
 

@@ -57,10 +57,13 @@ public readonly ref struct Command
 
     /// <summary>
     /// The feature level of a payload that holds a command of any version. It is the upper half of the first byte. Logs
-    /// from before feature levels have 0 there, which means <see cref="FeatureLevels.Extensions"/>.
+    /// from before feature levels have 0 there, which means <see cref="FeatureLevels.Extensions"/>. With 15 there, the
+    /// level is the first byte of the time.
     /// </summary>
     public static byte LevelOf(ReadOnlySpan<byte> payload) =>
-        payload.IsEmpty || payload[0] >> 4 == 0 ? FeatureLevels.Extensions : (byte)(payload[0] >> 4);
+        payload.IsEmpty || payload[0] >> 4 == 0 ? FeatureLevels.Extensions
+        : CommandCodec.HasWideLevel(payload) ? Math.Max(CommandCodec.FirstWideLevel, payload[CommandCodec.TimeOffset])
+        : (byte)(payload[0] >> 4);
 
     /// <summary>Whether a command of this version has <see cref="CommandOptions.Heavy"/>.</summary>
     public static bool IsHeavy(ReadOnlySpan<byte> payload) => ((CommandOptions)payload[1] & CommandOptions.Heavy) != 0;
@@ -72,7 +75,7 @@ public readonly ref struct Command
         byte level = LevelOf(payload);
         var kind = (CommandKind)(reader.ReadByte() & 0xF);
         var options = (CommandOptions)reader.ReadByte();
-        long time = reader.ReadLong();
+        long time = CommandCodec.HasWideLevel(payload) ? (reader.ReadLong() << 8) >> 8 : reader.ReadLong();
         long session = reader.ReadLong();
         command = kind switch
         {

@@ -8,10 +8,17 @@ namespace Orleans.Coord.Tree;
 /// </summary>
 public static class CommandCodec
 {
-    private const int OptionsOffset = 1;
+    /// <summary>
+    /// The first byte has four bits for the feature level. From this level on they are all set, and the level takes the
+    /// highest byte of the time, which no date needs. So the header keeps its size, and a release that knows only the
+    /// four bits reads level 15, which it refuses by name.
+    /// </summary>
+    internal const byte FirstWideLevel = 15;
 
-    // After kind and options.
-    private const int TimeOffset = 2;
+    /// <summary>Where the time begins, after kind and options.</summary>
+    internal const int TimeOffset = 2;
+
+    private const int OptionsOffset = 1;
 
     /// <summary>Appends a client's request, or an internal one (session, generation and position 0).</summary>
     /// <param name="output">Where to append.</param>
@@ -104,7 +111,8 @@ public static class CommandCodec
     /// </summary>
     /// <param name="command">One command, from its first byte.</param>
     /// <param name="time">The leader's clock, in milliseconds since 1970.</param>
-    public static void Stamp(JuteWriter command, long time) => command.PatchLong(TimeOffset, time);
+    public static void Stamp(JuteWriter command, long time) =>
+        command.PatchLong(TimeOffset, TimeField(time, Command.LevelOf(command.Written)));
 
     /// <summary>Replaces the options of a command.</summary>
     /// <param name="command">One command, from its first byte.</param>
@@ -115,16 +123,36 @@ public static class CommandCodec
     /// <summary>Replaces the feature level of a command.</summary>
     /// <param name="command">One command, from its first byte.</param>
     /// <param name="level">The level at which all replicas are to apply it.</param>
-    public static void SetLevel(Span<byte> command, byte level) => command[0] = First((CommandKind)command[0], level);
+    public static void SetLevel(Span<byte> command, byte level)
+    {
+        if (level >= FirstWideLevel)
+        {
+            command[TimeOffset] = level;
+        }
+        else if (HasWideLevel(command))
+        {
+            // The time gets its sign back.
+            command[TimeOffset] = (byte)((sbyte)command[TimeOffset + 1] >> 7);
+        }
 
-    private static byte First(CommandKind kind, byte level) => (byte)(((byte)kind & 0xF) | (level << 4));
+        command[0] = First((CommandKind)command[0], level);
+    }
+
+    internal static bool HasWideLevel(ReadOnlySpan<byte> command) =>
+        command.Length > TimeOffset + 1 && command[0] >> 4 == FirstWideLevel;
+
+    private static byte First(CommandKind kind, byte level) =>
+        (byte)(((byte)kind & 0xF) | (Math.Min(level, FirstWideLevel) << 4));
+
+    private static long TimeField(long time, byte level) =>
+        level < FirstWideLevel ? time : ((long)level << 56) | (time & 0x00FF_FFFF_FFFF_FFFF);
 
     private static void WriteHeader(
         JuteWriter output, CommandKind kind, CommandOptions options, long time, long sessionId)
     {
         output.WriteByte(First(kind, FeatureLevels.Latest));
         output.WriteByte((byte)options);
-        output.WriteLong(time);
+        output.WriteLong(TimeField(time, FeatureLevels.Latest));
         output.WriteLong(sessionId);
     }
 }

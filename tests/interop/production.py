@@ -86,12 +86,11 @@ def journal(machine):
     return machine.run("journalctl", "--unit=coord", "--output=cat", "--no-pager")
 
 
-def settings(number, machine, members, **more):
+def settings(machine, members, **more):
     """The settings of docs/DEPLOYMENT.md for one machine."""
     page = (servers.REPOSITORY / "docs/DEPLOYMENT.md").read_text()
     told = json.loads(re.search("```json\n(.*?)```", page, re.DOTALL)[1].replace("a.example", machine.name))
-    told["Coord"].update(ReplicaId=number, Members=",".join(
-        f"{each}={member.name}:2888;{member.name}:2181" for each, member in members.items()), **more)
+    told["Coord"].update(Cluster=",".join(f"{number}={member.name}" for number, member in members.items()), **more)
     told["Coord"]["Backup"] = {"To": BACKUP, "IntervalMs": 500}
     machine.write(SETTINGS, json.dumps(told))
 
@@ -111,14 +110,14 @@ def test_begin(site):
     site.issue("certs", [machine.name for machine in site.group])
     site.issue("certs", ["--client", "app", "admin"])
     site.members = dict(enumerate(site.group, 1))
-    for number, machine in site.members.items():
+    for machine in site.group:
         site.trust(machine)
-        settings(number, machine, site.members)
+        settings(machine, site.members)
     start(site.group)
     site.serve(site.group)
     for machine in site.group:
         ports = set(re.findall(r":(\d+)\s", machine.run("ss", "-Htln")))
-        assert ports == {"2181", "2888", "8080"}, ports
+        assert ports == {"2181", "2888", "8080", "11111", "30000"}, ports
         said = site.desk.run("coord", "ls", "/", "--servers", f"{machine.name}:2181", "--timeout", "3s", codes=(3,))
         assert "without TLS" in journal(machine), said
     machine = site.group[0]
@@ -181,7 +180,7 @@ def test_restore(site):
     for number, machine in enumerate(group, 1):
         site.trust(machine)
         machine.run("cp", "-r", f"/srv/shared/new/{number}/.", DATA)
-        settings(number, machine, dict(enumerate(group, 1)))
+        settings(machine, dict(enumerate(group, 1)))
     start(group)
     site.serve(group)
     assert site.coord(group, "get", "/config/db", "--raw") == "right", said
@@ -209,7 +208,7 @@ def test_majority_lost(site):
     assert "nothing was written" in said, said
     survivor.run(*words, "--yes")
     survivor.shell(f"mv {DATA} {DATA}.old && mv {DATA}.new {DATA}")
-    settings(3, survivor, {3: survivor})
+    settings(survivor, {3: survivor})
     start([survivor])
     members = {3: survivor}
     for number, name in ((4, "g.example"), (5, "h.example")):
@@ -217,10 +216,9 @@ def test_majority_lost(site):
         members[number] = machine
         site.issue("certs", [name])
         site.trust(machine)
-        settings(number, machine, members, Join=True)
-        # It serves once it is a member.
-        machine.run("systemctl", "enable", "--now", "--no-block", "coord")
-        site.coord([survivor], "member", "add", f"{number}={name}:2888", "--clients", f"{name}:2181", who="admin")
+        settings(machine, {3: survivor}, Join=True, MemberAddress=name)
+        start([machine])
+        site.coord([survivor], "member", "promote", str(number), who="admin")
     group = list(members.values())
     site.serve(group)
     assert len(site.coord(group, "ls", "/app").split()) >= count

@@ -96,8 +96,9 @@ public static partial class CoordLimits
     public const int MaxGrains = 20_000;
 
     /// <summary>
-    /// New sessions of one address in one period, after a flood of connects on a nearly full disk. As many sessions may
-    /// return, once each. A period serves 100 addresses. It begins at a second and grows until a snapshot fits.
+    /// New sessions, and again reconnects, that one address gets in one period once a flood of connects has begun to
+    /// fill a nearly full disk. At most 100 addresses are served in a period. The period is one second at first, and
+    /// doubles as connects take more of the disk, until there is space for a snapshot.
     /// </summary>
     [Limit(LimitTopic.Disk, "", "The connection is closed, and the client tries again")]
     public const int MaxFullDiskConnects = 8;

@@ -1,55 +1,43 @@
-using System.Net.Sockets;
 using Orleans.Coord.Grains;
-using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Client.Grains;
 
 /// <summary>
-/// One connection of a session. What the client writes to its socket goes to a session grain in numbered batches, and
+/// One connection of a session. What the client sends goes to a session grain in numbered batches, and
 /// the grain's numbered outputs come back. After a break it continues from the last number. If the grain is gone, it
-/// closes the socket, and the client resumes its session through another grain.
+/// ends the transport, and the client resumes its session through another grain.
 /// </summary>
 internal sealed class GrainConnection : IDisposable
 {
-    private const int BatchBytes = 64 * 1024;
     private const int Attempts = 3;
 
     private static readonly TimeSpan _retryDelay = TimeSpan.FromMilliseconds(100);
 
-    private readonly Socket _socket;
+    private readonly MemoryTransport _client = new();
     private readonly ISessionGrain _grain;
     private readonly CancellationTokenSource _over = new();
-    private byte[] _buffer = new byte[BatchBytes];
-    private int _filled;
     private long _received;
     private int _unconfirmed;
 
-    private GrainConnection(Socket socket, ISessionGrain grain)
-    {
-        _socket = socket;
-        _grain = grain;
-    }
+    private GrainConnection(ISessionGrain grain) => _grain = grain;
 
     /// <summary>Copies a client's options, so that the client connects through grains.</summary>
     public static CoordClientOptions Through(IGrainFactory grains, CoordClientOptions options)
     {
         CoordClientOptions own = options.Clone();
-        own.ConnectCallback = cancellationToken => OpenAsync(grains, cancellationToken);
-        own.NamespaceCallback = (name, cancellationToken) => OpenAsync(grains, name, cancellationToken);
+        own.GrainCallback = async (name, cancellationToken) => Open(string.IsNullOrEmpty(name)
+            ? grains.GetGrain<ISessionGrain>(Guid.NewGuid())
+            : await FindAsync(grains, name, cancellationToken).ConfigureAwait(false));
         return own;
     }
 
-    /// <summary>Opens a connection. The returned socket carries ZooKeeper's protocol.</summary>
-    public static ValueTask<Socket> OpenAsync(IGrainFactory grains, CancellationToken cancellationToken) =>
-        OpenAsync(grains.GetGrain<ISessionGrain>(Guid.NewGuid()), cancellationToken);
-
     public void Dispose()
     {
-        _socket.Dispose();
+        _client.Dispose();
         _over.Dispose();
     }
 
-    private static async ValueTask<Socket> OpenAsync(
+    private static async Task<ISessionGrain> FindAsync(
         IGrainFactory grains, string name, CancellationToken cancellationToken)
     {
 #pragma warning disable CA2263 // The generic method takes an extension only for interfaces whose keys all have one.
@@ -68,16 +56,15 @@ internal sealed class GrainConnection : IDisposable
             throw;
         }
 
-        return await OpenAsync(grain, cancellationToken).ConfigureAwait(false);
+        return grain;
     }
 
-    private static async ValueTask<Socket> OpenAsync(ISessionGrain grain, CancellationToken cancellationToken)
+    private static MemoryTransport Open(ISessionGrain grain)
     {
-        (Socket own, Socket client) = await SocketPair.CreateAsync(cancellationToken).ConfigureAwait(false);
-        var connection = new GrainConnection(own, grain);
+        var connection = new GrainConnection(grain);
         // Not on the caller's thread, which may be in a grain's turn.
         _ = Task.Run(connection.RunAsync, CancellationToken.None);
-        return client;
+        return connection._client;
     }
 
     private async Task RunAsync()
@@ -103,42 +90,20 @@ internal sealed class GrainConnection : IDisposable
         catch (Exception)
 #pragma warning restore CA1031
         {
-            // The client's socket reports it.
+            // The client finds its transport closed.
         }
 
         await _over.CancelAsync().ConfigureAwait(false);
-        _socket.Dispose();
+        _client.Dispose();
         await receiving.ConfigureAwait(false);
         await LetGoAsync().ConfigureAwait(false);
     }
 
-    // Reads at least one whole frame. Returns null when the client has closed its socket.
+    // Returns null when the client has closed its end.
     private async ValueTask<byte[]?> ReadFramesAsync()
     {
-        while (true)
-        {
-            FrameScan scan = FrameDecoder.Scan(_buffer.AsSpan(0, _filled), 0, int.MaxValue);
-            if (scan.Frames > 0)
-            {
-                byte[] frames = _buffer[..scan.Bytes];
-                _buffer.AsSpan(scan.Bytes, _filled - scan.Bytes).CopyTo(_buffer);
-                _filled -= scan.Bytes;
-                return frames;
-            }
-
-            if (_filled == _buffer.Length)
-            {
-                Array.Resize(ref _buffer, 2 * _buffer.Length);
-            }
-
-            int count = await _socket.ReceiveAsync(_buffer.AsMemory(_filled), SocketFlags.None).ConfigureAwait(false);
-            if (count == 0)
-            {
-                return null;
-            }
-
-            _filled += count;
-        }
+        await _client.Outgoing.WaitAsync().ConfigureAwait(false);
+        return _client.Outgoing.TakeAll();
     }
 
     private async Task SendAsync(long number, byte[] frames)
@@ -157,7 +122,7 @@ internal sealed class GrainConnection : IDisposable
         }
     }
 
-    // Closes the socket at the end. Never throws.
+    // Closes the transport at the end. Never throws.
     private async Task ReceiveAsync()
     {
         for (int failures = 0; failures < Attempts && !_over.IsCancellationRequested; failures++)
@@ -173,8 +138,7 @@ internal sealed class GrainConnection : IDisposable
 
                 break;
             }
-            catch (Exception e) when (e is ReplicaRefusedException or SocketException or ObjectDisposedException
-                or OperationCanceledException)
+            catch (Exception e) when (e is ReplicaRefusedException or OperationCanceledException)
             {
                 break;
             }
@@ -186,7 +150,7 @@ internal sealed class GrainConnection : IDisposable
             }
         }
 
-        _socket.Dispose();
+        _client.Dispose();
     }
 
     private async ValueTask TakeAsync(SessionOutput output)
@@ -198,12 +162,7 @@ internal sealed class GrainConnection : IDisposable
         }
 
         Invariant.Check(output.Number == _received + 1);
-        ReadOnlyMemory<byte> rest = output.Frames;
-        while (!rest.IsEmpty)
-        {
-            rest = rest[await _socket.SendAsync(rest, SocketFlags.None).ConfigureAwait(false)..];
-        }
-
+        await _client.Incoming.Add(output.Frames).ConfigureAwait(false);
         Volatile.Write(ref _received, output.Number);
         _unconfirmed += output.Frames.Length;
         if (_unconfirmed >= SessionOutput.ConfirmBytes)

@@ -88,7 +88,7 @@ internal static class Telemetry
         {
             var tags = new TagList { { SystemTag, System }, { MethodTag, _method } };
             // The server that answered, or the last one tried.
-            if (_session is { Server: { } server, Options.ConnectCallback: null })
+            if (_session is { Server: { } server, Options.HasCallback: false })
             {
                 tags.Add(AddressTag, server.Host);
                 tags.Add(PortTag, server.Port);

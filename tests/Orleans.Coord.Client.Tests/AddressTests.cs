@@ -58,7 +58,7 @@ public sealed class AddressTests : IDisposable
     private IPAddress Reach(Dialer dialer)
     {
         using var attempt = new Attempt(_options, CancellationToken.None);
-        using Socket socket = dialer.Open(dialer.Next(), attempt);
-        return ((IPEndPoint)socket.RemoteEndPoint!).Address;
+        using var transport = (SocketTransport)dialer.Open(dialer.Next(), attempt);
+        return ((IPEndPoint)transport.Socket.RemoteEndPoint!).Address;
     }
 }

@@ -101,10 +101,10 @@ public sealed class StarvationTests
         {
             var dialer = new Dialer(options, NullLogger.Instance);
             using var attempt = new Attempt(options, CancellationToken.None);
-            using Socket socket = dialer.Open(dialer.Next(), attempt);
+            using Transport transport = dialer.Open(dialer.Next(), attempt);
             for (int xid = 1; xid <= Questions; xid++)
             {
-                Assert.Equal(CoordErrorCode.Ok, Handshake.Ask<CloseOperation, Nothing>(socket, xid, default).Code);
+                Assert.Equal(CoordErrorCode.Ok, Handshake.Ask<CloseOperation, Nothing>(transport, xid, default).Code);
             }
         });
     }

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
@@ -134,8 +135,14 @@ public sealed class CoordClientOptions
     /// <summary>The connection string without its namespace, or the default if there is none.</summary>
     internal string Servers => Split(ConnectionString).Servers ?? "localhost:2181";
 
-    /// <summary>Does for a namespace what <see cref="ConnectCallback"/> does for the default tree.</summary>
-    internal Func<string, CancellationToken, ValueTask<Socket>>? NamespaceCallback { get; set; }
+    /// <summary>Connects through grains, to a namespace or, without a name, to the default tree.</summary>
+    internal Func<string?, CancellationToken, Task<Transport>>? GrainCallback { get; set; }
+
+    /// <summary>Connects to a server if it runs in this process. Otherwise it returns null.</summary>
+    internal Func<DnsEndPoint, Transport?>? OwnServerCallback { get; set; }
+
+    /// <summary>Whether a callback chooses the server, so that the client does not know which one it has.</summary>
+    internal bool HasCallback => ConnectCallback is not null || GrainCallback is not null;
 
     /// <summary>
     /// Copies the options. Later changes to one copy do not affect the other, except changes to the TLS options.
@@ -167,7 +174,7 @@ public sealed class CoordClientOptions
         ArgumentOutOfRangeException.ThrowIfLessThan(WatchBufferCapacity, 1, nameof(WatchBufferCapacity));
         ArgumentNullException.ThrowIfNull(DefaultAcl);
         ArgumentNullException.ThrowIfNull(TimeProvider);
-        if (!string.IsNullOrEmpty(Namespace) && ConnectCallback is not null && NamespaceCallback is null)
+        if (!string.IsNullOrEmpty(Namespace) && ConnectCallback is not null && GrainCallback is null)
         {
             throw new ArgumentException(
                 "A namespace has a port of its own, so a client with a connect callback cannot choose one.",

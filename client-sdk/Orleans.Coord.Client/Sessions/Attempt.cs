@@ -59,16 +59,16 @@ internal sealed class Attempt(CoordClientOptions options, CancellationToken stop
         }
     }
 
-    /// <summary>Limits the blocking calls on the socket, in place of those on an earlier one.</summary>
-    public Socket Limit(Socket socket)
+    /// <summary>Limits the blocking calls on the transport, in place of those on an earlier one.</summary>
+    public Transport Limit(Transport transport)
     {
         _closing.Dispose();
-        _closing = Token.UnsafeRegister(static open => ((Socket)open!).Dispose(), socket);
-        socket.ReceiveTimeout = socket.SendTimeout = LeftMs;
-        return socket;
+        _closing = Token.UnsafeRegister(static open => ((Transport)open!).Dispose(), transport);
+        transport.Limit(LeftMs);
+        return transport;
     }
 
-    /// <summary>Ends the limits. From here on the socket stays open.</summary>
+    /// <summary>Ends the limits. From here on the transport stays open.</summary>
     public void Dispose()
     {
         _closing.Dispose();

@@ -23,7 +23,7 @@ internal sealed partial class Connection
         {
             while (!_dead)
             {
-                await _socket.ReceiveAsync(Memory<byte>.Empty, SocketFlags.None).ConfigureAwait(false);
+                await _transport.WaitAsync().ConfigureAwait(false);
                 Drain();
             }
         }
@@ -33,7 +33,7 @@ internal sealed partial class Connection
         }
     }
 
-    /// <summary>Reads everything that the socket has. Does not wait.</summary>
+    /// <summary>Reads everything that has arrived. Does not wait.</summary>
     public void Drain()
     {
         lock (_readGate)
@@ -65,15 +65,10 @@ internal sealed partial class Connection
     {
         _in ??= ArrayPool<byte>.Shared.Rent(ReadBytes);
         Span<byte> free = _in.AsSpan(_filled);
-        int count = _socket.Receive(free, SocketFlags.None, out SocketError error);
-        if (error == SocketError.WouldBlock)
+        int count = _transport.Receive(free);
+        if (count == Transport.Closed)
         {
-            return false;
-        }
-
-        if (error != SocketError.Success || count == 0)
-        {
-            Abort(error == SocketError.Success ? "the server closed the connection" : $"receiving failed: {error}");
+            Abort("the server closed the connection");
             return false;
         }
 

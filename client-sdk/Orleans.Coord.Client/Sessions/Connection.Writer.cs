@@ -173,36 +173,29 @@ internal sealed partial class Connection
     {
         try
         {
-            int sent = _socket.Send(_out.Written, SocketFlags.None, out SocketError error);
-            if (error is not (SocketError.Success or SocketError.WouldBlock))
+            ValueTask sending = _transport.SendAsync(_out.WrittenMemory);
+            if (sending.IsCompletedSuccessfully)
             {
-                Abort($"sending failed: {error}");
+                sending.GetAwaiter().GetResult();
                 return;
             }
 
-            sent = error == SocketError.WouldBlock ? 0 : sent;
-            if (sent < _out.Length)
-            {
-                _sendPending = true;
-                _ = SendRestAsync(_out.WrittenMemory[sent..]);
-            }
+            _sendPending = true;
+            _ = FinishSendAsync(sending);
         }
-        catch (ObjectDisposedException)
+        catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
-            Abort("the socket was closed");
+            Abort($"sending failed: {e.Message}");
         }
     }
 
-    // The kernel's buffer is full, because the server is slower than the client. Nothing else is written until the
-    // server has taken the rest.
-    private async Task SendRestAsync(ReadOnlyMemory<byte> rest)
+    // The buffer is full, because the server is slower than the client. Nothing else is written until the server has
+    // taken the rest.
+    private async Task FinishSendAsync(ValueTask sending)
     {
         try
         {
-            while (rest.Length > 0)
-            {
-                rest = rest[await _socket.SendAsync(rest, SocketFlags.None).ConfigureAwait(false)..];
-            }
+            await sending.ConfigureAwait(false);
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {

@@ -1,20 +1,18 @@
-using System.Net.Sockets;
-
 namespace Orleans.Coord.Client;
 
 /// <summary>
-/// One TCP connection of a session, from the server's welcome to its loss. All queued requests go out in one socket
+/// One connection of a session, from the server's welcome to its loss. All queued requests go out in one socket
 /// write, and all answers of one socket read are processed in place. The heartbeat thread may also read
 /// (<see cref="Drain"/>) and write (<see cref="SendPing"/>), so each side has a lock.
 /// </summary>
 internal sealed partial class Connection : IThreadPoolWorkItem
 {
-    private readonly Socket _socket;
+    private readonly Transport _transport;
     private readonly Session _session;
     private readonly TaskCompletionSource<string> _lost = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile bool _dead;
 
-    /// <param name="socket">Connected. This object owns it.</param>
+    /// <param name="transport">Connected. This object owns it.</param>
     /// <param name="session">The session whose requests it carries.</param>
     /// <param name="preamble">Requests that go out first: credentials, the search for extensions, watches.</param>
     /// <param name="repeats">Requests that the last connection left unanswered. They go out before the session's
@@ -22,18 +20,16 @@ internal sealed partial class Connection : IThreadPoolWorkItem
     /// <param name="armed">The persistent watches that the preamble sets.</param>
     /// <param name="askedAtMs">When the handshake was sent.</param>
     public Connection(
-        Socket socket, Session session, Queue<Request> preamble, Queue<Request> repeats,
+        Transport transport, Session session, Queue<Request> preamble, Queue<Request> repeats,
         ArmedWatches armed, long askedAtMs)
     {
-        _socket = socket;
+        _transport = transport;
         _session = session;
         _preamble = preamble;
         _repeats = repeats;
         _armed = armed;
         LastPingMs = askedAtMs;
         _writes = new WriteWindow(session.Numbers);
-        // Non-blocking, so that the synchronous calls bypass the queue of the asynchronous ones (see Drain).
-        _socket.Blocking = false;
     }
 
     /// <summary>Completes with the reason once the connection is lost.</summary>
@@ -54,7 +50,7 @@ internal sealed partial class Connection : IThreadPoolWorkItem
     public void Abort(string reason)
     {
         _dead = true;
-        _socket.Dispose();
+        _transport.Dispose();
         _lost.TrySetResult(reason);
     }
 

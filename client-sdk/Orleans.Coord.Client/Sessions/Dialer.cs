@@ -64,18 +64,28 @@ internal sealed class Dialer(CoordClientOptions options, ILogger log)
     }
 
     /// <summary>Connects to the server, with TLS if the options say so.</summary>
-    public Socket Open(DnsEndPoint server, Attempt attempt)
+    public Transport Open(DnsEndPoint server, Attempt attempt)
     {
+        if (options.GrainCallback is { } throughGrains)
+        {
+            return attempt.Limit(throughGrains(options.Namespace, attempt.Token).GetAwaiter().GetResult());
+        }
+
+        if (options.OwnServerCallback?.Invoke(server) is { } own)
+        {
+            return attempt.Limit(own);
+        }
+
         Socket socket = options.ConnectCallback is null
             ? Dial(Locate(server, attempt), attempt)
-            : CallBackAsync(attempt.Token).AsTask().GetAwaiter().GetResult();
-        attempt.Limit(socket);
-        return options.Tls is { } tls ? attempt.Limit(TlsBridge.Open(socket, server.Host, tls)) : socket;
+            : options.ConnectCallback(attempt.Token).AsTask().GetAwaiter().GetResult();
+        Transport plain = attempt.Limit(new SocketTransport(socket));
+        return options.Tls is { } tls ? attempt.Limit(TlsBridge.Open(socket, server.Host, tls)) : plain;
     }
 
     /// <summary>The server's name in messages. A connect callback does not say which server it reaches.</summary>
     public string NameOf(DnsEndPoint server) =>
-        options.ConnectCallback is null ? ServerList.NameOf(server) : "the connect callback's server";
+        options.HasCallback ? "the connect callback's server" : ServerList.NameOf(server);
 
     /// <summary>Notes that a server has accepted the session. The next failures are logged again.</summary>
     public void NoteSuccess() => _said.Clear();
@@ -115,11 +125,6 @@ internal sealed class Dialer(CoordClientOptions options, ILogger log)
         OwnThread.Sleep(most * Random.Shared.NextDouble(), options.TimeProvider, cancellationToken);
         cancellationToken.ThrowIfCancellationRequested();
     }
-
-    private ValueTask<Socket> CallBackAsync(CancellationToken cancellationToken) =>
-        options.Namespace is { Length: > 0 } name
-            ? options.NamespaceCallback!(name, cancellationToken)
-            : options.ConnectCallback!(cancellationToken);
 
     // A look-up that outlasts one attempt goes on for the next.
     private DnsEndPoint Locate(DnsEndPoint server, Attempt attempt)

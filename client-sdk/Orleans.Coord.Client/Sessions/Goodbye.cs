@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 
 namespace Orleans.Coord.Client;
@@ -27,13 +26,13 @@ internal sealed class Goodbye(CoordClientOptions options, Dialer dialer, Credent
                 using var attempt = new Attempt(options, disposed);
                 try
                 {
-                    using Socket socket = dialer.Open(server, attempt);
+                    using Transport transport = dialer.Open(server, attempt);
                     // Sends no zxid, so that a server that is behind can close the session too.
-                    Welcome welcome = Handshake.Run(socket, lastZxid: 0, options, session);
+                    Welcome welcome = Handshake.Run(transport, lastZxid: 0, options, session);
                     welcomes++;
                     if (welcome.TimeoutMs > 0)
                     {
-                        Close(socket, server.Host);
+                        Close(transport, server.Host);
                         Log.ClosedLate(log, session?.SessionId ?? 0);
                     }
 
@@ -52,20 +51,20 @@ internal sealed class Goodbye(CoordClientOptions options, Dialer dialer, Credent
         }
     }
 
-    private void Close(Socket socket, string host)
+    private void Close(Transport transport, string host)
     {
         const int authXid = -4;
         const int closeXid = 1;
         foreach (CoordAuth auth in credentials.Sasl)
         {
-            SaslLogin.Run(socket, auth, host, resumes: true);
+            SaslLogin.Run(transport, auth, host, resumes: true);
         }
 
         foreach (CoordAuth auth in credentials.Plain)
         {
-            Handshake.Ask<AuthOperation, Nothing>(socket, authXid, new(auth, OnLoss.Drop));
+            Handshake.Ask<AuthOperation, Nothing>(transport, authXid, new(auth, OnLoss.Drop));
         }
 
-        Handshake.Ask<CloseOperation, Nothing>(socket, closeXid, default);
+        Handshake.Ask<CloseOperation, Nothing>(transport, closeXid, default);
     }
 }

@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Net.Security;
-using System.Net.Sockets;
 
 namespace Orleans.Coord.Client;
 
@@ -15,7 +14,7 @@ internal static class KerberosLogin
     /// <summary>Logs in. It blocks while Kerberos asks its key distribution center for a ticket.</summary>
     /// <exception cref="CoordException">One side has refused the other, or a new session gets no ticket.</exception>
     /// <exception cref="IOException">A session that resumes gets no ticket. It should try again.</exception>
-    public static void Run(Socket socket, string service, string host, bool resumes)
+    public static void Run(Transport transport, string service, string host, bool resumes)
     {
         string target = service.Contains('/', StringComparison.Ordinal) ? service : $"{service}/{host}";
         using var context = new NegotiateAuthentication(new NegotiateAuthenticationClientOptions
@@ -37,26 +36,26 @@ internal static class KerberosLogin
         int xid = 0;
         while (status == NegotiateAuthenticationStatusCode.ContinueNeeded)
         {
-            byte[] answer = Ask(socket, ++xid, token, target);
+            byte[] answer = Ask(transport, ++xid, token, target);
             token = answer.Length > 0 ? context.GetOutgoingBlob(answer, out status) : throw NotProven(target);
         }
 
         var offer = new ArrayBufferWriter<byte>();
         var choice = new ArrayBufferWriter<byte>();
         if (status != NegotiateAuthenticationStatusCode.Completed
-            || context.Unwrap(Ask(socket, ++xid, token, target), offer, out _) != status
+            || context.Unwrap(Ask(transport, ++xid, token, target), offer, out _) != status
             || offer.WrittenCount != sizeof(int) || (offer.WrittenSpan[0] & NoSecurityLayer) == 0
             || context.Wrap([NoSecurityLayer, 0, 0, 0], choice, requestEncryption: false, out _) != status)
         {
             throw NotProven(target);
         }
 
-        Ask(socket, ++xid, choice.WrittenSpan.ToArray(), target);
+        Ask(transport, ++xid, choice.WrittenSpan.ToArray(), target);
     }
 
-    private static byte[] Ask(Socket socket, int xid, byte[]? token, string target)
+    private static byte[] Ask(Transport transport, int xid, byte[]? token, string target)
     {
-        CoordResult<byte[]> answer = Handshake.Ask<SaslOperation, byte[]>(socket, xid, new(token ?? []));
+        CoordResult<byte[]> answer = Handshake.Ask<SaslOperation, byte[]>(transport, xid, new(token ?? []));
         return answer.Succeeded ? answer.Value : throw new CoordException(
             CoordErrorCode.AuthFailed, null, $"The server refused the Kerberos ticket for {target}. Its log says why");
     }

@@ -1,4 +1,3 @@
-using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
 using Orleans.Coord.Jute;
@@ -15,20 +14,20 @@ internal static class SaslLogin
 
     private const string Uri = "zookeeper/" + DigestMd5.Realm;
 
-    /// <param name="socket">The connection, just after the handshake.</param>
+    /// <param name="transport">The connection, just after the handshake.</param>
     /// <param name="auth">The credential.</param>
     /// <param name="host">The server's name.</param>
     /// <param name="resumes">Whether the session has logged in before.</param>
     /// <exception cref="CoordException">One side has refused the other.</exception>
-    public static void Run(Socket socket, CoordAuth auth, string host, bool resumes)
+    public static void Run(Transport transport, CoordAuth auth, string host, bool resumes)
     {
         if (auth.IsKerberos)
         {
-            KerberosLogin.Run(socket, Encoding.UTF8.GetString(auth.Secret.Span), host, resumes);
+            KerberosLogin.Run(transport, Encoding.UTF8.GetString(auth.Secret.Span), host, resumes);
             return;
         }
 
-        byte[] challenge = Ask(socket, 1, []);
+        byte[] challenge = Ask(transport, 1, []);
         if (DigestMd5.Parse(challenge)?.GetValueOrDefault("nonce") is not { } nonce)
         {
             throw Refused("it has no SASL users");
@@ -40,16 +39,16 @@ internal static class SaslLogin
         string response = $"charset=utf-8,username=\"{Quoted(user[0])}\",realm=\"{DigestMd5.Realm}\","
             + $"nonce=\"{Quoted(nonce)}\",nc=00000001,cnonce=\"{own}\",digest-uri=\"{Uri}\",maxbuf=65536,"
             + $"response={digest.ClientProof(Uri)},qop=auth";
-        byte[] proof = Ask(socket, 2, Encoding.UTF8.GetBytes(response));
+        byte[] proof = Ask(transport, 2, Encoding.UTF8.GetBytes(response));
         if (DigestMd5.Parse(proof)?.GetValueOrDefault("rspauth") != digest.ServerProof(Uri))
         {
             throw Refused("it could not prove that it knows the password");
         }
     }
 
-    private static byte[] Ask(Socket socket, int xid, byte[] token)
+    private static byte[] Ask(Transport transport, int xid, byte[] token)
     {
-        CoordResult<byte[]> answer = Handshake.Ask<SaslOperation, byte[]>(socket, xid, new(token));
+        CoordResult<byte[]> answer = Handshake.Ask<SaslOperation, byte[]>(transport, xid, new(token));
         return answer.Succeeded ? answer.Value : throw Refused("the user or the password is wrong");
     }
 

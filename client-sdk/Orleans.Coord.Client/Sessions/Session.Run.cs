@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Sockets;
 
 namespace Orleans.Coord.Client;
 
@@ -108,7 +107,7 @@ internal sealed partial class Session
             return null;
         }
 
-        if (IsReadOnly && Options.ConnectCallback is null)
+        if (IsReadOnly && !Options.HasCallback)
         {
             new WriterSearch(Options, _dialer).Start(connection, _stop.Token);
         }
@@ -150,24 +149,24 @@ internal sealed partial class Session
 
     private Connection Connect(DnsEndPoint server, Attempt attempt)
     {
-        Socket socket = _dialer.Open(server, attempt);
+        Transport transport = _dialer.Open(server, attempt);
         try
         {
             Welcome? present = _welcome is { IsProvisional: true } ? null : _welcome;
             // The server must not be behind the position of the watches either.
             long seen = Math.Max(LastZxid, Watches.ToldUpTo);
-            Welcome welcome = Handshake.Run(socket, seen, Options, present);
+            Welcome welcome = Handshake.Run(transport, seen, Options, present);
             foreach (CoordAuth auth in welcome.TimeoutMs > 0 ? Credentials.Sasl : [])
             {
-                SaslLogin.Run(socket, auth, server.Host, resumes: present is not null);
+                SaslLogin.Run(transport, auth, server.Host, resumes: present is not null);
             }
 
             attempt.Dispose();
-            return Attach(socket, server, present, welcome);
+            return Attach(transport, server, present, welcome);
         }
         catch (Exception e)
         {
-            socket.Dispose();
+            transport.Dispose();
             if (e is CoordException { Code: CoordErrorCode.AuthFailed })
             {
                 Refuse(SaslLogin.Scheme, CoordErrorCode.AuthFailed, e.Message);
@@ -177,7 +176,7 @@ internal sealed partial class Session
         }
     }
 
-    private Connection Attach(Socket socket, DnsEndPoint server, Welcome? present, Welcome welcome)
+    private Connection Attach(Transport transport, DnsEndPoint server, Welcome? present, Welcome welcome)
     {
         bool resumes = present is not null;
         if (welcome.TimeoutMs <= 0 || (resumes && welcome.SessionId != present!.SessionId))
@@ -193,7 +192,8 @@ internal sealed partial class Session
         Volatile.Write(ref _timeoutMs, welcome.TimeoutMs);
         _dialer.NoteSuccess();
         var armed = new ArmedWatches();
-        var connection = new Connection(socket, this, Preamble(armed), _repeats.TakeAll(), armed, welcome.AskedAtMs);
+        var connection = new Connection(
+            transport, this, Preamble(armed), _repeats.TakeAll(), armed, welcome.AskedAtMs);
         _connection = connection;
         Log.Connected(_log, _dialer.NameOf(server), SessionId, _timeoutMs);
         if (isFirst)

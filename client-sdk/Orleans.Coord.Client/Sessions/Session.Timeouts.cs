@@ -17,7 +17,7 @@ internal sealed partial class Session
         }
         catch (OperationCanceledException) when (limit.IsOver)
         {
-            string whom = Options.ConnectCallback is null ? Options.Servers : "a server";
+            string whom = Options.HasCallback ? "a server" : Options.Servers;
             throw new CoordTimeoutException(
                 null, $"Not connected to {whom} within {Seconds(Options.ConnectTimeout)}: {_dialer.Trouble}.");
         }

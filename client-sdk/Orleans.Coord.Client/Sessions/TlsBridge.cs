@@ -1,34 +1,33 @@
-using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 
 namespace Orleans.Coord.Client;
 
 /// <summary>
-/// Adds TLS to a connection. The client uses a plain socket that leads to this bridge, and the bridge talks to the
-/// server. The bridge has two threads of its own, so that a starved thread pool does not delay heartbeats.
+/// Adds TLS to a connection. Two threads pass the bytes between the server and the client's queues, so that a
+/// starved thread pool does not delay heartbeats.
 /// </summary>
 internal static class TlsBridge
 {
     private const int BufferBytes = 32 * 1024;
 
-    /// <summary>Does the handshake on the server's socket, and returns the plain socket for the client.</summary>
+    /// <summary>Does the handshake on the server's socket, and returns the client's end.</summary>
     /// <param name="server">Connected. The bridge owns it.</param>
     /// <param name="host">The name that the server's certificate must have, unless the options say otherwise.</param>
     /// <param name="options">TLS options.</param>
     /// <exception cref="System.Security.Authentication.AuthenticationException">One side refused the other.</exception>
-    public static Socket Open(Socket server, string host, SslClientAuthenticationOptions options)
+    public static Transport Open(Socket server, string host, SslClientAuthenticationOptions options)
     {
-        var secure = new SslStream(new BlockingStream(server, ownsSocket: true));
+        var plain = new BlockingStream(server, ownsSocket: true);
+        var secure = new SslStream(plain);
         try
         {
             secure.AuthenticateAsClient(For(host, options));
             server.ReceiveTimeout = server.SendTimeout = 0;
-            (Socket inner, Socket outer) = NewPair();
-            var plain = new NetworkStream(outer, ownsSocket: true);
-            Start("Orleans.Coord TLS out", plain, secure);
-            Start("Orleans.Coord TLS in", secure, plain);
-            return inner;
+            var client = new TlsTransport(plain);
+            Start("Orleans.Coord TLS out", client, secure, Send);
+            Start("Orleans.Coord TLS in", client, secure, Receive);
+            return client;
         }
         catch
         {
@@ -53,53 +52,52 @@ internal static class TlsBridge
         RemoteCertificateValidationCallback = options.RemoteCertificateValidationCallback,
     };
 
-    private static (Socket Inner, Socket Outer) NewPair()
+    private static void Send(MemoryTransport client, SslStream server)
     {
-        using var listener = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        listener.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        listener.Listen(1);
-        var inner = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-        try
+        client.Outgoing.WaitAsync().Wait();
+        while (client.Outgoing.TakeAll() is { } bytes)
         {
-            inner.Connect(listener.LocalEndPoint!);
-            Socket outer = listener.Accept();
-            outer.NoDelay = true;
-            if (!Equals(outer.RemoteEndPoint, inner.LocalEndPoint))
-            {
-                outer.Dispose();
-                throw new IOException("Another program has connected to the client's internal socket for TLS");
-            }
-
-            return (inner, outer);
-        }
-        catch
-        {
-            inner.Dispose();
-            throw;
+            server.Write(bytes);
+            client.Outgoing.WaitAsync().Wait();
         }
     }
 
-    private static void Start(string name, Stream from, Stream to) =>
-        new Thread(() => Copy(from, to)) { Name = name, IsBackground = true }.Start();
-
-    // When one direction ends, the other ends too.
-    private static void Copy(Stream from, Stream to)
+    private static void Receive(MemoryTransport client, SslStream server)
     {
         byte[] buffer = new byte[BufferBytes];
-        try
+        while (server.Read(buffer) is > 0 and int count)
         {
-            for (int read = from.Read(buffer); read > 0; read = from.Read(buffer))
-            {
-                to.Write(buffer, 0, read);
-            }
+            client.Incoming.Add(buffer[..count]).Wait();
         }
-        catch (Exception e) when (e is IOException or SocketException or ObjectDisposedException
-            or InvalidOperationException)
-        {
-            // The connection is gone. Its owner's socket reports it.
-        }
+    }
 
-        from.Dispose();
-        to.Dispose();
+    // When one direction ends, the other ends too.
+    private static void Start(
+        string name, MemoryTransport client, SslStream server, Action<MemoryTransport, SslStream> pass) =>
+        new Thread(() =>
+        {
+            try
+            {
+                pass(client, server);
+            }
+            catch (Exception e) when (e is IOException or SocketException or ObjectDisposedException
+                or InvalidOperationException)
+            {
+                // The connection is gone. The client finds its end closed.
+            }
+
+            client.Dispose();
+            server.Dispose();
+        })
+        { Name = name, IsBackground = true }.Start();
+
+    private sealed class TlsTransport(Stream server) : MemoryTransport
+    {
+        // The sending thread may wait for a server that reads nothing.
+        public override void Dispose()
+        {
+            base.Dispose();
+            server.Dispose();
+        }
     }
 }

@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Sockets;
 
 namespace Orleans.Coord.Client;
 
@@ -28,8 +27,8 @@ internal sealed class WriterSearch(CoordClientOptions options, Dialer dialer)
         using var attempt = new Attempt(options, stop);
         try
         {
-            using Socket socket = dialer.Open(server, attempt);
-            if (!Equals(dialer.LastAddress, present) && TakesWrites(socket))
+            using Transport transport = dialer.Open(server, attempt);
+            if (!Equals(dialer.LastAddress, present) && TakesWrites(transport))
             {
                 dialer.Again(server);
                 connection.Abort("moving to a server that accepts writes");
@@ -45,12 +44,11 @@ internal sealed class WriterSearch(CoordClientOptions options, Dialer dialer)
     }
 
     // With ZooKeeper's word `isro`. The server closes the connection after its answer.
-    private static bool TakesWrites(Socket socket)
+    private static bool TakesWrites(Transport transport)
     {
-        using var stream = new BlockingStream(socket);
-        stream.Write("isro"u8);
+        transport.Write("isro"u8);
         byte[] answer = new byte[2];
-        stream.ReadExactly(answer);
+        transport.ReadExactly(answer);
         return answer.AsSpan().SequenceEqual("rw"u8);
     }
 }

@@ -1,4 +1,3 @@
-using System.Net.Sockets;
 using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Client;
@@ -25,7 +24,7 @@ internal static class Handshake
     private const int MaxFrameBytes = 64 * 1024;
 
     /// <summary>Asks for a session. Throws <see cref="IOException"/> if the server turns the client away.</summary>
-    public static Welcome Run(Socket socket, long lastZxid, CoordClientOptions options, Welcome? session)
+    public static Welcome Run(Transport transport, long lastZxid, CoordClientOptions options, Welcome? session)
     {
         var writer = new JuteWriter();
         writer.WriteInt(0);
@@ -38,13 +37,12 @@ internal static class Handshake
         writer.PatchInt(0, writer.Length - sizeof(int));
 
         long askedAt = HeartbeatThread.NowMs;
-        using var stream = new BlockingStream(socket);
-        stream.Write(writer.Written);
-        return Parse(ReadFrame(stream), askedAt);
+        transport.Write(writer.Written);
+        return Parse(ReadFrame(transport), askedAt);
     }
 
     /// <summary>Makes one request on a connection that carries no others yet, and waits for its answer.</summary>
-    public static CoordResult<T> Ask<TOperation, T>(Socket socket, int xid, TOperation operation)
+    public static CoordResult<T> Ask<TOperation, T>(Transport transport, int xid, TOperation operation)
         where TOperation : struct, IOperation<T>
     {
         var writer = new JuteWriter();
@@ -53,11 +51,10 @@ internal static class Handshake
         writer.WriteInt((int)operation.Code);
         operation.Write(writer, watch: false);
         writer.PatchInt(0, writer.Length - sizeof(int));
-        using var stream = new BlockingStream(socket);
-        stream.Write(writer.Written);
+        transport.Write(writer.Written);
         while (true)
         {
-            byte[] frame = ReadFrame(stream);
+            byte[] frame = ReadFrame(transport);
             if (TryReadAnswer(frame, xid, operation, out CoordResult<T> answer))
             {
                 return answer;
@@ -78,10 +75,11 @@ internal static class Handshake
         return reader.Failed ? throw new IOException("The server's answer is not valid") : answered == xid;
     }
 
-    private static byte[] ReadFrame(BlockingStream stream)
+    /// <summary>Reads one frame, without its length.</summary>
+    public static byte[] ReadFrame(Transport transport)
     {
         byte[] head = new byte[sizeof(int)];
-        stream.ReadExactly(head);
+        transport.ReadExactly(head);
         int length = new JuteReader(head).ReadInt();
         if (length is < 0 or > MaxFrameBytes)
         {
@@ -89,7 +87,7 @@ internal static class Handshake
         }
 
         byte[] body = new byte[length];
-        stream.ReadExactly(body);
+        transport.ReadExactly(body);
         return body;
     }
 

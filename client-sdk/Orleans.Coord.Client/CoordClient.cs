@@ -189,6 +189,10 @@ public sealed partial class CoordClient : ICoordClient
 
     ICoordClient ICoordClient.WithRoot(string path) => WithRoot(path);
 
+    /// <inheritdoc cref="CoordDataSource.UsingReserve"/>
+    internal CoordClient UsingReserve(Jute.ReserveLevel level, string subtree = "/") =>
+        new(_session, new Chroot(_root.ToServer("/")) { Reserve = new(level, _root.ToServer(subtree)) });
+
     /// <inheritdoc/>
     public void UpdateServers(string servers) => _session.UpdateServers(servers);
 

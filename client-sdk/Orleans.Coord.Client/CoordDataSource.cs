@@ -15,7 +15,7 @@ public sealed class CoordDataSource : IAsyncDisposable, IDisposable
     private readonly CoordClientOptions _options;
     private readonly List<CoordClient> _leaving = [];
     private readonly CoordDataSource? _whole;
-    private readonly string _root = "/";
+    private readonly Func<CoordClient, CoordClient>? _view;
     private CoordClient? _current;
     private bool _disposed;
 
@@ -30,8 +30,8 @@ public sealed class CoordDataSource : IAsyncDisposable, IDisposable
         _options = options.Clone();
     }
 
-    private CoordDataSource(CoordDataSource whole, string root) =>
-        (_whole, _root, _options) = (whole, root, whole._options);
+    private CoordDataSource(CoordDataSource whole, Func<CoordClient, CoordClient> view) =>
+        (_whole, _view, _options) = (whole, view, whole._options);
 
     /// <summary>Creates the loggers of the clients and of everything built on them; null for no logging.</summary>
     public ILoggerFactory? LoggerFactory => _options.LoggerFactory;
@@ -81,7 +81,7 @@ public sealed class CoordDataSource : IAsyncDisposable, IDisposable
                 if (whole is not null)
                 {
                     // Callers get the same object for the whole life of a session.
-                    return _current?.Session == whole.Session ? _current : _current = whole.WithRoot(_root);
+                    return _current?.Session == whole.Session ? _current : _current = _view!(whole);
                 }
 
                 ObjectDisposedException.ThrowIf(_disposed, this);
@@ -131,8 +131,17 @@ public sealed class CoordDataSource : IAsyncDisposable, IDisposable
     public CoordDataSource WithRoot(string path)
     {
         _ = new Chroot(path);
-        return new(this, path);
+        return new(this, client => client.WithRoot(path));
     }
+
+    /// <summary>
+    /// A view on the same sessions for what a cluster itself needs. Its writes to a subtree pass a full tree and a low
+    /// disk, if the session is an administrator's or a silo's. Otherwise they are ordinary writes.
+    /// </summary>
+    /// <param name="level">How much of the reserve they may use.</param>
+    /// <param name="subtree">The subtree. Creating its ancestors counts too.</param>
+    internal CoordDataSource UsingReserve(Jute.ReserveLevel level, string subtree = "/") =>
+        new(this, client => client.UsingReserve(level, subtree));
 
     /// <summary>Ends the current session, if there is one.</summary>
     public async ValueTask DisposeAsync()

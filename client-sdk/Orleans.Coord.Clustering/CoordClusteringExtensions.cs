@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using Orleans.Coord.Client;
 using Orleans.Coord.Clustering;
 using Orleans.Coord.Grains.Clustering;
+using Orleans.Coord.Jute;
 using Orleans.GrainDirectory;
 using Orleans.Messaging;
 using Orleans.Runtime.Hosting;
@@ -42,7 +43,7 @@ public static class CoordClusteringExtensions
             options.SessionTimeout = _presence;
         });
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider => new SiloPresence(
-            provider.GetRequiredKeyedService<CoordDataSource>(typeof(SiloPresence)),
+            provider.GetRequiredKeyedService<CoordDataSource>(typeof(SiloPresence)).UsingReserve(ReserveLevel.Cluster),
             PresentPath(provider),
             provider.GetRequiredService<ISiloTableStore>(),
             provider.GetRequiredService<ILocalSiloDetails>().SiloAddress,
@@ -99,7 +100,8 @@ public static class CoordClusteringExtensions
         ArgumentException.ThrowIfNullOrEmpty(name);
         silo.Services.AddEnsembleSession((typeof(ZnodeGrainDirectory), name), configure);
         return silo.AddGrainDirectory(name, (provider, key) => new ZnodeGrainDirectory(
-            provider.GetRequiredKeyedService<CoordDataSource>((typeof(ZnodeGrainDirectory), key)),
+            provider.GetRequiredKeyedService<CoordDataSource>((typeof(ZnodeGrainDirectory), key))
+                .UsingReserve(ReserveLevel.Directory),
             $"{provider.GetClusterRoot()}/directories/{Uri.EscapeDataString(key)}"));
     }
 
@@ -110,7 +112,7 @@ public static class CoordClusteringExtensions
     {
         services.AddEnsembleSession(typeof(ZnodeSiloTable), configure);
         services.AddSingleton<ISiloTableStore>(provider => new ZnodeSiloTable(
-            provider.GetRequiredKeyedService<CoordDataSource>(typeof(ZnodeSiloTable)),
+            provider.GetRequiredKeyedService<CoordDataSource>(typeof(ZnodeSiloTable)).UsingReserve(ReserveLevel.Cluster),
             $"{provider.GetClusterRoot()}/silos",
             PresentPath(provider),
             provider.GetRequiredService<ILogger<ZnodeSiloTable>>()));

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Orleans.Coord.Client;
+using Orleans.Coord.Jute;
 using Orleans.Serialization.Serializers;
 using Orleans.Storage;
 
@@ -65,7 +66,8 @@ internal sealed class ZnodeGrainStorage(
     public async Task ClearStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState)
     {
         string path = PathOf(grainId, stateName);
-        CoordClient client = await clients.GetAsync().ConfigureAwait(false);
+        // The mark replaces a state, so this must pass when states have filled the tree.
+        CoordClient client = (await clients.GetAsync().ConfigureAwait(false)).UsingReserve(ReserveLevel.Cluster);
         bool done = grainState.ETag is { } etag
             ? await ReplaceAsync(client, path, Cleared.ToArray(), etag).ConfigureAwait(false) is not null
             : await ReadAsync(client, path, default).ConfigureAwait(false) is not { } stored || IsCleared(stored);

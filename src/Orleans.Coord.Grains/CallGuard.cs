@@ -1,3 +1,5 @@
+using Orleans.Coord.Grains.Grid;
+
 namespace Orleans.Coord.Grains;
 
 /// <summary>Ends a grain that has no place once its calls are over. An application's own grains pass.</summary>
@@ -11,7 +13,7 @@ internal sealed class CallGuard : IIncomingGrainCallFilter
     // After a failover, late steps of old streams wake their grains here. These must not take places.
     public Task Invoke(IIncomingGrainCallContext context) =>
         context.TargetContext.GrainInstance is not ICountedGrain { Place: var place } || place.Client is not null
-        || (!IsStepOfStream(context) && place.TryTake(HashCode.Combine(context.SourceId)))
+        || (!IsStepOfStream(context) && place.TryTake(HashCode.Combine(context.SourceId), GridKeys.IsFromSilo(context)))
             ? context.Invoke()
             : ServeWithoutPlaceAsync(context, place);
 

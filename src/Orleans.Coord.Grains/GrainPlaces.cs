@@ -39,12 +39,16 @@ internal sealed class GrainPlace(GrainPlaces? places) : IDisposable
     /// <summary>A hash of the id of the client that has it; null if the grain has no place.</summary>
     public int? Client { get; private set; }
 
+    /// <summary>Whether the call that took it came from a silo, and not from an Orleans client.</summary>
+    public bool IsOfSilo { get; private set; }
+
     /// <summary>The calls that found the grain without a place, and that run or have just ended.</summary>
     public int RecentCalls { get; set; }
 
     /// <summary>Returns whether the grain may stay. The first call decides.</summary>
-    public bool TryTake(int client)
+    public bool TryTake(int client, bool isOfSilo = false)
     {
+        IsOfSilo = _isDecided ? IsOfSilo : isOfSilo;
         Client = !_isDecided && places?.TryEnter() == true ? client : Client;
         _isDecided = true;
         return Client is not null;

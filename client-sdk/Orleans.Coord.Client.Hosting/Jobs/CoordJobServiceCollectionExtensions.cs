@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Coord.Client;
 using Orleans.Coord.Client.Hosting;
+using Orleans.Coord.Jute;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
@@ -37,7 +38,7 @@ public static class CoordJobServiceCollectionExtensions
             // A setting that is missing gives null.
             var job = new JobSchedule(added.Name, schedule ?? "", options);
             return new JobRunner(
-                SourceOf(provider, added),
+                SourceOf(provider, added).UsingReserve(ReserveLevel.Cluster, job.Path),
                 job,
                 (run, cancellationToken) => RunAsync<TJob>(provider, run, cancellationToken),
                 provider.GetService<ILogger<TJob>>() ?? (ILogger)NullLogger.Instance);

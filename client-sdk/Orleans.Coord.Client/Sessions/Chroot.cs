@@ -15,6 +15,9 @@ internal sealed class Chroot
         _prefix = root == "/" ? "" : root;
     }
 
+    /// <summary>Which writes through this root ask for the servers' reserve; null if none do.</summary>
+    public ReserveClaim? Reserve { get; init; }
+
     public string ToServer(string path)
     {
         Check(path, nameof(path));
@@ -66,7 +69,8 @@ internal sealed class Chroot
         }
     }
 
-    private string Join(string path)
+    /// <summary>Like <see cref="ToServer"/>, for a path that is checked already.</summary>
+    public string Join(string path)
     {
         if (_prefix.Length == 0)
         {

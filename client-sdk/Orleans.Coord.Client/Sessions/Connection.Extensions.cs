@@ -35,6 +35,11 @@ internal sealed partial class Connection
 
     private void WriteExtension(Request request)
     {
+        if (Has(ServerExtensions.Reserve))
+        {
+            ReserveRequest.Write(_out, request.Reserve);
+        }
+
         if (request.Trace is { } trace && Has(ServerExtensions.TraceContext))
         {
             Span<byte> parent = stackalloc byte[TracedRequest.ParentBytes];

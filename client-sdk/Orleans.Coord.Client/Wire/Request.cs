@@ -94,6 +94,9 @@ internal abstract class Request
     /// <summary>Whether it is a read that must see everything acknowledged before it was sent.</summary>
     public bool IsLinearizable { get; init; }
 
+    /// <summary>How much of the server's reserve it asks for.</summary>
+    public abstract ReserveLevel Reserve { get; }
+
     public abstract void WriteBody(JuteWriter writer, bool watch);
 
     /// <summary>Writes the body, or fails the request. A caller's list may throw from its enumerator.</summary>
@@ -185,6 +188,10 @@ internal sealed class Request<TOperation, T>(TOperation operation) : Request
     public override OnLoss OnLoss => operation.OnLoss;
 
     public override bool IsAnswered => _source.Task.IsCompleted;
+
+    public override ReserveLevel Reserve =>
+        (operation is MultiOperation multi ? multi.Root.Reserve?.LevelOf(multi) : Root?.Reserve?.LevelOf(Code, Path))
+        ?? ReserveLevel.None;
 
     public Task<CoordResult<T>> Task => _source.Task;
 

@@ -32,6 +32,9 @@ internal enum ServerExtensions
 
     /// <summary>The server can list children in pages.</summary>
     PagedLists = 128,
+
+    /// <summary>A write may claim the reserve of a full tree or disk.</summary>
+    Reserve = 256,
 }
 
 /// <summary>
@@ -69,6 +72,7 @@ internal readonly record struct DiscoveryOperation : IOperation<ServerExtensions
                 "session-end 1" => ServerExtensions.SessionEnd,
                 "lock-turns 1" => ServerExtensions.LockTurns,
                 "paged-lists 1" => ServerExtensions.PagedLists,
+                "reserve 1" => ServerExtensions.Reserve,
                 _ => ServerExtensions.None,
             };
         }

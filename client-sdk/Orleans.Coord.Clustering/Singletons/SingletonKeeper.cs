@@ -3,6 +3,7 @@ using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Client;
+using Orleans.Coord.Jute;
 using Orleans.Coord.Recipes;
 using Orleans.Metadata;
 using Orleans.Storage;
@@ -57,7 +58,11 @@ internal sealed partial class SingletonKeeper : ILifecycleParticipant<ISiloLifec
     /// <summary>The znode with a singleton's state.</summary>
     public string PathOf(GrainId grain) => $"{_root}/{GrainNames.NameOf(grain)}";
 
-    public CoordElection ElectionOf(GrainId grain) => Source.CreateElection($"{PathOf(grain)}/lock", _silo);
+    public CoordElection ElectionOf(GrainId grain)
+    {
+        string path = $"{PathOf(grain)}/lock";
+        return Source.UsingReserve(ReserveLevel.Cluster, path).CreateElection(path, _silo);
+    }
 
     /// <summary>Makes the silo's stop wait for a task that ends with <see cref="Stopping"/>.</summary>
     public void Track(Task task)

@@ -38,6 +38,11 @@ internal sealed class ReplicaConnection(
     /// <summary>The Orleans client. The silo's own sessions keep the default.</summary>
     public object Origin { get; set; } = IPAddress.None;
 
+    /// <inheritdoc cref="IClientConnection.IsOfSilo"/>
+    public bool IsOfSilo { get; set; }
+
+    bool IClientConnection.IsOfSilo => IsOfSilo;
+
     public JuteWriter Output => _turn;
 
     public bool IsOutputFull => Account.IsOutputFull;

@@ -172,6 +172,7 @@ internal sealed class SessionGrain : IGrainBase, ISessionGrain, ICountedGrain, I
         ConnectRequest request = ConnectRequest.TryRead(frames.AsSpan(FrameDecoder.PrefixBytes, length))
             ?? throw new ReplicaRefusedException("The first frame is not a connect request.");
         _connection!.Origin = Place.Client!;
+        _connection.IsOfSilo = Place.IsOfSilo;
         _connection.Connect(request);
         return frames.AsMemory(FrameDecoder.PrefixBytes + length);
     }

@@ -47,7 +47,7 @@ internal sealed class SessionLimit(
         // the spare part, only addresses with few sessions may end one.
         int limit = options.MaxSessions;
         int count = tree.Machine.Sessions.Count + table.Attaching.Count;
-        if (limit == 0 || count < limit - (limit / SparePart)
+        if (limit == 0 || count < limit - (limit / SparePart) || HoldsKey(connection)
             || (count <= limit - (limit / (2 * SparePart)) && TryEndLeft())
             || (count <= limit && table.TryCountIn(connection.Origin, MostFromAddress)
                 && (TryEndLeft() || count < limit)))
@@ -77,7 +77,7 @@ internal sealed class SessionLimit(
             _returned.Clear();
         }
 
-        if (doublings < 0 || TryCount(connection.Origin, known))
+        if (doublings < 0 || HoldsKey(connection) || TryCount(connection.Origin, known))
         {
             return null;
         }
@@ -85,6 +85,10 @@ internal sealed class SessionLimit(
         counters.RefusedSessions++;
         return "the disk is nearly full, and clients connect too often (MaxFullDiskConnects); free space on it";
     }
+
+    // The silos need sessions for their membership and for the grid's catalog, however many the clients have.
+    private static bool HoldsKey(IClientConnection connection) =>
+        connection.TransportIdentities.Contains(("super", ""));
 
     private bool TryCount(object origin, Tree.Session? known)
     {

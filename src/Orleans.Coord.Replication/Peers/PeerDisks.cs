@@ -105,6 +105,28 @@ internal sealed class PeerDisks(
     public bool HasRoomForDelete(bool isAdministrator) =>
         !Reach(DiskState.Spent) || (isAdministrator && _spentBytes <= options.LowDiskLogBytes / 2);
 
+    /// <summary>The memory by which the grain directory may take the tree above its limit.</summary>
+    public static long TreeReserveBytes(long maxTreeBytes, MemoryScale memory) =>
+        Math.Max(maxTreeBytes / 16, Math.Min(16 << 20, memory.Bytes / 24));
+
+    /// <summary>
+    /// Whether the reserve has room for a write. Each level ends before the next one does, so the directory cannot
+    /// keep a silo from starting, and neither can keep an administrator from deleting.
+    /// </summary>
+    /// <param name="level">What the write claims.</param>
+    /// <param name="isAdministrator">
+    /// Whether its session is an administrator's, as that of the membership is. A tree may be far above a limit that
+    /// was lowered, and the silos must start all the same.
+    /// </param>
+    public bool HasReserve(ReserveLevel level, bool isAdministrator)
+    {
+        bool isCluster = level == ReserveLevel.Cluster;
+        long excess = tree.Machine.MemoryBytes - MaxTreeBytes;
+        return (!Reach(DiskState.Spent) || _spentBytes <= options.LowDiskLogBytes / 8 * (isCluster ? 3 : 1))
+            && ((isCluster && isAdministrator)
+                || excess <= TreeReserveBytes(MaxTreeBytes, options.Memory) * (isCluster ? 2 : 1));
+    }
+
     /// <summary>Whether sessions may keep more results. On a low disk, the next snapshot must still fit.</summary>
     public bool HasRoomForResult(bool isAdministrator) => !Reach(DiskState.Low)
         || tree.Machine.Sessions.ResultBytes - _roomyResultBytes

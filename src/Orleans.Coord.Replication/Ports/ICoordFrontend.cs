@@ -60,6 +60,9 @@ public partial interface IClientConnection
     /// <summary>What the connection itself proves, for instance <c>x509</c> and a certificate's subject.</summary>
     IReadOnlyList<(string Scheme, string Id)> TransportIdentities => [];
 
+    /// <summary>Whether the client runs in a silo of this cluster. Such a client may claim the reserve.</summary>
+    internal bool IsOfSilo => false;
+
     /// <summary>
     /// The replica appends reply and event frames here, each after its length. The host sends them after the turn,
     /// usually in one socket write.

@@ -29,6 +29,9 @@ internal struct PendingRequest
 
     /// <summary>Whether its frame has a trace parent before it.</summary>
     public bool IsTraced;
+
+    /// <summary>What its frame claims of the reserve.</summary>
+    public ReserveLevel Reserve;
     public ulong Ticket;
     public ClientFrames Frames;
     public int Offset;

@@ -352,6 +352,7 @@ internal sealed class RequestServer(
     private static PendingRequest Parse(ClientFrames frames, int offset, ReadOnlySpan<byte> frame)
     {
         int xid = BinaryPrimitives.ReadInt32BigEndian(frame);
+        int claimBytes = ReserveRequest.Unwrap(ref frame, out ReserveLevel reserve);
         int traceBytes = TracedRequest.Unwrap(ref frame);
         var op = (OpCode)BinaryPrimitives.ReadInt32BigEndian(frame[sizeof(int)..]);
         return new PendingRequest
@@ -360,10 +361,11 @@ internal sealed class RequestServer(
             Xid = xid,
             Op = op,
             Frames = frames,
-            Offset = offset + traceBytes,
+            Offset = offset + claimBytes + traceBytes,
             // The end of a session has no record. Padding would go into the log past the write window.
             Length = op == OpCode.CloseSession ? WireFrames.RequestHeaderBytes : frame.Length,
             IsTraced = traceBytes > 0,
+            Reserve = reserve,
         };
     }
 

@@ -1,5 +1,7 @@
+using System.Text;
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Jute;
+using Orleans.Coord.Replication.Grid;
 using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Replication;
@@ -190,7 +192,7 @@ internal sealed class SessionWrites(
     public bool TryRefuse(ClientSession session, ref PendingRequest request, ReadOnlySpan<byte> body)
     {
         bool isFull = disks.Reach(DiskState.Low) || disks.IsTreeFull;
-        if (AreStopped || (isFull && !MayPassFull(session, request.Op, body)))
+        if (AreStopped || (isFull && !MayPassFull(session, request.Op, body) && !MayUseReserve(session, request)))
         {
             counters.RefusedWrites += isFull ? 1 : 0;
             request.Code = CoordErrorCode.SystemError;
@@ -239,9 +241,38 @@ internal sealed class SessionWrites(
 
         // Other clients must not be able to use up the room that the operator needs.
         bool isOperator = body.Length <= OperatorBytes && admins.Include(session.Identities);
-        bool helps = WriteShape.FreesRoom(op, body) || op == OpCode.Reconfig
+        bool helps = WriteShape.FreesRoom(op, body) || op == OpCode.Reconfig || AsksPlanner(op, body)
             || (WriteShape.SetsList(op, body, out bool isOpen) && (isOpen || isOperator));
         return helps && disks.HasRoomForDelete(isOperator)
             && (op != OpCode.Numbered || disks.HasRoomForResult(isOperator));
+    }
+
+    // A cluster that keeps its membership in this tree must not be locked out by those who fill it.
+    private bool MayUseReserve(ClientSession session, in PendingRequest request)
+    {
+        if (request.Reserve == ReserveLevel.None)
+        {
+            return false;
+        }
+
+        bool isAdministrator = admins.Include(session.Identities);
+        return (isAdministrator || session.Connection.IsOfSilo) && disks.HasReserve(request.Reserve, isAdministrator)
+            && (request.Op != OpCode.Numbered || disks.HasRoomForResult(isAdministrator: true));
+    }
+
+    // Deleting or moving a namespace frees space. Its request is one of two small znodes, and ends with its session.
+    private static bool AsksPlanner(OpCode op, ReadOnlySpan<byte> body)
+    {
+        const int Ephemeral = 1;
+        var reader = new JuteReader(body);
+        op = op == OpCode.Numbered ? WrappedRequest.Read(op, ref reader).Op : op;
+        if (op is not (OpCode.Create or OpCode.Create2) || body.Length > OperatorBytes)
+        {
+            return false;
+        }
+
+        var create = CreateRequest.Read(op, ref reader);
+        return !reader.Failed && create.Flags == Ephemeral
+            && (Ascii.Equals(create.Path, GridZnodes.Request) || Ascii.Equals(create.Path, GridZnodes.LocalRequest));
     }
 }

@@ -125,6 +125,7 @@ internal sealed class RootTree(ReplicaHost root, CoordSettings settings)
         int start = frames.Length;
         frames.WriteInt(0);
         frames.WriteInt(xid);
+        ReserveRequest.Write(frames, ReserveLevel.Cluster);
         frames.WriteInt((int)operation);
         writeBody();
         frames.PatchInt(start, frames.Length - start - sizeof(int));
@@ -140,7 +141,7 @@ internal sealed class RootTree(ReplicaHost root, CoordSettings settings)
         reply.ReadLong();
         var code = (CoordErrorCode)reply.ReadInt();
         return code == CoordErrorCode.SystemError
-            ? throw new GridRefusedException("The default tree takes no writes, because its memory or disk is full.")
+            ? throw new GridRefusedException("The default tree takes no writes, because its disks are full.")
             : code == CoordErrorCode.Ok && MultiHeader.Read(ref reply) != OpCode.Error && !reply.Failed;
     }
 

@@ -1,0 +1,37 @@
+using System.Runtime.CompilerServices;
+using Orleans.Coord.Jute;
+
+[assembly: InternalsVisibleTo("Orleans.Coord.Client.Hosting")]
+[assembly: InternalsVisibleTo("Orleans.Coord.Clustering")]
+
+namespace Orleans.Coord.Client;
+
+/// <summary>
+/// Which writes of a client ask for the servers' reserve. A claim names a subtree, because an application writes its
+/// own data through the same client, in transactions that a singleton's or a job's lock guards.
+/// </summary>
+/// <param name="Level">How much of the reserve they may use.</param>
+/// <param name="Subtree">The znodes that they change, as the server knows them.</param>
+internal sealed record ReserveClaim(ReserveLevel Level, string Subtree)
+{
+    /// <summary>What a request claims.</summary>
+    /// <param name="code">Its operation.</param>
+    /// <param name="path">Its path, as the server knows it.</param>
+    public ReserveLevel LevelOf(OpCode code, string? path) =>
+        Operation.Of(code).Kind == OperationKind.Write && path is not null && Covers(code, path)
+            ? Level
+            : ReserveLevel.None;
+
+    /// <summary>What a transaction claims.</summary>
+    public ReserveLevel LevelOf(MultiOperation multi) =>
+        multi.Steps.All(step => step.Code == OpCode.Check || Covers(step.Code, multi.Root.Join(step.Path)))
+            ? Level
+            : ReserveLevel.None;
+
+    private static bool IsWithin(string path, string top) => top == "/"
+        || (path.StartsWith(top, StringComparison.Ordinal) && (path.Length == top.Length || path[top.Length] == '/'));
+
+    // The subtree's ancestors may be missing too.
+    private bool Covers(OpCode code, string path) =>
+        IsWithin(path, Subtree) || (Operation.Of(code).Creates && IsWithin(Subtree, path));
+}

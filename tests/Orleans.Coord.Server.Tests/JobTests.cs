@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Microsoft.Extensions.Time.Testing;
 using Orleans.Coord.Client.Hosting;
@@ -15,6 +16,7 @@ public sealed class JobTests : WithOneServer
     private const string Path = "/scheduled-jobs/Report";
     private readonly FakeTimeProvider _clock = new(At("2030-03-29 12:00"));
     private readonly Journal _journal = new();
+    private readonly TestLog _log = new();
 
     [Theory]
     // 02:30 does not exist in Berlin on 31 March, and exists twice on 27 October.
@@ -95,6 +97,77 @@ public sealed class JobTests : WithOneServer
             await Assert.ThrowsAnyAsync<CoordException>(
                 () => run.CreateGuardedTransaction().Create("/late").CommitAsync());
         }
+    }
+
+    [Fact]
+    public async Task A_crash_counts_as_an_attempt_and_a_stop_does_not()
+    {
+        _journal.Work = static (run, lost) =>
+            run.ScheduledFor == Hour(13) ? Task.Delay(Timeout.Infinite, lost) : Task.CompletedTask;
+        await using (await StartAsync("@hourly", static job => job.Retries = 1))
+        {
+            await NextIsAsync(Hour(13));
+            _clock.SetUtcNow(Hour(13));
+            await Eventually.TrueAsync(() => _journal.Runs.Count == 1, "the run has begun");
+        }
+
+        await using Running host = await StartAsync("@hourly", static job => job.Retries = 1);
+        foreach (int attempt in (int[])[2, 3])
+        {
+            await Eventually.TrueAsync(() => _journal.Runs.Count == attempt, $"attempt {attempt} has begun");
+            await Server.ExpireSessionAsync(host.Source.Current);
+        }
+
+        await RanAsync(Hour(13), "failed");
+        _clock.SetUtcNow(Hour(14));
+        await RanAsync(Hour(14), "succeeded");
+        Assert.Equal([1, 2, 3, 1], _journal.Runs.Select(static run => run.Attempt));
+    }
+
+    [Fact]
+    public async Task After_an_exception_another_host_gets_the_next_try()
+    {
+        _journal.Work = static (_, _) => throw new IOException("This host's disk is broken");
+        await using Running first = await StartAsync("@hourly");
+        await NextIsAsync(Hour(13));
+        await using Running second = await StartAsync("@hourly");
+        await ChildrenAsync($"{Path}/runners", 2);
+        CoordElection runners = Source.CreateElection($"{Path}/runners", "");
+        LockContender? before = await runners.GetLeaderAsync();
+        _clock.SetUtcNow(Hour(13));
+        await Eventually.TrueAsync(async () => await runners.GetLeaderAsync() != before, "the other host has the job");
+    }
+
+    [Fact]
+    public async Task A_job_says_that_a_clock_was_ahead_and_how_to_reset_it()
+    {
+        await using (await StartAsync("@hourly"))
+        {
+            await NextIsAsync(Hour(13));
+            _clock.Advance(TimeSpan.FromDays(30));
+            await RanAsync(Hour(12).AddDays(30), "succeeded");
+        }
+
+        _clock.AdjustTime(Hour(12));
+        await using Running host = await StartAsync("@hourly");
+        await Eventually.TrueAsync(() => _log.Has(635, $"coord set {Path} \"\""), "the warning");
+        await Other.SetAsync(Path, default);
+        await NextIsAsync(Hour(13));
+        Assert.Equal(1, _log.Count(635));
+    }
+
+    [Fact]
+    public async Task Two_classes_with_one_name_are_both_named_in_a_warning()
+    {
+        await using Running first = await StartAsync("@hourly");
+        await NextIsAsync(Hour(13));
+        await using Running same = await StartAsync("@hourly");
+        await ChildrenAsync($"{Path}/runners", 2);
+        await using Running other = await StartAsync<Billing.Report>("@daily");
+        await Eventually.TrueAsync(() => _log.Has(636, "JobTests+Billing+Report of"), "the warning");
+        Assert.Contains(
+            "JobTests+Report of", Assert.Single(_log.Lines, static line => line.Id == 636).Text,
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -179,9 +252,14 @@ public sealed class JobTests : WithOneServer
             && (DateTimeOffset?)last["scheduledFor"] == occurrence && (string?)last["outcome"] == outcome,
         $"the run for {occurrence} is {outcome}");
 
-    private async Task<Running> StartAsync(string cron, Action<CoordJobOptions>? configure = null)
+    private Task<Running> StartAsync(string cron, Action<CoordJobOptions>? configure = null) =>
+        StartAsync<Report>(cron, configure);
+
+    private async Task<Running> StartAsync<TJob>(string cron, Action<CoordJobOptions>? configure = null)
+        where TJob : class, ICoordJob
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddSingleton<ILoggerFactory>(_log);
         builder.Services.AddSingleton(_journal).AddSingleton<TimeProvider>(new Catching(_clock));
         builder.Services.AddCoordClient(options =>
         {
@@ -189,7 +267,7 @@ public sealed class JobTests : WithOneServer
             options.ConnectTimeout = options.OperationTimeout = Timeout.InfiniteTimeSpan;
             options.AttemptTimeout = TimeSpan.FromDays(20);
         });
-        builder.Services.AddCoordJob<Report>(cron, configure);
+        builder.Services.AddCoordJob<TJob>(cron, configure);
         var host = new Running(builder.Build());
         await host.Host.StartAsync();
         return host;
@@ -202,6 +280,14 @@ public sealed class JobTests : WithOneServer
             Func<CoordJobRun, CancellationToken, Task> work = journal.Work;
             journal.Runs.Enqueue(run);
             return work(run, cancellationToken);
+        }
+    }
+
+    internal static class Billing
+    {
+        internal sealed class Report : ICoordJob
+        {
+            public Task RunAsync(CoordJobRun run, CancellationToken cancellationToken) => Task.CompletedTask;
         }
     }
 

@@ -37,7 +37,10 @@ public sealed class CoordJobOptions
     /// </summary>
     public bool AtMostOnce { get; set; }
 
-    /// <summary>How often an occurrence is tried again after an exception. Then it has failed. Default 2.</summary>
+    /// <summary>
+    /// How often an occurrence is tried again after an exception, a crash or a lost session. Then it has failed.
+    /// Default 2.
+    /// </summary>
     public int Retries { get; set; } = 2;
 
     /// <summary>The wait before the first retry. It doubles with each further one, up to a day. Default 1 s.</summary>

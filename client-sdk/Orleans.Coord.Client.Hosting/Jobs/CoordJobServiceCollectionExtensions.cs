@@ -33,16 +33,26 @@ public static class CoordJobServiceCollectionExtensions
         var added = new AddedJob(options.Name ?? typeof(TJob).Name, options.ClientKey);
         services.TryAddScoped<TJob>();
         services.AddSingleton(added);
-        return services.AddSingleton<IHostedService>(provider =>
+        services.AddSingleton<IHostedService>(provider =>
         {
-            // A setting that is missing gives null.
-            var job = new JobSchedule(added.Name, schedule ?? "", options);
+            JobSchedule job = Schedule();
             return new JobRunner(
                 SourceOf(provider, added).UsingReserve(ReserveLevel.Cluster, job.Path),
                 job,
                 (run, cancellationToken) => RunAsync<TJob>(provider, run, cancellationToken),
-                provider.GetService<ILogger<TJob>>() ?? (ILogger)NullLogger.Instance);
+                LogOf(provider));
         });
+        return services.AddSingleton<IHostedService>(
+            provider => new JobClassCheck(SourceOf(provider, added), Schedule(), LogOf(provider)));
+
+        // A setting that is missing gives null.
+        JobSchedule Schedule() => new(added.Name, schedule ?? "", options)
+        {
+            Class = $"{typeof(TJob)} of {typeof(TJob).Assembly.GetName().Name}",
+        };
+
+        static ILogger LogOf(IServiceProvider provider) =>
+            provider.GetService<ILogger<TJob>>() ?? (ILogger)NullLogger.Instance;
     }
 
     private static CoordDataSource SourceOf(IServiceProvider provider, AddedJob job) =>

@@ -10,17 +10,24 @@ namespace Orleans.Coord.Client.Hosting;
 /// </summary>
 internal sealed partial class JobRunner(
     CoordDataSource source, JobSchedule job, Func<CoordJobRun, CancellationToken, Task> work, ILogger log)
-    : LeaderBackgroundService(source, job.Path + "/runners", Runner), IHostedLifecycleService
+    : LeaderBackgroundService(source, job.RunnersPath, JobClassCheck.CandidateOf(Runner, job)),
+        IHostedLifecycleService
 {
     private const int MaxErrorLength = 500;
 
     // Timers do not follow the wall clock when it is set, or when the machine sleeps.
     private const int LongestSleepMs = 60_000;
 
+    // The clocks of two machines may differ by that much.
+    private static readonly TimeSpan ClockSkew = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan WarningInterval = TimeSpan.FromHours(1);
+
     private static readonly string Runner = $"{Environment.MachineName}:{Environment.ProcessId}";
 
     private readonly CoordValue _znode = source.CreateValue(job.Path);
+    private readonly CoordValue _runners = source.CreateValue(job.RunnersPath);
     private readonly TimeProvider _clock = source.TimeProvider;
+    private long? _warnedAt;
 
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
@@ -45,7 +52,12 @@ internal sealed partial class JobRunner(
             JobState state = Plan(Adopt(old, now), now);
             if (state.Next <= now)
             {
-                await RunAsync(leadership, Claim(state, now), version, lost).ConfigureAwait(false);
+                bool hasFailed = await RunAsync(leadership, Claim(state, now), version, lost).ConfigureAwait(false);
+                if (hasFailed && await _runners.GetAsync(lost).ConfigureAwait(false) is { Stat.NumChildren: > 1 })
+                {
+                    // The cause may be on this host, so the others get the next try.
+                    return;
+                }
             }
             else if (state != old)
             {
@@ -53,6 +65,8 @@ internal sealed partial class JobRunner(
             }
             else
             {
+                WarnIfAhead(state, now);
+
                 // Timers count whole milliseconds.
                 double leftMs = Math.Ceiling((state.Next - _clock.GetUtcNow())?.TotalMilliseconds ?? LongestSleepMs);
                 await Task.Delay(TimeSpan.FromMilliseconds(Math.Clamp(leftMs, 0, LongestSleepMs)), _clock, lost)
@@ -84,15 +98,40 @@ internal sealed partial class JobRunner(
             state = new(job.Text, job.TimeZone, kept > state.After ? kept : state.After, Last: state.Last);
         }
 
-        if (state.Last is { Outcome: JobOutcomes.Running } interrupted)
+        if (state.Last is not { Outcome: JobOutcomes.Running } run)
         {
-            LogInterrupted(job.Name, interrupted.ScheduledFor, interrupted.Runner, !job.Options.AtMostOnce);
-            return job.Options.AtMostOnce
-                ? state with { Last = interrupted with { Outcome = JobOutcomes.Abandoned } }
-                : state;
+            return state;
         }
 
-        return state;
+        if (job.Options.AtMostOnce)
+        {
+            run = run with { Outcome = JobOutcomes.Abandoned };
+        }
+        else if (run.EndedAt is null)
+        {
+            // The job itself may have ended its process, and would end one after the other.
+            run = run with { Failures = run.Failures + 1 };
+            run = run.Failures > job.Options.Retries
+                ? run with { Outcome = JobOutcomes.Failed, Error = "Its process ended, or lost its session" }
+                : run;
+        }
+
+        bool repeats = run.Outcome == JobOutcomes.Running;
+        LogInterrupted(job.Name, run.ScheduledFor, run.Runner, repeats);
+        return state with { Last = run };
+    }
+
+    // Going back by itself would run finished occurrences again, if it is this clock that is wrong.
+    private void WarnIfAhead(JobState state, DateTimeOffset now)
+    {
+        DateTimeOffset stored = state.Last is { Outcome: JobOutcomes.Retrying, EndedAt: { } ended }
+            ? ended
+            : state.After;
+        if (stored - now > ClockSkew && (_warnedAt is not { } last || _clock.GetElapsedTime(last) >= WarningInterval))
+        {
+            _warnedAt = _clock.GetTimestamp();
+            LogAhead(job.Name, state.Next, stored, now, job.Path);
+        }
     }
 
     private JobState Plan(JobState state, DateTimeOffset now) => state with
@@ -133,13 +172,14 @@ internal sealed partial class JobRunner(
         return ((SetResult)results[^1]).Stat;
     }
 
-    private async Task RunAsync(CoordHandle leadership, JobState claim, int version, CancellationToken lost)
+    // Returns whether the job threw.
+    private async Task<bool> RunAsync(CoordHandle leadership, JobState claim, int version, CancellationToken lost)
     {
         Stat claimed = await WriteAsync(leadership, claim, version, lost).ConfigureAwait(false);
         if (!leadership.IsHeld)
         {
             // This process was paused after its claim, and another may have the job by now.
-            return;
+            return false;
         }
 
         var run = new Run(job.Path, leadership, claim.Last!, claimed, () => End(claim, error: null));
@@ -151,9 +191,15 @@ internal sealed partial class JobRunner(
         }
         catch (Exception e) when (!leadership.IsHeld || lost.IsCancellationRequested)
         {
-            // The run stays claimed, for the next leader to find.
+            // The run stays claimed, for the next leader to find. Its end shows that it was no crash.
             LogStopped(job.Name, run.ScheduledFor, e is OperationCanceledException ? null : e);
-            return;
+            if (leadership.IsHeld && !run.IsCompleted)
+            {
+                JobState stopped = claim with { Last = claim.Last! with { EndedAt = _clock.GetUtcNow() } };
+                await RecordAsync(leadership, stopped, claimed, lost).ConfigureAwait(false);
+            }
+
+            return false;
         }
         catch (Exception e)
         {
@@ -165,6 +211,8 @@ internal sealed partial class JobRunner(
         {
             await RecordAsync(leadership, End(claim, error), claimed, lost).ConfigureAwait(false);
         }
+
+        return error is not null;
     }
 
     private async Task WorkAsync(Run run, CancellationToken lost)
@@ -225,6 +273,12 @@ internal sealed partial class JobRunner(
     [LoggerMessage(634, LogLevel.Warning,
         "Job {Job} has stopped its run for {Occurrence}, because the host stops or this process has lost the job")]
     private partial void LogStopped(string job, DateTimeOffset occurrence, Exception? error);
+
+    [LoggerMessage(635, LogLevel.Warning,
+        "Job {Job} does not run before {Next}: its record has reached {Stored}, but this clock shows {Now}. Some clock "
+        + "was ahead, or this one is behind. If this one is right, reset the job with: coord set {Path} \"\"")]
+    private partial void LogAhead(
+        string job, DateTimeOffset? next, DateTimeOffset stored, DateTimeOffset now, string path);
 
     private sealed class Run(string path, CoordHandle leadership, JobRecord record, Stat claimed, Func<JobState> end)
         : CoordJobRun

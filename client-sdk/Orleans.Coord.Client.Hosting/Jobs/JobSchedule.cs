@@ -30,7 +30,8 @@ internal sealed class JobSchedule
             throw Invalid(
                 name,
                 $"This machine does not know the time zone '{options.TimeZone}'. Use a name such as Europe/Berlin. "
-                + "In a container, install tzdata");
+                + "In a container, install tzdata. On Windows such a name needs ICU, so turn InvariantGlobalization "
+                + "off, or use a name such as W. Europe Standard Time");
         }
 
         try
@@ -53,6 +54,9 @@ internal sealed class JobSchedule
 
     public string Name { get; }
 
+    /// <summary>The job's class and its assembly, which tell the jobs of two applications apart.</summary>
+    public required string Class { get; init; }
+
     /// <summary>The cron expression.</summary>
     public string Text { get; }
 
@@ -62,6 +66,9 @@ internal sealed class JobSchedule
 
     /// <summary>The znode with the job's <see cref="JobState"/>.</summary>
     public string Path => "/scheduled-jobs/" + Name;
+
+    /// <summary>The election among the processes that have the job.</summary>
+    public string RunnersPath => Path + "/runners";
 
     public static OptionsValidationException Invalid(string name, string reason) =>
         new(name, typeof(CoordJobOptions), [$"The job '{name}' cannot start. {reason.TrimEnd('.')}."]);

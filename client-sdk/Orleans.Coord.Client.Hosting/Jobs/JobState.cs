@@ -37,7 +37,7 @@ internal sealed record JobState(
 /// <summary>One run of an occurrence.</summary>
 /// <param name="ScheduledFor">The occurrence.</param>
 /// <param name="Attempt">How many runs of it have begun.</param>
-/// <param name="Failures">How many of them have ended with an exception.</param>
+/// <param name="Failures">How many of them have ended with an exception, a crash or a lost session.</param>
 /// <param name="Runner">The machine and process.</param>
 /// <param name="StartedAt">When it began.</param>
 /// <param name="Outcome">One of <see cref="JobOutcomes"/>.</param>
@@ -50,7 +50,10 @@ internal sealed record JobRecord(
 /// <summary>The stored values of <see cref="JobRecord.Outcome"/>.</summary>
 internal static class JobOutcomes
 {
-    /// <summary>Claimed. If the job's holder finds this, the run was interrupted.</summary>
+    /// <summary>
+    /// Claimed. If the job's holder finds this, the run was interrupted: by its host's stop if it has an end, or else
+    /// by a crash or a lost session.
+    /// </summary>
     public const string Running = "running";
 
     public const string Succeeded = "succeeded";

@@ -13,11 +13,8 @@ namespace Orleans.Coord.Clustering;
 /// </summary>
 /// <param name="clients">Sessions with the ensemble. Nothing here depends on a single session.</param>
 /// <param name="root">The parent of its znodes.</param>
-internal sealed class ZnodeGrainDirectory(CoordDataSource clients, string root) : IGrainDirectory
+internal sealed partial class ZnodeGrainDirectory(CoordDataSource clients, string root) : IGrainDirectory
 {
-    // The number of grains whose names are read or removed at once.
-    private const int Batch = 64;
-
     private readonly PatientSessions _sessions = new(clients, $"The grain directory in {root}");
 
     public Task<GrainAddress?> Register(GrainAddress address) => Register(address, null);
@@ -58,59 +55,6 @@ internal sealed class ZnodeGrainDirectory(CoordDataSource clients, string root) 
     /// <exception cref="TimeoutException">The ensemble cannot be reached.</exception>
     public Task<GrainAddress?> Lookup(GrainId grainId) => _sessions.RepeatAsync(async (client, cancellationToken) =>
         (true, (await ReadAsync(client, grainId, cancellationToken).ConfigureAwait(false))?.Address));
-
-    /// <summary>
-    /// Removes the entries of dead silos. Every silo that notices a death does this at the same time. If one leaves
-    /// something behind, it is replaced when its grain is called.
-    /// </summary>
-    public async Task UnregisterSilos(List<SiloAddress> siloAddresses)
-    {
-        foreach (SiloAddress silo in siloAddresses)
-        {
-            await _sessions.RepeatAsync(async (client, cancellationToken) =>
-            {
-                await RemoveSiloAsync(client, silo, cancellationToken).ConfigureAwait(false);
-                return (true, default(GrainAddress));
-            }).ConfigureAwait(false);
-        }
-    }
-
-    private async Task RemoveSiloAsync(CoordClient client, SiloAddress silo, CancellationToken cancellationToken)
-    {
-        string list = ListOf(silo);
-        foreach (string bucket in await NamesAsync(client, list, cancellationToken).ConfigureAwait(false))
-        {
-            IReadOnlyList<string> names = await NamesAsync(client, $"{list}/{bucket}", cancellationToken)
-                .ConfigureAwait(false);
-            foreach (string[] some in names.Chunk(Batch))
-            {
-                await Task.WhenAll(some.Select(name => RemoveAsync(client, silo, bucket, name, cancellationToken)))
-                    .ConfigureAwait(false);
-            }
-
-            await client.TryDeleteAsync($"{list}/{bucket}", cancellationToken: cancellationToken).ConfigureAwait(false);
-        }
-
-        await client.TryDeleteAsync(list, cancellationToken: cancellationToken).ConfigureAwait(false);
-    }
-
-    private async Task RemoveAsync(
-        CoordClient client, SiloAddress silo, string bucket, string name, CancellationToken cancellationToken)
-    {
-        string path = $"{root}/grains/{bucket}/{GrainNames.OwnerOf(name)}";
-        string listed = $"{ListOf(silo)}/{bucket}/{name}";
-        while (await ReadAsync(client, path, cancellationToken).ConfigureAwait(false) is { } found
-            && found.ListedPath == listed)
-        {
-            if (await TryRemoveAsync(client, found, cancellationToken).ConfigureAwait(false))
-            {
-                return;
-            }
-        }
-
-        // Another silo was faster, or an operator has deleted only the entry.
-        await client.TryDeleteAsync(listed, cancellationToken: cancellationToken).ConfigureAwait(false);
-    }
 
     private Task<bool> TryRemoveAsync(CoordClient client, Stored stored, CancellationToken cancellationToken) =>
         TryCommitAsync(
@@ -166,14 +110,6 @@ internal sealed class ZnodeGrainDirectory(CoordDataSource clients, string root) 
 
     private static Task EnsureParentAsync(CoordClient client, string path, CancellationToken cancellationToken) =>
         client.EnsurePathAsync(path[..path.LastIndexOf('/')], cancellationToken: cancellationToken);
-
-    private static async Task<IReadOnlyList<string>> NamesAsync(
-        CoordClient client, string path, CancellationToken cancellationToken)
-    {
-        ZnodeChildren? children = await client.TryGetChildrenAsync(path, ReadMode.Linearizable, cancellationToken)
-            .ConfigureAwait(false);
-        return children?.Names ?? [];
-    }
 
     private Task<Stored?> ReadAsync(CoordClient client, GrainId grain, CancellationToken cancellationToken) =>
         ReadAsync(client, PathOf(grain), cancellationToken);

@@ -182,6 +182,30 @@ public sealed class ZnodeGrainDirectoryTests : IClassFixture<OneServer>
         Assert.Equal(all[0], await _directory.Register(all[0]));
     }
 
+    // Orleans never calls it again after an exception.
+    [Fact]
+    public async Task The_clean_up_outlasts_an_outage_and_an_entry_that_it_cannot_read()
+    {
+        using var log = new TestLog();
+        await using CoordTestServer server = await CoordTestServer.StartAsync();
+        await using CoordDataSource clients = server.CreateDataSource(
+            options => (options.LoggerFactory, options.SessionTimeout) = (log, TimeSpan.FromSeconds(40)));
+        var directory = new ZnodeGrainDirectory(clients, _root);
+        (GrainAddress spoilt, GrainAddress sound) = (New("spoilt", _one), New("sound", _two));
+        await Task.WhenAll(directory.Register(spoilt), directory.Register(sound));
+        await clients.Current.SetAsync(
+            $"{_root}/grains/{GrainNames.BucketOf(spoilt.GrainId)}/{GrainNames.NameOf(spoilt.GrainId)}",
+            "{}"u8.ToArray());
+
+        server.Freeze();
+        Task cleanUp = directory.UnregisterSilos([_one, _two]);
+        await Eventually.TrueAsync(() => log.Count(645) > 0 || cleanUp.IsCompleted, "the time is over");
+        server.Thaw();
+        await cleanUp.Soon();
+        Assert.Null(await directory.Lookup(sound.GrainId));
+        Assert.True(log.Has(646, "contains no grain's address"));
+    }
+
     [Fact]
     public async Task Something_else_in_a_znode_is_named()
     {

@@ -109,7 +109,8 @@ internal sealed partial class SiloPresence(
             {
                 // At the start, and when the znode of the previous session is finally gone.
                 await client.TryCreateAsync(
-                    $"{path}/{own}", mode: CreateMode.Ephemeral, cancellationToken: _stop.Token).ConfigureAwait(false);
+                    $"{path}/{own}", SiloHeartbeat.Encode(DateTime.UtcNow), CreateMode.Ephemeral,
+                    cancellationToken: _stop.Token).ConfigureAwait(false);
             }
 
             await DeclareDeadAsync(own, names).ConfigureAwait(false);

@@ -7,7 +7,7 @@ namespace Orleans.Coord.Clustering;
 
 /// <summary>
 /// Keeps the table of a cluster's silos in one znode. So the whole table is read at once. It is replaced at once too,
-/// if its version has not changed.
+/// if its version has not changed. Heartbeats are frequent, so they are kept apart: see <see cref="SiloHeartbeat"/>.
 /// </summary>
 /// <param name="clients">Sessions with the ensemble. Nothing here depends on a single session.</param>
 /// <param name="path">The znode.</param>
@@ -44,13 +44,13 @@ internal sealed partial class ZnodeSiloTable(
             CoordClient client = await clients.GetAsync(limit.Token).ConfigureAwait(false);
             ZnodeData stored = await client.GetAsync(path, ReadMode.Linearizable, limit.Token).ConfigureAwait(false);
             SiloTable table = Parse(stored);
-            int rows = table.Silos.Count;
+            HashSet<string> before = [.. table.Silos.Select(static row => row.Address)];
             if (!change(table))
             {
                 return false;
             }
 
-            if (table.Silos.Count > rows)
+            if (!table.Silos.TrueForAll(row => before.Contains(row.Address)))
             {
                 await RequireRunningSilosAsync(client, table, limit.Token).ConfigureAwait(false);
             }
@@ -62,6 +62,42 @@ internal sealed partial class ZnodeSiloTable(
                 return written.Code == CoordErrorCode.Ok ? true : throw CannotWrite(written.Code);
             }
         }
+    }
+
+    public async Task<bool> TryWriteHeartbeatAsync(string silo, DateTime time)
+    {
+        using var limit = new CancellationTokenSource(_patience);
+        CoordClient client = await clients.GetAsync(limit.Token).ConfigureAwait(false);
+        CoordResult<Stat> written = await client
+            .TrySetAsync($"{presentPath}/{silo}", SiloHeartbeat.Encode(time), cancellationToken: limit.Token)
+            .ConfigureAwait(false);
+
+        // While a silo of 0.2.0 runs, the table needs the time too.
+        return written.Succeeded
+            && !(await HeartbeatsAsync(client, limit.Token).ConfigureAwait(false)).ContainsValue(null);
+    }
+
+    public async Task ReadHeartbeatsAsync(SiloTable table)
+    {
+        using var limit = new CancellationTokenSource(_patience);
+        CoordClient client = await clients.GetAsync(limit.Token).ConfigureAwait(false);
+        Dictionary<string, DateTime?> times = await HeartbeatsAsync(client, limit.Token).ConfigureAwait(false);
+        foreach (SiloRow row in table.Silos)
+        {
+            row.Alive = times.GetValueOrDefault(row.Address) is { } time && time > row.Alive ? time : row.Alive;
+        }
+    }
+
+    private async Task<Dictionary<string, DateTime?>> HeartbeatsAsync(
+        CoordClient client, CancellationToken cancellationToken)
+    {
+        ZnodeChildren? present = await client.TryGetChildrenAsync(presentPath, cancellationToken).ConfigureAwait(false);
+        string[] silos = [.. (present?.Names ?? []).Where(SiloTable.IsAddress)];
+        IReadOnlyList<ReadResult> read = silos.Length == 0 ? [] : await silos
+            .Aggregate(client.CreateMultiRead(), (all, silo) => all.Get($"{presentPath}/{silo}"))
+            .ExecuteAsync(cancellationToken).ConfigureAwait(false);
+        return silos.Zip(read).Where(static pair => pair.Second is DataResult).ToDictionary(
+            static pair => pair.First, static pair => SiloHeartbeat.Decode(((DataResult)pair.Second).Node));
     }
 
     // If somebody has deleted or replaced the table, a new silo would start a second cluster beside the running one.

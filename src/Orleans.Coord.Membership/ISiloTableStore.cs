@@ -20,6 +20,13 @@ internal interface ISiloTableStore
     /// <returns>What <paramref name="change"/> returned last.</returns>
     Task<bool> ChangeAsync(Func<SiloTable, bool> change);
 
+    /// <summary>Records a silo's heartbeat outside the table, if the store can.</summary>
+    /// <returns>False if the heartbeat must go into the table.</returns>
+    Task<bool> TryWriteHeartbeatAsync(string silo, DateTime time) => Task.FromResult(false);
+
+    /// <summary>Adds the heartbeats that are kept outside the table to its rows.</summary>
+    Task ReadHeartbeatsAsync(SiloTable table) => Task.CompletedTask;
+
     /// <summary>Shows that a silo of this process runs, if the store can.</summary>
     void ShowAlive(string silo)
     {

@@ -5,7 +5,11 @@ namespace Orleans.Coord.Grains.Clustering;
 /// <summary>The table as stored, in JSON. Every change raises the version, except signs of life.</summary>
 internal sealed class SiloTable
 {
-    private static readonly JsonSerializerOptions _format = new() { WriteIndented = true };
+    /// <summary>How many rows of ended silos stay when another silo joins. Orleans itself keeps 25 in the end.</summary>
+    public const int MaxDefunctRows = 100;
+
+    // Twice as long as Orleans tries to join.
+    private static readonly TimeSpan _longestJoin = TimeSpan.FromMinutes(10);
 
     /// <summary>Number of changes; also the table's etag.</summary>
     public int Version { get; set; }
@@ -17,7 +21,7 @@ internal sealed class SiloTable
     /// <exception cref="JsonException">The bytes are not a table.</exception>
     public static SiloTable Parse(ReadOnlySpan<byte> json)
     {
-        SiloTable table = json.IsEmpty ? new() : JsonSerializer.Deserialize<SiloTable>(json, _format) ?? new();
+        SiloTable table = json.IsEmpty ? new() : JsonSerializer.Deserialize<SiloTable>(json) ?? new();
         return table.Silos?.TrueForAll(IsValid) == true ? table : throw new JsonException("A silo's row is not valid.");
     }
 
@@ -32,13 +36,29 @@ internal sealed class SiloTable
         {
             row.Status = SiloStatus.Dead;
             row.Changed = Version;
+            // Orleans takes the newest vote for the time of death.
+            row.Suspects.Add(new(row.Address, DateTime.UtcNow));
         }
 
         return gone.Count > 0;
     }
 
+    /// <summary>
+    /// Removes the oldest rows of ended silos beyond <see cref="MaxDefunctRows"/>. Orleans keeps each for an hour, and
+    /// cleans up only while a silo is active, so a crash loop would fill the table. A silo that still runs takes its
+    /// missing row for its death.
+    /// </summary>
+    public void TrimDefunctRows(DateTime now)
+    {
+        HashSet<SiloRow> excess = [.. Silos
+            .Where(row => row.Status == SiloStatus.Dead
+                || (row.Status != SiloStatus.Active && now - row.LastUpdate() > _longestJoin))
+            .OrderByDescending(static row => row.LastUpdate()).Skip(MaxDefunctRows)];
+        Silos.RemoveAll(excess.Contains);
+    }
+
     /// <summary>The table in JSON.</summary>
-    public byte[] ToBytes() => JsonSerializer.SerializeToUtf8Bytes(this, _format);
+    public byte[] ToBytes() => JsonSerializer.SerializeToUtf8Bytes(this);
 
     // JSON may have null anywhere.
     private static bool IsValid(SiloRow? row) =>
@@ -88,6 +108,9 @@ internal sealed class SiloRow
 
     /// <summary>The table's version after this row last changed. It is the row's etag.</summary>
     public int Changed { get; set; }
+
+    /// <summary>The newest of its start, its last sign of life, and the votes against it.</summary>
+    public DateTime LastUpdate() => Suspects.Select(static vote => vote.At).Append(Started).Append(Alive).Max();
 }
 
 /// <summary>One silo's vote against another.</summary>

@@ -17,12 +17,14 @@ internal sealed class StoredMembershipTable(ISiloTableStore store) : IMembership
     public async Task<MembershipTableData> ReadRow(SiloAddress key)
     {
         SiloTable table = await store.ReadAsync();
+        await store.ReadHeartbeatsAsync(table);
         return Find(table, key) is { } row ? new(ToEntry(row), VersionOf(table)) : new(VersionOf(table));
     }
 
     public async Task<MembershipTableData> ReadAll()
     {
         SiloTable table = await (_hasJoined ? store.ReadAsync() : store.ReadToChangeAsync());
+        await store.ReadHeartbeatsAsync(table);
         return new MembershipTableData([.. table.Silos.Select(ToEntry)], VersionOf(table));
     }
 
@@ -35,6 +37,7 @@ internal sealed class StoredMembershipTable(ISiloTableStore store) : IMembership
 
         // A silo inserts only its own row.
         store.ShowAlive(entry.SiloAddress.ToParsableString());
+        table.TrimDefunctRows(entry.StartTime);
         table.Version++;
         table.Silos.Add(ToRow(entry, table.Version));
         return true;
@@ -54,19 +57,27 @@ internal sealed class StoredMembershipTable(ISiloTableStore store) : IMembership
             return true;
         });
 
-    public Task UpdateIAmAlive(MembershipEntry entry) => store.ChangeAsync(table =>
+    public async Task UpdateIAmAlive(MembershipEntry entry)
     {
-        if (Find(table, entry.SiloAddress) is not { } row)
+        if (await store.TryWriteHeartbeatAsync(entry.SiloAddress.ToParsableString(), entry.IAmAliveTime))
         {
-            return false;
+            return;
         }
 
-        row.Alive = entry.IAmAliveTime;
-        return true;
-    });
+        await store.ChangeAsync(table =>
+        {
+            if (Find(table, entry.SiloAddress) is not { } row)
+            {
+                return false;
+            }
+
+            row.Alive = entry.IAmAliveTime;
+            return true;
+        });
+    }
 
     public Task CleanupDefunctSiloEntries(DateTimeOffset beforeDate) => store.ChangeAsync(
-        table => table.Silos.RemoveAll(row => row.Status == SiloStatus.Dead && LastWord(row) < beforeDate) > 0);
+        table => table.Silos.RemoveAll(row => row.Status == SiloStatus.Dead && row.LastUpdate() < beforeDate) > 0);
 
     public Task DeleteMembershipTableEntries(string clusterId) => store.ChangeAsync(table =>
     {
@@ -74,8 +85,6 @@ internal sealed class StoredMembershipTable(ISiloTableStore store) : IMembership
         table.Version++;
         return true;
     });
-
-    private static DateTime LastWord(SiloRow row) => row.Alive > row.Started ? row.Alive : row.Started;
 
     private static bool IsCurrent(SiloTable table, TableVersion next) => next.VersionEtag == EtagOf(table);
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Net;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Coord.Client;
 using Orleans.Coord.Grains.Clustering;
@@ -69,6 +70,75 @@ public sealed class ZnodeSiloTableTests : IClassFixture<OneServer>
 
         await _clients.Current.DeleteAsync($"{_path}-present/{Running}");
         Assert.True(await _store.ChangeAsync(Add("new")));
+    }
+
+    [Fact]
+    public async Task Heartbeats_reach_the_table_only_while_a_silo_of_the_last_release_runs()
+    {
+        var table = new StoredMembershipTable(_store);
+        MembershipEntry silo = await JoinAsync(table, 1, SiloStatus.Active, DateTime.UtcNow.AddDays(-1));
+        await _clients.Current.EnsurePathAsync($"{_path}-present/{silo.SiloAddress.ToParsableString()}");
+        Stat? before = await _clients.Current.ExistsAsync(_path);
+
+        silo.IAmAliveTime = DateTime.UtcNow.AddDays(1);
+        await table.UpdateIAmAlive(silo);
+        Assert.Equal(silo.IAmAliveTime, (await table.ReadAll()).Members[0].Item1.IAmAliveTime);
+        Assert.Equal(before, await _clients.Current.ExistsAsync(_path));
+
+        // A clock that is behind makes no silo stale.
+        silo.IAmAliveTime = DateTime.UtcNow.AddHours(-2);
+        await table.UpdateIAmAlive(silo);
+        Assert.True((await table.ReadAll()).Members[0].Item1.IAmAliveTime > silo.IAmAliveTime.AddHours(1));
+
+        await _clients.Current.CreateAsync($"{_path}-present/127.0.0.1:22222@7");
+        await table.UpdateIAmAlive(silo);
+        Assert.Equal(silo.IAmAliveTime, (await _store.ReadAsync()).Silos[0].Alive);
+    }
+
+    [Theory]
+    [InlineData(SiloStatus.Dead)]
+    [InlineData(SiloStatus.Joining)]
+    public async Task A_crash_loop_does_not_fill_the_table(SiloStatus left)
+    {
+        var table = new StoredMembershipTable(_store);
+        DateTime start = DateTime.UtcNow;
+        await JoinAsync(table, 1, SiloStatus.Active, start);
+        for (int generation = 2; generation <= 150; generation++)
+        {
+            await JoinAsync(table, generation, left, start.AddMinutes(generation));
+        }
+
+        int[] kept = [.. (await table.ReadAll()).Members.Select(static row => row.Item1.SiloAddress.Generation)
+            .Order()];
+        Assert.InRange(kept.Length, 100, 115);
+        Assert.Equal([1, .. Enumerable.Range(152 - kept.Length, kept.Length - 1)], kept);
+    }
+
+    [Fact]
+    public async Task A_dead_row_is_as_old_as_its_death()
+    {
+        var table = new StoredMembershipTable(_store);
+        await JoinAsync(table, 1, SiloStatus.Active, DateTime.UtcNow.AddDays(-30));
+        await _store.ChangeAsync(static stored => stored.DeclareDead(static _ => true));
+        await table.CleanupDefunctSiloEntries(DateTime.UtcNow.AddDays(-1));
+        Assert.Single((await table.ReadAll()).Members);
+        await table.CleanupDefunctSiloEntries(DateTime.UtcNow.AddDays(1));
+        Assert.Empty((await table.ReadAll()).Members);
+    }
+
+    private static async Task<MembershipEntry> JoinAsync(
+        StoredMembershipTable table, int generation, SiloStatus status, DateTime start)
+    {
+        var entry = new MembershipEntry
+        {
+            SiloAddress = SiloAddress.New(IPAddress.Loopback, 11111, generation),
+            Status = status,
+            StartTime = start,
+            IAmAliveTime = start,
+        };
+        await table.InitializeMembershipTable(tryInitTableVersion: true);
+        Assert.True(await table.InsertRow(entry, (await table.ReadAll()).Version.Next()));
+        return entry;
     }
 
     private static Func<SiloTable, bool> Add(string name) => table =>

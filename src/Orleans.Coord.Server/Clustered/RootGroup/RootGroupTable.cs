@@ -22,6 +22,9 @@ internal sealed class RootGroupTable(
     /// <summary>This silo.</summary>
     public required SiloAddress Self { get; init; }
 
+    /// <summary>Learns of outages, and holds back the votes that have waited for their end.</summary>
+    public StaleVotes StaleVotes { get; init; } = new(TimeSpan.FromSeconds(2), TimeProvider.System);
+
     public async Task InitializeMembershipTable(bool tryInitTableVersion)
     {
         while (true)
@@ -49,8 +52,9 @@ internal sealed class RootGroupTable(
         stored.InsertRowAsync(entry, tableVersion);
 
     // Orleans repeats a failed update for minutes. Only a silo's word that it leaves may go unwritten.
-    public Task<bool> UpdateRow(MembershipEntry entry, string etag, TableVersion tableVersion) => UnlessGivenUpAsync(
-        () => stored.UpdateRowAsync(entry, etag, tableVersion), () => entry.Status.IsTerminating() && IsOwn(entry));
+    public async Task<bool> UpdateRow(MembershipEntry entry, string etag, TableVersion tableVersion) =>
+        !(IsVote(entry) && StaleVotes.Refuses()) && await UnlessGivenUpAsync(
+            () => stored.UpdateRowAsync(entry, etag, tableVersion), () => entry.Status.IsTerminating() && IsOwn(entry));
 
     public Task UpdateIAmAlive(MembershipEntry entry) => UnlessGivenUpAsync(
         async () =>
@@ -67,6 +71,11 @@ internal sealed class RootGroupTable(
 
     private bool IsOwn(MembershipEntry entry) => entry.SiloAddress.Equals(Self);
 
+    // An earlier silo at this one's address has ended for sure.
+    private bool IsVote(MembershipEntry entry) =>
+        !entry.SiloAddress.Endpoint.Equals(Self.Endpoint)
+        && entry.SuspectTimes?.Exists(vote => vote.Item1.Equals(Self)) == true;
+
     private async Task<T> UnlessGivenUpAsync<T>(Func<Task<T>> operation, Func<T> instead)
     {
         if (_hasGivenUp)
@@ -74,7 +83,7 @@ internal sealed class RootGroupTable(
             return instead();
         }
 
-        Task<T> running = operation();
+        Task<T> running = StaleVotes.ObserveAsync(operation);
         await ((Task)running).WaitAsync(stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!stopping.IsCancellationRequested)
         {

@@ -100,6 +100,7 @@ public static class CoordServiceCollectionExtensions
     {
         ArgumentNullException.ThrowIfNull(services);
         RefuseSecond(services, key);
+        OrleansExceptions.Allow(services);
         string name = key ?? Options.Options.DefaultName;
         services.AddOptions<CoordClientOptions>(name)
             .Configure<IServiceProvider>((options, provider) =>

@@ -7,6 +7,12 @@ namespace Orleans.Coord.Client;
 /// </summary>
 public class CoordException : Exception
 {
+    // The values are kept in Data, because Orleans sends that with an exception, and nothing else of its members.
+    private protected const string OutcomeUnknownKey = "Coord.OutcomeUnknown";
+    private protected const string FailedIndexKey = "Coord.FailedIndex";
+    private const string CodeKey = "Coord.Code";
+    private const string PathKey = "Coord.Path";
+
     /// <summary>Creates an exception. Meant for tests of programs that use the client.</summary>
     /// <param name="code">Why the operation failed.</param>
     /// <param name="path">The operation's path; null for none.</param>
@@ -15,15 +21,15 @@ public class CoordException : Exception
     public CoordException(CoordErrorCode code, string? path, string message, Exception? inner = null)
         : base(message, inner)
     {
-        Code = code;
-        Path = path;
+        Data[CodeKey] = (int)code;
+        Data[PathKey] = path;
     }
 
     /// <summary>The server's error code, or the client's own code if the server did not answer.</summary>
-    public CoordErrorCode Code { get; }
+    public CoordErrorCode Code => Data[CodeKey] is int code ? (CoordErrorCode)code : CoordErrorCode.SystemError;
 
     /// <summary>The operation's path, as the caller wrote it; null if there is none.</summary>
-    public string? Path { get; }
+    public string? Path => Data[PathKey] as string;
 
     internal static CoordException For(CoordErrorCode code, string? path) => code switch
     {
@@ -91,13 +97,13 @@ public sealed class CoordTimeoutException : CoordException
     public CoordTimeoutException(string? path, string message, bool outcomeUnknown = false)
         : base(CoordErrorCode.OperationTimeout, path, message)
     {
-        OutcomeUnknown = outcomeUnknown;
+        Data[OutcomeUnknownKey] = outcomeUnknown;
     }
 
     /// <summary>
     /// True if the operation was a write that was sent and not answered. It may have happened, or may still happen.
     /// </summary>
-    public bool OutcomeUnknown { get; }
+    public bool OutcomeUnknown => Data[OutcomeUnknownKey] is not false;
 }
 
 /// <summary>
@@ -113,11 +119,11 @@ public sealed class SessionLostException : CoordException
     public SessionLostException(string? path, bool outcomeUnknown = false, string? reason = null)
         : base(CoordErrorCode.SessionExpired, path, "The session has expired" + (reason is null ? "" : ": " + reason))
     {
-        OutcomeUnknown = outcomeUnknown;
+        Data[OutcomeUnknownKey] = outcomeUnknown;
     }
 
     /// <summary>True if the operation was a write that was sent and not answered.</summary>
-    public bool OutcomeUnknown { get; }
+    public bool OutcomeUnknown => Data[OutcomeUnknownKey] is not false;
 }
 
 /// <summary>
@@ -146,9 +152,9 @@ public sealed class TransactionFailedException : CoordException
             ? $"The transaction was refused: {code}"
             : $"The transaction was refused: {code} at {path} (operation {failedIndex})")
     {
-        FailedIndex = failedIndex;
+        Data[FailedIndexKey] = failedIndex;
     }
 
     /// <summary>The position of the operation that failed, from 0; −1 if the server did not say.</summary>
-    public int FailedIndex { get; }
+    public int FailedIndex => Data[FailedIndexKey] as int? ?? -1;
 }

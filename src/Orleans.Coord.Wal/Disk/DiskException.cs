@@ -52,16 +52,17 @@ public sealed class DiskException : IOException
     public DiskException(DiskError error, string operation, string path, string reason)
         : base($"{operation} {path}: {reason}")
     {
-        Error = error;
-        Path = path;
+        // Orleans sends Data with an exception, and nothing else of its members.
+        Data[nameof(Error)] = (int)error;
+        Data[nameof(Path)] = path;
     }
 
     /// <summary>Why it failed.</summary>
-    public DiskError Error { get; }
+    public DiskError Error => (DiskError)(Data[nameof(Error)] as int? ?? 0);
 
     /// <summary>Whether it makes sense to try again later, because something is used up that may be freed.</summary>
     public bool IsShortage => Error is DiskError.NoSpace or DiskError.NoDescriptor;
 
     /// <summary>The file or directory operated on.</summary>
-    public string Path { get; } = "";
+    public string Path => Data[nameof(Path)] as string ?? "";
 }

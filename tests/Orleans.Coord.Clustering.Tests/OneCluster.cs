@@ -1,6 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Hosting;
-using Orleans.Storage;
 using Orleans.TestingHost;
 
 namespace Orleans.Coord.Clustering.Tests;
@@ -12,8 +11,6 @@ public sealed class OneCluster : IAsyncLifetime
     private InProcessTestCluster _cluster = null!;
 
     public IGrainFactory Grains => _cluster.Client;
-
-    public IGrainStorage Storage => Services.GetRequiredKeyedService<IGrainStorage>("Default");
 
     public IReminderTable Reminders => Services.GetRequiredService<IReminderTable>();
 

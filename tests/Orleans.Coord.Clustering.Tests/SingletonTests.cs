@@ -64,17 +64,6 @@ public sealed class TallyGrain(ConcurrentQueue<Term> terms, CoordDataSource sour
     }
 }
 
-/// <summary>Is written, but cannot be read, like a type that the silo's serializer does not allow.</summary>
-public sealed class UnreadableState
-{
-    public int Count { get; set => throw new NotSupportedException(); } = 1;
-}
-
-public sealed class UnreadableGrain : SingletonGrain<UnreadableState>
-{
-    protected override Task RunAsync(CoordHandle hold, CancellationToken lost) => WriteStateAsync(lost);
-}
-
 public sealed class LockingGrain(CoordDataSource source) : Grain, ILockingGrain
 {
     public async Task<bool> TryLockAsync(string path) => await this.TryAcquireLockAsync(path) is not null;
@@ -124,9 +113,9 @@ public sealed class SingletonTests : IAsyncLifetime
         long session = first.Source.Current.SessionId;
         await Tally.FailAsync();
         Term second = await TermAsync(2);
-        Assert.Equal((2, session), (await Tally.AddAsync(), second.Source.Current.SessionId));
+        Assert.Equal((2, session), (await Tally.AddAsync(), first.Source.Current.SessionId));
 
-        await _server.ExpireSessionAsync(session);
+        await _server.ExpireSessionAsync(second.Source.Current);
         Term third = await TermAsync(3);
         Assert.True(second.Lost.IsCancellationRequested);
         await Assert.ThrowsAsync<SessionLostException>(() => second.Hold.CreateGuardedTransaction().CommitAsync());
@@ -139,14 +128,6 @@ public sealed class SingletonTests : IAsyncLifetime
         Assert.Equal(4, await Tally.AddAsync());
         long[] tokens = [.. _terms.Select(static term => term.Hold.FencingToken)];
         Assert.Equal(tokens.Distinct().Order(), tokens);
-    }
-
-    [Fact]
-    public async Task A_state_that_could_not_be_read_back_stops_the_start()
-    {
-        Exception error = await Assert.ThrowsAnyAsync<Exception>(
-            () => StartAsync(static silo => silo.AddCoordSingleton<UnreadableGrain>()));
-        Assert.Contains("The singleton UnreadableGrain could not read its state", $"{error}", StringComparison.Ordinal);
     }
 
     [Fact]

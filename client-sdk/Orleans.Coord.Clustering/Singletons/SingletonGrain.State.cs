@@ -1,4 +1,3 @@
-using Microsoft.Extensions.DependencyInjection;
 using Orleans.Coord.Client;
 using Orleans.Coord.Recipes;
 using Orleans.Storage;
@@ -19,11 +18,12 @@ public abstract class SingletonGrain<TState> : SingletonGrain
     /// </summary>
     protected TState State { get; set; } = new();
 
-    private IGrainStorageSerializer Serializer => ServiceProvider.GetRequiredService<IGrainStorageSerializer>();
+    private SingletonStateCodec<TState> Codec => new(GetType(), ServiceProvider);
 
     /// <summary>Stores <see cref="State"/>, if this activation still holds the lock.</summary>
     /// <param name="cancellationToken">Stops waiting. The write may still happen.</param>
-    /// <exception cref="InvalidOperationException">This activation does not hold the lock.</exception>
+    /// <exception cref="InvalidOperationException">This activation does not hold the lock, or the state could not be
+    /// read back as it is.</exception>
     /// <exception cref="CoordException">The lock was lost meanwhile, or the servers refuse or do not
     /// answer.</exception>
     protected Task WriteStateAsync(CancellationToken cancellationToken = default)
@@ -31,32 +31,18 @@ public abstract class SingletonGrain<TState> : SingletonGrain
         CoordHandle hold = Hold ?? throw new InvalidOperationException(
             $"This activation of {this.GetGrainId()} does not hold its lock, so it cannot write its state.");
         return hold.CreateGuardedTransaction()
-            .Set(Keeper.PathOf(this.GetGrainId()), Serializer.Serialize(State).ToMemory())
+            .Set(Keeper.PathOf(this.GetGrainId()), Codec.Encode(State))
             .CommitAsync(cancellationToken);
     }
 
-    internal static void CheckState(Type grain, IGrainStorageSerializer serializer)
-    {
-        try
-        {
-            serializer.Deserialize<TState>(serializer.Serialize(new TState()));
-        }
-        catch (Exception e)
-        {
-            throw new InvalidOperationException(
-                $"The singleton {grain.Name} could not read its state back. Mark {typeof(TState).Name} with "
-                + $"[GenerateSerializer], and its members with [Id]. {e.Message}",
-                e);
-        }
-    }
+    internal static void CheckState(Type grain, IServiceProvider services) =>
+        new SingletonStateCodec<TState>(grain, services).Encode(new());
 
     // The session that got the lock has seen all writes of earlier holders. If it is lost, nothing can be written.
     private protected override async Task PrepareAsync(CancellationToken lost)
     {
         ZnodeData? stored =
             await Keeper.Source.CreateValue(Keeper.PathOf(this.GetGrainId())).GetAsync(lost).ConfigureAwait(true);
-        State = stored is null || stored.Data.IsEmpty
-            ? new()
-            : Serializer.Deserialize<TState>(new BinaryData(stored.Data)) ?? new();
+        State = stored is null || stored.Data.IsEmpty ? new() : Codec.Decode(stored.Data) ?? new();
     }
 }

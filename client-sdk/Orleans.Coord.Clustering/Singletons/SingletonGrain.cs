@@ -6,6 +6,7 @@ using Microsoft.Extensions.Logging;
 using Orleans.Concurrency;
 using Orleans.Coord.Client;
 using Orleans.Coord.Recipes;
+using Orleans.Runtime.Placement;
 
 namespace Orleans.Coord.Clustering;
 
@@ -28,12 +29,10 @@ public interface ISingletonGrain : IGrain
 [SuppressMessage("Design", "CA1001", Justification = "The source has no timer, and ends with the activation")]
 public abstract partial class SingletonGrain : Grain, ISingletonGrain, ILifecycleParticipant<IGrainLifecycle>
 {
-    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(10);
-
     private readonly CancellationTokenSource _deactivating = new();
     private TaskCompletionSource<CoordHandle> _held = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task? _run;
+    private bool _hasFailed;
 
     /// <summary>The lock, while this activation holds it and works; null otherwise.</summary>
     protected CoordHandle? Hold =>
@@ -64,7 +63,8 @@ public abstract partial class SingletonGrain : Grain, ISingletonGrain, ILifecycl
 
     /// <summary>
     /// The singleton's work. It runs on the grain's scheduler, and calls to the grain run between its awaits. If it
-    /// returns or throws, the lock is released, and it runs again after a pause of 0.1 to 10 s. An exception is logged.
+    /// returns or throws, the lock is released, and it runs again after a pause of 0.1 to 10 s. An exception is logged,
+    /// and the grain moves to another silo, which tries first.
     /// </summary>
     /// <param name="hold">The lock. Pass its fencing token with every write to another store.</param>
     /// <param name="lost">Cancelled when the lock is lost, before another activation can have it, and when the grain or
@@ -109,9 +109,17 @@ public abstract partial class SingletonGrain : Grain, ISingletonGrain, ILifecycl
         GrainId id = this.GetGrainId();
         CoordElection election = keeper.ElectionOf(id);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(_deactivating.Token, keeper.Stopping);
-        TimeSpan pause = FirstPause;
-        while (!stop.IsCancellationRequested)
+        SingletonBackoff backoff = keeper.BackoffOf(id);
+        while (true)
         {
+            await Task.Delay(backoff.Remaining, clock, stop.Token).ConfigureAwait(
+                ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            if (stop.IsCancellationRequested)
+            {
+                break;
+            }
+
+            _hasFailed = false;
             long began = clock.GetTimestamp();
             try
             {
@@ -120,12 +128,17 @@ public abstract partial class SingletonGrain : Grain, ISingletonGrain, ILifecycl
             catch (Exception e) when (e is CoordException || stop.IsCancellationRequested)
             {
                 LogNoLock(log, stop.IsCancellationRequested ? LogLevel.Debug : LogLevel.Warning, id, e);
+                _hasFailed = true;
             }
 
-            pause = clock.GetElapsedTime(began) >= LongestPause ? FirstPause : pause;
-            await Task.Delay(pause, clock, stop.Token).ConfigureAwait(
-                ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-            pause = 2 * pause < LongestPause ? 2 * pause : LongestPause;
+            backoff.RunEnded(began);
+            if (_hasFailed && !stop.IsCancellationRequested && keeper.NextSiloOf(id) is { } next)
+            {
+                // The cause may be on this silo. The loop goes on until the grain has left, for the calls that wait.
+                RequestContext.Set(IPlacementDirector.PlacementHintKey, next);
+                MigrateOnIdle();
+                RequestContext.Clear();
+            }
         }
 
         _held.TrySetCanceled(stop.Token);
@@ -157,6 +170,7 @@ public abstract partial class SingletonGrain : Grain, ISingletonGrain, ILifecycl
         catch (Exception e)
         {
             LogFailed(log, id, e);
+            _hasFailed = true;
         }
         finally
         {
@@ -170,7 +184,7 @@ public abstract partial class SingletonGrain : Grain, ISingletonGrain, ILifecycl
     [LoggerMessage(641, LogLevel.Warning, "The singleton {Grain} has lost its lock. It asks for it again")]
     private static partial void LogLost(ILogger logger, GrainId grain, Exception? error);
 
-    [LoggerMessage(642, LogLevel.Error, "The singleton {Grain} failed. It runs again after a pause")]
+    [LoggerMessage(642, LogLevel.Error, "The singleton {Grain} failed. It runs again, on another silo if it can")]
     private static partial void LogFailed(ILogger logger, GrainId grain, Exception error);
 
     [LoggerMessage(EventId = 643, Message = "The singleton {Grain} could not get or release its lock")]

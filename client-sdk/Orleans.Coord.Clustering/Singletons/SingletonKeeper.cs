@@ -6,7 +6,6 @@ using Orleans.Coord.Client;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Recipes;
 using Orleans.Metadata;
-using Orleans.Storage;
 
 namespace Orleans.Coord.Clustering;
 
@@ -27,7 +26,10 @@ internal sealed partial class SingletonKeeper : ILifecycleParticipant<ISiloLifec
 
     private readonly CancellationTokenSource _stop = new();
     private readonly ConcurrentDictionary<Task, bool> _running = new();
-    private readonly HashSet<GrainId> _grains;
+    private readonly Dictionary<GrainId, SingletonBackoff> _grains;
+    private readonly IClusterMembershipService _membership;
+    private readonly IClusterManifestProvider _manifests;
+    private readonly SiloAddress _self;
     private readonly IGrainFactory _factory;
     private readonly ILogger _log;
     private readonly string _root;
@@ -35,16 +37,19 @@ internal sealed partial class SingletonKeeper : ILifecycleParticipant<ISiloLifec
 
     public SingletonKeeper(
         IEnumerable<AddedSingleton> added, GrainTypeResolver types, IGrainFactory factory, ILocalSiloDetails silo,
-        IServiceProvider services, ILogger<SingletonKeeper> log)
+        IClusterMembershipService membership, IClusterManifestProvider manifests, IServiceProvider services,
+        ILogger<SingletonKeeper> log)
     {
-        _grains = [.. added.Select(one => GrainId.Create(types.GetGrainType(one.Class), one.Key))];
+        (_membership, _manifests, _self) = (membership, manifests, silo.SiloAddress);
         (_factory, _log, _silo) = (factory, log, silo.SiloAddress.ToParsableString());
         _root = $"{services.GetServiceRoot()}/singletons";
         Source = services.GetApplicationSource("AddCoordSingleton");
+        _grains = added.Select(one => GrainId.Create(types.GetGrainType(one.Class), one.Key)).Distinct()
+            .ToDictionary(static grain => grain, _ => new SingletonBackoff(Source.TimeProvider));
         Stopping = _stop.Token;
         foreach (AddedSingleton one in added)
         {
-            CheckState(one.Class, services.GetRequiredService<IGrainStorageSerializer>());
+            CheckState(one.Class, services);
         }
     }
 
@@ -53,7 +58,19 @@ internal sealed partial class SingletonKeeper : ILifecycleParticipant<ISiloLifec
     /// <summary>Cancelled when the silo begins to stop.</summary>
     public CancellationToken Stopping { get; }
 
-    public bool Keeps(GrainId grain) => _grains.Contains(grain);
+    public bool Keeps(GrainId grain) => _grains.ContainsKey(grain);
+
+    public SingletonBackoff BackoffOf(GrainId grain) => _grains[grain];
+
+    /// <summary>
+    /// The silo that tries a singleton after this one; null if no other has its class. All silos see the same ring, so
+    /// each gets its turn.
+    /// </summary>
+    public SiloAddress? NextSiloOf(GrainId grain) => _manifests.Current.Silos
+        .Where(silo => !silo.Key.Equals(_self) && silo.Value.Grains.ContainsKey(grain.Type)
+            && _membership.CurrentSnapshot.GetSiloStatus(silo.Key) == SiloStatus.Active)
+        .Select(static silo => silo.Key)
+        .OrderBy(silo => silo.CompareTo(_self) < 0).ThenBy(static silo => silo).FirstOrDefault();
 
     /// <summary>The znode with a singleton's state.</summary>
     public string PathOf(GrainId grain) => $"{_root}/{GrainNames.NameOf(grain)}";
@@ -77,7 +94,7 @@ internal sealed partial class SingletonKeeper : ILifecycleParticipant<ISiloLifec
         ServiceLifecycleStage.Active + 1,
         _ =>
         {
-            foreach (GrainId grain in _grains)
+            foreach (GrainId grain in _grains.Keys)
             {
                 Track(Task.Run(() => KeepAsync(grain), CancellationToken.None));
             }
@@ -95,14 +112,14 @@ internal sealed partial class SingletonKeeper : ILifecycleParticipant<ISiloLifec
 
     // Orleans' serializer writes any type, but reads only those that it knows. That must show at the silo's start, and
     // not at the first hand-over.
-    private static void CheckState(Type grain, IGrainStorageSerializer serializer)
+    private static void CheckState(Type grain, IServiceProvider services)
     {
         for (Type? type = grain; type is not null; type = type.BaseType)
         {
             if (type.IsGenericType && type.GetGenericTypeDefinition() == typeof(SingletonGrain<>))
             {
                 type.GetMethod(nameof(SingletonGrain<>.CheckState), BindingFlags.NonPublic | BindingFlags.Static)!
-                    .CreateDelegate<Action<Type, IGrainStorageSerializer>>()(grain, serializer);
+                    .CreateDelegate<Action<Type, IServiceProvider>>()(grain, services);
             }
         }
     }

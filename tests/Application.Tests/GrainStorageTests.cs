@@ -1,6 +1,6 @@
 using Orleans.Storage;
 
-namespace Orleans.Coord.Clustering.Tests;
+namespace Application.Tests;
 
 /// <summary>A state with values of several kinds.</summary>
 [GenerateSerializer]
@@ -55,15 +55,16 @@ public sealed class PurseGrain([PersistentState("purse")] IPersistentState<Purse
 }
 
 /// <summary>What Orleans asks of a grain storage.</summary>
-public sealed class GrainStorageTests(OneCluster cluster) : IClassFixture<OneCluster>
+public sealed class GrainStorageTests(TwoSilos silos) : IClassFixture<TwoSilos>
 {
     private const string Name = "purse";
-    private readonly IGrainStorage _storage = cluster.Storage;
+    private readonly IGrainStorage _storage =
+        silos.Cluster.Silos[0].ServiceProvider.GetRequiredKeyedService<IGrainStorage>("Default");
 
     [Fact]
     public async Task A_state_outlives_its_activation_until_it_is_cleared()
     {
-        IPurseGrain grain = cluster.Grains.GetGrain<IPurseGrain>("Jürgen & Söhne/1");
+        IPurseGrain grain = silos.Cluster.Client.GetGrain<IPurseGrain>("Jürgen & Söhne/1");
         Assert.Equal(3, await grain.AddAsync(3));
         await grain.LeaveAsync();
         Assert.Equal(5, await grain.AddAsync(2));

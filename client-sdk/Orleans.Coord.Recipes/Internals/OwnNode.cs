@@ -72,6 +72,13 @@ internal static class OwnNode
         ICoordClient client, string parent, string prefix, ReadOnlyMemory<byte> data, CreateMode parentMode,
         long afterZxid)
     {
+        if (parent != "/" && KnownParents.TryAdd(client, parent))
+        {
+            // It goes out together with the child's create, so a new name costs no further round trip. Its outcome
+            // does not matter: the child's create shows whether the parent is there.
+            client.TryCreateAsync(parent, default, parentMode).Forget();
+        }
+
         bool unsure = false;
         while (true)
         {

@@ -15,6 +15,7 @@ internal static class CoordClientSettings
             [nameof(CoordClientOptions.ConnectionString)] = (o, s) => o.ConnectionString = s.Value,
             [nameof(CoordClientOptions.Namespace)] = (o, s) => o.Namespace = s.Value,
             [nameof(CoordClientOptions.SessionTimeout)] = (o, s) => o.SessionTimeout = Time(s),
+            [nameof(CoordClientOptions.DisconnectGrace)] = (o, s) => o.DisconnectGrace = Time(s),
             [nameof(CoordClientOptions.ConnectTimeout)] = (o, s) => o.ConnectTimeout = Time(s),
             [nameof(CoordClientOptions.AttemptTimeout)] = (o, s) => o.AttemptTimeout = Time(s),
             [nameof(CoordClientOptions.OperationTimeout)] = (o, s) => o.OperationTimeout = Time(s),

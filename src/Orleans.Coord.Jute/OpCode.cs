@@ -149,4 +149,7 @@ public enum OpCode
 
     /// <summary>Ours: list a znode's children after a name, in order, up to a number.</summary>
     ListPage = 1008,
+
+    /// <summary>Ours: end the session soon after the client's side has closed this connection.</summary>
+    DisconnectGrace = 1010,
 }

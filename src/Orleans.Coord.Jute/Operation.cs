@@ -181,6 +181,7 @@ public sealed record Operation(
         new(OpCode.ListPage, OperationKind.Read, "PAGE", RequestRecord.Own, OperationTraits.InSlices),
         new(OpCode.TransferLeadership, OperationKind.Steer, "LEAD", RequestRecord.Own),
         new(OpCode.EndSession, OperationKind.Steer, "ENDS", RequestRecord.Own),
+        new(OpCode.DisconnectGrace, OperationKind.Steer, "GRAC", RequestRecord.Own),
         // The server removes this wrapper before it looks here. So a traced request within another one is unknown.
         new(OpCode.Traced, OperationKind.Unknown, "TRAC", RequestRecord.Own),
     ];

@@ -46,4 +46,28 @@ internal enum ReplicaFaults
 
     /// <summary>Admits numbered writes however many results are kept. The tree has a switch for its own rule.</summary>
     KeepAllResults = 1 << 12,
+
+    /// <summary>A follower answers pings without waiting for the leader.</summary>
+    PingLocally = 1 << 13,
+
+    /// <summary>A leader answers its own clients' pings without asking a quorum.</summary>
+    PingWithoutQuorum = 1 << 14,
+
+    /// <summary>A leader acknowledges other members' touches without asking a quorum.</summary>
+    TouchWithoutQuorum = 1 << 15,
+
+    /// <summary>Ends a session as soon as its client has closed, without waiting for the grace.</summary>
+    SkipGrace = 1 << 16,
+
+    /// <summary>Never ends a session when its grace is over.</summary>
+    IgnoreGrace = 1 << 17,
+
+    /// <summary>Ends a session after the grace although it has attached again.</summary>
+    GraceEndsNewConnection = 1 << 18,
+
+    /// <summary>Starts the grace although the host has ended the connection.</summary>
+    GraceAfterAnyClose = 1 << 19,
+
+    /// <summary>Tells clients that their graces are withdrawn, and applies them all the same.</summary>
+    KeepWithdrawnGrace = 1 << 20,
 }

@@ -54,7 +54,7 @@ public sealed record ReplicaOptions
     public int TickTimeMs { get; init; } = 2000;
 
     // Deadlines are rounded up to this. It has a limit, because a leader also ends the other members' short sessions.
-    internal int LeaseStepMs => Math.Clamp(TickTimeMs / 4, 1, 500);
+    internal int LeaseStepMs => Math.Clamp(TickTimeMs / 4, 1, 100);
 
     /// <summary>Shortest session time-out granted, milliseconds.</summary>
     public int MinSessionTimeoutMs { get; init; } = 4000;

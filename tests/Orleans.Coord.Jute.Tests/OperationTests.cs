@@ -11,7 +11,7 @@ public sealed class OperationTests
         OpCode.CreateSession, OpCode.Reconfig, OpCode.Auth, OpCode.Sasl, OpCode.SetWatches, OpCode.SetWatches2,
         OpCode.GetChanges, OpCode.GetTurn, OpCode.TransferLeadership, OpCode.EndSession,
         OpCode.Traced,
-        OpCode.ListPage,
+        OpCode.ListPage, OpCode.DisconnectGrace,
     ];
 
     public static TheoryData<OpCode> Operations => [.. Operation.All.Select(row => row.Code)];
@@ -32,7 +32,7 @@ public sealed class OperationTests
     [InlineData(10)]
     [InlineData(499)]
     [InlineData(1000)]
-    [InlineData(1010)]
+    [InlineData(1099)]
     [InlineData(int.MaxValue)]
     public void A_number_without_a_row_is_unknown(int code) =>
         Assert.Equal((OperationKind.Unknown, "NA"), (Operation.Of((OpCode)code).Kind, Operation.Of((OpCode)code).Name));

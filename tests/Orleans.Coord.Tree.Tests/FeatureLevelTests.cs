@@ -18,7 +18,8 @@ public sealed class FeatureLevelTests
         Assert.Equal(FeatureLevels.First, _grid.Machine.FeatureLevel);
         Assert.Equal(
             "orleans.coord 1\nfeature-level 1\nlinearizable-reads 1\nchange-history 1\n"
-                + "leadership-transfer 1\ntrace-context 1\nsession-end 1\nlock-turns 1\npaged-lists 1\nreserve 1\n",
+                + "leadership-transfer 1\ntrace-context 1\nsession-end 1\nlock-turns 1\npaged-lists 1\nreserve 1\n"
+                + "disconnect-grace 1\n",
             _grid.Data("/zookeeper/coord"));
         Assert.Equal(CoordErrorCode.NoNode, _grid.GetData("/keeper/api_version"));
         Assert.Equal(CoordErrorCode.Unimplemented, SendNumbered(FeatureLevels.First, "/a"));
@@ -41,7 +42,8 @@ public sealed class FeatureLevelTests
         Assert.Equal("3", _grid.Data("/keeper/api_version"));
         Assert.Equal(
             "orleans.coord 1\nfeature-level 2\nnumbered-writes 1\nlinearizable-reads 1\nchange-history 1\n"
-                + "leadership-transfer 1\ntrace-context 1\nsession-end 1\nlock-turns 1\npaged-lists 1\nreserve 1\n",
+                + "leadership-transfer 1\ntrace-context 1\nsession-end 1\nlock-turns 1\npaged-lists 1\nreserve 1\n"
+                + "disconnect-grace 1\n",
             _grid.Data("/zookeeper/coord"));
     }
 

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
+using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Client;
 
@@ -11,11 +12,13 @@ namespace Orleans.Coord.Client;
 /// </summary>
 public sealed class CoordClientOptions
 {
+    private TimeSpan? _disconnectGrace;
+
     /// <summary>
     /// Servers and an optional root: <c>host:port,host:port/root</c>. The port may be left out (2181). IPv6 addresses
     /// are in brackets. With a root, all paths of this client are below it. Null, the default, means
     /// <c>localhost:2181</c>. With dependency injection there is no default. It may end in
-    /// <c>;Namespace=NAME</c>.
+    /// <c>;Namespace=NAME</c> and <c>;DisconnectGrace=500ms</c>.
     /// </summary>
     public string? ConnectionString { get; set; }
 
@@ -26,7 +29,7 @@ public sealed class CoordClientOptions
     /// </summary>
     public string? Namespace
     {
-        get => field ?? Split(ConnectionString).Namespace;
+        get => field ?? Parts.Namespace;
         set;
     }
 
@@ -41,6 +44,22 @@ public sealed class CoordClientOptions
     /// The session time-out that the client requests. The server may grant another one. Default 10 s.
     /// </summary>
     public TimeSpan SessionTimeout { get; set; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>
+    /// Ends the session this long after the client's side has closed its connection, unless it attaches again. So the
+    /// locks of a process that is killed pass on after this time, not after <see cref="SessionTimeout"/>. At least
+    /// 200 ms. Zero, the default, turns it off. Unless you set this, it is the one that the connection string names.
+    /// </summary>
+    /// <remarks>
+    /// If its connection breaks, a living client must attach again within half of this time, or it loses its session.
+    /// If something resets only the server's side, it learns of its loss after the next holder has the lock. Fencing
+    /// tokens and guarded writes still hold. With ZooKeeper, or a server before 0.3.0, the option has no effect.
+    /// </remarks>
+    public TimeSpan DisconnectGrace
+    {
+        get => _disconnectGrace ?? Parts.ReadGrace() ?? TimeSpan.Zero;
+        set => _disconnectGrace = value;
+    }
 
     /// <summary>
     /// How long <see cref="CoordClient.ConnectAsync(CoordClientOptions, CancellationToken)"/> and
@@ -132,8 +151,8 @@ public sealed class CoordClientOptions
     /// </summary>
     public TimeProvider TimeProvider { get; set; } = TimeProvider.System;
 
-    /// <summary>The connection string without its namespace, or the default if there is none.</summary>
-    internal string Servers => Split(ConnectionString).Servers ?? "localhost:2181";
+    /// <summary>The connection string without its options, or the default if there is none.</summary>
+    internal string Servers => Parts.Servers ?? "localhost:2181";
 
     /// <summary>Connects through grains, to a namespace or, without a name, to the default tree.</summary>
     internal Func<string?, CancellationToken, Task<Transport>>? GrainCallback { get; set; }
@@ -143,6 +162,8 @@ public sealed class CoordClientOptions
 
     /// <summary>Whether a callback chooses the server, so that the client does not know which one it has.</summary>
     internal bool HasCallback => ConnectCallback is not null || GrainCallback is not null;
+
+    private ConnectionStringParts Parts => ConnectionStringParts.Of(ConnectionString);
 
     /// <summary>
     /// Copies the options. Later changes to one copy do not affect the other, except changes to the TLS options.
@@ -181,20 +202,31 @@ public sealed class CoordClientOptions
                 nameof(Namespace));
         }
 
-        if (Split(ConnectionString).Namespace is { } named && (named.Length == 0 || named.AsSpan().ContainsAny("/;,")))
+        if (Parts.Namespace is { } named && (named.Length == 0 || named.AsSpan().ContainsAny("/;,")))
         {
             throw new FormatException($"'{ConnectionString}' is not host:port,host:port/root;Namespace=NAME");
         }
 
+        CheckGrace();
         _ = new Chroot(ServerList.Parse(Servers, shuffle: false).Root);
     }
 
-    private static (string? Servers, string? Namespace) Split(string? connectionString)
+    private void CheckGrace()
     {
-        const string Mark = ";Namespace=";
-        return connectionString?.IndexOf(Mark, StringComparison.OrdinalIgnoreCase) is >= 0 and int at
-            ? (connectionString[..at], connectionString[(at + Mark.Length)..].Trim())
-            : (connectionString, null);
+        if (Parts.ReadGrace() is null)
+        {
+            throw new FormatException(
+                $"DisconnectGrace in the connection string is '{Parts.Grace}'. Write it as 500ms, 2s or 00:00:02.");
+        }
+
+        TimeSpan grace = DisconnectGrace;
+        if (grace != TimeSpan.Zero && (grace.TotalMilliseconds < DisconnectGraceWire.MinMs || grace >= SessionTimeout))
+        {
+            throw new ArgumentOutOfRangeException(
+                nameof(DisconnectGrace), grace,
+                $"DisconnectGrace must be at least {DisconnectGraceWire.MinMs} ms, or a living holder could learn too "
+                + "late that it has lost its lock. It must be shorter than SessionTimeout. Zero turns it off.");
+        }
     }
 
     private static void CheckLimit(TimeSpan value, string name)

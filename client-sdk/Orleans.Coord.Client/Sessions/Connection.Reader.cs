@@ -60,20 +60,14 @@ internal sealed partial class Connection
         }
     }
 
-    // True if the socket may have more data. It has none if it did not fill the buffer.
+    // True if the socket may have more data. It has none if it did not fill the buffer, but it may have ended.
     private bool ReceiveOnce()
     {
         _in ??= ArrayPool<byte>.Shared.Rent(ReadBytes);
         Span<byte> free = _in.AsSpan(_filled);
-        int count = _transport.Receive(free);
-        if (count == Transport.Closed)
-        {
-            Abort("the server closed the connection");
-            return false;
-        }
-
+        int count = Receive(free);
         _filled += count;
-        return count == free.Length;
+        return count == free.Length || (count > 0 && _grace is not null);
     }
 
     private void TakeFrames()
@@ -141,6 +135,9 @@ internal sealed partial class Connection
         {
             case EventXid:
                 TakeEvent(ref reader, zxid);
+                break;
+            case DisconnectGraceWire.WithdrawnXid when _grace is { } grace:
+                grace.Withdraw();
                 break;
             case PingXid:
                 _session.Confirm(Interlocked.Exchange(ref _pingSentAtMs, 0));

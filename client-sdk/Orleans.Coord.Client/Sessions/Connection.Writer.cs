@@ -95,7 +95,8 @@ internal sealed partial class Connection
 
     private bool TryNext([NotNullWhen(true)] out Request? request) =>
         _preamble.TryDequeue(out request)
-        || (IsDiscovered && (TryNextRepeat(out request) || (!MustWaitForRoom() && _session.TryDequeue(out request))));
+        || (IsDiscovered && (TryTakeGraceRequest(out request) || TryNextRepeat(out request)
+            || (!MustWaitForRoom() && _session.TryDequeue(out request))));
 
     private void EncodeDuePing()
     {

@@ -11,6 +11,7 @@ internal sealed partial class Connection : IThreadPoolWorkItem
     private readonly Session _session;
     private readonly TaskCompletionSource<string> _lost = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile bool _dead;
+    private volatile bool _isAborted;
 
     /// <param name="transport">Connected. This object owns it.</param>
     /// <param name="session">The session whose requests it carries.</param>
@@ -49,7 +50,9 @@ internal sealed partial class Connection : IThreadPoolWorkItem
     /// <summary>Abandons the connection. May be called from anywhere, even while holding its locks.</summary>
     public void Abort(string reason)
     {
-        _dead = true;
+        _dead = _isAborted = true;
+        Interlocked.MemoryBarrier();
+        _grace?.Ended(HeartbeatThread.NowMs);
         _transport.Dispose();
         _lost.TrySetResult(reason);
     }

@@ -27,4 +27,9 @@ internal static partial class Log
     [LoggerMessage(7, LogLevel.Information,
         "Closed session {SessionId:x} on the server. This client had given it up. Its ephemeral znodes are deleted")]
     public static partial void ClosedLate(ILogger logger, long sessionId);
+
+    [LoggerMessage(1180, LogLevel.Warning,
+        "DisconnectGrace has no effect with {Server}, which is ZooKeeper or an Orleans.Coord before 0.3.0. If this "
+        + "process ends, its locks are released after the session's time-out")]
+    public static partial void NoGrace(ILogger logger, string server);
 }

@@ -30,12 +30,19 @@ internal sealed partial class Session : IHeartbeatTarget
         }
 
         Connection? connection = _connection;
-        connection?.Drain();
+        Connection? graced = _graced;
+        graced?.CheckOpen();
+        if (connection != graced)
+        {
+            connection?.Drain();
+        }
+
         if (IsOverdue(nowMs, out long deadline))
         {
             return long.MaxValue;
         }
 
+        deadline = graced?.Grace is { } grace ? Math.Min(deadline, nowMs + grace.CheckEveryMs) : deadline;
         if (connection is null || connection.Lost.IsCompleted)
         {
             return deadline;
@@ -44,7 +51,7 @@ internal sealed partial class Session : IHeartbeatTarget
         long giveUp = _lease.HeardMs + (_timeoutMs * 2L / 3);
         if (nowMs >= giveUp)
         {
-            connection.Abort("the server did not answer a heartbeat");
+            connection.Leave("the server did not answer a heartbeat");
             return deadline;
         }
 
@@ -63,6 +70,11 @@ internal sealed partial class Session : IHeartbeatTarget
     {
         get
         {
+            if (_graced is { Grace: { } grace } graced && grace.IsStale(HeartbeatThread.NowMs))
+            {
+                graced.CheckOpen();
+            }
+
             IsOverdue(HeartbeatThread.NowMs, out _);
             return Volatile.Read(ref _end)?.State ?? State.Value;
         }
@@ -72,13 +84,18 @@ internal sealed partial class Session : IHeartbeatTarget
     {
         // Read in this order, because the confirmation is written before the time-out that came with it.
         int timeout = Volatile.Read(ref _timeoutMs);
-        deadline = timeout == 0 ? long.MaxValue : _lease.DeadlineMs(timeout);
+        long graceEndsMs = GraceEndsMs;
+        deadline = Math.Min(graceEndsMs, timeout == 0 ? long.MaxValue : _lease.DeadlineMs(timeout));
         if (nowMs < deadline)
         {
             return false;
         }
 
-        Expire("no heartbeat was answered within its time-out", isUnclosed: true);
+        Expire(
+            nowMs >= graceEndsMs
+                ? "its connection broke, and it had no other within half of its DisconnectGrace"
+                : "no heartbeat was answered within its time-out",
+            isUnclosed: true);
         return true;
     }
 

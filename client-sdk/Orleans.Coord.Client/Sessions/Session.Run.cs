@@ -44,7 +44,7 @@ internal sealed partial class Session
                     return;
                 }
 
-                _dialer.BackOff(_stop.Token);
+                WaitBeforeNextAttempt();
             }
         }
         catch (OperationCanceledException) when (HasEnded)
@@ -83,7 +83,7 @@ internal sealed partial class Session
     {
         if (!_dialer.Replace(servers, _server))
         {
-            _connection?.Abort("moving to another server of the new list");
+            _connection?.Leave("moving to another server of the new list");
         }
     }
 
@@ -138,11 +138,18 @@ internal sealed partial class Session
         if (!Watches.IsRearmed)
         {
             // The watches may have ended this connection, and may end the next one too.
-            _dialer.BackOff(_stop.Token);
+            WaitBeforeNextAttempt();
             return;
         }
 
         _dialer.ResetBackOff();
+        if (GraceEndsMs != long.MaxValue)
+        {
+            // If that server is gone, it refuses at once. Another one may be frozen, and use up the time that is left.
+            _dialer.Again(server);
+            return;
+        }
+
         // Otherwise all clients of a dead server would connect to the next one in the same millisecond.
         _dialer.Pause(Options.ReconnectDelay, _stop.Token);
     }
@@ -184,6 +191,11 @@ internal sealed partial class Session
             // Some servers silently replace an expired session with a new one, which is not the session that we had.
             Expire(resumes ? "the server no longer knows it" : "the server refused to create it");
             throw new OperationCanceledException(_stop.Token);
+        }
+
+        if (!welcome.IsReadOnly)
+        {
+            ForgetGrace("the session has moved");
         }
 
         bool isFirst = _welcome is null;
@@ -246,8 +258,14 @@ internal sealed partial class Session
     {
         Volatile.Write(ref _extensions, (int)extensions);
         Telemetry.Connected();
+        Connection? connection = _connection;
+        if (connection is not null)
+        {
+            AskForGrace(connection, extensions);
+        }
+
         State.TrySet(SessionState.Connected);
-        _connection?.Discovered(extensions);
+        connection?.Discovered(extensions);
     }
 
     // Ends the session, unless the server has accepted the credential.

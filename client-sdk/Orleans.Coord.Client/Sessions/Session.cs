@@ -175,6 +175,7 @@ internal sealed partial class Session
         State.TrySet(ending.State);
         _ = _stop.CancelAsync();
         _connection?.Abort("the session has ended");
+        ForgetGrace("the session has ended");
         Watches.Fail(EndError(null, sent: false));
         FailQueued();
         _deadlines.Dispose();

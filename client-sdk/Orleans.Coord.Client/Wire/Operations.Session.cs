@@ -51,6 +51,20 @@ internal readonly record struct CloseOperation : IOperation<Nothing>
     public Nothing Read(ref JuteReader reader) => default;
 }
 
+internal readonly record struct DisconnectGraceOperation(int GraceMs) : IOperation<Nothing>
+{
+    public OpCode Code => OpCode.DisconnectGrace;
+
+    public string? Path => null;
+
+    // Each connection asks for itself.
+    public OnLoss OnLoss => OnLoss.Drop;
+
+    public void Write(JuteWriter writer, bool watch) => writer.WriteInt(GraceMs);
+
+    public Nothing Read(ref JuteReader reader) => default;
+}
+
 internal readonly record struct AddWatchOperation(string Path, WatchScope Scope) : IOperation<Nothing>
 {
     public OpCode Code => OpCode.AddWatch;

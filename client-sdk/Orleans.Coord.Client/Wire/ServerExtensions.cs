@@ -35,6 +35,9 @@ internal enum ServerExtensions
 
     /// <summary>A write may claim the reserve of a full tree or disk.</summary>
     Reserve = 256,
+
+    /// <summary>A session may end soon after the client's side has closed its connection.</summary>
+    DisconnectGrace = 4096,
 }
 
 /// <summary>
@@ -73,6 +76,7 @@ internal readonly record struct DiscoveryOperation : IOperation<ServerExtensions
                 "lock-turns 1" => ServerExtensions.LockTurns,
                 "paged-lists 1" => ServerExtensions.PagedLists,
                 "reserve 1" => ServerExtensions.Reserve,
+                "disconnect-grace 1" => ServerExtensions.DisconnectGrace,
                 _ => ServerExtensions.None,
             };
         }

@@ -175,6 +175,10 @@ internal sealed class Answers(
                 code = AnswerEndSession(session, body);
                 WireFrames.Reply(output, request.Xid, zxid, code);
                 break;
+            case OperationKind.Steer when request.Op == OpCode.DisconnectGrace:
+                code = DisconnectGraces.Set(session, body);
+                WireFrames.Reply(output, request.Xid, zxid, code);
+                break;
             case OperationKind.Steer:
                 code = AnswerTransfer(session, request.Xid, output, body);
                 break;

@@ -59,6 +59,9 @@ internal sealed class ClientSession(IClientConnection connection, ConnectRequest
     /// <summary>Each attach raises it. Writes with an older one are refused when they are applied.</summary>
     public int Generation { get; set; }
 
+    /// <summary>This connection's disconnect grace, in milliseconds; 0 for none.</summary>
+    public int GraceMs { get; set; }
+
     /// <summary>Position of the session's last proposed write in this generation.</summary>
     public long LastPosition { get; set; }
 

@@ -185,6 +185,7 @@ internal sealed class ClientTable(
     /// <summary>Closes a connection. Its session stays until it expires.</summary>
     public void Close(ClientSession session, string reason, ClosingKind kind = ClosingKind.Ordinary)
     {
+        DisconnectGraces.Withdraw(session, tree.Machine.LastApplied);
         Detach(session);
         session.Connection.Attachment = null;
         session.Connection.Close(reason, kind);

@@ -145,6 +145,11 @@ internal sealed class Heartbeats(
 
         _pings.Add(ticket, (session, count));
         session.WaitingPings += count;
+        if (Plants.Built && options.Has(raft.Leads() ? ReplicaFaults.PingWithoutQuorum : ReplicaFaults.PingLocally))
+        {
+            AnswerPings(ticket);
+        }
+
         return true;
     }
 
@@ -194,6 +199,11 @@ internal sealed class Heartbeats(
         {
             _touchRounds.Add(round, (from, BinaryPrimitives.ReadInt64BigEndian(body)));
             raftWork.IsPending = true;
+        }
+
+        if (Plants.Built && options.Has(ReplicaFaults.TouchWithoutQuorum))
+        {
+            TryConfirmTouches(round);
         }
     }
 

@@ -10,6 +10,9 @@ namespace Orleans.Coord.Replication;
 /// </summary>
 public sealed class SessionLeases
 {
+    // How far ahead empty buckets are skipped. No host sleeps for longer.
+    private const int LookAheadMs = 1000;
+
     private readonly int _bucketMs;
     private readonly Dictionary<long, Lease> _leases = new(IdComparer.Instance);
     private readonly Dictionary<long, List<long>> _buckets = new(IdComparer.Instance);
@@ -28,6 +31,9 @@ public sealed class SessionLeases
 
     /// <summary>Number of sessions with a lease.</summary>
     public int Count => _leases.Count;
+
+    /// <summary>The earliest time at which <see cref="CollectExpired"/> may find a session.</summary>
+    internal long DueMs => _buckets.Count == 0 ? long.MaxValue : _nextBucket * _bucketMs;
 
     /// <summary>Starts or renews a session's lease.</summary>
     public void Grant(long sessionId, int generation, int timeoutMs, long nowMs)
@@ -130,6 +136,12 @@ public sealed class SessionLeases
             }
 
             _buckets.Remove(_nextBucket);
+            _nextBucket++;
+        }
+
+        // So that a host sleeps until a bucket with sessions is due, however small the buckets are.
+        while (_buckets.Count > 0 && DueMs <= nowMs + LookAheadMs && !_buckets.ContainsKey(_nextBucket))
+        {
             _nextBucket++;
         }
     }

@@ -52,7 +52,9 @@ internal sealed class AuditLines
     /// Whether the audit log records a request: it changed something, or was refused for lack of permission.
     /// </summary>
     public static bool Concerns(in AnsweredRequest request) =>
-        Operation.Of(request.Op).Kind is OperationKind.Write or OperationKind.Steer || request.Code is
+        (Operation.Of(request.Op).Kind is OperationKind.Write or OperationKind.Steer
+            && request.Op != OpCode.DisconnectGrace)
+        || request.Code is
             CoordErrorCode.NoAuth or CoordErrorCode.AuthFailed or CoordErrorCode.SessionClosedRequireSaslAuth;
 
     /// <summary>The size of the lines in bytes.</summary>

@@ -86,7 +86,8 @@ internal static class Runner
         foreach (PlantedBug bug in bugs)
         {
             SimOutcome? found = null;
-            ForEachSeed(options with { Bug = bug }, options.Seeds, outcome =>
+            ulong from = Math.Max(options.From, bug.FirstSeed());
+            ForEachSeed(options with { Bug = bug, From = from }, options.Seeds, outcome =>
             {
                 // Threads finish out of order; the lowest seed of those that ran counts.
                 bool first = outcome.Failure is not null && (found is null || outcome.Seed < found.Seed);
@@ -95,7 +96,7 @@ internal static class Runner
             });
             missed += found is null ? 1 : 0;
             Console.WriteLine(found is null
-                ? $"{bug,-24} not found in {options.Seeds} seeds from {options.From}"
+                ? $"{bug,-24} not found in {options.Seeds} seeds from {from}"
                 : $"{bug,-24} seed {found.Seed,-5} {found.Summary}");
         }
 

@@ -54,7 +54,8 @@ internal sealed class SessionChecker(SimWorld world)
         && !hash.AsSpan().SequenceEqual(SessionTable.HashPassword(client.Password));
 
     private void Check(SimClient client) => SimViolationException.Unless(
-        client.SaidGoodbye || client.IsSilent || client.BelievesUntilUs <= world.NowUs || HasLostItsId(client),
+        client.SaidGoodbye || client.IsSilent || client.BelievesUntilUs <= world.NowUs || HasLostItsId(client)
+            || client.Grace.IsDeceived,
         "session lifetime",
         $"session 0x{client.SessionId:x} has ended, but client {client.Id} may rely on it until "
         + $"{client.BelievesUntilUs} us");
@@ -73,7 +74,7 @@ internal sealed class LockChecker(SimWorld world)
     {
         Taken++;
         world.Trace.Add(world.NowUs, TraceKind.LockTaken, 100 + client.Id, token);
-        SimClient? other = world.Clients.FirstOrDefault(c => c != client && c.Lock.IsHeld);
+        SimClient? other = world.Clients.FirstOrDefault(c => c != client && c.Lock.IsHeld && !c.Grace.IsDeceived);
         SimViolationException.Unless(
             other is null, "lock exclusion", $"client {client.Id} has the lock, and so has client {other?.Id}");
         bool rises = token > _token || (token == _token && client.Id == _owner);

@@ -52,6 +52,7 @@ internal sealed partial class SimClient : ISimClient
         _registers = new ClientRegisters(this);
         _watches = new ClientWatches(this);
         _work = new ClientWork(this, _registers);
+        Grace = new ClientGrace(this);
         world.Time.After(Random.Below(50_000), Act);
     }
 
@@ -76,6 +77,11 @@ internal sealed partial class SimClient : ISimClient
     public ClientLocality Locality { get; }
 
     public ClientLock Lock { get; }
+
+    public ClientGrace Grace { get; }
+
+    /// <summary>Its present connection, if it has one.</summary>
+    public SimConnection? Connection => _connection;
 
     /// <summary>What it does as the operator, if it is the one who changes the membership.</summary>
     public ClientOperator? Operator { get; }
@@ -118,6 +124,15 @@ internal sealed partial class SimClient : ISimClient
     {
         _silent = true;
         Drop("falls silent", tell: false);
+    }
+
+    /// <summary>Its process is killed, and its machine closes the connection at once.</summary>
+    public void Crash()
+    {
+        _connection?.Leave(delayUs: 1000);
+        _connection = null;
+        Lock.Lose();
+        FallSilent();
     }
 
     /// <summary>It leaves its member without a word, and goes elsewhere with its session.</summary>
@@ -277,6 +292,7 @@ internal sealed partial class SimClient : ISimClient
         Numbers.OnWelcomed();
         _lastPingUs = NowUs;
         World.Trace.Add(NowUs, TraceKind.Welcomed, 100 + Id, session);
+        Grace.OnWelcomed();
         Trust(_connectSentUs);
         if (isNew)
         {
@@ -307,6 +323,11 @@ internal sealed partial class SimClient : ISimClient
         if (xid == EventXid)
         {
             Lock.OnEvent(_watches.Take(reader.Rest));
+            return;
+        }
+
+        if (Grace.TryTake(xid, code))
+        {
             return;
         }
 
@@ -358,6 +379,7 @@ internal sealed partial class SimClient : ISimClient
         _connection?.Leave(tell ? 1000 + Random.Below(Random.OneIn(5) ? 3_000_000 : 20_000) : 10_000_000);
         _connection = null;
         _welcomed = false;
+        BelievesUntilUs = Math.Min(BelievesUntilUs, Grace.OnDropped());
         // Sometimes it takes its time, and relies on its session all the same.
         _connectNotBeforeUs = Random.OneIn(5) ? NowUs + Random.Below(TimeoutMs * 1000) : NowUs;
         foreach (SimRequest request in _pending)

@@ -29,6 +29,8 @@ internal sealed class SimConnection(SimWorld world, ISimClient client, SimProces
 
     public object? Attachment { get; set; }
 
+    public bool IsClosedByClient { get; private set; }
+
     public bool IsOutputFull => Account.IsOutputFull;
 
     public int MemberId => process.Id;
@@ -37,6 +39,9 @@ internal sealed class SimConnection(SimWorld world, ISimClient client, SimProces
 
     /// <summary>Whether the process at the other end is still there.</summary>
     public bool HasPeer => process.IsAlive;
+
+    /// <summary>Whether bytes still pass in both directions.</summary>
+    public bool IsWhole => !_stalledUp && !_stalledDown;
 
     private ClientAccount Account => field ??= process.Budgets.Open(this, WindowOf(client is SimHostile));
 
@@ -74,9 +79,26 @@ internal sealed class SimConnection(SimWorld world, ISimClient client, SimProces
         _stalledDown = true;
         if (!_stalledUp)
         {
-            world.Time.At(Math.Max(_nextUpUs, world.NowUs + delayUs), Disconnected);
+            world.Time.At(Math.Max(_nextUpUs, world.NowUs + delayUs), ClosedByClient);
         }
     }
+
+    /// <summary>Something between the two resets the member's side. The client hears nothing more.</summary>
+    public void ResetAtMember()
+    {
+        _stalledUp = _stalledDown = true;
+        world.Time.At(Math.Max(_nextUpUs, world.NowUs), ClosedByClient);
+    }
+
+    /// <summary>The member's host drops the connection, and the client does not hear of it.</summary>
+    public void DropAtMember()
+    {
+        _stalledUp = _stalledDown = true;
+        world.Time.At(Math.Max(_nextUpUs, world.NowUs), Disconnected);
+    }
+
+    /// <summary>Something between the two resets the client's side, at the latest after so long.</summary>
+    public void ResetAtClient(long delayUs) => world.Time.After(delayUs, () => client.Closed(this, "reset"));
 
     public void FlushAfterTurn()
     {
@@ -199,6 +221,12 @@ internal sealed class SimConnection(SimWorld world, ISimClient client, SimProces
         {
             process.Post(replica => replica.Drained(this));
         }
+    }
+
+    private void ClosedByClient()
+    {
+        IsClosedByClient = true;
+        Disconnected();
     }
 
     private void Disconnected()

@@ -34,6 +34,14 @@ public enum PlantedBug
     ApplyAll,
     ReadAll,
     CutAll,
+    PingLocally,
+    PingWithoutQuorum,
+    TouchWithoutQuorum,
+    SkipGrace,
+    IgnoreGrace,
+    GraceEndsNewConnection,
+    GraceAfterAnyClose,
+    KeepWithdrawnGrace,
     AdmitOldGeneration,
     AdmitOutOfOrder,
     ExpireMoved,
@@ -77,6 +85,10 @@ public static class PlantedBugs
     public static bool NeedsHostiles(this PlantedBug bug) =>
         bug is PlantedBug.IgnoreBudget or PlantedBug.KeepAllResults or PlantedBug.ReviveEnding or PlantedBug.ApplyAll
             or PlantedBug.ReadAll or PlantedBug.CutAll or PlantedBug.ThrowInApply;
+
+    /// <summary>The lowest seed whose faults can bring it to light.</summary>
+    public static ulong FirstSeed(this PlantedBug bug) =>
+        bug.InReplica() >= ReplicaFaults.PingLocally ? LeaseFaults.FirstSeed : 1;
 
     /// <summary>Whether only a grid can bring it to light.</summary>
     public static bool NeedsGrid(this PlantedBug bug) =>

@@ -10,13 +10,18 @@ internal sealed class SimNetwork(SimWorld world)
 {
     private readonly SplitMix64 _random = new(world.Random.Next());
     private readonly HashSet<(int Client, int Member)> _clientCuts = [];
+    private (HashSet<int> Members, HashSet<int> Clients) _stranded = ([], []);
     private bool _calm;
 
     public SimLinks Links { get; } = world.Space?.Grid.Links ?? new();
 
     public void CutClient(int client, int member) => _clientCuts.Add((client, member));
 
-    public bool IsClientCut(int client, int member) => _clientCuts.Contains((client, member));
+    public bool IsClientCut(int client, int member) => _clientCuts.Contains((client, member))
+        || (!_calm && _stranded.Clients.Contains(client) && !_stranded.Members.Contains(member));
+
+    /// <summary>These members and clients reach only each other, until the next call or the end of faults.</summary>
+    public void Strand(HashSet<int> members, HashSet<int> clients) => _stranded = (members, clients);
 
     /// <summary>All links work again; what is under way stays under way.</summary>
     public void Heal()
@@ -40,6 +45,7 @@ internal sealed class SimNetwork(SimWorld world)
         world.Trace.Mix(Crc32C.Compute(0, bytes));
         (SimMember sender, int target) = (world.Members[from.Id - 1], world.Members[to - 1].Machine);
         bool lost = Links.IsCut(sender.Machine, target) || !sender.CanAddress(to)
+            || (!_calm && _stranded.Members.Contains(from.Id) != _stranded.Members.Contains(to))
             || (!_calm && _random.Percent(options.DropPercent));
         if (lost)
         {

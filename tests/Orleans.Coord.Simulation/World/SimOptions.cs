@@ -168,6 +168,12 @@ public sealed record SimOptions
     /// <summary>Whether a few writes fill the write window, and overload a member.</summary>
     public bool HasTinyWindow { get; init; }
 
+    /// <summary>Whether further faults aim at sessions' leases, and some clients have a disconnect grace.</summary>
+    public bool AimsAtLeases { get; init; }
+
+    /// <summary>Whether a minority is cut off together with its clients, while few other faults happen.</summary>
+    public bool StrandsClients { get; init; }
+
     /// <summary>A bug planted in the code under test, to prove that the checkers bite.</summary>
     public PlantedBug Bug { get; init; }
 

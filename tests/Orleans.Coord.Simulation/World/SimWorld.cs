@@ -31,7 +31,7 @@ public sealed class SimWorld : ISimulation
         ulong seed, PlantedBug bug = PlantedBug.None, int traceLines = DefaultTraceLines, bool hostile = false)
         : this(
             seed,
-            Draw(seed, hostile) with { Bug = bug },
+            LeaseFaults.Add(Draw(seed, hostile), seed) with { Bug = bug },
             traceLines)
     {
     }
@@ -184,6 +184,8 @@ public sealed class SimWorld : ISimulation
         }
 
         Faults.Begin();
+        LeaseFaults? leases = Options.AimsAtLeases ? new LeaseFaults(this) : null;
+        leases?.Begin();
         Time.RunFor(Options.UnsafeMs);
         Trace.Add(NowUs, TraceKind.Phase, 0, 0, 0, "all is healed");
         Heal();
@@ -204,6 +206,10 @@ public sealed class SimWorld : ISimulation
         Quieten();
         Time.RunUntil(QuietMs, "all to come to rest", IsAtRest);
         Verify(isAtRest: true);
+        if (!IsLost)
+        {
+            leases?.CrashOneClient();
+        }
     }
 
     /// <summary>The newest events and the state of everyone, for the message of a failure.</summary>

@@ -28,7 +28,9 @@ public sealed partial class GatewayServer
                 far = await listener.AcceptSocketAsync(stopping);
             }
 
-            _ = _handler.ServeAsync(far, tls: false, stopping, client);
+            far.NoDelay = true;
+            var stream = new NetworkStream(far, ownsSocket: true);
+            _ = ServeAsync(new StreamWire(stream, stream, client.Identities, default), client.Address);
             return near;
         }
         catch

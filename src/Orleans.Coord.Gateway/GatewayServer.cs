@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Http;
@@ -21,14 +22,18 @@ public sealed partial class GatewayServer : IAsyncDisposable
     private readonly ILogger _logger;
     private readonly AdminServer? _admin;
     private readonly Func<AdminFront, AdminRoutes> _makeRoutes;
-    private readonly Lock _routesGate = new();
-    private readonly CancellationTokenSource _stopping = new();
+    private readonly Lock _gate = new();
     private readonly List<Socket> _listeners = [];
+
+    [SuppressMessage("Usage", "CA2213", Justification = "It has no timer, and late connections ask for its token.")]
+    private readonly CancellationTokenSource _stopping = new();
+
     private Task _accepting = Task.CompletedTask;
     private Task? _adminStarted;
     private AdminRoutes? _routes;
     private bool _isDisposed;
-    private Task _sweeping = Task.CompletedTask;
+    private Task _recording = Task.CompletedTask;
+    private Task? _sweeping;
 
     /// <summary>Creates a gateway that does not listen yet.</summary>
     /// <param name="options">Its settings.</param>
@@ -72,7 +77,7 @@ public sealed partial class GatewayServer : IAsyncDisposable
             // The dashboard needs a login. It has its own line for lists, so that strangers cannot block it.
             !front.HasDashboard || tree is null ? null : new Dashboard(
                 reports, new AdminAnswers(AnswerLine.ForLists(), front.Wire), tree,
-                new TreeWriter(frontend, options.MaxFrameBytes)),
+                new TreeWriter(frontend, budgets, options.MaxFrameBytes)),
             routes =>
             {
                 new AdminProbes(reports).Map(routes);
@@ -144,14 +149,14 @@ public sealed partial class GatewayServer : IAsyncDisposable
         }
 
         await StartAdminAsync(cancellationToken);
-        Task recording = _admin is null ? Task.CompletedTask : _routes!.RecordAsync(_stopping.Token);
-        _sweeping = Task.WhenAll(SweepAsync(), recording);
+        _recording = _admin is null ? Task.CompletedTask : _routes!.RecordAsync(_stopping.Token);
+        BeginSweeping();
     }
 
     /// <summary>Stops accepting clients and closes all connections. Their sessions live until they expire.</summary>
     public async Task StopAsync()
     {
-        if (_listeners.Count == 0 || _stopping.IsCancellationRequested)
+        if ((_listeners.Count == 0 && _sweeping is null) || _stopping.IsCancellationRequested)
         {
             return;
         }
@@ -171,8 +176,11 @@ public sealed partial class GatewayServer : IAsyncDisposable
             await Task.Delay(10);
         }
 
-        await _sweeping;
-        GatewayLog.Stopped(_logger, EndPoint, open);
+        await Task.WhenAll(_sweeping ?? Task.CompletedTask, _recording);
+        if (_listeners.Count > 0)
+        {
+            GatewayLog.Stopped(_logger, EndPoint, open);
+        }
     }
 
     /// <summary>Closes open connections, as a failing network would. Their sessions live on.</summary>
@@ -199,13 +207,27 @@ public sealed partial class GatewayServer : IAsyncDisposable
         await StopAsync();
         await (_admin?.DisposeAsync() ?? default);
         AdminRoutes? routes;
-        lock (_routesGate)
+        lock (_gate)
         {
             (routes, _routes, _isDisposed) = (_routes, null, true);
         }
 
         await (routes?.DisposeAsync() ?? default);
-        _stopping.Dispose();
+        // A connection may have been handed over meanwhile.
+        await _stopping.CancelAsync();
+    }
+
+    /// <summary>
+    /// Serves a connection that somebody else has accepted, as if its client had connected here, and then disposes the
+    /// wire. The gateway need not listen.
+    /// </summary>
+    internal async Task ServeAsync(ClientWire wire, IPEndPoint client)
+    {
+        using (wire)
+        {
+            BeginSweeping();
+            await _handler.ServeAsync(wire, client, _stopping.Token);
+        }
     }
 
     /// <summary>
@@ -214,7 +236,7 @@ public sealed partial class GatewayServer : IAsyncDisposable
     /// </summary>
     internal RequestDelegate? AdminBehind(AdminFront front)
     {
-        lock (_routesGate)
+        lock (_gate)
         {
             if (_routes is null && !_isDisposed)
             {
@@ -223,6 +245,14 @@ public sealed partial class GatewayServer : IAsyncDisposable
             }
 
             return _routes is { } routes ? routes.AnswerAsync : null;
+        }
+    }
+
+    private void BeginSweeping()
+    {
+        lock (_gate)
+        {
+            _sweeping ??= SweepAsync();
         }
     }
 

@@ -71,6 +71,23 @@ public sealed class StarvationTests
         });
     }
 
+    [Fact]
+    public async Task A_starved_thread_pool_costs_no_session_in_memory()
+    {
+        using var server = new MemoryServer();
+        await using var client = new CoordClient(new() { OwnServerCallback = _ => server });
+        await client.WaitForConnectedAsync().Soon();
+
+        WhileStarved(() =>
+        {
+            // The client sends a ping only after it has read the answer to the last one.
+            int before = server.Pings;
+            Assert.True(SpinWait.SpinUntil(
+                () => server.Pings >= before + 3 || client.SessionLost.IsCancellationRequested, Eventually.Patience));
+            Assert.Equal(SessionState.Connected, client.State);
+        });
+    }
+
     // An answer that arrives just as the client begins to wait for it must wake the client too. Few answers hit that
     // moment, so the test asks many times.
     [Theory]
@@ -246,6 +263,46 @@ public sealed class StarvationTests
         {
             HeartbeatThread.Unregister(this);
             _release.Set();
+        }
+    }
+
+    /// <summary>Answers on the sender's thread, as a replica in the same process does.</summary>
+    private sealed class MemoryServer : MemoryTransport
+    {
+        private bool _hasWelcomed;
+        private int _pings;
+
+        public int Pings => Volatile.Read(ref _pings);
+
+        protected override Task Send(byte[] frames)
+        {
+            using MemoryStream requests = new(frames), replies = new();
+            if (!_hasWelcomed)
+            {
+                _hasWelcomed = true;
+                ReadFrame(requests);
+                WriteFrame(replies, static writer =>
+                {
+                    writer.WriteInt(0);
+                    writer.WriteInt(6_000);
+                    writer.WriteLong(FakeServer.SessionId);
+                    writer.WriteBuffer(FakeConnection.Password);
+                });
+            }
+
+            while (requests.Position < requests.Length)
+            {
+                int xid = new JuteReader(ReadFrame(requests)).ReadInt();
+                Interlocked.Add(ref _pings, xid < 0 ? 1 : 0);
+                WriteFrame(replies, writer =>
+                {
+                    writer.WriteInt(xid);
+                    writer.WriteLong(1);
+                    writer.WriteInt((int)(xid < 0 ? CoordErrorCode.Ok : CoordErrorCode.NoNode));
+                });
+            }
+
+            return Incoming.Add(replies.ToArray());
         }
     }
 }

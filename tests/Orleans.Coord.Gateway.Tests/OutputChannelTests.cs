@@ -330,7 +330,7 @@ public sealed class OutputChannelTests : IDisposable
         return bytes;
     }
 
-    private sealed class FastWire(Socket socket) : ClientWire(new(socket))
+    private sealed class FastWire(Socket socket) : NetworkWire(new(socket))
     {
         public List<(int Bytes, bool IsOnPool)> Sends { get; } = [];
 

@@ -99,7 +99,7 @@ internal sealed partial class ClientConnection
     public void ReportReading()
     {
         long before = _delivered;
-        _delivered = _account.IsSendBlocked ? KernelQueue.Delivered(_wire.Socket) : 0;
+        _delivered = _account.IsSendBlocked ? _wire.Delivered : 0;
         // One send may have megabytes, and the account must see a slow client's progress meanwhile.
         _account.Moved(before > 0 ? Math.Max(0, _delivered - before) : 0);
         if ((before > 0 && _delivered > before) || _account.WaitsForMember)

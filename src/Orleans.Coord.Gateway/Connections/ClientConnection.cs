@@ -62,7 +62,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
     public IPEndPoint RemoteEndPoint { get; }
 
     /// <summary>Whether another silo has accepted it, and passes its bytes on.</summary>
-    public bool IsCarried { get; init; }
+    public bool IsCarried => _wire is StreamWire;
 
     /// <summary>Whether the client speaks TLS.</summary>
     public bool IsSecure => _wire is TlsWire;
@@ -227,7 +227,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
         _gateway.Log.Word(RemoteEndPoint, word);
         _output.Turn.WriteRaw(Encoding.UTF8.GetBytes(answer));
         // A long answer stays here until the client reads it, so that MaxUnsentBytes counts it.
-        KernelQueue.Limit(_wire.Socket);
+        _wire.LimitQueues(connections: 0);
         bool isLong = _output.Turn.Length > KernelQueue.MaxBytes;
         StartClosing(isLong ? _gateway.Options.DrainTimeout : _gateway.Options.CloseTimeout);
         _output.EndTurn(last: true);
@@ -259,8 +259,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
 
         Volatile.Write(ref _deadline, long.MaxValue);
         Statistics.NoteFirstFrame();
-        KernelQueue.Limit(_wire.Socket);
-        KernelQueue.LimitInput(_wire.Socket, _gateway.Connections.Count);
+        _wire.LimitQueues(_gateway.Connections.Count);
         _gateway.Connections.Spoke(_admission);
         _gateway.Counters.AddReceived(1, body.Length + FrameDecoder.PrefixBytes);
         _gateway.Counters.AddConnect(isReturn: request.SessionId != 0);

@@ -5,27 +5,22 @@ using System.Security.Cryptography;
 
 namespace Orleans.Coord.Gateway;
 
-/// <summary>Takes accepted sockets, and serves each until it ends.</summary>
+/// <summary>Takes accepted connections, and serves each until it ends.</summary>
 internal sealed class ClientConnectionHandler(GatewayContext gateway)
 {
     /// <summary>Serves a client until either side ends the connection, and closes the socket.</summary>
     /// <param name="socket">Its connection.</param>
     /// <param name="tls">Whether it came to the port for TLS.</param>
     /// <param name="stopping">Cancelled when the gateway stops.</param>
-    /// <param name="carried">The real client, if another silo has accepted it.</param>
-    public async Task ServeAsync(Socket socket, bool tls, CancellationToken stopping, CarriedClient? carried = null)
+    public async Task ServeAsync(Socket socket, bool tls, CancellationToken stopping)
     {
-        IPEndPoint client = carried?.Address ?? (IPEndPoint)socket.RemoteEndPoint!;
-        if (client.Address.IsIPv4MappedToIPv6)
-        {
-            client = new IPEndPoint(client.Address.MapToIPv4(), client.Port);
-        }
+        IPEndPoint client = WithoutMapping((IPEndPoint)socket.RemoteEndPoint!);
 
         // Disposal shuts the socket down first. So a client whose bytes were not all read sees the end, not a reset.
         await using NetworkStream connection = gateway.Options.OpenStream(socket);
 
         // Counted before the next one is accepted, so that a flood cannot use up the descriptors.
-        if (TryAdmit(connection, client) is not { } admission)
+        if (TryAdmit(client, () => NetworkWire.Abort(connection)) is not { } admission)
         {
             return;
         }
@@ -35,19 +30,10 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway)
             // Frees the accept loop, whatever the client's first bytes are.
             await Task.Yield();
             socket.NoDelay = true;
-            using ClientWire? wire = carried is null
-                ? await OpenWireAsync(connection, client, tls, admission, stopping)
-                : new SocketWire(connection, carried.Identities);
-            if (wire is not null && gateway.Frontend is IConnectionCarrier carrier)
+            using ClientWire? wire = await OpenWireAsync(connection, client, tls, admission, stopping);
+            if (wire is not null)
             {
-                await carrier.CarryAsync(wire, client, () => gateway.Connections.Spoke(admission), stopping);
-            }
-            else if (wire is not null)
-            {
-                var served = new ClientConnection(gateway, wire, client, admission) { IsCarried = carried is not null };
-                gateway.Connections.Add(served);
-                await served.RunAsync();
-                gateway.Connections.Remove(served);
+                await RunAsync(wire, client, admission, stopping);
             }
         }
         catch (Exception exception) when (exception is SocketException or ObjectDisposedException or IOException)
@@ -68,7 +54,44 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway)
         }
     }
 
-    private Admission? TryAdmit(NetworkStream connection, IPEndPoint client)
+    /// <summary>Does the same for a connection that somebody else has accepted. The caller disposes the wire.</summary>
+    public async Task ServeAsync(ClientWire wire, IPEndPoint remote, CancellationToken stopping)
+    {
+        IPEndPoint client = WithoutMapping(remote);
+        if (stopping.IsCancellationRequested || TryAdmit(client, wire.Abort) is not { } admission)
+        {
+            return;
+        }
+
+        try
+        {
+            await using CancellationTokenRegistration stop = stopping.Register(wire.Abort);
+            await RunAsync(wire, client, admission, stopping);
+        }
+        finally
+        {
+            gateway.Connections.Leave(admission);
+        }
+    }
+
+    private static IPEndPoint WithoutMapping(IPEndPoint client) =>
+        client.Address.IsIPv4MappedToIPv6 ? new(client.Address.MapToIPv4(), client.Port) : client;
+
+    private async Task RunAsync(ClientWire wire, IPEndPoint client, Admission admission, CancellationToken stopping)
+    {
+        if (gateway.Frontend is IConnectionCarrier carrier)
+        {
+            await carrier.CarryAsync(wire, client, () => gateway.Connections.Spoke(admission), stopping);
+            return;
+        }
+
+        var served = new ClientConnection(gateway, wire, client, admission);
+        gateway.Connections.Add(served);
+        await served.RunAsync();
+        gateway.Connections.Remove(served);
+    }
+
+    private Admission? TryAdmit(IPEndPoint client, Action abort)
     {
         Admission? admission = gateway.Connections.TryAdmit(client.Address, Evict, out string refusal);
         if (admission is null)
@@ -81,7 +104,7 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway)
         void Evict()
         {
             Refused("it has not asked for a session, and others want to connect");
-            ClientWire.Abort(connection);
+            abort();
         }
 
         void Refused(string reason)

@@ -2,23 +2,19 @@ using System.Net.Sockets;
 
 namespace Orleans.Coord.Gateway;
 
-/// <summary>What a connection reads from and writes to: a plain socket, or TLS on one.</summary>
-internal abstract class ClientWire(NetworkStream connection) : IDisposable
+/// <summary>What a connection reads from and writes to: a socket, TLS on one, or a stream.</summary>
+internal abstract class ClientWire : IDisposable
 {
     /// <summary>What the connection proves about the client.</summary>
     public virtual IReadOnlyList<(string Scheme, string Id)> Identities => [];
 
-    /// <summary>The client's connection.</summary>
-    public Socket Socket => connection.Socket;
+    /// <summary>How many bytes the client has taken so far; 0 if that is not known.</summary>
+    public abstract long Delivered { get; }
 
-    /// <summary>The same connection, for reads and writes that may wait.</summary>
-    protected NetworkStream Connection => connection;
-
-    /// <summary>Ends a connection at once, with all that waits for it.</summary>
-    public static void Abort(NetworkStream connection)
+    /// <summary>Keeps short what the system queues for this connection, because no budget counts that.</summary>
+    /// <param name="connections">How many share the room for unread requests; 0 leaves that as it is.</param>
+    public virtual void LimitQueues(int connections)
     {
-        connection.Socket.Close(timeout: 0);
-        connection.Dispose();
     }
 
     /// <summary>Waits for bytes from the client. It fails as <see cref="SendAsync"/> does.</summary>
@@ -38,23 +34,50 @@ internal abstract class ClientWire(NetworkStream connection) : IDisposable
     public abstract void EndSending();
 
     /// <summary>Ends the connection at once.</summary>
-    public void Abort() => Abort(connection);
+    public abstract void Abort();
 
     /// <inheritdoc/>
     public abstract void Dispose();
+}
+
+/// <summary>A wire on a socket that the gateway has accepted.</summary>
+internal abstract class NetworkWire(NetworkStream connection) : ClientWire
+{
+    /// <summary>The client's connection.</summary>
+    public Socket Socket => connection.Socket;
+
+    /// <inheritdoc/>
+    public override long Delivered => KernelQueue.Delivered(Socket);
+
+    /// <summary>The same connection, for reads and writes that may wait.</summary>
+    protected NetworkStream Connection => connection;
+
+    /// <summary>Ends a connection at once, with all that waits for it.</summary>
+    public static void Abort(NetworkStream connection)
+    {
+        connection.Socket.Close(timeout: 0);
+        connection.Dispose();
+    }
+
+    /// <inheritdoc/>
+    public override void Abort() => Abort(connection);
+
+    /// <inheritdoc/>
+    public override void LimitQueues(int connections)
+    {
+        KernelQueue.Limit(Socket);
+        KernelQueue.LimitInput(Socket, connections);
+    }
 }
 
 /// <summary>
 /// The plain socket. It tries each send without waiting, because .NET keeps hundreds of bytes for a socket that has
 /// ever sent asynchronously.
 /// </summary>
-internal sealed class SocketWire : ClientWire
+internal sealed class SocketWire : NetworkWire
 {
-    public SocketWire(NetworkStream connection, IReadOnlyList<(string Scheme, string Id)>? identities = null)
-        : base(connection) => (Socket.Blocking, Identities) = (false, identities ?? []);
-
-    /// <summary>What the client has proved to the silo that carries its connection here; else nothing.</summary>
-    public override IReadOnlyList<(string Scheme, string Id)> Identities { get; }
+    public SocketWire(NetworkStream connection)
+        : base(connection) => Socket.Blocking = false;
 
     /// <inheritdoc/>
     public override ValueTask<int> ReceiveAsync(Memory<byte> room) => Connection.ReadAsync(room);

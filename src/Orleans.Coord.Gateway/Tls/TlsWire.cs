@@ -8,7 +8,7 @@ namespace Orleans.Coord.Gateway;
 internal sealed class TlsWire(
     NetworkStream connection, TransportStream transport, SslStream stream,
     IReadOnlyList<(string Scheme, string Id)> identities)
-    : ClientWire(connection)
+    : NetworkWire(connection)
 {
     /// <summary>What is spoken over TLS, as a stream.</summary>
     public SslStream Stream => stream;

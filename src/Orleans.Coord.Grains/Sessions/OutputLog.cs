@@ -1,3 +1,5 @@
+using Orleans.Coord.Replication;
+
 namespace Orleans.Coord.Grains.Sessions;
 
 /// <summary>

@@ -1,5 +1,6 @@
 using System.Net;
 using Orleans.Coord.Consensus;
+using Orleans.Coord.Gateway;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Replication.Grid;
@@ -19,11 +20,6 @@ internal sealed record RootZnode(string Path, byte[]? Data, Stat Stat);
 /// <param name="settings">They may require an identity of every session.</param>
 internal sealed class RootTree(ReplicaHost root, CoordSettings settings)
 {
-    private const int SessionMs = 10_000;
-    private const int ChangeXid = 1;
-    private const int CloseXid = 2;
-    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(10);
-
     private readonly CallerIdentities _reader = Super();
     private volatile Tuple<long, Catalog>? _parsed;
 
@@ -61,25 +57,17 @@ internal sealed class RootTree(ReplicaHost root, CoordSettings settings)
     public async Task<bool> TryWriteAsync((RootZnode Old, byte[] Data)[] changes, CancellationToken cancelled)
     {
         var frames = new JuteWriter();
-        Add(frames, ChangeXid, OpCode.Multi, () => WriteMulti(frames, changes));
-        Add(frames, CloseXid, OpCode.CloseSession, static () => { });
+        OneWrite.Add(frames, OneWrite.Xid, request => WriteMulti(request, changes));
         string[] required =
             settings.RequireAuth.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
         (string, string)[] identities =
             [("super", ""), .. required.Select(static scheme => (scheme, "coord-grid"))];
-        var connection = new Connection(root.Pump, identities);
-        root.Pump.Connect(connection, new ConnectRequest(
-            0, 0, SessionMs, 0, new byte[CoordLimits.PasswordBytes], CanBeReadOnly: false, HasReadOnlyByte: false));
-        root.Pump.Receive(connection, new Frames(frames.Written.ToArray()));
-        try
-        {
-            return IsDone(await connection.Ended.WaitAsync(_patience, cancelled));
-        }
-        catch (TimeoutException)
-        {
-            root.Pump.Disconnected(connection);
-            return false;
-        }
+        (CoordErrorCode code, byte[] body) = await OneWrite
+            .SendAsync(root.Pump, root.Pump.Budgets, IPAddress.Loopback, identities, frames).WaitAsync(cancelled);
+        var reply = new JuteReader(body);
+        return code == CoordErrorCode.SystemError
+            ? throw new GridRefusedException("The default tree takes no writes, because its disks are full.")
+            : code == CoordErrorCode.Ok && MultiHeader.Read(ref reply) != OpCode.Error && !reply.Failed;
     }
 
     private static CallerIdentities Super()
@@ -104,6 +92,8 @@ internal sealed class RootTree(ReplicaHost root, CoordSettings settings)
 
     private static void WriteMulti(JuteWriter body, (RootZnode Old, byte[] Data)[] changes)
     {
+        ReserveRequest.Write(body, ReserveLevel.Cluster);
+        body.WriteInt((int)OpCode.Multi);
         foreach ((RootZnode old, byte[] data) in changes)
         {
             MultiHeader.Write(body, old.Data is null ? OpCode.Create : OpCode.SetData, done: false);
@@ -118,71 +108,5 @@ internal sealed class RootTree(ReplicaHost root, CoordSettings settings)
         }
 
         MultiHeader.Write(body, OpCode.Error, done: true);
-    }
-
-    private static void Add(JuteWriter frames, int xid, OpCode operation, Action writeBody)
-    {
-        int start = frames.Length;
-        frames.WriteInt(0);
-        frames.WriteInt(xid);
-        ReserveRequest.Write(frames, ReserveLevel.Cluster);
-        frames.WriteInt((int)operation);
-        writeBody();
-        frames.PatchInt(start, frames.Length - start - sizeof(int));
-    }
-
-    // The output has the answer to the connect request, and then the multi's reply.
-    private static bool IsDone(byte[] output)
-    {
-        var frames = new JuteReader(output);
-        frames.ReadBuffer();
-        var reply = new JuteReader(frames.ReadBuffer());
-        reply.ReadInt();
-        reply.ReadLong();
-        var code = (CoordErrorCode)reply.ReadInt();
-        return code == CoordErrorCode.SystemError
-            ? throw new GridRefusedException("The default tree takes no writes, because its disks are full.")
-            : code == CoordErrorCode.Ok && MultiHeader.Read(ref reply) != OpCode.Error && !reply.Failed;
-    }
-
-    private sealed class Frames(byte[] bytes) : ClientFrames
-    {
-        public override ReadOnlyMemory<byte> Bytes => bytes;
-
-        public override void Release()
-        {
-            // There is no buffer to give back.
-        }
-    }
-
-    private sealed class Connection(ICoordFrontend frontend, (string, string)[] identities)
-        : IClientConnection, ITurnOutput
-    {
-        private readonly TaskCompletionSource<byte[]> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-        public IPEndPoint RemoteEndPoint { get; } = new(IPAddress.Loopback, 0);
-
-        public IReadOnlyList<(string Scheme, string Id)> TransportIdentities => identities;
-
-        public JuteWriter Output { get; } = new();
-
-        public object? Attachment { get; set; }
-
-        /// <summary>Everything that the replica wrote, once it has closed the connection.</summary>
-        public Task<byte[]> Ended => _ended.Task;
-
-        public void FlushAfterTurn()
-        {
-            // The output is read once, at the end.
-        }
-
-        public void Close(string reason) => frontend.FlushLater(this);
-
-        public void EndTurn() => _ended.TrySetResult(Output.Written.ToArray());
-
-        public void Flush()
-        {
-            // There is no socket.
-        }
     }
 }

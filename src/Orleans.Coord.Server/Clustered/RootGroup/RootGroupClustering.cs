@@ -3,14 +3,16 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 using Orleans.Coord.Client;
+using Orleans.Coord.Grains;
+using Orleans.Coord.Server.Silo;
 using Orleans.Messaging;
 
 namespace Orleans.Coord.Server.Clustered;
 
 /// <summary>
 /// Keeps what an Orleans cluster needs in the tree of its own members, below <c>/zookeeper/orleans</c>. It uses the
-/// same providers as an application with an outside ensemble. Their sessions go to the ports for members, so they need
-/// no port for clients and no running Orleans. The key protects Orleans' two ports as well.
+/// same providers as an application with an outside ensemble. Their sessions go to this silo's own replica, or to the
+/// ports for members, so they need no port for clients and no running Orleans. The key protects Orleans' two ports too.
 /// </summary>
 /// <param name="ports">Reaches the members.</param>
 /// <param name="members">Their ports for members.</param>
@@ -23,15 +25,21 @@ internal sealed partial class RootGroupClustering(
 
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(500);
 
+    // Set when Orleans asks for its membership table, which is before any provider connects.
+    private volatile LocalReplicas? _own;
+
     /// <summary>Gives a silo its membership, and TLS at its two ports.</summary>
     public void AddMembership(ISiloBuilder silo)
     {
         // Anybody may see the silos, as in /zookeeper/config. Only holders of the key change them.
         silo.UseCoordClustering(options => Configure(options, Permissions.Read));
-        Decorate<IMembershipTable>(silo.Services, (provider, stored) => new RootGroupTable(
-            stored, cancelled => UntilServedAsync(provider, cancelled), StoppingOf(provider))
+        Decorate<IMembershipTable>(silo.Services, (provider, stored) =>
         {
-            Self = provider.GetRequiredService<ILocalSiloDetails>().SiloAddress,
+            _own = prefersFirst ? provider.GetRequiredService<LocalReplicas>() : null;
+            return new RootGroupTable(stored, cancelled => UntilServedAsync(provider, cancelled), StoppingOf(provider))
+            {
+                Self = provider.GetRequiredService<ILocalSiloDetails>().SiloAddress,
+            };
         });
         var tls = new OrleansTls(ports.Certificates);
         silo.Configure<SiloConnectionOptions>(tls.ProtectSilos).Configure<SiloConnectionOptions>(tls.ProtectGateway);
@@ -73,6 +81,10 @@ internal sealed partial class RootGroupClustering(
     {
         ports.Configure(options, members.Select(static member => member.Address), Root);
         options.ShuffleServers = !prefersFirst;
+        options.OwnServerCallback = server =>
+            _own is { } own && server.Port == members[0].Port && server.Host == members[0].Host
+                ? new OwnReplicaTransport(own)
+                : null;
         options.DefaultAcl = [new Acl(ofOthers, "world", "anyone")];
     }
 
@@ -82,23 +94,28 @@ internal sealed partial class RootGroupClustering(
         for (string? told = null; ; await Task.Delay(_pause, cancelled))
         {
             // A silo with a replica has waited for that one. The others may take long to say that they are away.
-            MemberAnswer[] answers = await RequireKeyAsync(cancelled, prefersFirst ? 1 : members.Count);
-            if (answers.Any(static one => one.Member?.Config.Length > 0))
+            MemberAnswer[] answers = _own is null ? await RequireKeyAsync(cancelled) : [];
+            if (answers.Any(static one => one.Member?.Config.Length > 0) || await OwnServesAsync(cancelled))
             {
                 return;
             }
 
-            if (MemberPorts.TroublesOf(answers) is var reasons && reasons != told)
+            string reasons = _own is null ? MemberPorts.TroublesOf(answers) : "its own member has no quorum";
+            if (reasons != told)
             {
                 Waits(logger, told = reasons);
             }
         }
     }
 
+    private async Task<bool> OwnServesAsync(CancellationToken cancelled) =>
+        _own?.Find(_own.OwnId)?.Frontend is ReplicaPump pump
+        && await pump.LookAsync(static replica => replica.CanServe).WaitAsync(cancelled);
+
     // A session would only report a time-out.
-    private async Task<MemberAnswer[]> RequireKeyAsync(CancellationToken cancelled, int count = byte.MaxValue)
+    private async Task<MemberAnswer[]> RequireKeyAsync(CancellationToken cancelled)
     {
-        MemberAnswer[] answers = await ports.AskAsync(members.Take(count), cancelled);
+        MemberAnswer[] answers = await ports.AskAsync(members, cancelled);
         return answers.All(static one => one.Member is null) && answers.Any(static one => one.HasOtherKey)
             ? throw new CoordServerException(MemberPorts.OtherKey(answers.Where(static one => one.HasOtherKey)).Message)
             : answers;

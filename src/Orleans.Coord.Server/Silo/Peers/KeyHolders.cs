@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Security;
 using System.Text;
 using System.Text.Json;
+using Orleans.Coord.Gateway;
 using Orleans.Coord.Replication;
 
 namespace Orleans.Coord.Server.Silo;
@@ -23,15 +24,41 @@ internal sealed class KeyHolders(CoordSettings settings, string name, ReplicaHos
     /// <summary>Asks for a <see cref="MemberDescription"/>.</summary>
     public const string DescribeName = "describe." + EnsembleCertificate.HostName;
 
+    private readonly Lock _gate = new();
+    private GatewayServer? _gateway;
+
+    /// <summary>What the key proves.</summary>
+    public static IReadOnlyList<(string Scheme, string Id)> Identities { get; } = [("super", ""), ("ensemble", "key")];
+
     /// <summary>Serves a connection until it ends. Returns null at once if it is a member's link.</summary>
     public Task? TryServe(SslStream stream, IPEndPoint remote, CancellationToken stopping) =>
         stream.TargetHostName switch
         {
-            SessionName => new KeyHolderConnection(replica.Pump, remote, settings.MaxFrameBytes)
-                .ServeAsync(stream, stopping),
+            SessionName => GatewayUntil(stopping)
+                .ServeAsync(new StreamWire(stream, stream, Identities, stopping), remote),
             DescribeName => DescribeAsync(stream, stopping),
             _ => null,
         };
+
+    // It shares the replica's budgets with the port for clients, but not that port's limits on connections.
+    private GatewayServer GatewayUntil(CancellationToken stopping)
+    {
+        lock (_gate)
+        {
+            if (_gateway is null)
+            {
+                var options = new GatewayOptions
+                {
+                    MaxFrameBytes = settings.MaxFrameBytes,
+                    SavesMemory = settings.Memory.IsSmall,
+                };
+                _gateway = new GatewayServer(options, replica.Pump, replica.Loggers);
+                stopping.Register(() => _ = _gateway.StopAsync());
+            }
+
+            return _gateway;
+        }
+    }
 
     private async Task DescribeAsync(SslStream stream, CancellationToken stopping)
     {

@@ -50,6 +50,7 @@ internal sealed class ReplicaHost : IAsyncDisposable
         AuditLog? audit)
     {
         _time = time;
+        Loggers = loggers;
         Directory = directory;
         Meters = meters;
         Watch = new GroupWatch(loggers.CreateLogger("Orleans.Coord.Replica"), meters);
@@ -102,6 +103,9 @@ internal sealed class ReplicaHost : IAsyncDisposable
 
     /// <summary>Polls the sockets that bring its requests and messages.</summary>
     public SocketPoller Sockets { get; }
+
+    /// <summary>For those who serve this replica's clients.</summary>
+    public ILoggerFactory Loggers { get; }
 
     /// <summary>Writes scheduled backups until the replica ends; null for none.</summary>
     public Archiver? Archiver { get; set; }

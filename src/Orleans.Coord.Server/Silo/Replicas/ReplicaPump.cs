@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.InteropServices;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Consensus;
@@ -24,6 +25,7 @@ namespace Orleans.Coord.Server.Silo;
 /// <param name="elections">Measures elections, from messages and after each turn.</param>
 /// <param name="witness">Sees every answered request.</param>
 /// <param name="notes">Sends the news of those two to the other members.</param>
+[SuppressMessage("Design", "CA1001", Justification = "The token source has no timer, so it holds no resource.")]
 internal sealed partial class ReplicaPump(
     ILogger logger, DataDirectory directory, SiloMeters meters, GroupWatch watch, ElectionWatch elections,
     RequestWitness witness, MemberNotes notes)
@@ -49,6 +51,7 @@ internal sealed partial class ReplicaPump(
     private readonly TaskCompletionSource _removed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _answering = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource<(long Zxid, int Znodes)> _serving = NewSource<(long Zxid, int Znodes)>();
+    private readonly CancellationTokenSource _stop = new();
     private List<Letter> _inbox = [];
     private List<Letter> _reading = [];
     private readonly TurnOutputs _outputs = new();
@@ -86,6 +89,9 @@ internal sealed partial class ReplicaPump(
 
     /// <summary>Completes when the replica must stop, because of a broken invariant or failed storage.</summary>
     public Task<Exception> Failure => _failure.Task;
+
+    /// <summary>Cancelled when the replica takes no more turns, for whatever reason.</summary>
+    public CancellationToken Stopped => _stop.Token;
 
     /// <summary>
     /// Completes when this member was removed from its ensemble and has closed its clients' connections.
@@ -145,6 +151,7 @@ internal sealed partial class ReplicaPump(
         }
 
         _standby.Stop();
+        _ = _stop.CancelAsync();
     }
 
     /// <summary>Stops starting turns, as if the process stood still. Messages wait.</summary>
@@ -540,6 +547,7 @@ internal sealed partial class ReplicaPump(
         }
 
         _failure.TrySetResult(error);
+        _ = _stop.CancelAsync();
     }
 
     public static TurnTime Now() =>

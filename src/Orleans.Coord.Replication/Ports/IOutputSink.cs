@@ -1,4 +1,4 @@
-namespace Orleans.Coord.Grains.Sessions;
+namespace Orleans.Coord.Replication;
 
 /// <summary>Takes a connection's output. The replica's turns call it, so it must not wait.</summary>
 internal interface IOutputSink

@@ -28,8 +28,13 @@ public sealed class Printing : Grain
     public static void Configure(ISiloBuilder silo)
     {
         silo.AddCoordSingleton<Importer>();
+        AddStreams(silo);
+    }
 
+    public static void AddStreams(ISiloBuilder silo)
+    {
         silo.UseCoordLeaseProvider();
+        silo.AddMemoryGrainStorage("PubSubStore");           // Orleans keeps the streams' subscriptions there
         silo.AddMemoryStreams("events", streams => streams.UseLeaseBasedQueueBalancer());
     }
 

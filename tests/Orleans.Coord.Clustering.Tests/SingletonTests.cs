@@ -177,6 +177,23 @@ public sealed class SingletonTests : IAsyncLifetime
         }
     }
 
+    [Fact]
+    public async Task The_documented_streams_deliver_an_event()
+    {
+        await StartAsync(static silo =>
+        {
+            Examples.Printing.AddStreams(silo);
+            silo.Services.Configure<LeaseBasedQueueBalancerOptions>("events", static options =>
+                options.LeaseRenewPeriod = options.LeaseAcquisitionPeriod = TimeSpan.FromMilliseconds(300));
+        });
+        IAsyncStream<int> stream = _cluster.Silos[0].ServiceProvider.GetRequiredService<IClusterClient>()
+            .GetStreamProvider("events").GetStream<int>("orders", "ann");
+        var received = new TaskCompletionSource<int>();
+        await stream.SubscribeAsync((item, _) => Task.FromResult(received.TrySetResult(item)));
+        await stream.OnNextAsync(7);
+        Assert.Equal(7, await received.Task.Soon());
+    }
+
     private async Task StartAsync(Action<ISiloBuilder> configure)
     {
         var builder = new InProcessTestClusterBuilder(2);

@@ -19,7 +19,7 @@ import servers
 import suite
 import zkwire
 
-SAMPLES = ("LeaderWorker", "LiveConfiguration", "LockWorkers", "OrleansClient", "WorkQueue")
+SAMPLES = ("FencedSql", "LeaderWorker", "LiveConfiguration", "LockWorkers", "OrleansClient", "WorkQueue")
 
 
 class Sample:
@@ -125,6 +125,15 @@ def test_frozen_holder(address):
             ann.await_line("REFUSED", held)
             ann.await_line("wrote", held)
         check_tokens(file)
+
+
+def test_sql(address):
+    """FencedSql: SQLite refuses the old holder's token, and takes the new one's"""
+    with Sample("FencedSql", address) as sample:
+        sample.await_line(r"^ann, token \d+: REFUSED$")
+        sample.await_line(r"^bob, token \d+: wrote 125$")
+        sample.await_line("^the balance is 125$")
+        assert sample.process.wait(zkwire.DEADLINE) == 0, sample.lines
 
 
 def test_queue(address):
@@ -252,7 +261,7 @@ def main():
     options = suite.arguments(__doc__).parse_args()
     report = suite.Report("samples")
     servers.build(*(servers.program_of(f"samples/{sample}") for sample in SAMPLES))
-    tests = [test_leader, test_live_configuration, test_frozen_holder, test_queue]
+    tests = [test_leader, test_live_configuration, test_frozen_holder, test_sql, test_queue]
     with servers.Server(options.server) as server:
         suite.run_tests(report, options.match, tests, server.address)
     if options.server == "coord":

@@ -17,115 +17,68 @@ internal static class SiloRunner
     /// <summary>Serves until cancelled (exit code 0) or until the replica has to stop (exit code 1).</summary>
     /// <exception cref="StartupException">The silo cannot start.</exception>
     public static async Task<int> RunAsync(
-        CoordSettings settings, IConfiguration configuration, CancellationToken cancelled)
+        CoordSettings given, IConfiguration configuration, CancellationToken cancelled)
     {
         ProgramFiles.Hold();
-        OtlpTarget? collector = OtlpTarget.Of(settings);
+        OtlpTarget? collector = OtlpTarget.Of(given);
         using var loggers = new CalmLoggers(CreateLoggers(configuration, collector), TimeProvider.System);
         ILogger log = loggers.CreateLogger("Orleans.Coord.Silo");
         // A signal limits the time for a stop, but a failure does not. No supervisor restarts a process that hangs.
         await using var lastResort = new Timer(static _ => Environment.Exit(1));
-        bool isOrleans = Hosts.Choose(settings) == Hosts.Orleans;
-        string name = isOrleans ? SiloLinks.NameOf(settings.ClusterId) : settings.EnsembleName;
-        ClusterSeat? seat =
-            settings.HasCluster ? new(settings, configuration["Coord:ClientAddress"] is not null) : null;
-        if (seat is not null && !await TakeAsync(seat, name, log, cancelled))
-        {
-            return 0;
-        }
-
-        PostgresCluster? database = settings.Database.Length > 0 ? new(settings, loggers) : null;
-        // Ends after the replica, which transfers leadership first.
-        await using ISiloHost host = isOrleans
-            ? new ProgramSilo(settings, database, seat, loggers, cancelled) { OpenBackups = S3Store.Open }
-            : new StandaloneHost(settings, loggers);
-        SiloLog.Starts(log, host.Description, Path.GetFullPath(settings.DataDirectory));
-        StartWarnings.OfPorts(log, settings, host);
-        ReplicaStorage? storage;
+        var description = SiloDescription.Of(
+            given,
+            new SiloEnvironment
+            {
+                OpenBackups = S3Store.Open,
+                HasClientAddress = configuration["Coord:ClientAddress"] is not null,
+            },
+            database: given.Database.Length > 0 ? new PostgresCluster(given, loggers) : null);
         try
         {
-            storage = await host.OpenStorageAsync();
+            await using SiloComposition silo =
+                await SiloComposition.OpenAsync(description, loggers, cancelled: cancelled);
+            _ = silo.Failure.ContinueWith(
+                _ => lastResort.Change(Program.StopTime, Timeout.InfiniteTimeSpan), TaskScheduler.Default);
+            await using OtlpExport? export = await OtlpExport.StartAsync(collector, silo.Root.Gateway);
+            await using var manager = new ServiceManager();
+            return ReportEnd(await ServeAsync(silo, manager, log, cancelled), log);
         }
-        catch (OperationCanceledException)
+        catch (OperationCanceledException) when (cancelled.IsCancellationRequested)
         {
             SiloLog.StoppedEarly(log);
             return 0;
         }
+    }
 
-        ReplicaClaim.RememberStorage(settings);
-        await using RunningSilo silo = Open(settings, host, loggers, storage);
-        _ = Task.WhenAny(silo.Failure, host.Failure).ContinueWith(
-            _ => lastResort.Change(Program.StopTime, Timeout.InfiniteTimeSpan), TaskScheduler.Default);
-        await using OtlpExport? export = await OtlpExport.StartAsync(collector, silo.Gateway);
-        await using var manager = new ServiceManager();
-        StartWarnings.OfData(log, settings, silo);
-        _ = LogRemovalAsync(silo, log);
-        _ = seat?.CompareListsAsync(name, log, cancelled);
-        if (!await silo.IsMemberAsync())
-        {
-            if (host.AddsMembers || seat is not null)
-            {
-                SiloLog.JoinsByItself(log);
-            }
-            else
-            {
-                SiloLog.WaitsToBeAdded(log, settings.ReplicaId);
-            }
-        }
-
-        long zxid;
-        int znodes;
-        try
-        {
-            (zxid, znodes) = await silo.ServeAsync(cancelled);
-        }
-        catch (OperationCanceledException)
-        {
-            SiloLog.StoppedEarly(log);
-            return 0;
-        }
-
-        string address = ListenAddress.ForClients(settings, silo.ClientEndPoint.Port);
-        SiloLog.Serves(log, znodes, zxid, silo.ClientEndPoint);
+    // Returns why the silo has to stop, or null if it was told to.
+    private static async Task<Exception?> ServeAsync(
+        SiloComposition silo, ServiceManager manager, ILogger log, CancellationToken cancelled)
+    {
+        CoordSettings settings = silo.Description.Settings;
+        (long zxid, int znodes) = await silo.ServeAsync(cancelled);
+        int port = silo.Root.ClientEndPoint.Port;
+        string address = ListenAddress.ForClients(settings, port);
+        SiloLog.Serves(log, znodes, zxid, silo.Root.ClientEndPoint);
         if (!ServiceManager.IsService)
         {
-            LogHowToConnect(settings, log, silo.ClientEndPoint.Port, address);
+            LogHowToConnect(settings, log, port, address);
         }
 
         LogAdminAddress(settings, log);
         // Not later, because the database that Orleans waits for may itself wait for this service.
-        manager.Ready(silo.IsMemberAsync);
-        Task<Exception?> end = WaitAsync(silo, host, cancelled);
-        if (!host.Started.IsCompleted)
+        manager.Ready(silo.Root.IsMemberAsync);
+        Task<Exception?> end = WaitAsync(silo, cancelled);
+        if (!silo.Started.IsCompleted)
         {
             SiloLog.NotJoined(log);
         }
 
-        if (await Task.WhenAny(host.Started, end) != end)
+        if (await Task.WhenAny(silo.Started, end) != end)
         {
             Terminal.Print("ready " + address);
         }
 
-        return ReportEnd(await end, log);
-    }
-
-    // False if the silo was stopped meanwhile.
-    private static async Task<bool> TakeAsync(ClusterSeat seat, string name, ILogger log, CancellationToken cancelled)
-    {
-        try
-        {
-            await seat.TakeAsync(name, log, cancelled);
-            return true;
-        }
-        catch (StorageException e)
-        {
-            throw new StartupException(e.Message, e);
-        }
-        catch (OperationCanceledException)
-        {
-            SiloLog.StoppedEarly(log);
-            return false;
-        }
+        return await end;
     }
 
     private static int ReportEnd(Exception? failure, ILogger log)
@@ -141,12 +94,6 @@ internal static class SiloRunner
         SiloLog.Fails(log, reason);
         Terminal.PrintError("coord: the silo has to stop. " + reason);
         return 1;
-    }
-
-    private static async Task LogRemovalAsync(RunningSilo silo, ILogger log)
-    {
-        await silo.Removed;
-        SiloLog.Removed(log);
     }
 
     private static void LogHowToConnect(CoordSettings settings, ILogger log, int port, string address)
@@ -177,32 +124,12 @@ internal static class SiloRunner
         }
     }
 
-    private static RunningSilo Open(
-        CoordSettings settings, ISiloHost host, ILoggerFactory loggers, ReplicaStorage? storage)
-    {
-        try
-        {
-            return RunningSilo.Open(
-                settings, host, loggers, storage, new SiloEnvironment { OpenBackups = S3Store.Open });
-        }
-        catch (Exception e) when (e is StorageException or FeatureLevelException)
-        {
-            throw new StartupException(e.Message, e);
-        }
-        catch (ArgumentException e)
-        {
-            // The gateway's options check themselves, and their message begins with the setting.
-            throw new StartupException("Setting Coord:" + e.Message, e);
-        }
-    }
-
-    private static async Task<Exception?> WaitAsync(
-        RunningSilo silo, ISiloHost host, CancellationToken cancelled)
+    private static async Task<Exception?> WaitAsync(SiloComposition silo, CancellationToken cancelled)
     {
         var stop = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using (cancelled.Register(() => stop.TrySetResult()))
         {
-            Task first = await Task.WhenAny(silo.Failure, host.Failure, stop.Task);
+            Task first = await Task.WhenAny(silo.Failure, stop.Task);
             return first is Task<Exception> failure ? await failure : null;
         }
     }

@@ -23,6 +23,12 @@ public static class CoordSiloBuilderExtensions
         this ISiloBuilder silo, LocalReplicas replicas, ReplicaHomes homes = ReplicaHomes.OwnSilo)
     {
         ArgumentNullException.ThrowIfNull(replicas);
+        return silo.AddGrainsOnly(replicas, homes).NameAfter(replicas);
+    }
+
+    /// <summary>Adds the grains, and leaves the silo's name alone.</summary>
+    internal static ISiloBuilder AddGrainsOnly(this ISiloBuilder silo, LocalReplicas replicas, ReplicaHomes homes)
+    {
         silo.AddPlacementDirector<PinnedPlacement, PinnedPlacementDirector>();
         silo.AddPlacementDirector<AddressedPlacement, AddressedPlacementDirector>();
         silo.AddPlacementDirector<MemberPlacement, MemberPlacementDirector>();
@@ -41,7 +47,13 @@ public static class CoordSiloBuilderExtensions
         silo.AddIncomingGrainCallFilter<CallGuard>();
         var connections = new SiloConnections();
         silo.Services.AddSingleton(connections);
-        silo.Configure<SiloConnectionOptions>(connections.Watch);
+        silo.Services.PostConfigure<SiloConnectionOptions>(connections.Watch);
+        return silo;
+    }
+
+    /// <summary>Names the silo after its own replica.</summary>
+    internal static ISiloBuilder NameAfter(this ISiloBuilder silo, LocalReplicas replicas)
+    {
         silo.Services.PostConfigure<SiloOptions>(
             options => options.SiloName = ReplicaSilos.NameOf(replicas.OwnId, replicas.LinkPort));
         return silo;
@@ -56,22 +68,16 @@ public static class CoordSiloBuilderExtensions
     public static ISiloBuilder UseCoordMembershipTimings(
         this ISiloBuilder silo, ReplicaHomes homes = ReplicaHomes.OwnSilo)
     {
-        var probe = TimeSpan.FromSeconds(homes == ReplicaHomes.OwnSilo ? 2 : 1.5);
         silo.Configure<ClusterMembershipOptions>(options =>
         {
-            options.ProbeTimeout = probe;
-            options.MaxProbeTimeout = probe;
-            options.NumMissedProbesLimit = 3;
-            options.NumVotesForDeathDeclaration = 2;
-            options.TableRefreshTimeout = TimeSpan.FromSeconds(5);
-            options.IAmAliveTablePublishTimeout = TimeSpan.FromSeconds(5);
+            MembershipTimings.Set(options, MembershipTimings.ProbeOf(homes));
+            options.MaxProbeTimeout = options.ProbeTimeout;
             options.DeathVoteExpirationTimeout = TimeSpan.FromSeconds(30);
         });
         // Nothing here is placed by load, so silos need not tell each other about it every second.
         silo.Configure<DeploymentLoadPublisherOptions>(
             options => options.DeploymentLoadPublisherRefreshTime = TimeSpan.FromMinutes(5));
-        silo.Configure<ConnectionOptions>(options => options.OpenConnectionTimeout = TimeSpan.FromSeconds(3));
-        silo.Configure<SiloMessagingOptions>(options => options.SystemResponseTimeout = TimeSpan.FromSeconds(5));
-        return silo;
+        return silo.Configure<ConnectionOptions>(MembershipTimings.Set)
+            .Configure<SiloMessagingOptions>(MembershipTimings.Set);
     }
 }

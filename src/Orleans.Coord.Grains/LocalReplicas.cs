@@ -26,7 +26,7 @@ public sealed partial class LocalReplicas
     }
 
     /// <summary>The member that this silo is named after.</summary>
-    public ReplicaId OwnId { get; }
+    public ReplicaId OwnId { get; internal set; }
 
     /// <summary>What the limits have refused Orleans clients.</summary>
     public GrainRefusals Refusals { get; init; } = new();

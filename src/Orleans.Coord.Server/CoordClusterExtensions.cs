@@ -1,11 +1,13 @@
 using System.Net;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Coord;
 using Orleans.Coord.Grains;
+using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Server;
 using Orleans.Coord.Server.Clustered;
+using Orleans.Coord.Server.Composition;
+using Orleans.Coord.Server.Silo;
 
 namespace Orleans.Hosting;
 
@@ -38,15 +40,15 @@ public static class CoordClusterExtensions
     public static ISiloBuilder UseCoordCluster(this ISiloBuilder silo, Action<CoordClusterOptions> configure)
     {
         ArgumentNullException.ThrowIfNull(silo);
-        WithOptions(configure, (options, settings) =>
+        WithOptions(configure, (options, given) =>
         {
-            RootGroupClustering clustering = options.Folder is null
-                ? AddFurtherSilo(silo, settings)
-                : AddMember(silo, options, settings);
-            clustering.AddMembership(silo);
+            (CoordSettings settings, RootGroupClustering clustering) = options.Folder is null
+                ? AddFurtherSilo(silo, given)
+                : AddMember(silo, options, given);
             clustering.AddProviders(silo);
             AddDefaults(silo.Services, settings);
             OrleansDefaults.AddMembershipTimings(silo.Services);
+            OrleansDefaults.AddKeepAlive(silo.Services);
             OrleansDefaults.Add<EndpointOptions>(silo.Services, endpoints =>
             {
                 endpoints.AdvertisedIPAddress = IPAddress.Parse(settings.SiloAddress);
@@ -84,32 +86,30 @@ public static class CoordClusterExtensions
         return client;
     }
 
-    private static RootGroupClustering AddMember(ISiloBuilder silo, CoordClusterOptions options, CoordSettings settings)
+    private static (CoordSettings, RootGroupClustering) AddMember(
+        ISiloBuilder silo, CoordClusterOptions options, CoordSettings given)
     {
-        var seat = new ClusterSeat(settings, options.Settings.ContainsKey(nameof(settings.ClientAddress)));
-        AddGrains(silo, settings);
-        EmbeddedSilo.Register(silo.Services, settings, options.Folder, options.HasGateway, seat);
-        return seat.Clustering;
+        var description = SiloDescription.Of(given, new SiloEnvironment
+        {
+            IsEmbedded = true,
+            HasGateway = options.HasGateway,
+            HasClientAddress = options.Settings.ContainsKey(nameof(given.ClientAddress)),
+        });
+        ApplicationLifecycle.Register(silo, description);
+        return (description.Settings, description.Bootstrap!.Clustering);
     }
 
-    private static RootGroupClustering AddFurtherSilo(ISiloBuilder silo, CoordSettings settings)
+    private static (CoordSettings, RootGroupClustering) AddFurtherSilo(ISiloBuilder silo, CoordSettings given)
     {
-        ClusterSeat.ChooseEndpoints(
-            settings, ClusterSeat.ChosenAddress(settings).Host, ClusterList.Of(settings).Entries,
-            usesDefaultPorts: true);
-        AddGrains(silo, settings);
+        CoordSettings settings = ClusterBootstrap.WithEndpoints(
+            given, ClusterBootstrap.ChosenAddress(given).Host, ClusterList.Of(given).Entries, usesDefaultPorts: true);
+        silo.AddGrainsOnly(SiloOrleans.NewReplicas(settings), ReplicaHomes.OwnSilo);
         // The znode grains need a replica, so Orleans must place them on the members.
         silo.Services.PostConfigure<GrainTypeOptions>(
             static types => types.Classes.RemoveWhere(static type => type.Assembly == typeof(LocalReplicas).Assembly));
-        return OfMembers(settings);
-    }
-
-    // These replicas do not find each other by the silos' names, so the silo keeps the name that it has.
-    private static void AddGrains(ISiloBuilder silo, CoordSettings settings)
-    {
-        silo.AddCoordGrains(OrleansHost.NewReplicas(settings, linkPort: 0));
-        silo.Services.Remove(silo.Services.Last(
-            static service => service.ServiceType == typeof(IPostConfigureOptions<SiloOptions>)));
+        RootGroupClustering clustering = OfMembers(settings);
+        clustering.AddMembership(silo);
+        return (settings, clustering);
     }
 
     private static RootGroupClustering OfMembers(CoordSettings settings) =>

@@ -61,12 +61,6 @@ public sealed class CoordClusterOptions
             throw new StartupException("CoordClusterOptions.Members is empty. Write a.example,b.example,c.example.");
         }
 
-        if (Join && Folder is null)
-        {
-            throw new StartupException(
-                "CoordClusterOptions.Join needs a DataDirectory. A silo without one needs no Join: it is no member.");
-        }
-
         CoordSiloOptions.RefuseSettingsWithoutEffect(Settings, HasGateway);
         CoordSettings settings = SettingsLoader.Bind(
         [
@@ -81,6 +75,9 @@ public sealed class CoordClusterOptions
             .. Settings,
         ]);
         Hosts.Choose(settings);
-        return settings;
+        return settings.Join && Folder is null
+            ? throw new StartupException(
+                "CoordClusterOptions.Join needs a DataDirectory. A silo without one needs no Join: it is no member.")
+            : settings;
     }
 }

@@ -1,12 +1,9 @@
 using System.Net;
-using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Coord.Replication;
+using Orleans.Coord.Server.Composition;
 using Orleans.Coord.Server.Figures;
 using Orleans.Coord.Server.Silo;
-using Orleans.Coord.Server.Standalone;
-using Orleans.Coord.Tree;
-using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Server;
 
@@ -17,25 +14,20 @@ namespace Orleans.Coord.Server;
 /// </summary>
 public sealed class CoordServer : IAsyncDisposable
 {
-    private readonly RunningSilo _silo;
-    private readonly CoordSettings _settings;
+    private readonly SiloComposition _silo;
     private readonly QueuedLoggers _loggers;
-    private readonly Lazy<Task> _disposal;
 
-    private CoordServer(RunningSilo silo, CoordSettings settings, QueuedLoggers loggers)
+    private CoordServer(SiloComposition silo, QueuedLoggers loggers)
     {
-        _silo = silo;
-        _settings = settings;
-        _loggers = loggers;
-        _disposal = new(() => silo.DisposeAsync().AsTask());
+        (_silo, _loggers) = (silo, loggers);
         Failure = FailAsync();
     }
 
     /// <summary>Where clients connect.</summary>
-    public IPEndPoint EndPoint => _silo.ClientEndPoint;
+    public IPEndPoint EndPoint => Silo.ClientEndPoint;
 
     /// <summary>The address for clients on this machine, <c>host:port</c>.</summary>
-    public string ConnectionString => ListenAddress.ForClients(_settings, EndPoint.Port);
+    public string ConnectionString => ListenAddress.ForClients(_silo.Description.Settings, EndPoint.Port);
 
     /// <summary>
     /// Completes with the reason if the server has to stop by itself, for instance because its disk has failed. It then
@@ -43,7 +35,7 @@ public sealed class CoordServer : IAsyncDisposable
     /// </summary>
     public Task<Exception> Failure { get; }
 
-    internal RunningSilo Silo => _silo;
+    internal RunningSilo Silo => _silo.Root;
 
     /// <summary>Starts a server and waits until it serves. A member waits for a quorum.</summary>
     /// <param name="options">Its options; null for a server alone, in memory, on a free port of the loopback.</param>
@@ -60,7 +52,7 @@ public sealed class CoordServer : IAsyncDisposable
     /// <summary>Ends the server. A leader names its successor first.</summary>
     public async ValueTask DisposeAsync()
     {
-        await _disposal.Value.ConfigureAwait(false);
+        await _silo.DisposeAsync().ConfigureAwait(false);
         await _loggers.FlushAsync().ConfigureAwait(false);
     }
 
@@ -68,72 +60,28 @@ public sealed class CoordServer : IAsyncDisposable
         CoordServerOptions options, MemoryDisk? disk, CancellationToken cancellationToken)
     {
         var queued = new QueuedLoggers(options.LoggerFactory ?? NullLoggerFactory.Instance);
-        CoordServer server;
+        CoordServer? server = null;
         try
         {
-            CoordSettings settings = options.ToSettings();
-            if (Hosts.Choose(settings) != Hosts.Standalone)
-            {
-                throw new StartupException(
-                    "CoordServer has no Orleans host. Set Members to make a group, or call AddCoord on a silo.");
-            }
-
-            server = Open(options, settings, disk, queued);
-        }
-        catch (Exception e) when (e is StartupException or StorageException or FeatureLevelException
-            or ArgumentException)
-        {
-            await queued.FlushAsync().ConfigureAwait(false);
-            throw new CoordServerException(e.Message, e);
-        }
-
-        try
-        {
-            await server._silo.ServeAsync(cancellationToken).ConfigureAwait(false);
+            SiloComposition silo = await SiloComposition.OpenAsync(
+                options.Describe(disk), new CalmLoggers(queued, TimeProvider.System), cancelled: cancellationToken)
+                .ConfigureAwait(false);
+            server = new CoordServer(silo, queued);
+            await silo.ServeAsync(cancellationToken).ConfigureAwait(false);
             // After a failure, clients and members turn to the others at once, instead of waiting for answers.
-            _ = server.Failure.ContinueWith(_ => server._disposal.Value, TaskScheduler.Default);
+            _ = server.Failure.ContinueWith(_ => silo.DisposeAsync().AsTask(), TaskScheduler.Default);
             return server;
         }
-        catch (StartupException e)
+        catch (Exception e)
         {
-            await server.DisposeAsync().ConfigureAwait(false);
-            throw new CoordServerException(e.Message, e);
-        }
-        catch
-        {
-            await server.DisposeAsync().ConfigureAwait(false);
+            await (server?.DisposeAsync().AsTask() ?? queued.FlushAsync()).ConfigureAwait(false);
+            if (e is StartupException)
+            {
+                throw new CoordServerException(e.Message, e.InnerException ?? e);
+            }
+
             throw;
         }
-    }
-
-    internal static ReplicaStorage StorageOf(string? dataDirectory, MemoryDisk? disk)
-    {
-        if (dataDirectory is null)
-        {
-            return new ReplicaStorage(disk ?? new MemoryDisk(), "/coord");
-        }
-
-        return new ReplicaStorage(new NativeDisk(), Path.GetFullPath(dataDirectory));
-    }
-
-    private static CoordServer Open(
-        CoordServerOptions options, CoordSettings settings, MemoryDisk? disk, QueuedLoggers queued)
-    {
-        if (settings.Members.Length > 0 && options.TimeProvider != TimeProvider.System)
-        {
-            throw new StartupException(
-                "A member of an ensemble uses the system's clock. Do not set TimeProvider, or start a single server.");
-        }
-
-        var loggers = new CalmLoggers(queued, TimeProvider.System);
-        ILogger log = loggers.CreateLogger("Orleans.Coord.Silo");
-        var host = new StandaloneHost(settings, loggers);
-        StartWarnings.OfPorts(log, settings, host);
-        RunningSilo silo = RunningSilo.Open(
-            settings, host, loggers, StorageOf(options.Folder, disk),
-            new SiloEnvironment { IsEmbedded = true, Time = options.TimeProvider });
-        StartWarnings.OfData(log, settings, silo);
-        return new CoordServer(silo, settings, queued);
     }
 
     private async Task<Exception> FailAsync()

@@ -1,4 +1,6 @@
 using Microsoft.Extensions.Logging;
+using Orleans.Coord.Server.Composition;
+using Orleans.Coord.Server.Silo;
 
 namespace Orleans.Coord.Server;
 
@@ -37,7 +39,8 @@ public sealed class CoordServerOptions
 
     /// <summary>
     /// All other settings, by the names in <c>docs/SETTINGS.md</c>, for instance <c>["EnforceQuota"] = "true"</c> or
-    /// <c>["ClientTls:Port"] = "2281"</c>. They override the properties.
+    /// <c>["ClientTls:Port"] = "2281"</c>. They override the properties. <c>["Cluster"]</c> takes the place of
+    /// <see cref="Members"/> and <see cref="ReplicaId"/>.
     /// </summary>
     public IDictionary<string, string?> Settings { get; } =
         new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
@@ -75,6 +78,31 @@ public sealed class CoordServerOptions
 
         return copy;
     }
+
+    /// <summary>The silo that these options ask for.</summary>
+    /// <param name="disk">Has the data if there is no data directory; null for an empty one.</param>
+    /// <exception cref="StartupException">A value cannot be used.</exception>
+    internal SiloDescription Describe(MemoryDisk? disk)
+    {
+        CoordSettings settings = ToSettings();
+        if (Hosts.Choose(settings) != Hosts.Standalone)
+        {
+            throw new StartupException(
+                "CoordServer has no Orleans host. Set Members to make a group, or call AddCoord on a silo.");
+        }
+
+        if ((settings.Members.Length > 0 || settings.HasCluster) && TimeProvider != TimeProvider.System)
+        {
+            throw new StartupException(
+                "A member of an ensemble uses the system's clock. Do not set TimeProvider, or start a single server.");
+        }
+
+        return SiloDescription.Of(
+            settings, new SiloEnvironment { IsEmbedded = true, HasClientAddress = true, Time = TimeProvider },
+            Folder is null ? InMemory(disk ?? new MemoryDisk()) : null);
+    }
+
+    internal static ReplicaStorage InMemory(MemoryDisk disk) => new(disk, "/coord");
 
     /// <summary>The same options as checked settings of the standalone host.</summary>
     /// <exception cref="StartupException">A value cannot be used.</exception>

@@ -1,14 +1,14 @@
 using System.Net;
-using Orleans.Coord.Server.Clustered;
+using Orleans.Coord.Server.Composition;
 
 namespace Orleans.Coord.Server;
 
 /// <summary>The replica in an application's own Orleans silo, as a service.</summary>
 public sealed class CoordSilo
 {
-    private readonly EmbeddedSilo _silo;
+    private readonly ApplicationLifecycle _silo;
 
-    internal CoordSilo(EmbeddedSilo silo) => _silo = silo;
+    internal CoordSilo(ApplicationLifecycle silo) => _silo = silo;
 
     /// <summary>
     /// Completes when the replica serves, which takes a quorum of its group. The result is where ZooKeeper clients

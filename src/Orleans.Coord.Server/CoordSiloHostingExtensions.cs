@@ -1,6 +1,6 @@
-using Orleans.Coord.Grains;
 using Orleans.Coord.Server;
 using Orleans.Coord.Server.Clustered;
+using Orleans.Coord.Server.Composition;
 
 namespace Orleans.Hosting;
 
@@ -23,23 +23,20 @@ public static class CoordSiloHostingExtensions
         ArgumentNullException.ThrowIfNull(builder);
         var options = new CoordSiloOptions();
         configure?.Invoke(options);
-        CoordSettings settings;
         try
         {
-            settings = options.ToSettings();
+            ApplicationLifecycle.Register(builder, options.Describe());
         }
         catch (StartupException e)
         {
             throw new CoordServerException(e.Message, e);
         }
 
-        builder.AddCoordGrains(OrleansHost.NewReplicas(settings, settings.IsGrouped ? settings.LinkPort : 0));
         if (options.UseMembershipTimings)
         {
             OrleansDefaults.AddMembershipTimings(builder.Services);
         }
 
-        EmbeddedSilo.Register(builder.Services, settings, options.Folder, options.HasGateway);
         return builder;
     }
 }

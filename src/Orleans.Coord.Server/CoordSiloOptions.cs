@@ -1,3 +1,6 @@
+using Orleans.Coord.Server.Composition;
+using Orleans.Coord.Server.Silo;
+
 namespace Orleans.Coord.Server;
 
 /// <summary>Options of the replica in an application's own Orleans silo.</summary>
@@ -55,14 +58,22 @@ public sealed class CoordSiloOptions
     internal bool HasGateway =>
         ClientPort is not null || CoordServerOptions.ValueOf(Settings, "ClientPort") is not null;
 
-    /// <summary>The same options as checked settings of the Orleans host.</summary>
+    /// <summary>The silo that these options ask for.</summary>
     /// <exception cref="StartupException">A value cannot be used.</exception>
-    internal CoordSettings ToSettings()
+    internal SiloDescription Describe()
     {
         RefuseSettingsWithoutEffect(Settings, HasGateway);
         if (CoordServerOptions.ValueOf(Settings, "Cluster") is not null)
         {
             throw new StartupException("Setting Cluster has no effect with AddCoord. Call UseCoordCluster instead.");
+        }
+
+        if (Folder is null
+            && Array.Find(["Zone", "NamespaceMemoryBytes", "NamespacePortOffset", "HealAfterMs"], Settings.ContainsKey)
+                is { } ofGrid)
+        {
+            throw new StartupException(
+                $"Setting {ofGrid} is for namespaces, and a silo without a DataDirectory carries none.");
         }
 
         CoordSettings settings = SettingsLoader.Bind(
@@ -78,7 +89,6 @@ public sealed class CoordSiloOptions
             .. CoordServerOptions.SizesOf(Folder, Settings),
             .. Settings,
         ]);
-        Hosts.Choose(settings);
         if (!settings.IsGrouped && PeerSecurity.IsChosen(settings))
         {
             throw new StartupException(
@@ -86,13 +96,9 @@ public sealed class CoordSiloOptions
                 + "To protect Orleans' own ports, call UseTls on the silo.");
         }
 
-        if (settings.IsGrouped && settings.LinkPort == 0)
-        {
-            // The silo's name contains this port, so the port must be known before anything listens.
-            settings.LinkPort = FreePorts.Find();
-        }
-
-        return settings;
+        return SiloDescription.Of(
+            settings, new SiloEnvironment { IsEmbedded = true, HasGateway = HasGateway },
+            Folder is null ? CoordServerOptions.InMemory(new MemoryDisk()) : null);
     }
 
     /// <exception cref="StartupException">A setting would do nothing in an application's silo.</exception>
@@ -105,14 +111,6 @@ public sealed class CoordSiloOptions
         {
             throw new StartupException(
                 $"Setting {refused[0]} belongs to the silo program. An application configures this in Orleans itself.");
-        }
-
-        if (Array.Find(["Zone", "NamespaceMemoryBytes", "NamespacePortOffset", "HealAfterMs"], settings.ContainsKey)
-            is { } ofGrid)
-        {
-            throw new StartupException(
-                $"Setting {ofGrid} is for namespaces, and an application's silo carries none. Run the program coord "
-                + "for them.");
         }
 
         if (!hasGateway && Array.Find(["AdminPort", "ClientTls:Port"], IsOpen) is { } port)

@@ -210,10 +210,11 @@ public sealed class ClientSessionGrainTests(ClientSessionGrainTests.Fixture fixt
     {
         internal TestGrid Grid { get; } = new()
         {
-            Configure = static settings =>
+            Configure = static settings => settings with
             {
-                settings.SuperDigest = Tree.CallerIdentities.DigestId("super:secret");
-                settings.LocalSessions = settings.LocalSessionsUpgrading = settings.ReplicaId == WithLocalSessions + 1;
+                SuperDigest = Tree.CallerIdentities.DigestId("super:secret"),
+                LocalSessions = settings.ReplicaId == WithLocalSessions + 1,
+                LocalSessionsUpgrading = settings.ReplicaId == WithLocalSessions + 1,
             },
         };
 

@@ -27,7 +27,7 @@ public sealed class TestGrid : IAsyncLifetime
     };
 
     /// <summary>Changes the settings of each member.</summary>
-    internal Action<CoordSettings>? Configure { get; init; }
+    internal Func<CoordSettings, CoordSettings>? Configure { get; init; }
 
     internal IReadOnlyList<TestMember> Members => _members;
 

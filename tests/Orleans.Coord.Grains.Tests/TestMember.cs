@@ -26,7 +26,7 @@ internal sealed class TestMember : ISiloHost
     /// <param name="configure">Changes its settings.</param>
     public TestMember(
         byte id, byte voters, string? folder = null, string address = "127.0.0.1",
-        Func<LocalReplica, LocalReplica>? change = null, Action<CoordSettings>? configure = null)
+        Func<LocalReplica, LocalReplica>? change = null, Func<CoordSettings, CoordSettings>? configure = null)
     {
         Id = new ReplicaId(id);
         _folder = folder ?? Directory.CreateTempSubdirectory("coord-grains-").FullName;
@@ -43,9 +43,7 @@ internal sealed class TestMember : ISiloHost
             ElectionTimeoutMs = 2_000,
             AuthProviders = $"{typeof(TestTokens).Assembly.Location}:{typeof(TestTokens).FullName}",
         };
-        configure?.Invoke(settings);
-        _silo = RunningSilo.Open(
-            settings, this, NullLoggerFactory.Instance);
+        _silo = RunningSilo.Open(configure?.Invoke(settings) ?? settings, this, NullLoggerFactory.Instance);
         _serving = _silo.ServeAsync(CancellationToken.None);
         Replicas = new LocalReplicas(Id);
         var local = new LocalReplica(Id, _replica!.Pump, _replica.Pump, (peer, data) =>
@@ -71,13 +69,7 @@ internal sealed class TestMember : ISiloHost
 
     public IPEndPoint ClientEndPoint => _silo.ClientEndPoint;
 
-    public string Description => "a test";
-
-    public string? Warning => null;
-
     public IReadOnlyList<ReplicaId> Voters { get; }
-
-    public bool AddsMembers => true;
 
     public PeerCounters? LinkCounters => null;
 

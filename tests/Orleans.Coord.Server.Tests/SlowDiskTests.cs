@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Coord.Server.Silo;
-using Orleans.Coord.Server.Standalone;
+using Orleans.Coord.Server.Composition;
 using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Server.Tests;
@@ -16,12 +16,12 @@ public sealed class SlowDiskTests : IDisposable
     {
         var disk = new WatchedDisk(new MemoryDisk());
         CoordSettings settings = new CoordServerOptions { DataDirectory = _folder }.ToSettings();
-        await using RunningSilo silo = RunningSilo.Open(
-            settings, new StandaloneHost(settings, NullLoggerFactory.Instance), NullLoggerFactory.Instance,
-            new ReplicaStorage(disk, "/coord"), new SiloEnvironment { IsEmbedded = true });
+        await using SiloComposition silo = await SiloComposition.OpenAsync(
+            SiloDescription.Of(settings, new SiloEnvironment { IsEmbedded = true }, new ReplicaStorage(disk, "/coord")),
+            NullLoggerFactory.Instance);
         await silo.ServeAsync(CancellationToken.None).Soon();
-        await using CoordClient writer = await PatientClient.ConnectAsync($"{silo.ClientEndPoint}");
-        await using CoordClient reader = await PatientClient.ConnectAsync($"{silo.ClientEndPoint}");
+        await using CoordClient writer = await PatientClient.ConnectAsync($"{silo.Root.ClientEndPoint}");
+        await using CoordClient reader = await PatientClient.ConnectAsync($"{silo.Root.ClientEndPoint}");
 
         var hanging = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var released = new TaskCompletionSource();

@@ -32,7 +32,7 @@ public sealed class ClusterListTests
         {
             Cluster = "127.0.0.1,127.0.0.1:2889", MemberAddress = address, EnsembleKey = Tcp.EnsembleKey.NewText(),
         };
-        Exception refusal = Assert.Throws<StartupException>(() => new ClusterSeat(settings, hasClientAddress: false));
+        Exception refusal = Assert.Throws<StartupException>(() => SiloDescription.Of(settings));
         Assert.Contains(reason, refusal.Message, StringComparison.Ordinal);
         Assert.Contains("--address", refusal.Message, StringComparison.Ordinal);
     }

@@ -8,8 +8,8 @@ public sealed class EnsembleTests
         var settings = new CoordSettings
         {
             SiloPort = 11_111, GrainClientPort = 30_000, LinkPort = 2_888, AdminPort = 8_080,
+            ClientTls = new() { Port = 2_281 },
         };
-        settings.ClientTls.Port = 2_281;
         Assert.Equal(
             [
                 "Coord:SiloPort=11113", "Coord:GrainClientPort=30002", "Coord:LinkPort=2890",

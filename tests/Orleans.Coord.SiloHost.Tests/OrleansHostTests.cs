@@ -1,4 +1,3 @@
-using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Coord.Tcp;
 
 namespace Orleans.Coord.SiloHost.Tests;
@@ -12,12 +11,12 @@ public sealed class OrleansHostTests
     [InlineData("127.0.0.1", false, null, "127.0.0.1")]
     [InlineData(Network, false, "Orleans clients can connect only at 127.0.0.1", "127.0.0.1")]
     [InlineData(Network, true, "no authentication on the port for Orleans clients", Network)]
-    public async Task A_key_does_not_open_the_port_for_Orleans_clients_to_a_network(
+    public void A_key_does_not_open_the_port_for_Orleans_clients_to_a_network(
         string address, bool isTrusted, string? warning, string listening)
     {
         string key = EnsembleKey.NewText();
-        await using ProgramSilo host =
-            Create(new() { Voters = "1", SiloAddress = address, TrustNetwork = isTrusted, EnsembleKey = key });
+        var host = SiloDescription.Of(
+            new() { Voters = "1", SiloAddress = address, TrustNetwork = isTrusted, EnsembleKey = key });
 
         Assert.Equal(listening, host.GrainClientAddress.ToString());
         Assert.Equal(warning is null, host.Warning is null);
@@ -37,8 +36,8 @@ public sealed class OrleansHostTests
         {
             await File.WriteAllTextAsync(file, EnsembleKey.NewText());
             File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.OtherRead);
-            await using ProgramSilo host =
-                Create(new() { Voters = "1", SiloAddress = Network, TrustNetwork = true, EnsembleKeyFile = file });
+            var host = SiloDescription.Of(
+                new() { Voters = "1", SiloAddress = Network, TrustNetwork = true, EnsembleKeyFile = file });
 
             Assert.Contains("no authentication", host.Warning, StringComparison.Ordinal);
             Assert.Contains("chmod 600", host.Warning, StringComparison.Ordinal);
@@ -50,15 +49,12 @@ public sealed class OrleansHostTests
     }
 
     [Fact]
-    public async Task Only_a_silo_that_others_may_join_warns_that_it_has_no_key()
+    public void Only_a_silo_that_others_may_join_warns_that_it_has_no_key()
     {
-        await using ProgramSilo alone = Create(new());
-        await using ProgramSilo grouped = Create(new() { Voters = "1" });
+        var alone = SiloDescription.Of(new());
+        var grouped = SiloDescription.Of(new() { Voters = "1" });
 
         Assert.Null(alone.Warning);
         Assert.Contains("./coord key new", grouped.Warning, StringComparison.Ordinal);
     }
-
-    private static ProgramSilo Create(CoordSettings settings) =>
-        new(settings, database: null, seat: null, NullLoggerFactory.Instance, CancellationToken.None);
 }

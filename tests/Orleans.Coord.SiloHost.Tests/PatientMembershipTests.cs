@@ -26,7 +26,7 @@ public sealed class PatientMembershipTests : IDisposable
             .AddOrleans(silo => silo.UseFileClustering(_folder.FullName))
             .BuildServiceProvider();
         _table = new PatientMembership(
-            _services.GetRequiredService<IMembershipTable>(), new ReplicaId(Own), member => member.Value == Linked,
+            _services.GetRequiredService<IMembershipTable>(), MemberOf, member => member.Value == Linked,
             _time, NullLogger.Instance);
     }
 
@@ -67,7 +67,7 @@ public sealed class PatientMembershipTests : IDisposable
     public async Task A_silo_notices_that_the_table_was_put_back_even_if_its_own_row_is_there()
     {
         string? lost = null;
-        var reader = new PatientMembership(_table.Stored, new ReplicaId(Own), _ => true, _time, NullLogger.Instance)
+        var reader = new PatientMembership(_table.Stored, MemberOf, _ => true, _time, NullLogger.Instance)
         {
             Lost = reason => lost = reason,
         };
@@ -126,4 +126,7 @@ public sealed class PatientMembershipTests : IDisposable
         await _table.UpdateRow(dead, etag, table.Version.Next());
         return (await _table.ReadRow(silo)).Members[0].Item1.Status == SiloStatus.Dead;
     }
+
+    private static ReplicaId? MemberOf(MembershipEntry silo) =>
+        ReplicaSilos.IdOf(silo.SiloName) is { Value: not Own } id ? id : null;
 }

@@ -97,15 +97,13 @@ public sealed partial class SettingsTests
     {
         Setting setting = Setting.All.Single(s => s.Path == name);
         string other = setting.Declared.Host == Hosts.Orleans ? Hosts.Standalone : Hosts.Orleans;
-        CoordSettings settings = Unchecked(name, value);
-        settings.Host = other;
+        CoordSettings settings = Unchecked(name, value) with { Host = other };
 
         StartupException refusal = Assert.Throws<StartupException>(() => Hosts.Choose(settings));
 
         Assert.Contains($"Coord:{name}", refusal.Message, StringComparison.Ordinal);
         Assert.Contains($"--host {setting.Declared.Host}", refusal.Message, StringComparison.Ordinal);
-        settings.Host = setting.Declared.Host!;
-        Assert.Equal(setting.Declared.Host, Hosts.Choose(settings));
+        Assert.Equal(setting.Declared.Host, Hosts.Choose(settings with { Host = setting.Declared.Host! }));
     }
 
     [Fact]
@@ -131,8 +129,7 @@ public sealed partial class SettingsTests
     [Fact]
     public void A_refused_setting_does_not_show_its_value()
     {
-        CoordSettings settings = Unchecked("Database", "Host=db;Password=secret");
-        settings.Host = Hosts.Standalone;
+        CoordSettings settings = Unchecked("Database", "Host=db;Password=secret") with { Host = Hosts.Standalone };
 
         StartupException refusal = Assert.Throws<StartupException>(() => Hosts.Choose(settings));
 

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Globalization;
 using System.Net;
 using System.Runtime.CompilerServices;
@@ -5,7 +6,8 @@ using System.Runtime.CompilerServices;
 namespace Orleans.Coord.Grains.Placement;
 
 /// <summary>
-/// Which silo runs which replica, according to the cluster's membership. A silo's name says which replica is its own.
+/// Which silo runs which replica, according to the cluster's membership. A silo's name says which replica is its own,
+/// unless the name is an application's. Such a silo is asked.
 /// </summary>
 public sealed class ReplicaSilos(IClusterMembershipService membership, ReplicaHomes homes)
 {
@@ -13,6 +15,7 @@ public sealed class ReplicaSilos(IClusterMembershipService membership, ReplicaHo
     private const char PortMark = ':';
 
     private volatile Snapshot? _active;
+    private ImmutableDictionary<SiloAddress, ReplicaId> _learned = ImmutableDictionary<SiloAddress, ReplicaId>.Empty;
 
     /// <summary>The name of the silo that has this replica as its own.</summary>
     /// <param name="id">The replica.</param>
@@ -52,7 +55,7 @@ public sealed class ReplicaSilos(IClusterMembershipService membership, ReplicaHo
 
     /// <summary>The number of active silos that have a replica, even if some have the same id.</summary>
     public int ActiveCount => membership.CurrentSnapshot.Members.Values.Count(
-        static silo => silo.Status == SiloStatus.Active && IdOf(silo.Name) is not null);
+        silo => silo.Status == SiloStatus.Active && IdOf(silo.SiloAddress, silo.Name) is not null);
 
     /// <summary>The members whose own silos are active.</summary>
     public IReadOnlyCollection<ReplicaId> ActiveMembers => Active().Keys;
@@ -90,6 +93,17 @@ public sealed class ReplicaSilos(IClusterMembershipService membership, ReplicaHo
         return active.ContainsKey(id) ? null : StandIn(id, active.Keys);
     }
 
+    /// <summary>The own replica of a silo; null if it has none, or has not told yet.</summary>
+    internal ReplicaId? IdOf(SiloAddress silo, string name) =>
+        Volatile.Read(ref _learned).TryGetValue(silo, out ReplicaId id) ? id : IdOf(name);
+
+    /// <summary>Notes what a silo has told, and forgets the silos that are dead.</summary>
+    internal void Learn(SiloAddress silo, ReplicaId id) => ImmutableInterlocked.Update(
+        ref _learned,
+        learned => learned
+            .RemoveRange(learned.Keys.Where(old => membership.CurrentSnapshot.GetSiloStatus(old) == SiloStatus.Dead))
+            .SetItem(silo, id));
+
     // Every silo finds the same answer from the same membership. A silo that comes or goes moves only the replicas that
     // it takes or leaves (rendezvous hashing, Thaler and Ravishankar 1998).
     private ReplicaId? StandIn(ReplicaId id, IEnumerable<ReplicaId> candidates) => homes == ReplicaHomes.OwnSilo
@@ -107,21 +121,22 @@ public sealed class ReplicaSilos(IClusterMembershipService membership, ReplicaHo
     private SortedDictionary<ReplicaId, ClusterMember> Active()
     {
         ClusterMembershipSnapshot now = membership.CurrentSnapshot;
-        if (_active is not { } known || known.Of != now.Version)
+        object learned = Volatile.Read(ref _learned);
+        if (_active is not { } known || known.Of != now.Version || known.Learned != learned)
         {
-            _active = known = new Snapshot(now.Version, ActiveOf(now));
+            _active = known = new Snapshot(now.Version, learned, ActiveOf(now));
         }
 
         return known.Silos;
     }
 
-    private static SortedDictionary<ReplicaId, ClusterMember> ActiveOf(ClusterMembershipSnapshot snapshot)
+    private SortedDictionary<ReplicaId, ClusterMember> ActiveOf(ClusterMembershipSnapshot snapshot)
     {
         var active = new SortedDictionary<ReplicaId, ClusterMember>();
         foreach (ClusterMember member in snapshot.Members.Values)
         {
             // A restarted silo may stand beside its dead predecessor for a while.
-            if (member.Status == SiloStatus.Active && IdOf(member.Name) is { } id
+            if (member.Status == SiloStatus.Active && IdOf(member.SiloAddress, member.Name) is { } id
                 && (!active.TryGetValue(id, out ClusterMember? found)
                     || member.SiloAddress.Generation > found.SiloAddress.Generation))
             {
@@ -140,7 +155,8 @@ public sealed class ReplicaSilos(IClusterMembershipService membership, ReplicaHo
                 ? new IPEndPoint(member.SiloAddress.Endpoint.Address, port) : null;
     }
 
-    private sealed record Snapshot(MembershipVersion Of, SortedDictionary<ReplicaId, ClusterMember> Silos);
+    private sealed record Snapshot(
+        MembershipVersion Of, object Learned, SortedDictionary<ReplicaId, ClusterMember> Silos);
 }
 
 /// <summary>Where a replica may live.</summary>

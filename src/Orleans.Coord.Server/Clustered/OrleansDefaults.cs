@@ -1,6 +1,9 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
+using Orleans.Coord.Grains;
+using Orleans.Coord.Grains.Placement;
+using Orleans.Networking.Shared;
 
 namespace Orleans.Coord.Server.Clustered;
 
@@ -10,20 +13,14 @@ namespace Orleans.Coord.Server.Clustered;
 /// </summary>
 internal static class OrleansDefaults
 {
-    private static readonly TimeSpan _probe = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan _probe = MembershipTimings.ProbeOf(ReplicaHomes.OwnSilo);
 
     /// <summary>Declares a silo dead after about eight seconds, as the program does.</summary>
     public static void AddMembershipTimings(IServiceCollection services)
     {
-        Add<ClusterMembershipOptions>(services, static options =>
-        {
-            options.ProbeTimeout = _probe;
-            options.TableRefreshTimeout = TimeSpan.FromSeconds(5);
-            options.IAmAliveTablePublishTimeout = TimeSpan.FromSeconds(5);
-        });
-        Add<ConnectionOptions>(services, static options => options.OpenConnectionTimeout = TimeSpan.FromSeconds(3));
-        Add<SiloMessagingOptions>(
-            services, static options => options.SystemResponseTimeout = TimeSpan.FromSeconds(5));
+        Add<ClusterMembershipOptions>(services, static options => MembershipTimings.Set(options, _probe));
+        Add<ConnectionOptions>(services, MembershipTimings.Set);
+        Add<SiloMessagingOptions>(services, MembershipTimings.Set);
 
         // Orleans stretches a probe up to four times, unless it has a maximum. Ours would contradict the application's
         // own time-out or minimum, so it applies only if the application has left all three alone.
@@ -36,6 +33,10 @@ internal static class OrleansDefaults
             }
         });
     }
+
+    /// <summary>Ends a dead client's connection after two minutes.</summary>
+    public static void AddKeepAlive(IServiceCollection services) => Add<SocketConnectionOptions>(
+        services, static options => (options.KeepAliveIntervalSeconds, options.KeepAliveRetryCount) = (10, 3));
 
     /// <summary>Options are configured in the order of registration, so this puts its action first.</summary>
     public static void Add<T>(IServiceCollection services, Action<T> configure)

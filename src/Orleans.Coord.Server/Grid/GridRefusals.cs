@@ -1,22 +1,23 @@
 using Orleans.Coord.Replication.Grid;
-using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Server.Composition;
 
 namespace Orleans.Coord.Server.Grid;
 
 /// <summary>
-/// Takes the planner's place in an application's silo, which carries no namespaces. So an operator who asks for one
-/// learns why not, and does not wait for an answer in vain.
+/// Takes the planner's place in a silo that keeps its data in memory. So an operator who asks for a namespace learns
+/// why there is none, and does not wait for an answer in vain.
 /// </summary>
 internal static class GridRefusals
 {
     private static readonly TimeSpan _period = TimeSpan.FromSeconds(1);
 
     /// <summary>Refuses each request while this silo leads the root group. Ends only by its token.</summary>
-    public static async Task RunAsync(ReplicaHost replica, CoordSettings settings, CancellationToken cancelled)
+    public static async Task RunAsync(SiloOrleans silo, CancellationToken cancelled)
     {
-        var root = new RootTree(replica, settings);
-        string refusal = $"Member {settings.ReplicaId} leads the default tree, and it is an application's silo "
-            + "(AddCoord or UseCoordCluster). Such silos carry no namespaces. Run the program coord for them.";
+        CoordSettings settings = silo.Description.Settings;
+        var root = new RootTree(silo.Replica!, settings);
+        string refusal = $"Member {settings.ReplicaId} leads the default tree, and it keeps its data in memory. Such "
+            + "silos carry no namespaces. Set CoordSiloOptions.DataDirectory.";
         while (true)
         {
             await Task.Delay(_period, cancelled);

@@ -9,6 +9,7 @@ using Orleans.Coord.Grains.Grid;
 using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Replication.Grid;
+using Orleans.Coord.Server.Composition;
 using Orleans.Coord.Server.Silo;
 
 namespace Orleans.Coord.Server.Grid;
@@ -19,12 +20,12 @@ namespace Orleans.Coord.Server.Grid;
 /// catalog it only looks for one, once a second.
 /// </summary>
 /// <param name="settings">Checked settings.</param>
-/// <param name="findRoot">This silo's member of the root group; null until it runs.</param>
+/// <param name="replica">This silo's member of the root group.</param>
 /// <param name="services">Those of the Orleans silo.</param>
 /// <param name="loggers">The silo's loggers.</param>
 internal sealed class GridSilo(
-    CoordSettings settings, Func<ReplicaHost?> findRoot, IServiceProvider services, ILoggerFactory loggers)
-    : IGridSilo, ILifecycleParticipant<ISiloLifecycle>, IDisposable
+    CoordSettings settings, ReplicaHost replica, IServiceProvider services, ILoggerFactory loggers)
+    : IGridSilo
 {
     private const int PeriodMs = 500;
 
@@ -32,45 +33,27 @@ internal sealed class GridSilo(
 
     private readonly ILogger _logger = loggers.CreateLogger(GridLog.Category);
     private readonly MemoryShares _memory = new(settings);
-    private readonly CancellationTokenSource _stop = new();
     private readonly ConcurrentDictionary<long, LocalSpace> _spaces = new();
     private readonly ConcurrentDictionary<string, LocalSpace> _named = new();
 
     // Each namespace is tended by a task of its own, so a slow recovery or a hanging disk holds up no other.
     private readonly Dictionary<long, Task> _tending = [];
-    private Task _running = Task.CompletedTask;
     private Catalog? _sweptFor;
     private volatile bool _hasReadCatalog;
 
     private NamespaceAdmin Admin => field ??= new(settings, _named);
 
-    /// <summary>Lets an Orleans silo carry namespaces.</summary>
-    public static void AddTo(
-        IServiceCollection services, CoordSettings settings, Func<ReplicaHost?> findRoot, ILoggerFactory loggers)
+    /// <summary>Lets an Orleans silo carry namespaces. Nothing asks for the grid before the root group runs.</summary>
+    public static void AddTo(IServiceCollection services, Func<IServiceProvider, ILoggerFactory> loggersOf)
     {
-        services.AddSingleton(provider => new GridSilo(settings, findRoot, provider, loggers));
+        services.AddSingleton(provider =>
+        {
+            var silo = provider.GetRequiredService<SiloOrleans>();
+            return new GridSilo(silo.Description.Settings, silo.Replica!, provider, loggersOf(provider));
+        });
         services.AddSingleton<NamespaceCallers>();
         services.AddSingleton<IGridSilo>(static provider => provider.GetRequiredService<GridSilo>());
-        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
-            static provider => provider.GetRequiredService<GridSilo>());
     }
-
-    // This stage stops first, while grain calls still work, so that leaders can hand over.
-    public void Participate(ISiloLifecycle observer) => observer.Subscribe(
-        GridLog.Category, ServiceLifecycleStage.Active,
-        _ =>
-        {
-            _running = Task.Run(RunAsync, CancellationToken.None);
-            return Task.CompletedTask;
-        },
-        async _ =>
-        {
-            await _stop.CancelAsync();
-            await _running;
-        });
-
-    // Orleans skips its stages if it gives up on a stop. The members must release their data and ports all the same.
-    public void Dispose() => _stop.Cancel();
 
     public LocalReplica? FindMember(long key)
     {
@@ -123,57 +106,49 @@ internal sealed class GridSilo(
             ? await gateway.ConnectAsync(new CarriedClient(client, identities))
             : null;
 
-    private async Task RunAsync()
+    /// <summary>Follows the catalog until it is stopped, and then ends the members.</summary>
+    public async Task RunAsync(CancellationToken stop)
     {
-        ReplicaHost? replica;
-        while ((replica = findRoot()) is null && !_stop.IsCancellationRequested)
-        {
-            await PauseAsync();
-        }
+        // Until it serves, it has the catalog of its last snapshot. That is safe, but would start former members.
+        await Task.WhenAny(replica.Pump.Serving, Task.Delay(_rootStart, stop));
+        (replica.Namespaces, replica.NamespaceFigures) = (Admin, Admin.Figures);
+        var root = new RootTree(replica, settings);
+        var planner = new PlannerLoop(
+            settings, root, services.GetRequiredService<IGrainFactory>(), services.GetRequiredService<ReplicaSilos>(),
+            _logger);
+        await Task.WhenAll(
+            RepeatAsync(planner.RunOnceAsync, stop), RepeatAsync(cancel => FollowAsync(root, cancel), stop));
 
-        if (replica is not null)
-        {
-            // Until it serves, it has the catalog of its last snapshot. That is safe, but would start former members.
-            await Task.WhenAny(replica.Pump.Serving, Task.Delay(_rootStart, _stop.Token));
-            (replica.Namespaces, replica.NamespaceFigures) = (Admin, Admin.Figures);
-            var root = new RootTree(replica, settings);
-            var planner = new PlannerLoop(
-                settings, root, services.GetRequiredService<IGrainFactory>(),
-                services.GetRequiredService<ReplicaSilos>(), _logger);
-            await Task.WhenAll(
-                RepeatAsync(planner.RunOnceAsync), RepeatAsync(cancel => FollowAsync(root, replica, cancel)));
-        }
-
-        replica?.NamespaceFigures = static () => [];
-        replica?.Namespaces = null;
+        replica.NamespaceFigures = static () => [];
+        replica.Namespaces = null;
         await Task.WhenAll(_tending.Values).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await Task.WhenAll(_spaces.Values.Select(static space => Task.Run(() => space.DisposeAsync().AsTask())));
     }
 
     // Both loops sleep until the same moment, so that an idle silo wakes once for them.
-    private async Task PauseAsync()
+    private async Task PauseAsync(CancellationToken stop)
     {
         int periodMs = _hasReadCatalog && _spaces.IsEmpty ? 2 * PeriodMs : PeriodMs;
         // A timer that fires a little early must not cause a second round.
         const int LeastMs = 20;
-        await Task.Delay(LeastMs + periodMs - (int)((Environment.TickCount64 + LeastMs) % periodMs), _stop.Token)
+        await Task.Delay(LeastMs + periodMs - (int)((Environment.TickCount64 + LeastMs) % periodMs), stop)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private async Task RepeatAsync(Func<CancellationToken, Task> round)
+    private async Task RepeatAsync(Func<CancellationToken, Task> round, CancellationToken stop)
     {
         string? told = null;
-        for (; !_stop.IsCancellationRequested; await PauseAsync())
+        for (; !stop.IsCancellationRequested; await PauseAsync(stop))
         {
             try
             {
-                await round(_stop.Token);
+                await round(stop);
             }
 #pragma warning disable CA1031 // Any error may be gone at the next attempt. It is logged once.
             catch (Exception e)
 #pragma warning restore CA1031
             {
-                if (!_stop.IsCancellationRequested && e.Message != told)
+                if (!stop.IsCancellationRequested && e.Message != told)
                 {
                     told = e.Message;
                     bool isExpected = e is GridRefusedException or StorageException or IOException;
@@ -183,7 +158,7 @@ internal sealed class GridSilo(
         }
     }
 
-    private async Task FollowAsync(RootTree root, ReplicaHost replica, CancellationToken cancelled)
+    private async Task FollowAsync(RootTree root, CancellationToken cancelled)
     {
         (Catalog catalog, _) = await root.ReadCatalogAsync(cancelled);
         await _memory.ShareAsync(catalog, replica, cancelled);

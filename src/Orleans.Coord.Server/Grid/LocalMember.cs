@@ -115,10 +115,13 @@ internal sealed class LocalMember(CoordSettings silo, int id, IServiceProvider s
             throw new OtherDataException();
         }
 
-        CoordSettings settings = silo.ForNamespace(space.Port, space.MemoryBytes);
-        (settings.ReplicaId, settings.DataDirectory) = (id, folder);
-        settings.EnsembleName = space.Id.ToString("x", CultureInfo.InvariantCulture);
-        settings.Backup.To = PlaceForBackups(name);
+        CoordSettings settings = silo.ForNamespace(space.Port, space.MemoryBytes) with
+        {
+            ReplicaId = id,
+            DataDirectory = folder,
+            EnsembleName = space.Id.ToString("x", CultureInfo.InvariantCulture),
+            Backup = silo.Backup with { To = PlaceForBackups(name) },
+        };
         var host = new MemberHost(space, member, _keeper, services, loggers);
         RunningSilo running = await OnOwnThread(() => RunningSilo.Open(
             settings, host, loggers, new ReplicaStorage(disk, folder), services.GetRequiredService<SiloEnvironment>()));

@@ -31,13 +31,7 @@ internal sealed class MemberHost(
     private PeerAdmission? _admission;
     private PeerIdentity _identity;
 
-    public string Description => $"member {member.Id} of namespace {space.Name}";
-
-    public string? Warning => null;
-
     public IReadOnlyList<ReplicaId> Voters => keeper.FirstVoters(space);
-
-    public bool AddsMembers => true;
 
     public PeerCounters? LinkCounters => null;
 

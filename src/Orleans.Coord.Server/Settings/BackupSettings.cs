@@ -1,34 +1,34 @@
 namespace Orleans.Coord.Server;
 
 /// <summary>The settings of section <c>Coord:Backup</c>: backups on schedule.</summary>
-internal sealed class BackupSettings
+internal sealed record BackupSettings
 {
     [Setting(
         "Where to store backups: an existing folder that all members share, or `s3://BUCKET/PREFIX`. Must be the same "
         + "on all members, and different for each ensemble. By default there are no backups; see "
         + "`docs/BACKUP.md`")]
-    public string To { get; set; } = "";
+    public string To { get; init; } = "";
 
     [Setting("How often the newest part of the log is added to the backup", Min = 100, Max = 86_400_000, Unit = "ms")]
-    public int IntervalMs { get; set; } = 60_000;
+    public int IntervalMs { get; init; } = 60_000;
 
     [Setting(
         "How often a whole snapshot is added to the backup. A restore reads one snapshot and the log after it",
         Min = 100, Max = int.MaxValue, Unit = "ms")]
-    public int SnapshotIntervalMs { get; set; } = 86_400_000;
+    public int SnapshotIntervalMs { get; init; } = 86_400_000;
 
     [Setting(
         "How many days back you can restore any point in time. Files that this does not need are deleted. 0 keeps "
         + "everything",
         Min = 0, Max = 36_500)]
-    public int KeepDays { get; set; } = 14;
+    public int KeepDays { get; init; } = 14;
 
     [Setting(
         "How much log a member keeps for the backup while the backup cannot be written, or is too slow. Beyond this "
         + "limit, the backup gets a gap",
         Min = 64L << 20, Max = 1L << 40, Unit = "bytes")]
-    public long MaxLogBytes { get; set; } = 1L << 30;
+    public long MaxLogBytes { get; init; } = 1L << 30;
 
     [Setting("The address of an S3-compatible store, `https://HOST:PORT`. By default it is Amazon's")]
-    public string S3Endpoint { get; set; } = "";
+    public string S3Endpoint { get; init; } = "";
 }

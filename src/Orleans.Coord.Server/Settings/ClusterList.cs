@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Server;
 
@@ -11,6 +12,12 @@ internal sealed record ClusterEntry(int Id, string Host, int Port)
 
     /// <summary>The entry as <c>Coord:Members</c> has it.</summary>
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Id}={Address}");
+
+    /// <summary>The entry as a member of the group.</summary>
+    /// <param name="clients">Where it listens for clients; may be empty.</param>
+    public EnsembleMember ToMember(string clients) =>
+        EnsembleMember.ParseShort(clients.Length == 0 ? $"{this}" : $"{this};{clients}")
+        ?? throw new StartupException($"Setting Coord:Cluster has '{Address}', which is not a member's address.");
 
     public static string Format(string host, int port) => string.Create(
         CultureInfo.InvariantCulture, $"{(host.Contains(':', StringComparison.Ordinal) ? $"[{host}]" : host)}:{port}");

@@ -1,116 +1,116 @@
 namespace Orleans.Coord.Server;
 
 // How silos find and trust each other.
-internal sealed partial class CoordSettings
+internal sealed partial record CoordSettings
 {
     [Setting(
         "What connects the silos. By default `standalone` if `Members` is set, else `orleans`",
         OneOf = ["", Hosts.Orleans, Hosts.Standalone])]
-    public string Host { get; set; } = "";
+    public string Host { get; init; } = "";
 
     [Setting(
         "The first members of a cluster that needs no database, the same on all machines: `a.example,b.example,"
         + "c.example`. An entry may be `HOST:PORT`, with the port for members (by default 2888). Their order gives "
         + "them their ids, unless an entry is `ID=HOST`. Needs a key or `PeerTls`. Short form: `--cluster`")]
-    public string Cluster { get; set; } = "";
+    public string Cluster { get; init; } = "";
 
     [Setting(
         "With `Cluster`: where the other members reach this silo, `HOST` or `HOST:PORT`. By default the silo finds its "
         + "entry by the addresses of its machine. Short form: `--address`")]
-    public string MemberAddress { get; set; } = "";
+    public string MemberAddress { get; init; } = "";
 
     [Setting(
         "With `Cluster`: a silo that is not in the list joins as an observer, instead of reporting a mistake. For pods "
         + "that all have the same settings")]
-    public bool JoinIfUnlisted { get; set; }
+    public bool JoinIfUnlisted { get; init; }
 
     [Setting("The id of this silo in its ensemble", Min = 1, Max = 255, ZooKeeper = "myid")]
-    public int ReplicaId { get; set; } = 1;
+    public int ReplicaId { get; init; } = 1;
 
     [Setting(
         "The ids of the group's first voters, `1,2,3`. A silo with another id joins as an observer. By default this "
         + "silo is alone",
         Host = Hosts.Orleans)]
-    public string Voters { get; set; } = "";
+    public string Voters { get; init; } = "";
 
     [Setting(
         "The name of the Orleans cluster. Silos and clients with another name cannot connect",
         Host = Hosts.Orleans)]
-    public string ClusterId { get; set; } = "coord";
+    public string ClusterId { get; init; } = "coord";
 
     [Setting(
         "The folder through which the silos of one machine find each other. By default `cluster` in the data folder",
         Host = Hosts.Orleans)]
-    public string ClusterDirectory { get; set; } = "";
+    public string ClusterDirectory { get; init; } = "";
 
     [Setting(
         "The connection string of the PostgreSQL database through which silos on several machines find each other. "
         + "Prepare it with `./coord init-db`",
         Host = Hosts.Orleans)]
-    public string Database { get; set; } = "";
+    public string Database { get; init; } = "";
 
     [Setting(
         "Where replicas are stored: `Disk` for the data directories, `GrainStorage` for the database in `Database`",
         OneOf = ["Disk", "GrainStorage"], Host = Hosts.Orleans)]
-    public string Storage { get; set; } = "Disk";
+    public string Storage { get; init; } = "Disk";
 
     [Setting("The IP address at which other silos and Orleans clients reach this silo", Host = Hosts.Orleans)]
-    public string SiloAddress { get; set; } = "127.0.0.1";
+    public string SiloAddress { get; init; } = "127.0.0.1";
 
     [Setting("The port for other silos. 0 means any free port", Min = 0, Max = 65535, Host = Hosts.Orleans)]
-    public int SiloPort { get; set; }
+    public int SiloPort { get; init; }
 
     [Setting(
         "The port on which this silo's replica listens for other replicas. 0 means any free port",
         Min = 0, Max = 65535, Host = Hosts.Orleans)]
-    public int LinkPort { get; set; }
+    public int LinkPort { get; init; }
 
     [Setting("The port for Orleans clients. 0 means any free port", Min = 0, Max = 65535, Host = Hosts.Orleans)]
-    public int GrainClientPort { get; set; }
+    public int GrainClientPort { get; init; }
 
     [Setting(
         "The group removes an observer when its silo has been absent for this long. The observer's id cannot be used "
         + "again. 0 means never; any other value must be at least 60000",
         Min = 0, Max = int.MaxValue, Unit = "ms", Host = Hosts.Orleans)]
-    public int RemoveObserversAfterMs { get; set; }
+    public int RemoveObserversAfterMs { get; init; }
 
     [Setting(
         "The first voters of an ensemble, with their addresses for each other: `1=host:2888,2=host:2888,3=host:2888`. "
         + "You can add an address for clients to each: `1=host:2888;host:2181`",
         ZooKeeper = "server.N", Host = Hosts.Standalone)]
-    public string Members { get; set; } = "";
+    public string Members { get; init; } = "";
 
     [Setting(
         "A silo with an empty data directory joins a running group instead of founding one. With `Cluster`, it asks "
         + "those members for a fresh id, and becomes an observer (short form: `--join`). With `Members`, it waits "
         + "until it is added")]
-    public bool Join { get; set; }
+    public bool Join { get; init; }
 
     [Setting("The name of the ensemble. Members of other ensembles are refused", Host = Hosts.Standalone)]
-    public string EnsembleName { get; set; } = "coord";
+    public string EnsembleName { get; init; } = "coord";
 
     [Setting(
         "The file with the key that members use to authenticate each other. It must be the same on all members. "
         + "`./coord key new FILE` creates one. Not needed with `PeerTls`")]
-    public string EnsembleKeyFile { get; set; } = "";
+    public string EnsembleKeyFile { get; init; } = "";
 
     [Setting(
         "The key itself, instead of a file. Set it in the environment (`Coord__EnsembleKey`), never on a command line")]
-    public string EnsembleKey { get; set; } = "";
+    public string EnsembleKey { get; init; } = "";
 
     [Setting(
         "Trusts everybody who can reach the ports for members. Without this setting, a silo that has neither a key "
         + "nor TLS listens for members only on the loopback")]
-    public bool TrustNetwork { get; set; }
+    public bool TrustNetwork { get; init; }
 
     [Setting("The program is compiled ahead of time, and needs no warm-up", Retired = true)]
-    public bool WarmUp { get; set; } = true;
+    public bool WarmUp { get; init; } = true;
 
     [Setting("Allows changes of the members while the ensemble runs", ZooKeeper = "reconfigEnabled")]
-    public bool ReconfigEnabled { get; set; }
+    public bool ReconfigEnabled { get; init; }
 
     /// <summary>TLS between members.</summary>
-    public PeerTlsSettings PeerTls { get; set; } = new();
+    public PeerTlsSettings PeerTls { get; init; } = new();
 
     // Text that is not a number reads as 0, which is not an id.
     internal IReadOnlyList<ReplicaId> VoterIds => string.IsNullOrWhiteSpace(Voters)
@@ -121,7 +121,7 @@ internal sealed partial class CoordSettings
     // Whether the Orleans host links this silo's replica to others.
     internal bool IsGrouped => !string.IsNullOrWhiteSpace(Voters);
 
-    // Whether the members find each other by Cluster. ClusterSeat then derives ReplicaId, Members and Join.
+    // Whether the members find each other by Cluster. ClusterBootstrap then derives ReplicaId, Members and Join.
     internal bool HasCluster => !string.IsNullOrWhiteSpace(Cluster);
 
     internal bool IsInGrainStorage => Storage.Equals("GrainStorage", StringComparison.OrdinalIgnoreCase);
@@ -151,6 +151,9 @@ internal sealed partial class CoordSettings
             !Join || !string.IsNullOrWhiteSpace(Members) || HasCluster || IsGrouped, nameof(Join), "true",
             "false unless Cluster, Members or Voters names the group that this silo is to join");
         Require(HasCluster || MemberAddress.Length == 0, nameof(MemberAddress), MemberAddress, "empty without Cluster");
+        Require(
+            HasCluster || !JoinIfUnlisted, nameof(JoinIfUnlisted), "true",
+            "false without Cluster, because this silo would serve a tree of its own");
         string[] derived =
         [
             nameof(ReplicaId), nameof(Members), nameof(Voters), nameof(Database), nameof(ClusterDirectory),
@@ -172,14 +175,14 @@ internal sealed partial class CoordSettings
 }
 
 /// <summary>The settings of section <c>Coord:PeerTls</c>: PEM files for TLS between members; empty for none.</summary>
-internal sealed class PeerTlsSettings
+internal sealed record PeerTlsSettings
 {
     [Setting("This silo's certificate for other members, a PEM file")]
-    public string CertificateFile { get; set; } = "";
+    public string CertificateFile { get; init; } = "";
 
     [Setting("The private key of the certificate, a PEM file. By default it is in the certificate's file")]
-    public string KeyFile { get; set; } = "";
+    public string KeyFile { get; init; } = "";
 
     [Setting("The PEM file with the authorities that issue the members' certificates")]
-    public string CaFile { get; set; } = "";
+    public string CaFile { get; init; } = "";
 }

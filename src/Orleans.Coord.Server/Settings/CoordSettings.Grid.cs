@@ -1,30 +1,30 @@
 namespace Orleans.Coord.Server;
 
 // What a silo does for namespaces.
-internal sealed partial class CoordSettings
+internal sealed partial record CoordSettings
 {
     [Setting(
         "The name of the silo's rack or availability zone. The members of a namespace go to different zones",
         Host = Hosts.Orleans)]
-    public string Zone { get; set; } = "";
+    public string Zone { get; init; } = "";
 
     [Setting(
         "The most of `MemoryBytes` that this silo gives to the members of namespaces, in total. It gives less if the "
         + "default tree needs the rest. 0 means half, and 1 keeps all new members away",
         Min = 0, Max = 1L << 44, Unit = "bytes", Host = Hosts.Orleans)]
-    public long NamespaceMemoryBytes { get; set; }
+    public long NamespaceMemoryBytes { get; init; }
 
     [Setting(
         "The silo adds this to the port of each namespace, so that several silos can share a machine. -1 means 0, or "
         + "`ReplicaId` − 1 if `ClientAddress` is `localhost` or `127.0.0.1`",
         Min = -1, Max = 1000, Host = Hosts.Orleans)]
-    public int NamespacePortOffset { get; set; } = -1;
+    public int NamespacePortOffset { get; init; } = -1;
 
     [Setting(
         "When a silo has been gone for this long, other silos rebuild its members of namespaces. Allow enough time "
         + "for a restart",
         Min = 1000, Max = int.MaxValue, Unit = "ms", Host = Hosts.Orleans)]
-    public int HealAfterMs { get; set; } = 300_000;
+    public int HealAfterMs { get; init; } = 300_000;
 
     internal long OfferedMemoryBytes => NamespaceMemoryBytes > 0 ? NamespaceMemoryBytes : Memory.Bytes / 2;
 
@@ -41,24 +41,21 @@ internal sealed partial class CoordSettings
     /// <param name="memoryBytes">The memory of each member.</param>
     internal CoordSettings ForNamespace(int port, long memoryBytes)
     {
-        var copy = (CoordSettings)MemberwiseClone();
-        copy.ClientPort = port + PortOffset;
-        (copy.ClientTls, copy.Backup) = (CopyOf(ClientTls), CopyOf(Backup));
-        // A namespace has one port, which takes TLS too.
-        (copy.ClientTls.Port, copy.ClientTls.OnClientPort) = (0, ClientTls.IsOn && !ClientTls.Only);
-        (copy.AdminPort, copy.AdminTls, copy.Dashboard, copy.ReconfigEnabled) = (0, false, false, false);
-        // Each member writes its own, in its data directory.
-        copy.AuditLog = Path.GetFileName(AuditLog);
-        (copy.MemoryBytes, copy.MaxTreeBytes) = (memoryBytes, 0);
+        CoordSettings copy = this with
+        {
+            ClientPort = port + PortOffset,
+            // A namespace has one port, which takes TLS too.
+            ClientTls = ClientTls with { Port = 0, OnClientPort = ClientTls.IsOn && !ClientTls.Only },
+            AdminPort = 0,
+            AdminTls = false,
+            Dashboard = false,
+            ReconfigEnabled = false,
+            // Each member writes its own, in its data directory.
+            AuditLog = Path.GetFileName(AuditLog),
+            MemoryBytes = memoryBytes,
+            MaxTreeBytes = 0,
+        };
         MemoryDefaults.Apply(copy, static _ => false);
-        return copy;
-    }
-
-    private static T CopyOf<T>(T group)
-        where T : new()
-    {
-        var copy = new T();
-        Array.ForEach(typeof(T).GetProperties(), setting => setting.SetValue(copy, setting.GetValue(group)));
         return copy;
     }
 }

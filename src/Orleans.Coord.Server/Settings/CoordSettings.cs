@@ -5,79 +5,79 @@ namespace Orleans.Coord.Server;
 
 /// <summary>
 /// The settings of section <c>Coord</c>. <see cref="SettingsLoader"/> reads them, and <c>docs/SETTINGS.md</c> lists
-/// them.
+/// them. They never change: what follows from them goes into a copy.
 /// </summary>
-internal sealed partial class CoordSettings
+internal sealed partial record CoordSettings
 {
     private const long UsualSnapshotLogBytes = 64L << 20;
 
     [Setting("The port for clients. 0 means any free port", Min = 0, Max = 65535, ZooKeeper = "clientPort")]
-    public int ClientPort { get; set; } = 2181;
+    public int ClientPort { get; init; } = 2181;
 
     [Setting(
         "The folder for the log, the snapshots and `silo.pid`. Only one silo can use it at a time",
         ZooKeeper = "dataDir")]
-    public string DataDirectory { get; set; } = "data";
+    public string DataDirectory { get; init; } = "data";
 
     [Setting(
         "The address to listen on for clients: `localhost`, `*` for all addresses, or one IP address",
         ZooKeeper = "clientPortAddress")]
-    public string ClientAddress { get; set; } = "localhost";
+    public string ClientAddress { get; init; } = "localhost";
 
     [Setting(
         "The unit for session time-outs. Clients can get 2 to 20 ticks",
         Min = 10, Max = 3600000, Unit = "ms", ZooKeeper = "tickTime")]
-    public int TickTimeMs { get; set; } = 2000;
+    public int TickTimeMs { get; init; } = 2000;
 
     [Setting(
         "A follower that hears nothing from the leader for this long, or up to twice as long, stands for election. "
         + "Time in which its process did not run does not count. Must be the same on all members",
         Min = 150, Max = 60000, Unit = "ms")]
-    public int ElectionTimeoutMs { get; set; } = 400;
+    public int ElectionTimeoutMs { get; init; } = 400;
 
     [Setting(
         "How often an idle leader sends heartbeats. At most a third of `ElectionTimeoutMs`. Must be the same on all "
         + "members",
         Min = 50, Max = 20000, Unit = "ms")]
-    public int HeartbeatIntervalMs { get; set; } = 100;
+    public int HeartbeatIntervalMs { get; init; } = 100;
 
     [Setting(
         "The shortest session time-out. 0 means 2 ticks",
         Min = 0, Max = int.MaxValue, Unit = "ms", ZooKeeper = "minSessionTimeout")]
-    public int MinSessionTimeoutMs { get; set; }
+    public int MinSessionTimeoutMs { get; init; }
 
     [Setting(
         "The longest session time-out. 0 means 20 ticks",
         Min = 0, Max = int.MaxValue, Unit = "ms", ZooKeeper = "maxSessionTimeout")]
-    public int MaxSessionTimeoutMs { get; set; }
+    public int MaxSessionTimeoutMs { get; init; }
 
     [Setting(
         "When a silo has had no leader for one tick, it serves reads from its own tree to clients that accept this, "
         + "for instance `coord`",
         ZooKeeper = "readonlymode.enabled")]
-    public bool ReadOnlyMode { get; set; } = true;
+    public bool ReadOnlyMode { get; init; } = true;
 
     [Setting("New sessions exist only on this silo until they write", ZooKeeper = "localSessionsEnabled")]
-    public bool LocalSessions { get; set; }
+    public bool LocalSessions { get; init; }
 
     [Setting("Local sessions may create ephemeral znodes", ZooKeeper = "localSessionsUpgradingEnabled")]
-    public bool LocalSessionsUpgrading { get; set; }
+    public bool LocalSessionsUpgrading { get; init; }
 
     [Setting("Allows znodes with a time to live", ZooKeeper = "extendedTypesEnabled")]
-    public bool ExtendedTypes { get; set; }
+    public bool ExtendedTypes { get; init; }
 
     [Setting("Refuses writes beyond a hard quota", ZooKeeper = "enforceQuota")]
-    public bool EnforceQuota { get; set; }
+    public bool EnforceQuota { get; init; }
 
     [Setting(
         "How often the leader deletes empty containers and expired TTL znodes",
         Min = 10, Max = int.MaxValue, Unit = "ms", ZooKeeper = "znode.container.checkIntervalMs")]
-    public int ContainerCheckMs { get; set; } = 60_000;
+    public int ContainerCheckMs { get; init; } = 60_000;
 
     [Setting(
         "The size of a log file. The silo keeps all of them open, so raise it for a tree of several gigabytes",
         Min = 1 << 20, Max = 1L << 34, Unit = "bytes")]
-    public long SegmentBytes { get; set; } = 16L << 20;
+    public long SegmentBytes { get; init; } = 16L << 20;
 
     [Setting(
         "The silo takes a snapshot when the log has grown by this much, or by two thirds of the last snapshot if "
@@ -85,27 +85,27 @@ internal sealed partial class CoordSettings
         + "that takes long counts as more. The silo lowers a larger value to 1/32 of the disk space that is "
         + "free at the start, but not below 64 MiB",
         Min = 1 << 16, Max = 1L << 40, Unit = "bytes", ZooKeeper = "snapSizeLimitInKb")]
-    public long SnapshotLogBytes { get; set; } = UsualSnapshotLogBytes;
+    public long SnapshotLogBytes { get; init; } = UsualSnapshotLogBytes;
 
     [Setting(
         "Minimum free disk space, on top of the room for the next snapshot. Below it, the silo refuses writes, except "
         + "deletes, until there is space again (`mntr`: `zk_coord_disk_low`)",
         Min = 0, Max = 1L << 40, Unit = "bytes")]
     [Limit(LimitTopic.Disk, "bytes", "`SYSTEMERROR` for writes until there is room; for deletes only in a flood")]
-    public long DiskReserveBytes { get; set; } = 64L << 20;
+    public long DiskReserveBytes { get; init; } = 64L << 20;
 
     [Setting(
         "The highest feature level that this silo supports; see `docs/UPGRADING.md`. 0 means the newest that it knows",
         Min = 0, Max = FeatureLevels.MultiStat)]
-    public int FeatureLevel { get; set; }
+    public int FeatureLevel { get; init; }
 
     [Setting(
         "The silo starts even if the last batch of the log is damaged. This batch may have been acknowledged. Short "
         + "form: `--accept-tail-loss`. Set it for one start only")]
-    public bool AcceptTailLoss { get; set; }
+    public bool AcceptTailLoss { get; init; }
 
     /// <summary>Backups on schedule.</summary>
-    public BackupSettings Backup { get; set; } = new();
+    public BackupSettings Backup { get; init; } = new();
 
     /// <summary>Throws if a value cannot be used.</summary>
     /// <exception cref="StartupException">Names the setting, the value and what is allowed.</exception>
@@ -141,6 +141,9 @@ internal sealed partial class CoordSettings
         ValidateAdmin();
         ValidateSizes();
     }
+
+    /// <summary>Shows no value, because some are secrets.</summary>
+    public override string ToString() => nameof(CoordSettings);
 
     internal ReplicaId Replica => new((byte)ReplicaId);
 

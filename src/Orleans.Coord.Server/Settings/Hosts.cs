@@ -20,7 +20,9 @@ internal static class Hosts
         // A silo that ignored such a setting would serve alone, with data of its own, beside the group that was meant.
         foreach (Setting setting in Setting.All)
         {
-            if (setting.Declared.Host is { } other && other != host && setting.IsChanged(settings))
+            // An ensemble that goes from Members to Cluster keeps its name.
+            bool isKept = settings.HasCluster && setting.Path == nameof(settings.EnsembleName);
+            if (setting.Declared.Host is { } other && other != host && !isKept && setting.IsChanged(settings))
             {
                 throw new StartupException(
                     $"Setting Coord:{setting.Path} belongs to the {other} host, but this silo starts on the {host} "

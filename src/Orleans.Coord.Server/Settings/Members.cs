@@ -7,6 +7,12 @@ namespace Orleans.Coord.Server;
 /// <param name="ById">Each member by its id.</param>
 internal sealed record Members(IReadOnlyDictionary<ReplicaId, EnsembleMember> ById)
 {
+    /// <summary>Members with different ids.</summary>
+    public Members(IEnumerable<EnsembleMember> members)
+        : this(new SortedDictionary<ReplicaId, EnsembleMember>(members.ToDictionary(static member => member.Replica)))
+    {
+    }
+
     /// <summary>
     /// Reads <c>1=host:2888,2=host:2888,3=host:2888</c>. Each may be followed by <c>;host:2181</c> or <c>;2181</c>.
     /// Null if the setting is empty, which means one silo alone.
@@ -37,6 +43,11 @@ internal sealed record Members(IReadOnlyDictionary<ReplicaId, EnsembleMember> By
                 $"Setting Coord:ReplicaId is {settings.ReplicaId}, "
                 + $"but Coord:Members has no such member: {settings.Members}.");
     }
+
+    /// <summary>The members as <c>Coord:Members</c> has them.</summary>
+    public override string ToString() => string.Join(',', ById.Values.Select(static member =>
+        new ClusterEntry(member.Replica.Value, member.Host, member.PeerPort)
+        + (member.Clients.Length > 0 ? ";" + member.Clients : "")));
 
     /// <summary>Where a member listens for the others.</summary>
     public DnsEndPoint AddressOf(ReplicaId id) => new(ById[id].Host, ById[id].PeerPort);

@@ -19,7 +19,7 @@ internal static class MemoryDefaults
     ];
 
     /// <summary>These settings.</summary>
-    public static IEnumerable<Setting> Settings => _names.Select(Named);
+    public static IEnumerable<Setting> Settings => _names.Select(Setting.Named);
 
     /// <summary>Lowers the defaults for a silo with little memory.</summary>
     /// <param name="settings">The bound settings.</param>
@@ -67,6 +67,4 @@ internal static class MemoryDefaults
         nameof(settings.MaxWatchBytes) when isGiven(nameof(settings.MaxWatches)) => WatchBytes * settings.MaxWatches,
         _ => 0,
     };
-
-    private static Setting Named(string name) => Setting.All.First(setting => setting.Path == name);
 }

@@ -68,6 +68,9 @@ internal sealed record Setting(string Path, PropertyInfo Property, SettingAttrib
     /// <summary>All settings, in the order of their declarations. Settings of a group follow each other.</summary>
     public static IReadOnlyList<Setting> All { get; } = [.. Of(typeof(CoordSettings), "")];
 
+    /// <summary>The setting with this path.</summary>
+    public static Setting Named(string path) => All.First(setting => setting.Path == path);
+
     /// <summary>Its value in <paramref name="settings"/>.</summary>
     public object? In(CoordSettings settings)
     {

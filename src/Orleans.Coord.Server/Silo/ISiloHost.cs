@@ -5,22 +5,13 @@ using Orleans.Coord.Tcp;
 namespace Orleans.Coord.Server;
 
 /// <summary>
-/// The host of a silo: how its replica finds the other members and reaches them. <c>Standalone</c> has the one whose
-/// members the settings name, and <c>Clustered</c> those that belong to an Orleans cluster.
+/// What a replica needs from the silo around it, above all its links to the other members. The silo's composition is
+/// the host of the root group's replica, and each member of a namespace has a host of its own.
 /// </summary>
 internal interface ISiloHost : IAsyncDisposable
 {
-    /// <summary>One line for the operator that says what the silo is part of.</summary>
-    string Description { get; }
-
-    /// <summary>A warning for the operator about how the members authenticate each other; null for none.</summary>
-    string? Warning { get; }
-
     /// <summary>The group's voters at its first start; empty for a member that joins later.</summary>
     IReadOnlyList<ReplicaId> Voters { get; }
-
-    /// <summary>Whether the leader adds a new silo's member by itself. If not, an operator does.</summary>
-    bool AddsMembers { get; }
 
     /// <summary>The counters of the links to the other members; null without links.</summary>
     PeerCounters? LinkCounters { get; }
@@ -46,13 +37,6 @@ internal interface ISiloHost : IAsyncDisposable
     /// <summary>Whether an envelope for a member could be sent right now; null if this is not known.</summary>
     bool? IsLinkedTo(ReplicaId member);
 
-    /// <summary>
-    /// The storage of this silo's replica; null for its data directory. Storage that a cluster provides needs the
-    /// cluster, so this joins it.
-    /// </summary>
-    /// <exception cref="StartupException">It cannot be used.</exception>
-    Task<ReplicaStorage?> OpenStorageAsync() => Task.FromResult<ReplicaStorage?>(null);
-
     /// <summary>Adds to a replica's options what the host knows about its group.</summary>
     ReplicaOptions Complete(ReplicaOptions options) => options;
 
@@ -64,11 +48,6 @@ internal interface ISiloHost : IAsyncDisposable
     /// <param name="beginning">How this member's data began.</param>
     /// <exception cref="StartupException">Its port is not available.</exception>
     IPeerTransport? OpenLinks(ReplicaHost replica, PeerMemory memory, Beginning beginning);
-
-    /// <summary>Begins what the host can do in the background while the replica reads its snapshot.</summary>
-    void Prepare()
-    {
-    }
 
     /// <summary>Connects a replica, whose data this process owns, to the other members.</summary>
     /// <exception cref="StartupException">This silo cannot join them.</exception>

@@ -10,8 +10,8 @@ using Orleans.Coord.Wal;
 namespace Orleans.Coord.Server.Silo;
 
 /// <summary>
-/// One silo, on whichever host: its replica, its gateway, its backups, and what watches over them. The host links it to
-/// the other members.
+/// One replica, of the root group or of a namespace, with its gateway, its backups, and what watches over them. The
+/// host links it to the other members.
 /// </summary>
 internal sealed class RunningSilo : IAsyncDisposable
 {
@@ -105,7 +105,6 @@ internal sealed class RunningSilo : IAsyncDisposable
             options = host.Complete(options);
             IPeerTransport? links = host.OpenLinks(
                 replica, memory, new Beginning(voters, isFirstRun, FirstTree.Read(storage.Path, storage.Disk)));
-            host.Prepare();
             replica.Start(options, links, joins: host.Voters.Count == 0);
             replica.Pump.Inspect(static replica => replica.Reachable(false));
             replica.Archiver = backups is null ? null : Archiver.Start(

@@ -14,6 +14,9 @@ internal sealed record SiloEnvironment
     /// <summary>Whether it has a port for clients.</summary>
     public bool HasGateway { get; init; } = true;
 
+    /// <summary>Whether the address for clients was chosen. If not, it follows from <c>Coord:Cluster</c>.</summary>
+    public bool HasClientAddress { get; init; }
+
     /// <summary>Opens the place for backups that the settings name.</summary>
     public Func<BackupSettings, IBackupStore> OpenBackups { get; init; } = static settings =>
         settings.To.Contains("://", StringComparison.Ordinal)

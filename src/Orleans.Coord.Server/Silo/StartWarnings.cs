@@ -1,15 +1,17 @@
 using Microsoft.Extensions.Logging;
+using Orleans.Coord.Server.Composition;
 using Orleans.Coord.Server.Figures;
 
 namespace Orleans.Coord.Server.Silo;
 
-/// <summary>What every kind of host tells its operator at the start.</summary>
+/// <summary>What a silo tells its operator at the start.</summary>
 internal static class StartWarnings
 {
     /// <summary>Names the ports that keep nobody out, and the settings that have less effect than they say.</summary>
-    public static void OfPorts(ILogger log, CoordSettings settings, ISiloHost host)
+    public static void OfSettings(ILogger log, SiloDescription silo)
     {
-        if (host.Warning is { } warning)
+        CoordSettings settings = silo.Settings;
+        if (silo.Warning is { } warning)
         {
             SiloLog.OpenPort(log, warning);
         }
@@ -26,6 +28,11 @@ internal static class StartWarnings
         foreach (Setting setting in Setting.All.Where(one => one.Declared.Retired && one.IsChanged(settings)))
         {
             SiloLog.RetiredSetting(log, setting.Path, setting.Declared.Meaning);
+        }
+
+        foreach ((string name, string reason) in silo.Unused)
+        {
+            SiloLog.RetiredSetting(log, name, reason);
         }
 
         if (settings.UsableConnections < settings.MaxConnections)

@@ -19,7 +19,7 @@ public sealed class NamespaceGrainTests : IAsyncLifetime
     private const string Request = "/zookeeper/config/grid-request";
 
     private readonly string _folder = Directory.CreateTempSubdirectory("coord-grid-").FullName;
-    private readonly List<(CoordSettings Settings, ProgramSilo Host, RunningSilo Silo)> _silos = [];
+    private readonly List<(CoordSettings Settings, SiloComposition Silo)> _silos = [];
     private IHost? _orleans;
 
     private IGrainFactory Grains => _orleans!.Services.GetRequiredService<IGrainFactory>();
@@ -36,13 +36,12 @@ public sealed class NamespaceGrainTests : IAsyncLifetime
                 NamespaceMemoryBytes = id == 1 ? 1 : 2L << 30, MaxSessionTimeoutMs = 180_000,
                 SuperDigest = Tree.CallerIdentities.DigestId("super:secret"),
             };
-            var host = new ProgramSilo(
-                settings, database: null, seat: null, NullLoggerFactory.Instance, CancellationToken.None);
-            _silos.Add((settings, host, RunningSilo.Open(settings, host, NullLoggerFactory.Instance)));
+            _silos.Add(
+                (settings, await SiloComposition.OpenAsync(SiloDescription.Of(settings), NullLoggerFactory.Instance)));
         }
 
         await Task.WhenAll(_silos.Select(static one => one.Silo.ServeAsync(CancellationToken.None))).Soon();
-        await Task.WhenAll(_silos.Select(static one => one.Host.Started)).Soon();
+        await Task.WhenAll(_silos.Select(static one => one.Silo.Started)).Soon();
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
         builder.UseOrleansClient(orleans => orleans
             .UseStaticClustering(new IPEndPoint(IPAddress.Loopback, _silos[0].Settings.GrainClientPort))
@@ -55,11 +54,7 @@ public sealed class NamespaceGrainTests : IAsyncLifetime
     {
         await (_orleans?.StopAsync() ?? Task.CompletedTask);
         _orleans?.Dispose();
-        await Task.WhenAll(_silos.Select(static async one =>
-        {
-            await one.Silo.DisposeAsync();
-            await one.Host.DisposeAsync();
-        }));
+        await Task.WhenAll(_silos.Select(static one => one.Silo.DisposeAsync().AsTask()));
         Directory.Delete(_folder, recursive: true);
     }
 

@@ -19,7 +19,7 @@ public sealed class NamespaceTests : IAsyncLifetime
     private readonly string _folder = Directory.CreateTempSubdirectory("coord-grid-").FullName;
     private readonly int _port = FreePorts.Find();
     private readonly int _grainPort = FreePorts.Find();
-    private (ProgramSilo Host, RunningSilo Silo) _running;
+    private SiloComposition _running = null!;
 
     public async Task InitializeAsync()
     {
@@ -28,10 +28,8 @@ public sealed class NamespaceTests : IAsyncLifetime
             DataDirectory = _folder, ClientPort = _port, NamespaceMemoryBytes = 2L << 30, MaxSessionTimeoutMs = 180_000,
             GrainClientPort = _grainPort,
         };
-        var host = new ProgramSilo(
-            settings, database: null, seat: null, NullLoggerFactory.Instance, CancellationToken.None);
-        _running = (host, RunningSilo.Open(settings, host, NullLoggerFactory.Instance));
-        await _running.Silo.ServeAsync(CancellationToken.None).Soon();
+        _running = await SiloComposition.OpenAsync(SiloDescription.Of(settings), NullLoggerFactory.Instance);
+        await _running.ServeAsync(CancellationToken.None).Soon();
     }
 
     public async Task DisposeAsync()
@@ -209,8 +207,7 @@ public sealed class NamespaceTests : IAsyncLifetime
 
     private async Task StopAsync()
     {
-        await _running.Silo.DisposeAsync();
-        await _running.Host.DisposeAsync();
+        await _running.DisposeAsync();
     }
 
     private CoordClientOptions Options(string? name) => new()

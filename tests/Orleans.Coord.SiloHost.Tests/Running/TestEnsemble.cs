@@ -10,7 +10,7 @@ namespace Orleans.Coord.SiloHost.Tests.Running;
 internal sealed class TestEnsemble : IAsyncDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("coord-silos-").FullName;
-    private readonly Dictionary<int, (RunningSilo Silo, CancellationTokenSource Stop, Task Serving)> _running = [];
+    private readonly Dictionary<int, (SiloComposition Silo, CancellationTokenSource Stop, Task Serving)> _running = [];
     private readonly Dictionary<int, TestLog> _logs = [];
     private readonly int[] _ports;
     private readonly int _count;
@@ -66,13 +66,14 @@ internal sealed class TestEnsemble : IAsyncDisposable
     {
         foreach (int id in ids)
         {
-            CoordSettings settings = SettingsOf(id);
-            RunningSilo silo = RunningSilo.Open(
-                settings, new StandaloneHost(settings, LogOf(id)), LogOf(id), environment: Environment);
+            TestLog log = LogOf(id);
+            SiloComposition silo = Task.Run(
+                () => SiloComposition.OpenAsync(SiloDescription.Of(SettingsOf(id), Environment), log))
+                .GetAwaiter().GetResult();
             var stop = new CancellationTokenSource();
             _running[id] = (silo, stop, Task.Run(async () =>
             {
-                await WhileStarting(silo);
+                await WhileStarting(silo.Root);
                 await silo.ServeAsync(stop.Token);
             }));
         }
@@ -86,7 +87,7 @@ internal sealed class TestEnsemble : IAsyncDisposable
 
     public async Task StopAsync(int id)
     {
-        (RunningSilo silo, CancellationTokenSource stop, Task serving) = _running[id];
+        (SiloComposition silo, CancellationTokenSource stop, Task serving) = _running[id];
         _running.Remove(id);
         await stop.CancelAsync();
         await serving.ContinueWith(_ => { }, TaskScheduler.Default);

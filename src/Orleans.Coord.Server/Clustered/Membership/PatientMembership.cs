@@ -2,6 +2,7 @@ using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Grains.Placement;
+using Orleans.Coord.Server.Composition;
 
 namespace Orleans.Coord.Server.Clustered;
 
@@ -10,13 +11,13 @@ namespace Orleans.Coord.Server.Clustered;
 /// answers on its link. Orleans drops a silo that misses three probes, and a new start would slow it down further.
 /// </summary>
 /// <param name="stored">Orleans' table of silos.</param>
-/// <param name="own">This silo's replica.</param>
+/// <param name="memberOf">The member that a silo has; null for this silo's own, and if it has none.</param>
 /// <param name="isLinkedTo">Whether another replica answers on its link.</param>
 /// <param name="time">Measures the patience.</param>
 /// <param name="logger">Learns which silos are slow.</param>
 internal sealed partial class PatientMembership(
-    IMembershipTable stored, ReplicaId own, Func<ReplicaId, bool> isLinkedTo, TimeProvider time, ILogger logger)
-    : IMembershipTable
+    IMembershipTable stored, Func<MembershipEntry, ReplicaId?> memberOf, Func<ReplicaId, bool> isLinkedTo,
+    TimeProvider time, ILogger logger) : IMembershipTable
 {
     // The patience must end, because no silo can join while an active one does not answer Orleans.
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(1);
@@ -38,16 +39,26 @@ internal sealed partial class PatientMembership(
     public IMembershipTable Stored => stored;
 
     /// <summary>Puts this class in front of the table that the clustering has registered.</summary>
-    public static void Use(IServiceCollection services, ReplicaId own, Func<ReplicaId, bool> isLinkedTo, ILogger logger)
+    public static void Use(IServiceCollection services, Func<IServiceProvider, ILoggerFactory> loggersOf)
     {
-        ServiceDescriptor table = services.Single(static service => service.ServiceType == typeof(IMembershipTable));
+        ServiceDescriptor table = services.Last(static service => service.ServiceType == typeof(IMembershipTable));
         services.Remove(table);
-        services.AddSingleton(provider => new PatientMembership(
-            (IMembershipTable)(table.ImplementationFactory?.Invoke(provider)
-                ?? ActivatorUtilities.CreateInstance(provider, table.ImplementationType!)),
-            own, isLinkedTo, TimeProvider.System, logger)
+        services.AddSingleton(provider =>
         {
-            Lost = provider.GetRequiredService<OrleansEnd>().Drop,
+            var silo = provider.GetRequiredService<SiloOrleans>();
+            // Orleans' membership needs this table, so what needs that membership is asked for later.
+            ReplicaId? MemberOf(MembershipEntry row) =>
+                provider.GetRequiredService<ReplicaSilos>().IdOf(row.SiloAddress, row.SiloName) is { } id
+                && id != silo.Replicas.OwnId ? id : null;
+            return new PatientMembership(
+                (IMembershipTable)(table.ImplementationInstance ?? table.ImplementationFactory?.Invoke(provider)
+                    ?? ActivatorUtilities.CreateInstance(provider, table.ImplementationType!)),
+                MemberOf, member => silo.Links.IsLinkedTo(member) == true, TimeProvider.System,
+                loggersOf(provider).CreateLogger("Orleans.Coord.Silo"))
+            {
+                // An application's Orleans cannot be started again.
+                Lost = provider.GetService<OrleansEnd>() is { } end ? end.Drop : null,
+            };
         });
         services.AddSingleton<IMembershipTable>(static provider => provider.GetRequiredService<PatientMembership>());
     }
@@ -99,14 +110,14 @@ internal sealed partial class PatientMembership(
     {
         MembershipEntry[] silos = _silos;
         MembershipEntry? silo = Array.Find(silos, one => one.SiloAddress.Equals(address));
-        if (silo is null || ReplicaSilos.IdOf(silo.SiloName) is not { } member || member == own)
+        if (silo is null || memberOf(silo) is not { } member)
         {
             return false;
         }
 
         // After a restart, the link belongs to the member's newer silo.
         bool isReplaced = silos.Any(other => other.Status != SiloStatus.Dead
-            && ReplicaSilos.IdOf(other.SiloName) == member && other.SiloAddress.Generation > address.Generation);
+            && memberOf(other) == member && other.SiloAddress.Generation > address.Generation);
         string? excuse = isReplaced ? null
             : silo.Status == SiloStatus.Joining ? "it is still starting"
             : isLinkedTo(member) ? "its replica answers"

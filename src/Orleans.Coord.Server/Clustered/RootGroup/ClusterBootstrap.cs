@@ -6,43 +6,45 @@ using Orleans.Coord.Wal;
 namespace Orleans.Coord.Server.Clustered;
 
 /// <summary>
-/// Turns <c>Coord:Cluster</c>, which is the same on all machines, into the settings of this one: its addresses, its id,
+/// Finds in <c>Coord:Cluster</c>, which is the same on all machines, what belongs to this one: its addresses, its id,
 /// and the members that it dials. A data directory remembers its id. A silo without data asks the other members first.
 /// It founds the group with them only if they agree on the list and have never met a member with its id. Otherwise it
 /// would begin a second tree, or vote twice.
 /// </summary>
-internal sealed partial class ClusterSeat
+internal sealed partial class ClusterBootstrap
 {
     private const int DefaultSiloPort = 11111;
     private const int DefaultGatewayPort = 30000;
 
     private static readonly TimeSpan _pause = TimeSpan.FromSeconds(2);
 
-    private readonly CoordSettings _settings;
     private readonly ClusterList _list;
 
     // Its id is 0 if the list only says where to join.
     private readonly ClusterEntry _own;
     private bool _founds;
 
-    /// <summary>Finds this machine in the list, and gives the settings their addresses and ports.</summary>
-    /// <param name="settings">Checked settings with a cluster. They are changed.</param>
+    /// <summary>Finds this machine in the list.</summary>
+    /// <param name="given">Checked settings with a cluster.</param>
     /// <param name="hasClientAddress">Whether the operator has chosen where to listen for clients.</param>
     /// <exception cref="StartupException">It cannot tell which entry this is, or there is no key.</exception>
-    public ClusterSeat(CoordSettings settings, bool hasClientAddress)
+    public ClusterBootstrap(CoordSettings given, bool hasClientAddress)
     {
-        _settings = settings;
-        _list = ClusterList.Of(settings);
-        Ports = MemberPorts.Of(settings);
-        settings.Join |= settings.JoinIfUnlisted && EntriesOfThisMachine(settings, _list).Length == 0;
-        _own = settings.Join ? JoinerOf(settings, _list) : FindOwn(settings, _list);
-        IPAddress address = ChooseEndpoints(settings, _own.Host, Others, _own.Port == ClusterList.DefaultPort);
-        if (!hasClientAddress)
+        _list = ClusterList.Of(given);
+        Ports = MemberPorts.Of(given);
+        bool joins = given.Join || (given.JoinIfUnlisted && EntriesOfThisMachine(given, _list).Length == 0);
+        _own = joins ? JoinerOf(given, _list) : FindOwn(given, _list);
+        CoordSettings placed = WithEndpoints(given, _own.Host, Others, _own.Port == ClusterList.DefaultPort);
+        bool hasOneAddress = given.MemberAddress.Length > 0 || PeerSecurity.IsLoopback(placed.SiloAddress);
+        Settings = placed with
         {
-            bool hasOneAddress = settings.MemberAddress.Length > 0 || IPAddress.IsLoopback(address);
-            settings.ClientAddress = hasOneAddress ? address.ToString() : "*";
-        }
+            Join = joins,
+            ClientAddress = hasClientAddress ? given.ClientAddress : hasOneAddress ? placed.SiloAddress : "*",
+        };
     }
+
+    /// <summary>The settings with this machine's addresses and ports.</summary>
+    public CoordSettings Settings { get; }
 
     /// <summary>Orleans' providers in the tree. They use this silo's own replica as long as it serves.</summary>
     public RootGroupClustering Clustering => new(
@@ -54,22 +56,23 @@ internal sealed partial class ClusterSeat
 
     private IEnumerable<ClusterEntry> Others => _list.Entries.Where(entry => entry.Id != _own.Id);
 
-    /// <summary>Gives the settings the address and the ports of Orleans, unless the operator has.</summary>
-    /// <param name="settings">They are changed.</param>
+    /// <summary>The settings with the address and the ports of Orleans, where the operator has chosen none.</summary>
+    /// <param name="settings">Checked settings.</param>
     /// <param name="ownHost">This machine's name among the members; null if it has none.</param>
     /// <param name="others">The other members.</param>
     /// <param name="usesDefaultPorts">Whether this seems to be the only silo of its machine.</param>
-    /// <returns>The address at which others reach this silo.</returns>
-    public static IPAddress ChooseEndpoints(
+    public static CoordSettings WithEndpoints(
         CoordSettings settings, string? ownHost, IEnumerable<ClusterEntry> others, bool usesDefaultPorts)
     {
         IPAddress address = settings.SiloAddress == new CoordSettings().SiloAddress
             ? ThisMachine.AddressFor(ownHost, others.Select(static other => other.Host))
             : IPAddress.Parse(settings.SiloAddress);
-        settings.SiloAddress = address.ToString();
-        settings.SiloPort = Choose(settings.SiloPort, DefaultSiloPort);
-        settings.GrainClientPort = Choose(settings.GrainClientPort, DefaultGatewayPort);
-        return address;
+        return settings with
+        {
+            SiloAddress = address.ToString(),
+            SiloPort = Choose(settings.SiloPort, DefaultSiloPort),
+            GrainClientPort = Choose(settings.GrainClientPort, DefaultGatewayPort),
+        };
 
         int Choose(int chosen, int usual) => chosen != 0 ? chosen
             : usesDefaultPorts && !IPAddress.IsLoopback(address) && FreePorts.IsFree(usual, address) ? usual
@@ -77,38 +80,38 @@ internal sealed partial class ClusterSeat
     }
 
     /// <summary>
-    /// Sets <c>ReplicaId</c>, <c>Members</c> and <c>Join</c>. A joiner waits here until it has an id.
+    /// This silo's id, whether it comes after the founders, and the members that it dials. A joiner waits here until it
+    /// has an id.
     /// </summary>
     /// <param name="name">The name of the group.</param>
+    /// <param name="storage">Where its data are.</param>
     /// <param name="logger">Learns what the silo waits for.</param>
     /// <param name="cancelled">Ends the waiting.</param>
     /// <exception cref="StartupException">This silo does not belong to the cluster. The message says why.</exception>
     /// <exception cref="Replication.StorageException">The data directory cannot be read.</exception>
-    public async Task TakeAsync(string name, ILogger logger, CancellationToken cancelled)
+    public async Task<(int Id, bool Joins, Members Members)> SettleAsync(
+        string name, ReplicaStorage storage, ILogger logger, CancellationToken cancelled)
     {
-        ReplicaStorage storage = CoordServer.StorageOf(_settings.DataDirectory, disk: null);
-        IReadOnlyList<ReplicaId>? founders =
-            Directory.Exists(storage.Path) ? FirstVoters.Read(storage.Path, storage.Disk) : null;
-        if (founders is not null)
+        if ((storage.Disk is MemoryDisk || Directory.Exists(storage.Path))
+            && FirstVoters.Read(storage.Path, storage.Disk) is { } founders)
         {
-            Resume(storage, isFounder: founders.Count > 0);
+            return Resume(storage, isFounder: founders.Count > 0);
         }
-        else if (!_settings.Join && await MayFoundAsync(name, cancelled))
+
+        _founds = !Settings.Join && await MayFoundAsync(name, cancelled);
+        if (_founds)
         {
-            _founds = true;
-            Seat(_own.Id, Others, joins: false);
+            return (_own.Id, false, MembersOf(_own.Id, Others));
         }
-        else
-        {
-            var joiner = new Joiner(Ports, name, _own, ClientsText, logger);
-            (int id, IEnumerable<ClusterEntry> members) = await joiner.JoinAsync([.. Others], cancelled);
-            Seat(id, members, joins: true);
-        }
+
+        var joiner = new Joiner(Ports, name, _own, ClientsText, logger);
+        (int id, IEnumerable<ClusterEntry> members) = await joiner.JoinAsync([.. Others], cancelled);
+        return (id, true, MembersOf(id, members));
     }
 
     /// <summary>
     /// Compares the list with that of each founder, once it runs. Two founders that start at the same moment have not
-    /// heard each other in <see cref="TakeAsync"/>.
+    /// heard each other in <see cref="SettleAsync"/>.
     /// </summary>
     public async Task CompareListsAsync(string name, ILogger logger, CancellationToken cancelled)
     {
@@ -130,10 +133,10 @@ internal sealed partial class ClusterSeat
     {
         get
         {
-            IPAddress listening = ListenAddress.Parse(_settings).Address;
-            bool isOwnHost = ListenAddress.IsWildcard(listening) || _settings.SiloAddress == listening.ToString();
-            return _settings.ClientPort == 0 ? ""
-                : ClusterEntry.Format(isOwnHost ? _own.Host : listening.ToString(), _settings.ClientPort);
+            IPAddress listening = ListenAddress.Parse(Settings).Address;
+            bool isOwnHost = ListenAddress.IsWildcard(listening) || Settings.SiloAddress == listening.ToString();
+            return Settings.ClientPort == 0 ? ""
+                : ClusterEntry.Format(isOwnHost ? _own.Host : listening.ToString(), Settings.ClientPort);
         }
     }
 
@@ -182,7 +185,7 @@ internal sealed partial class ClusterSeat
             $"Setting Coord:MemberAddress is '{settings.MemberAddress}'; it must be HOST or HOST:PORT, where the other "
             + "members reach this one.");
 
-    private void Resume(ReplicaStorage storage, bool isFounder)
+    private (int Id, bool Joins, Members Members) Resume(ReplicaStorage storage, bool isFounder)
     {
         // Imported and restored data have no owner yet.
         int id = DirectoryOwner.Find(storage.Path, storage.Disk)?.Member.Value ?? _own.Id;
@@ -193,7 +196,7 @@ internal sealed partial class ClusterSeat
                 + "it with --cluster, or give it an empty directory.");
         }
 
-        if (isFounder && !_settings.Join && id != _own.Id && _list.Entries.Count > 1)
+        if (isFounder && !Settings.Join && id != _own.Id && _list.Entries.Count > 1)
         {
             throw new StartupException(
                 $"The data in {storage.Path} belong to member {id}, but this machine is member {_own.Id} in the list "
@@ -202,7 +205,7 @@ internal sealed partial class ClusterSeat
         }
 
         // The log knows the members that a joiner has met, and their addresses.
-        Seat(id, _settings.Join ? [] : Others, joins: !isFounder || _settings.Join);
+        return (id, !isFounder || Settings.Join, MembersOf(id, Settings.Join ? [] : Others));
     }
 
     private async Task<bool> MayFoundAsync(string name, CancellationToken cancelled)
@@ -243,14 +246,9 @@ internal sealed partial class ClusterSeat
                 : null);
     }
 
-    private void Seat(int id, IEnumerable<ClusterEntry> others, bool joins)
-    {
-        string own = $"{_own with { Id = id }}{(ClientsText.Length > 0 ? ";" : "")}{ClientsText}";
-        _settings.ReplicaId = id;
-        _settings.Join = joins;
-        _settings.Members =
-            string.Join(',', others.Where(other => other.Id != id).Select(other => $"{other}").Append(own));
-    }
+    private Members MembersOf(int id, IEnumerable<ClusterEntry> others) => new(
+        others.Where(other => other.Id != id).Select(static other => other.ToMember(""))
+            .Append((_own with { Id = id }).ToMember(ClientsText)));
 
     [LoggerMessage(
         521, LogLevel.Error, "Two members do not agree on their cluster. Stop the one that is wrong. {Difference}")]

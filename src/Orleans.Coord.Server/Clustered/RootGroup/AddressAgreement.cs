@@ -2,7 +2,7 @@ using System.Net;
 using System.Text.Json;
 using Orleans.Coord.Tree;
 
-namespace Orleans.Coord.Server.Standalone;
+namespace Orleans.Coord.Server.Clustered;
 
 /// <summary>
 /// Brings the addresses in <c>/zookeeper/config</c> up to date with the members' settings, because new members and

@@ -8,70 +8,35 @@ using Orleans.Coord.Server.Silo;
 using Orleans.Coord.Tcp;
 using Orleans.Coord.Tree;
 
-namespace Orleans.Coord.Server.Standalone;
+namespace Orleans.Coord.Server.Composition;
 
-/// <summary>The standalone host: one silo alone, or an ensemble whose members the settings name.</summary>
-internal sealed class StandaloneHost : ISiloHost
+/// <summary>
+/// The links of <c>Coord:Cluster</c> and <c>Coord:Members</c>, which list the first members with their addresses. Later
+/// changes come from the group's log.
+/// </summary>
+internal sealed class ListedLinks(SiloDescription description, Members members, ILoggerFactory loggers) : MemberLinks
 {
     // The root, /zookeeper, and its children config and quota.
     private const int EmptyTreeZnodes = 4;
 
-    private readonly CoordSettings _settings;
-    private readonly ILoggerFactory _loggers;
-    private readonly Members? _members;
-    private readonly PeerSecurity _security;
-    private readonly string _name;
+    private readonly CoordSettings _settings = description.Settings;
     private readonly CancellationTokenSource _stop = new();
     private TcpPeerTransport? _links;
     private Task _agreeing = Task.CompletedTask;
 
-    /// <param name="settings">Checked settings.</param>
-    /// <param name="loggers">For the links.</param>
-    /// <param name="name">The name of the group; null for <c>Coord:EnsembleName</c>.</param>
-    /// <exception cref="StartupException">
-    /// The setting for the members cannot be read, or the members cannot authenticate each other.
-    /// </exception>
-    public StandaloneHost(CoordSettings settings, ILoggerFactory loggers, string? name = null)
+    public override PeerCounters? Counters => _links?.Counters;
+
+    public override bool? IsLinkedTo(ReplicaId member) => _links?.IsLinkedTo(member);
+
+    public override ReplicaOptions Complete(ReplicaOptions options) => options with
     {
-        (_settings, _loggers, _name) = (settings, loggers, name ?? settings.EnsembleName);
-        _members = Members.Parse(settings);
-        _security = _members is null
-            ? new PeerSecurity(null, null, null)
-            : PeerSecurity.OfMembers(settings, _members.AddressOf(settings.Replica));
-    }
+        FirstMembers = options.Voters.Count == 0 ? null : members.TextOf(options.Voters),
+        Peers = members.Others(_settings.Replica),
+    };
 
-    public string Description =>
-        (_members is null ? "one silo" : $"silo {_settings.ReplicaId} of an ensemble") + ", standalone host";
-
-    public string? Warning => _security.Warning;
-
-    public IReadOnlyList<ReplicaId> Voters =>
-        _settings.Join ? [] : _members is null ? [_settings.Replica] : [.. _members.ById.Keys];
-
-    public bool AddsMembers => false;
-
-    public PeerCounters? LinkCounters => _links?.Counters;
-
-    public Task<Exception> Failure { get; } = new TaskCompletionSource<Exception>().Task;
-
-    public bool? IsLinkedTo(ReplicaId member) => _links?.IsLinkedTo(member);
-
-    public ReplicaOptions Complete(ReplicaOptions options) => _members is null
-        ? options
-        : _security.AddLogin(options) with
-        {
-            FirstMembers = options.Voters.Count == 0 ? null : _members.TextOf(options.Voters),
-            Peers = _members.Others(_settings.Replica),
-        };
-
-    public IPeerTransport? OpenLinks(ReplicaHost replica, PeerMemory memory, Beginning beginning)
+    public override IPeerTransport Open(ReplicaHost replica, PeerMemory memory, Beginning beginning)
     {
-        if (_members is null)
-        {
-            return null;
-        }
-
-        DnsEndPoint own = _members.AddressOf(_settings.Replica);
+        DnsEndPoint own = members.AddressOf(_settings.Replica);
         IPAddress address = PeerSecurity.IsLoopback(own.Host)
             ? IPAddress.TryParse(own.Host, out IPAddress? given) ? given : IPAddress.Loopback
             : Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any;
@@ -79,7 +44,7 @@ internal sealed class StandaloneHost : ISiloHost
             new PeerTransportOptions
             {
                 Self = _settings.Replica,
-                Cluster = _name,
+                Cluster = description.Name,
                 Incarnation = replica.Directory.Incarnation,
                 Generation = replica.Directory.Generation,
                 LastIndex = () => replica.Directory.Log.LastIndex.Value,
@@ -90,24 +55,24 @@ internal sealed class StandaloneHost : ISiloHost
                 IsFirstRun = beginning.IsFirstRun,
                 Listen = new IPEndPoint(address, own.Port),
                 OpenStream = replica.Sockets.Open,
-                Peers = _members.Others(_settings.Replica),
+                Peers = members.Others(_settings.Replica),
                 IsUnused = () => IsUnused(replica),
-                ServeKeyHolder = new KeyHolders(_settings, _name, replica, memory).TryServe,
+                ServeKeyHolder = new KeyHolders(_settings, description.Name, replica, memory).TryServe,
                 AdmitGuests = true,
                 TrustNetwork = _settings.TrustNetwork,
-                Tls = _security.Tls,
-                Key = _security.Key,
+                Tls = description.Security.Tls,
+                Key = description.Security.Key,
             },
             memory,
-            _loggers);
+            loggers);
     }
 
-    public Task StartAsync(ReplicaHost replica)
+    public override Task StartAsync(ReplicaHost replica)
     {
         try
         {
-            _links?.Start(replica.Pump);
-            _agreeing = _links is null ? _agreeing : KeepAddressesAsync(replica, _links);
+            _links!.Start(replica.Pump);
+            _agreeing = KeepAddressesAsync(replica, _links);
             return Task.CompletedTask;
         }
         catch (PeerBindException e)
@@ -116,14 +81,18 @@ internal sealed class StandaloneHost : ISiloHost
         }
     }
 
-    public async ValueTask StopAsync()
+    public override async ValueTask StopAsync()
     {
         await _stop.CancelAsync();
         await _agreeing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await (_links?.DisposeAsync() ?? default);
     }
 
-    public ValueTask DisposeAsync() => StopAsync();
+    public override async ValueTask DisposeAsync()
+    {
+        await StopAsync();
+        await base.DisposeAsync();
+    }
 
     // Waits for a turn. A replica that does not answer counts as used, which changes nothing.
     private static bool IsUnused(ReplicaHost host)
@@ -137,7 +106,7 @@ internal sealed class StandaloneHost : ISiloHost
     private async Task KeepAddressesAsync(ReplicaHost host, TcpPeerTransport links)
     {
         // A silo that has joined a cluster has the others' addresses from the group, not from its operator.
-        IEnumerable<EnsembleMember> listed = _members!.ById.Values.Where(
+        IEnumerable<EnsembleMember> listed = members.ById.Values.Where(
             member => !(_settings.HasCluster && _settings.Join) || member.Replica == _settings.Replica);
         var agreement = new AddressAgreement(
             _settings.Replica, listed,

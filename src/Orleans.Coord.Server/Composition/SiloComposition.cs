@@ -1,0 +1,180 @@
+using Microsoft.Extensions.Logging;
+using Orleans.Coord.Replication;
+using Orleans.Coord.Server.Clustered;
+using Orleans.Coord.Server.Figures;
+using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Tcp;
+using Orleans.Coord.Tree;
+
+namespace Orleans.Coord.Server.Composition;
+
+/// <summary>
+/// Opens, serves and stops a silo, however it was started: the replica of the root group, its links to the other
+/// members, and its Orleans, in which the grid runs.
+/// </summary>
+internal sealed class SiloComposition : ISiloHost
+{
+    private readonly MemberLinks _links;
+    private readonly SiloOrleans? _orleans;
+    private readonly CancellationTokenSource _stop = new();
+    private readonly Lazy<Task> _closing;
+    private readonly Lazy<Task> _disposal;
+    private readonly Task<Exception> _orleansFailure;
+    private RunningSilo? _root;
+    private Task _comparing = Task.CompletedTask;
+
+    private SiloComposition(SiloDescription description, MemberLinks links, SiloOrleans? orleans)
+    {
+        (Description, _links, _orleans) = (description, links, orleans);
+        _orleansFailure = orleans?.Failure ?? new TaskCompletionSource<Exception>().Task;
+        _closing = new(CloseOnceAsync);
+        _disposal = new(DisposeOnceAsync);
+        orleans?.Attach(description, links);
+    }
+
+    /// <summary>What the silo is, with its id.</summary>
+    public SiloDescription Description { get; }
+
+    /// <summary>The replica of the root group, and its gateway.</summary>
+    public RunningSilo Root => _root!;
+
+    /// <summary>Completes with the reason if the replica or Orleans has to stop by itself.</summary>
+    public Task<Exception> Failure => field ??= Task.WhenAny(Root.Failure, _orleansFailure).Unwrap();
+
+    /// <summary>Completes when Orleans has joined its cluster too. That can be long after the replica serves.</summary>
+    public Task Started => _orleans?.Started ?? Task.CompletedTask;
+
+    IReadOnlyList<ReplicaId> ISiloHost.Voters => Description.Voters;
+
+    PeerCounters? ISiloHost.LinkCounters => _links.Counters;
+
+    long? ISiloHost.GrainLinkDrops => _links.GrainLinkDrops;
+
+    long ISiloHost.GrainRefusals => _orleans?.Replicas.Refusals.Count ?? 0;
+
+    bool? ISiloHost.IsStorageAnswering => _links.IsStorageAnswering;
+
+    bool? ISiloHost.IsInCluster => _orleans?.IsInCluster;
+
+    Task<Exception> ISiloHost.Failure => _orleansFailure;
+
+    /// <summary>Settles the silo's id, takes ownership of its data, and recovers the replica from them.</summary>
+    /// <param name="wanted">What the silo is to be.</param>
+    /// <param name="loggers">For all its parts.</param>
+    /// <param name="application">The application's Orleans, if the silo is in one.</param>
+    /// <param name="cancelled">Ends the waiting for a database or for other silos, also after this has returned.</param>
+    /// <exception cref="StartupException">A setting, a port or the data cannot be used.</exception>
+    public static async Task<SiloComposition> OpenAsync(
+        SiloDescription wanted, ILoggerFactory loggers, SiloOrleans? application = null,
+        CancellationToken cancelled = default)
+    {
+        ILogger log = loggers.CreateLogger("Orleans.Coord.Silo");
+        SiloComposition? silo = null;
+        try
+        {
+            SiloDescription description = await wanted.SettleAsync(log, cancelled);
+            (MemberLinks links, SiloOrleans? orleans) = description.NewParts(application, loggers, cancelled);
+            silo = new SiloComposition(description, links, orleans);
+            await silo.OpenRootAsync(loggers, log, cancelled);
+            return silo;
+        }
+        catch (Exception e)
+        {
+            await (silo?.DisposeAsync() ?? default);
+            if (e is StorageException or FeatureLevelException or ArgumentException)
+            {
+                // The gateway's options check themselves, and their message begins with the setting.
+                throw new StartupException((e is ArgumentException ? "Setting Coord:" : "") + e.Message, e);
+            }
+
+            throw;
+        }
+    }
+
+    /// <inheritdoc cref="RunningSilo.ServeAsync"/>
+    public Task<(long Zxid, int Znodes)> ServeAsync(CancellationToken cancelled) => Root.ServeAsync(cancelled);
+
+    /// <summary>Links the replica to the others, and lets Orleans start. <see cref="ServeAsync"/> does that.</summary>
+    public async Task StartAsync(ReplicaHost replica)
+    {
+        await _links.StartAsync(replica);
+        _orleans?.Start();
+    }
+
+    /// <summary>Hands leadership over, closes the clients' connections, and releases the data.</summary>
+    public Task CloseAsync() => _closing.Value;
+
+    /// <summary>Closes the silo, and then its links and its own Orleans.</summary>
+    public ValueTask DisposeAsync() => new(_disposal.Value);
+
+    bool? ISiloHost.IsLinkedTo(ReplicaId member) => _links.IsLinkedTo(member);
+
+    ReplicaOptions ISiloHost.Complete(ReplicaOptions options) =>
+        _links.Complete(Description.Security.AddLogin(options));
+
+    IPeerTransport? ISiloHost.OpenLinks(ReplicaHost replica, PeerMemory memory, Beginning beginning)
+    {
+        IPeerTransport? transport = _links.Open(replica, memory, beginning);
+        _orleans?.Prepare();
+        return transport;
+    }
+
+    async ValueTask ISiloHost.StopAsync()
+    {
+        await (_orleans?.StopServingAsync() ?? Task.CompletedTask);
+        await _links.StopAsync();
+    }
+
+    private async Task OpenRootAsync(ILoggerFactory loggers, ILogger log, CancellationToken cancelled)
+    {
+        CoordSettings settings = Description.Settings;
+        bool isInMemory = Description.Storage?.Disk is MemoryDisk;
+        SiloLog.Starts(log, Description.Title, isInMemory ? "memory" : Path.GetFullPath(settings.DataDirectory));
+        StartWarnings.OfSettings(log, Description);
+        if (Description.Database is { } database)
+        {
+            await database.UntilItAnswersAsync(
+                () => ReplicaClaim.RequireSameStorageAsync(settings, database).WaitAsync(cancelled), cancelled);
+        }
+
+        ReplicaStorage storage = await _links.OpenStorageAsync() ?? Description.Storage!;
+        if (!isInMemory)
+        {
+            ReplicaClaim.RememberStorage(settings);
+        }
+
+        _root = RunningSilo.Open(settings, this, loggers, storage, Description.Environment);
+        _orleans?.Publish(_root);
+        StartWarnings.OfData(log, settings, _root);
+        _ = _root.Removed.ContinueWith(_ => SiloLog.Removed(log), TaskScheduler.Default);
+        _comparing = Description.Bootstrap?.CompareListsAsync(Description.Name, log, _stop.Token) ?? _comparing;
+        if (await _root.IsMemberAsync())
+        {
+            return;
+        }
+
+        if (Description.JoinsByItself)
+        {
+            SiloLog.JoinsByItself(log);
+        }
+        else
+        {
+            SiloLog.WaitsToBeAdded(log, settings.ReplicaId);
+        }
+    }
+
+    private async Task CloseOnceAsync()
+    {
+        await _stop.CancelAsync();
+        await _comparing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await (_root?.DisposeAsync() ?? default);
+    }
+
+    private async Task DisposeOnceAsync()
+    {
+        await CloseAsync();
+        await _links.DisposeAsync();
+        await (_orleans?.DisposeAsync() ?? default);
+        _stop.Dispose();
+    }
+}

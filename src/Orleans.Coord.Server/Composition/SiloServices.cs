@@ -1,0 +1,83 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Orleans.Coord.Grains;
+using Orleans.Coord.Grains.Placement;
+using Orleans.Coord.Server.Clustered;
+using Orleans.Coord.Server.Grid;
+
+namespace Orleans.Coord.Server.Composition;
+
+/// <summary>What a silo with a replica adds to Orleans, be it its own or an application's.</summary>
+internal static class SiloServices
+{
+    /// <summary>Adds the grains, the grid, and the membership in the tree. They need a <see cref="SiloOrleans"/>.</summary>
+    /// <param name="silo">The silo under construction.</param>
+    /// <param name="description">What the silo is; its id need not be settled.</param>
+    /// <param name="replicas">Where the grains find the replica.</param>
+    /// <param name="loggersOf">Finds the silo's loggers.</param>
+    public static void Add(
+        ISiloBuilder silo, SiloDescription description, LocalReplicas replicas,
+        Func<IServiceProvider, ILoggerFactory> loggersOf)
+    {
+        silo.AddGrainsOnly(replicas, description.Homes);
+        // Voters find each other by their silos' names, and so do older silos of the program. Otherwise an
+        // application's silo keeps the name that it has.
+        if (description.Owner == OrleansOwner.Silo || !description.OrleansNeedsTree)
+        {
+            silo.NameAfter(replicas);
+        }
+
+        if (description.Bootstrap is { } bootstrap)
+        {
+            bootstrap.Clustering.AddMembership(silo);
+            WhileActive(silo, static (services, stop) => MemberIds.LearnAsync(services, stop));
+        }
+
+        // With AddCoord, the table is the application's.
+        if (description.Owner == OrleansOwner.Silo || description.OrleansNeedsTree)
+        {
+            PatientMembership.Use(silo.Services, loggersOf);
+        }
+
+        if (description.CarriesNamespaces)
+        {
+            silo.Services.AddSingleton(description.Security);
+            silo.Services.AddSingleton(description.Environment with { IsEmbedded = true, HasGateway = true });
+            GridSilo.AddTo(silo.Services, loggersOf);
+            WhileActive(silo, static (services, stop) => services.GetRequiredService<GridSilo>().RunAsync(stop));
+        }
+        else if (description.Owner == OrleansOwner.Application)
+        {
+            WhileActive(silo, static (services, stop) =>
+                GridRefusals.RunAsync(services.GetRequiredService<SiloOrleans>(), stop));
+        }
+    }
+
+    private static void WhileActive(ISiloBuilder silo, Func<IServiceProvider, CancellationToken, Task> run) =>
+        silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
+            services => new ActiveTask(stop => run(services, stop)));
+
+    // Its stage stops first, while grain calls still work, so that leaders can hand over.
+    private sealed class ActiveTask(Func<CancellationToken, Task> run)
+        : ILifecycleParticipant<ISiloLifecycle>, IDisposable
+    {
+        private readonly CancellationTokenSource _stop = new();
+        private Task _running = Task.CompletedTask;
+
+        public void Participate(ISiloLifecycle observer) => observer.Subscribe(
+            "Orleans.Coord.Silo", ServiceLifecycleStage.Active,
+            _ =>
+            {
+                _running = Task.Run(() => run(_stop.Token), CancellationToken.None);
+                return Task.CompletedTask;
+            },
+            async _ =>
+            {
+                await _stop.CancelAsync();
+                await _running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            });
+
+        // Orleans skips its stages if it gives up on a stop. Data and ports must be released all the same.
+        public void Dispose() => _stop.Cancel();
+    }
+}

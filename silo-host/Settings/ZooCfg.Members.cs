@@ -8,6 +8,10 @@ namespace Orleans.Coord.SiloHost;
 /// <content>The lines <c>server.N</c>, the dynamic file that may hold them, and <c>myid</c>.</content>
 internal sealed partial class ZooCfg
 {
+    // The ids of the first voters; empty for a silo that runs alone.
+    private long[] _voters = [];
+    private bool _sharesMachine;
+
     private static bool IsServer(string key) => key.StartsWith("server.", StringComparison.Ordinal);
 
     private void TranslateMembers(string? dataDir, long? myid)
@@ -33,14 +37,39 @@ internal sealed partial class ZooCfg
 
         TakeClientPorts(ownLine, own);
         Take("peerType");
+        if (servers.Length == 1)
+        {
+            Note(ownLine, "is the only server, so the silo runs alone. It can grow later: docs/MEMBERSHIP.md.");
+            return;
+        }
+
         Dictionary<long, long> ids = Renumber(servers);
-        _settings["ReplicaId"] = ids[id];
-        _settings["Members"] = string.Join(',', servers
-            .Where(server => !server.Member.IsObserver || server.Member == own)
-            .Select(server => ShortForm(server.Member, ids[server.Member.Id])));
+        EnsembleMember[] voters = [.. servers.Select(static one => one.Member).Where(static one => !one.IsObserver)];
+        _voters = [.. voters.Select(voter => ids[voter.Id])];
+        _sharesMachine = servers.Any(other => other.Member != own
+            && (other.Member.Host == own.Host || IsLoopback(other.Member.Host)));
+        // A cluster's list is the same on all machines, so it cannot have an address that means "this one".
+        JavaProperty? unnamed = servers.FirstOrDefault(
+            static server => !ClusterList.TryParseAddress(AddressOf(server.Member), out _, out _)).Line;
+        if (unnamed is null)
+        {
+            _settings["Cluster"] = string.Join(',', voters.Select(voter => $"{ids[voter.Id]}={AddressOf(voter)}"));
+            _settings["MemberAddress"] = AddressOf(own);
+            NoteClusterPorts(own);
+        }
+        else
+        {
+            _settings["ReplicaId"] = ids[id];
+            _settings["Members"] = string.Join(',', voters.Union([own]).Select(one => ShortForm(one, ids[one.Id])));
+            Note(
+                unnamed,
+                "does not say where the others reach it. So the result has Members, without grains and namespaces, and "
+                + "all servers need that kind. To get Cluster, write its name there, and translate the file again.");
+        }
+
         foreach ((JavaProperty line, EnsembleMember member) in servers)
         {
-            NoteServer(line, member, ids[member.Id]);
+            NoteServer(line, member, ids[member.Id], hasCluster: unnamed is null);
         }
 
         if (own.IsObserver)
@@ -48,15 +77,28 @@ internal sealed partial class ZooCfg
             _settings["Join"] = true;
         }
 
-        if (servers.Any(static server => !IsLoopback(server.Member.Host)))
+        _settings["EnsembleKeyFile"] = "ensemble.key";
+        Note(
+            null,
+            "Members must prove who they are. Run `coord key new ensemble.key` once, copy the file to every member, "
+            + "and give its path in EnsembleKeyFile. PeerTls may take its place.");
+    }
+
+    private void NoteClusterPorts(EnsembleMember own)
+    {
+        if (!IsLoopback(own.Host))
         {
-            _settings["EnsembleKeyFile"] = "ensemble.key";
+            // A silo takes the usual ports only if it seems to be the only one of its machine.
             Note(
                 null,
-                "Members must prove who they are. Run `coord key new ensemble.key` once, copy the file to every "
-                + "member, and give its path in EnsembleKeyFile. PeerTls or TrustNetwork may take its place.");
+                $"The members need port {own.PeerPort} as before, no port for elections, and two ports for Orleans. "
+                + (own.PeerPort == ClusterList.DefaultPort
+                    ? "Open 11111 and 30000 between the machines."
+                    : "Behind a firewall, choose those with SiloPort and GrainClientPort."));
         }
     }
+
+    private static string AddressOf(EnsembleMember member) => ClusterEntry.Format(member.Host, member.PeerPort);
 
     private static bool IsLoopback(string host) =>
         host == "localhost" || (IPAddress.TryParse(host, out IPAddress? address) && IPAddress.IsLoopback(address));
@@ -127,31 +169,26 @@ internal sealed partial class ZooCfg
 
     private static string ShortForm(EnsembleMember member, long id)
     {
-        string host = member.Host.Contains(':', StringComparison.Ordinal) ? $"[{member.Host}]" : member.Host;
         string clients = member.Clients.Split(';')[0];
         // Clients such as Curator connect to this address, so it must be a real one.
         clients = clients.StartsWith("0.0.0.0:", StringComparison.Ordinal) ? clients["0.0.0.0:".Length..] : clients;
-        return $"{id}={host}:{member.PeerPort}" + (clients.Length == 0 ? "" : ";" + clients);
+        return $"{id}={AddressOf(member)}" + (clients.Length == 0 ? "" : ";" + clients);
     }
 
-    private void NoteServer(JavaProperty line, EnsembleMember member, long id)
+    private void NoteServer(JavaProperty line, EnsembleMember member, long id, bool hasCluster)
     {
-        if (id != member.Id)
-        {
-            Note(line, $"has become member {id}, because ids are 1 to 255.");
-        }
-
-        if (member.Host is "0.0.0.0" or "::")
-        {
-            Note(line, $"has the host {member.Host}. In Members, write the name by which the others reach it.");
-        }
-
         if (member.IsObserver)
         {
             Note(
                 line,
-                "is an observer, and Members has the first voters. Start it with an empty folder once they run, with "
-                + $"ReconfigEnabled on all, and add it: coord member add '{ShortForm(member, id)}' --observer");
+                "is an observer, and the list has only the first voters. Start it with an empty folder once they run"
+                + (hasCluster ? ". It then joins by itself, with the next free id."
+                    : $", and add it: coord member add '{ShortForm(member, id)}' --observer --key ensemble.key"));
+        }
+
+        if (id != member.Id && !(member.IsObserver && hasCluster))
+        {
+            Note(line, $"has become member {id}, because ids are 1 to 255.");
         }
     }
 }

@@ -1,4 +1,3 @@
-using System.Net;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -12,6 +11,8 @@ namespace Orleans.Coord.SiloHost;
 /// </summary>
 internal sealed partial class ZooCfg
 {
+    private const int ZooKeeperTickMs = 3000;
+
     private static readonly JsonSerializerOptions _readable =
         new() { WriteIndented = true, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
@@ -35,7 +36,9 @@ internal sealed partial class ZooCfg
             throw new InputException(file, 0, "this is no zoo.cfg: it has none of ZooKeeper's settings.");
         }
 
-        TranslateMembers(TranslateFolders(), myid);
+        JavaProperty? data = Take("dataDir");
+        TranslateMembers(data?.Value, myid);
+        TranslateFolders(data);
         TranslatePorts();
         TranslateTls();
         TranslateLogins();
@@ -44,6 +47,7 @@ internal sealed partial class ZooCfg
             TranslateByName(line);
         }
 
+        KeepDefaults();
         NoteWhatIsMissing();
     }
 
@@ -103,8 +107,7 @@ internal sealed partial class ZooCfg
             : JsonSerializer.SerializeToNode(value)!;
     }
 
-    // Returns ZooKeeper's data folder.
-    private string? TranslateFolders()
+    private void TranslateFolders(JavaProperty? data)
     {
         JavaProperty? logs = Take("dataLogDir");
         if (logs is not null)
@@ -112,66 +115,61 @@ internal sealed partial class ZooCfg
             Note(logs, "has no counterpart: a silo keeps log and snapshots in one folder. Put it on the faster disk.");
         }
 
-        if (Take("dataDir") is not { Value.Length: > 0 } data)
-        {
-            return null;
-        }
-
-        string folder = data.Value.TrimEnd('/', '\\');
-        string ours = folder.EndsWith('.') ? folder + "/coord-data" : folder + "-coord";
-        _settings["DataDirectory"] = ours;
-        string fromLogs = logs is null ? "" : $" --from-logs {logs.Value}";
-        Note(
-            data,
-            $"stays ZooKeeper's, and the silo gets {ours}. To copy the znodes, see docs/MIGRATING.md: coord import "
-            + $"--from-data {data.Value}{fromLogs} --data {ours}");
-        return data.Value;
-    }
-
-    private void TranslatePorts()
-    {
-        JavaProperty? address = Take("clientPortAddress");
-        JavaProperty? secureAddress = Take("secureClientPortAddress");
-        if (address is not null && secureAddress is not null && address.Value != secureAddress.Value)
-        {
-            Note(secureAddress, "has no counterpart: both ports for clients listen on ClientAddress.");
-        }
-
-        // ZooKeeper listens on all addresses unless told otherwise.
-        address ??= secureAddress;
-        string host = address?.Value.Trim('[', ']') ?? "";
-        bool isAny = host is "" or "0.0.0.0" or "::";
-        bool isUsable = isAny || host == "localhost" || IPAddress.TryParse(host, out _);
-        _settings["ClientAddress"] = isAny ? "*" : isUsable ? host : "localhost";
-        if (!isUsable)
-        {
-            Note(address, $"names the host {host}. Set ClientAddress to its IP address, or to * for all addresses.");
-        }
-
-        JavaProperty? port = Take("admin.serverPort");
-        bool? isOn = Take("admin.enableServer")?.AsBool();
-        if (isOn != false && port is not null)
-        {
-            Set("AdminPort", port);
-        }
-        else if (isOn == true)
-        {
-            _settings["AdminPort"] = 8080;
-        }
-
-        if (Take("metricsProvider.httpPort") is not { } metrics)
+        if (data is not { Value.Length: > 0 })
         {
             return;
         }
 
-        if (_settings.TryGetValue("AdminPort", out JsonNode? admin))
+        // A folder at the top is a volume, as in ZooKeeper's image. Beside it is only the container's own layer.
+        string folder = data.Value.TrimEnd('/', '\\');
+        bool isInside = folder.EndsWith('.') || (data.Value[0] == '/' && folder.LastIndexOf('/') <= 0);
+        string ours = isInside ? folder + "/coord-data" : folder + "-coord";
+        _settings["DataDirectory"] = ours;
+        string volume = isInside
+            ? "Keep that folder when you delete ZooKeeper's files."
+            : $"If {data.Value} is a volume or a mount, that folder is not on it: choose one that is, such as "
+                + $"{folder}/coord-data.";
+        string fromLogs = logs is null ? "" : $" --from-logs {logs.Value}";
+        string import = _voters.Length == 0
+            ? $": coord import --from-data {data.Value}{fromLogs} --data {ours}"
+            : $", and make the folders of all voters with one command: coord import --from-data {data.Value}{fromLogs}"
+                + string.Concat(_voters.Select(static id => $" --data d{id}"))
+                + $" --voters {string.Join(',', _voters)}";
+        Note(
+            data,
+            $"stays ZooKeeper's, and the silo gets {ours}. {volume} To copy the znodes, see docs/MIGRATING.md{import}");
+    }
+
+    // ZooKeeper ignores words that it does not know, and always answers srvr.
+    private void TranslateWords(JavaProperty line)
+    {
+        string[] words = line.Value.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        string[] known = [.. words.Where(Gateway.FourLetterWord.All.Contains)];
+        _settings["FourLetterWords"] = words is ["*"] ? "*" : string.Join(',', known.Union(["srvr"]));
+        if (words is not ["*"] && words.Except(known).ToArray() is [_, ..] unknown)
         {
-            Note(metrics, $"has no counterpart: /metrics is on the admin port, {admin}.");
+            Note(line, $"has {string.Join(", ", unknown)}, which ZooKeeper ignores there too. That is left out.");
         }
-        else
+    }
+
+    private void KeepDefaults()
+    {
+        // Session time-outs follow from it.
+        _settings.TryAdd("TickTimeMs", ZooKeeperTickMs);
+        if (!_settings.ContainsKey("MaxClientConnections"))
         {
-            Set("AdminPort", metrics);
-            Note(metrics, "has become AdminPort, which has /metrics and the admin server's commands.");
+            Note(
+                null,
+                "ZooKeeper admits 60 connections from one address, and a silo "
+                + $"{new CoordSettings().MaxClientConnections}. To keep that limit, set MaxClientConnections.");
+        }
+
+        if (!_settings.ContainsKey("ReadOnlyMode"))
+        {
+            Note(
+                null,
+                "Without a quorum, a silo serves reads to clients that ask for that. ZooKeeper does so only with "
+                + "-Dreadonlymode.enabled=true. To serve nobody then, set ReadOnlyMode to false.");
         }
     }
 
@@ -189,6 +187,9 @@ internal sealed partial class ZooCfg
                 break;
             case "snapSizeLimitInKb":
                 Set(setting.Path, line, factor: 1024);
+                break;
+            case "4lw.commands.whitelist":
+                TranslateWords(line);
                 break;
             case "audit.enable":
                 _settings[setting.Path] = line.AsBool() ? "audit.log" : "";

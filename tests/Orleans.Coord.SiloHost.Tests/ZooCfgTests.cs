@@ -43,16 +43,16 @@ public sealed class ZooCfgTests : IDisposable
         Write("myid", "2\r\n");
         CoordSettings settings = Translate(Ensemble.ReplaceLineEndings(lineEnd), Encoding.GetEncoding(encoding));
         Assert.Equal(
-            (1500, 2182, "*", 77, "stat, ruok", 1 << 20, 4 << 20, 0, 9990),
+            (1500, 2182, "*", 77, "stat,ruok,srvr", 1 << 20, 4 << 20, 0, 9990),
             (settings.TickTimeMs, settings.ClientPort, settings.ClientAddress, settings.MaxClientConnections,
                 settings.FourLetterWords, settings.SnapshotLogBytes, settings.MaxFrameBytes,
                 settings.MinSessionTimeoutMs, settings.AdminPort));
         Assert.Equal(
-            (2, "1=zk1.example:2888,2=zk2.example:2888,3=[2001:db8::3]:2888", _folder + "-coord"),
-            (settings.ReplicaId, settings.Members, settings.DataDirectory));
-        Assert.Equal(3, Members.Parse(settings)!.ById.Count);
+            ("zk2.example:2888", "1=zk1.example:2888,2=zk2.example:2888,3=[2001:db8::3]:2888", _folder + "-coord"),
+            (settings.MemberAddress, ClusterList.Of(settings).ToString(), settings.DataDirectory));
         AssertNotes(
-            "line 3: initLimit has no counterpart: ", $"coord import --from-data {_folder} --data",
+            "line 3: initLimit has no counterpart: ", "is a volume or a mount", "Open 11111 and 30000",
+            $"coord import --from-data {_folder} --data d1 --data d2 --data d3 --voters 1,2,3",
             "line 16: someone.elses has no counterpart.", "coord key new");
         Assert.DoesNotContain("secret", _notes.ToString(), StringComparison.Ordinal);
     }
@@ -69,16 +69,57 @@ public sealed class ZooCfgTests : IDisposable
         const string Text = "reconfigEnabled=true\ndynamicConfigFile=/elsewhere/zoo.cfg.dynamic.100000000";
         CoordSettings settings = Translate(Text, myid: 1);
         Assert.Equal(
-            ("2=127.0.0.1:2888;2181,1=127.0.0.1:2889;127.0.0.1:2182", 1, 2182, "127.0.0.1", true, false, ""),
-            (settings.Members, settings.ReplicaId, settings.ClientPort, settings.ClientAddress,
-                settings.ReconfigEnabled, settings.Join, settings.EnsembleKeyFile));
+            ("2=127.0.0.1:2888,1=127.0.0.1:2889", "127.0.0.1:2889", 2182, "127.0.0.1", true, false, 0),
+            (settings.Cluster, settings.MemberAddress, settings.ClientPort, settings.ClientAddress,
+                settings.ReconfigEnabled, settings.Join, settings.AdminPort));
         AssertNotes(
             "line 1: server.0 has become member 2", "line 2: server.1 has several addresses",
-            "coord member add '3=127.0.0.1:2890;2183' --observer");
+            "line 3: server.300 is an observer", "Several servers share this machine");
 
         settings = Translate(Text, myid: 300);
-        Assert.Equal((3, 2183, true), (settings.ReplicaId, settings.ClientPort, settings.Join));
-        Assert.Equal(3, Members.Parse(settings)!.ById.Count);
+        Assert.Equal(("127.0.0.1:2890", 2183, true), (settings.MemberAddress, settings.ClientPort, settings.Join));
+    }
+
+    [Fact]
+    public void A_server_that_calls_itself_a_wildcard_gets_Members()
+    {
+        CoordSettings settings = Translate(
+            "server.1=0.0.0.0:2888:3888;2181\nserver.2=b:2888:3888;2181\nserver.3=c:2888:3888:observer", myid: 1);
+        Assert.Equal(
+            ("1=0.0.0.0:2888;2181,2=b:2888;2181", 1, ""), (settings.Members, settings.ReplicaId, settings.Cluster));
+        AssertNotes("line 1: server.1 does not say where", "coord member add '3=c:2888' --observer");
+    }
+
+    [Fact]
+    public void The_file_of_ZooKeepers_image_keeps_its_volume_and_its_defaults()
+    {
+        CoordSettings settings = Translate("dataDir=/data\nserver.1=localhost:2888:3888;2181");
+        Assert.Equal(
+            ("/data/coord-data", 8080, 3000, "", "", ""),
+            (settings.DataDirectory, settings.AdminPort, settings.TickTimeMs, settings.Cluster, settings.Members,
+                settings.EnsembleKeyFile));
+        AssertNotes("Keep that folder", "AdminPort keeps that", "MaxClientConnections", "ReadOnlyMode");
+    }
+
+    [Theory]
+    [InlineData("admin.enableServer=false", 0, "")]
+    [InlineData("metricsProvider.httpPort=7000", 7000, "the commands have moved")]
+    [InlineData("admin.serverAddress=127.0.0.1\nadmin.serverPort=9990", 0, "set AdminPort to 9990")]
+    [InlineData("admin.serverAddress=10.0.0.1\nclientPortAddress=10.0.0.1", 8080, "AdminPort keeps that")]
+    public void The_admin_port_is_kept_or_named_and_never_opened_wider(string lines, int port, string note)
+    {
+        Assert.Equal(port, Translate("clientPort=2181\n" + lines).AdminPort);
+        AssertNotes(note);
+    }
+
+    [Theory]
+    [InlineData("mntr, reqs,", "mntr,srvr", "has reqs, which ZooKeeper ignores")]
+    [InlineData("", "srvr", "")]
+    [InlineData(" * ", "*", "")]
+    public void The_whitelist_allows_what_it_allows_in_ZooKeeper(string list, string words, string note)
+    {
+        Assert.Equal(words, Translate("4lw.commands.whitelist=" + list).FourLetterWords);
+        AssertNotes(note);
     }
 
     [Fact]

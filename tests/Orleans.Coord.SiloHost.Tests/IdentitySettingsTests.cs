@@ -31,7 +31,28 @@ public sealed class IdentitySettingsTests : IDisposable
         Assert.Equal(identity, new PrincipalRules(settings, "OWN.ORG").IdentityOf(principal));
     }
 
+    // The names are those that ZooKeeper's KerberosName gives. Null if the rule does not fit.
     [Theory]
+    [InlineData("ann@A.ORG", @"[1:$1@$0](.*@\QA.ORG\E$)s/@\QA.ORG\E$//", "ann")]
+    [InlineData("ann@AxORG", @"[1:$1@$0](.*@\QA.ORG\E$)s/@.*//", null)]
+    [InlineData("a+b@A.ORG", @"[1:$1](\Qa+b)s/[\Q+-\E]/_/", "a_b")]
+    [InlineData("ann7@A.ORG", @"[1:$1](\p{Lower}+\p{Digit})s/\P{Alpha}//", "ann")]
+    [InlineData("grüße@A.ORG", @"[1:$1](\w+)", null)]
+    [InlineData("grüße@A.ORG", @"[1:$1](\pL+)s/[^\w-]/x/g", "grxxe")]
+    [InlineData("max@A.ORG", "[1:$1]([a-z&&[^x]]+)", null)]
+    [InlineData("ma_1@A.ORG", @"[1:$1]([a-m[0-9]\_]{2,4})s/[]a]|1//g", "m_")]
+    [InlineData("ann@A.ORG", "[1:$1](.*+n)", null)]
+    [InlineData("ann@A.ORG", "[1:$1]s/(?i)A(n*?)(n++)/$20$1/", "nn0")]
+    [InlineData("ann@A.ORG", @"[1:$1]s/(?<first>a)(.*)/$2${first}$1\$/", "nnaa$")]
+    public void A_rule_means_what_it_means_in_Java(string principal, string rule, string? name)
+    {
+        var settings = new KerberosSettings { AuthToLocal = "RULE:" + rule, RemoveRealm = true };
+        Assert.Equal(name ?? principal, new PrincipalRules(settings, "OWN.ORG").IdentityOf(principal));
+    }
+
+    [Theory]
+    [InlineData("Kerberos:AuthToLocal", "RULE:[1:$1]s/a/$1/", "no group $1")]
+    [InlineData("Kerberos:AuthToLocal", "RULE:[1:$1]s/(a/b/", "cannot be used")]
     [InlineData("Kerberos:AuthToLocal", "RULE:[1:$2]", "$0 to $1")]
     [InlineData("Kerberos:AuthToLocal", "RULE:[1:$1]([)", "cannot be used")]
     [InlineData("Kerberos:AuthToLocal", "DEFAULT,DEFAULT", "',DEFAULT'")]
@@ -58,12 +79,16 @@ public sealed class IdentitySettingsTests : IDisposable
     }
 
     [Fact]
-    public void Users_that_differ_only_in_case_are_named()
+    public void Users_that_differ_only_in_case_are_refused_by_name()
     {
         File.WriteAllText(_file, """{ "Coord": { "Sasl": { "Users": { "Bob": "1", "ann": "2" } } } }""");
-        List<string> warnings = [];
-        SettingsLoader.Load(_file, [new("Coord:Sasl:Users:bob", "3"), new("Coord:Sasl:Users:ann", "4")], warnings.Add);
-        Assert.StartsWith("The SASL users bob and Bob differ", Assert.Single(warnings), StringComparison.Ordinal);
+        SettingsLoader.Load(_file, [new("Coord:Sasl:Users:ann", "4")]);
+
+        AssertRefused("bob and Bob", () => SettingsLoader.Load(_file, [new("Coord:Sasl:Users:bob", "3")]));
+        AssertRefused("Kafka and kafka", () => Bind(("Sasl:Users:kafka", "1"), ("sasl:users:Kafka", "2")));
+
+        static void AssertRefused(string users, Action start) => Assert.StartsWith(
+            $"The SASL users {users} differ", Assert.Throws<StartupException>(start).Message, StringComparison.Ordinal);
     }
 
     [Fact]

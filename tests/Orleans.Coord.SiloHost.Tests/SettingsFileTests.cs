@@ -72,6 +72,20 @@ public sealed class SettingsFileTests : IDisposable
     }
 
     [Theory]
+    [InlineData("""{ "Cluster": "a,b,c" }""")]
+    [InlineData("""{ "ClientPort": 2182, "DataDirectory": "/data", "Logging": {} }""")]
+    public void A_file_that_was_only_found_is_refused_if_it_has_our_settings_and_no_section(string text)
+    {
+        File.WriteAllText(_file, text);
+        var file = new SettingsFile(_file);
+        file.Load();
+
+        var refusal = Assert.Throws<StartupException>(() => SettingNames.CheckFile(file, false, _warnings.Add));
+
+        Assert.Contains("is outside the section Coord", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData("Coord__Backup__KeepDays")]
     [InlineData("Coord.Backup.KeepDays")]
     [InlineData(" coord:backup:keepdays ")]

@@ -58,10 +58,9 @@ internal sealed partial class PrincipalRules
 
         try
         {
-            Regex? filter = rule.Groups["filter"] is { Success: true } f ? New($@"\A(?:{f.Value})\z") : null;
-            Regex? from = rule.Groups["from"] is { Success: true } pattern ? New(pattern.Value) : null;
-            // In Java's replacements, a backslash stands before a character that means itself.
-            string to = Escape().Replace(rule.Groups["to"].Value, e => e.Value[1] == '$' ? "$$" : e.Value[1..]);
+            Regex? filter = Pattern("filter") is { } whole ? New($@"\A(?:{whole})\z") : null;
+            Regex? from = Pattern("from") is { } part ? New(part) : null;
+            string to = from is null ? "" : JavaPattern.TranslateReplacement(rule.Groups["to"].Value, from);
             int times = rule.Groups["all"].Success ? -1 : 1;
             return parts =>
             {
@@ -71,10 +70,13 @@ internal sealed partial class PrincipalRules
                 return text is null || filter?.IsMatch(text) == false ? null : from?.Replace(text, to, times) ?? text;
             };
         }
-        catch (RegexParseException e)
+        catch (ArgumentException e)
         {
             throw Invalid(rule.Value, e.Message.TrimEnd('.'));
         }
+
+        string? Pattern(string name) =>
+            rule.Groups[name] is { Success: true } java ? JavaPattern.Translate(java.Value) : null;
 
         static Regex New(string pattern) => new(pattern, RegexOptions.CultureInvariant, _patience);
     }
@@ -93,7 +95,4 @@ internal sealed partial class PrincipalRules
 
     [GeneratedRegex(@"\$[0-9]*")]
     private static partial Regex Parameter();
-
-    [GeneratedRegex(@"\\.")]
-    private static partial Regex Escape();
 }

@@ -17,6 +17,9 @@ internal static class SettingNames
         typeof(CoordSettings).GetProperties(BindingFlags.Public | BindingFlags.Instance).Select(static p => p.Name),
         StringComparer.OrdinalIgnoreCase);
 
+    private static readonly string[] _lists =
+        [nameof(CoordSettings.Cluster), nameof(CoordSettings.Members), nameof(CoordSettings.Voters)];
+
     /// <summary>A name with colons, also if it is written as <c>Coord__Name</c> or <c>Coord.Name</c>.</summary>
     public static string Normalize(string name)
     {
@@ -52,11 +55,18 @@ internal static class SettingNames
     public static void CheckFile(SettingsFile file, bool isNamed, Action<string> warn)
     {
         // Editors know "$schema", and "//" is how people comment in JSON.
-        foreach (string section in file.GetChildKeys([], null).Distinct(StringComparer.OrdinalIgnoreCase)
-            .Where(static key => IsForeign(key) && key is not ['$' or '/' or '_', ..]))
+        string[] foreign =
+        [
+            .. file.GetChildKeys([], null).Distinct(StringComparer.OrdinalIgnoreCase)
+                .Where(static key => IsForeign(key) && key is not ['$' or '/' or '_', ..]),
+        ];
+        // One key may be another program's. But a silo that ignored its list of members would serve alone.
+        bool isOurs = isNamed || (!file.GetChildKeys([], Section).Any() && foreign.All(_settings.Contains)
+            && (foreign.Length > 1 || foreign.Any(static key => _lists.Any(list => Same(list, key)))));
+        foreach (string section in foreign)
         {
             string place = file.PlaceOf(section);
-            if (_settings.Contains(section) && isNamed)
+            if (_settings.Contains(section) && isOurs)
             {
                 throw new StartupException($"{place}: {Outside(section)}");
             }
@@ -66,7 +76,8 @@ internal static class SettingNames
                 throw new StartupException($"{place}: there is no section {section}. Did you mean Coord?");
             }
 
-            warn($"{place}: {section} is ignored, because it is outside the sections Coord and Logging.");
+            warn($"{place}: {section} is ignored, because it is outside the sections Coord and Logging."
+                + (_settings.Contains(section) ? " If it is for this silo, move it into \"Coord\": { … }." : ""));
         }
     }
 

@@ -41,7 +41,7 @@ internal static class SettingsLoader
                 SettingNames.CheckFile(file, isNamed: configFile is not null, warn);
             }
 
-            SaslUserNames.Check(overrides.Select(static pair => SettingNames.Normalize(pair.Key)), file, warn);
+            SaslUserNames.Check(overrides.Select(static pair => SettingNames.Normalize(pair.Key)), file);
             return WithPlace(all, () =>
             {
                 SettingNames.CheckLogging(all, warn);
@@ -75,10 +75,14 @@ internal static class SettingsLoader
 
     /// <summary>Binds settings that a program gives by name. If one is given twice, the last one counts.</summary>
     /// <exception cref="StartupException">A setting is unknown, has the wrong type, or is out of range.</exception>
-    public static CoordSettings Bind(IEnumerable<KeyValuePair<string, string?>> named) =>
-        Bind(new ConfigurationBuilder().AddInMemoryCollection(named.Reverse()
+    public static CoordSettings Bind(IEnumerable<KeyValuePair<string, string?>> named)
+    {
+        KeyValuePair<string, string?>[] lastFirst = [.. named.Reverse()];
+        SaslUserNames.Check(lastFirst.Select(static pair => pair.Key));
+        return Bind(new ConfigurationBuilder().AddInMemoryCollection(lastFirst
             .DistinctBy(pair => pair.Key, StringComparer.OrdinalIgnoreCase)
             .Select(pair => KeyValuePair.Create("Coord:" + pair.Key, pair.Value))).Build());
+    }
 
     internal static void Bind(IConfigurationSection section, object settings)
     {

@@ -66,6 +66,7 @@ internal static class Program
         // .NET's pool keeps 32 buffers of each size for each core, and no limit counts them. This must come first.
         SetDefault("DOTNET_SYSTEM_BUFFERS_SHAREDARRAYPOOL_MAXPARTITIONCOUNT", "2");
         ConsoleText.UseUtf8();
+        HomeFolder.Ensure();
         arguments = arguments switch
         {
             // `dotnet run --project silo-host` and old service files mean "up". Whoever types `coord` wants help.

@@ -33,6 +33,7 @@ internal static class CertificateFiles
     /// <summary>Reads all certificates of a file, such as trusted authorities. There is at least one.</summary>
     public static X509Certificate2Collection ReadAll(string file, string? password = null)
     {
+        HomeFolder.Ensure();
         X509Certificate2Collection all = [];
         if (IsPkcs12(file))
         {
@@ -68,7 +69,13 @@ internal static class CertificateFiles
 
         using (certificate)
         {
-            return X509CertificateLoader.LoadPkcs12Collection(certificate.Export(X509ContentType.Pkcs12), null)[0];
+            X509Certificate2 imported =
+                X509CertificateLoader.LoadPkcs12Collection(certificate.Export(X509ContentType.Pkcs12), null)[0];
+            // The import has written the key to the user's profile. Only disposal deletes it, and no finalizer runs at
+            // the end of a process.
+            var weak = new WeakReference<X509Certificate2>(imported);
+            AppDomain.CurrentDomain.ProcessExit += (_, _) => (weak.TryGetTarget(out var live) ? live : null)?.Dispose();
+            return imported;
         }
     }
 

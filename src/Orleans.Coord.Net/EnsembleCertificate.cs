@@ -27,6 +27,7 @@ internal sealed class EnsembleCertificate
     /// <param name="secret">The ensemble's key, as <see cref="ParseKey"/> returns it.</param>
     public EnsembleCertificate(ReadOnlySpan<byte> secret)
     {
+        HomeFolder.Ensure();
         using var pair = ECDsa.Create(new ECParameters { Curve = ECCurve.NamedCurves.nistP256, D = Scalar(secret) });
         var request = new CertificateRequest("CN=" + HostName, pair, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature, false));

@@ -9,6 +9,7 @@ internal static class Program
     private static Task<int> Main(string[] arguments)
     {
         ConsoleText.UseUtf8();
+        HomeFolder.Ensure();
         return new CommandRunner(Terminal.OfProcess(), Environment.GetEnvironmentVariable).RunAsync(arguments);
     }
 }

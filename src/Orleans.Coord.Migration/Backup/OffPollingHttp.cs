@@ -17,18 +17,10 @@ internal sealed class OffPollingHttp : HttpClientFactory
         AllowAutoRedirect = false,
         ConnectCallback = static async (context, cancellationToken) =>
         {
-            var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-            try
-            {
-                await socket.ConnectAsync(context.DnsEndPoint, cancellationToken);
-                await Task.Yield();
-                return new Hopping(socket);
-            }
-            catch
-            {
-                socket.Dispose();
-                throw;
-            }
+            Socket socket =
+                await Dialling.ConnectAsync(context.DnsEndPoint.Host, context.DnsEndPoint.Port, cancellationToken);
+            await Task.Yield();
+            return new Hopping(socket);
         },
     }))
     {

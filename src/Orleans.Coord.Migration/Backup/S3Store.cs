@@ -66,6 +66,13 @@ internal sealed class S3Store : IBackupStore
                 $"Backups cannot go to {settings.To}: name a folder, or s3://BUCKET/PREFIX (Coord:Backup:To).");
         }
 
+        if (settings.To[Scheme.Length..].Split('/')[0].EndsWith("--x-s3", StringComparison.Ordinal))
+        {
+            throw new StartupException(
+                $"Backups cannot go to {settings.To}: a directory bucket does not list its objects in order, and a "
+                + "restore needs that. Use a general purpose bucket (Coord:Backup:To).");
+        }
+
         if (settings.S3Endpoint.Length > 0
             && !(Uri.TryCreate(settings.S3Endpoint, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https"))
         {

@@ -63,8 +63,7 @@ internal sealed class ZooKeeperConnection : IDisposable
     /// <exception cref="SocketException">Nobody listens there.</exception>
     public static ZooKeeperConnection Open(string host, int port, int timeoutMs)
     {
-        Socket socket = new TcpClient(host, port) { NoDelay = true }.Client;
-        var connection = new ZooKeeperConnection(socket, TimeSpan.FromMilliseconds(timeoutMs));
+        var connection = new ZooKeeperConnection(Dial(host, port), TimeSpan.FromMilliseconds(timeoutMs));
         try
         {
             connection.Await(connection._client.WaitForConnectedAsync());
@@ -82,9 +81,9 @@ internal sealed class ZooKeeperConnection : IDisposable
     {
         try
         {
-            using var client = new TcpClient(host, port) { ReceiveTimeout = timeoutMs };
-            client.GetStream().Write(Encoding.ASCII.GetBytes(word));
-            using var answer = new StreamReader(client.GetStream());
+            using var stream = new NetworkStream(Dial(host, port), ownsSocket: true) { ReadTimeout = timeoutMs };
+            stream.Write(Encoding.ASCII.GetBytes(word));
+            using var answer = new StreamReader(stream);
             return answer.ReadToEnd();
         }
         catch (Exception e) when (e is IOException or SocketException)
@@ -137,6 +136,9 @@ internal sealed class ZooKeeperConnection : IDisposable
 
     /// <summary>Ends the session, if the connection still allows it.</summary>
     public void Dispose() => _client.Dispose();
+
+    private static Socket Dial(string host, int port) =>
+        Dialling.ConnectAsync(host, port, CancellationToken.None).GetAwaiter().GetResult();
 
     private void Await(Task call)
     {

@@ -68,7 +68,7 @@ internal sealed class AdminLink : IDisposable
             throw CliException.Usage($"--admin {where} cannot be read. Write HOST:PORT, or https://HOST:PORT.");
         }
 
-        var handler = new SocketsHttpHandler();
+        var handler = new SocketsHttpHandler { ConnectCallback = Dialling.ConnectAsync };
         if (settings.Tls is { } tls)
         {
             handler.SslOptions = tls;

@@ -55,10 +55,10 @@ internal sealed class DiffCommand : CliCommand
         List<TreeDifference> found;
         try
         {
-            List<DumpedZnode> one = await ReadAsync(context, left);
+            List<DumpedZnode> one = await ReadAsync(context, left, "first");
             var there = new CommandContext(
                 context.Parsed, other ?? context.Link, context.Terminal, "/", context.InShell, context.Cancellation);
-            found = TreeDifference.Between(one, await ReadAsync(there, right), context.Get(_acl));
+            found = TreeDifference.Between(one, await ReadAsync(there, right, "second"), context.Get(_acl));
         }
         finally
         {
@@ -77,8 +77,18 @@ internal sealed class DiffCommand : CliCommand
         return found.Count == 0 ? ExitCode.Ok : ExitCode.Failed;
     }
 
-    private async Task<List<DumpedZnode>> ReadAsync(CommandContext context, string root) =>
-        (await TreeExport.ReadAsync(context, root, context.Get(_acl))).ConvertAll(static pair => pair.Dumped);
+    private async Task<List<DumpedZnode>> ReadAsync(CommandContext context, string root, string side)
+    {
+        try
+        {
+            return (await TreeExport.ReadAsync(context, root, context.Get(_acl))).ConvertAll(static one => one.Dumped);
+        }
+        catch (CliException e) when (e.Code == ExitCode.Failed)
+        {
+            throw new CliException(
+                $"The {side} subtree, at {context.Link.Settings.ServerNames}, cannot be read. {e.Message}");
+        }
+    }
 
     private static void Show(CommandContext context, TreeDifference difference, string left, string right)
     {

@@ -24,9 +24,8 @@ internal static class FourLetterWords
         limit.CancelAfter(settings.WordTimeout);
         try
         {
-            using var client = new TcpClient();
-            await client.ConnectAsync(server.Host, server.Port, limit.Token);
-            await using Stream stream = await EncryptAsync(client.GetStream(), settings, server, limit.Token);
+            using Socket socket = await Dialling.ConnectAsync(server.Host, server.Port, limit.Token);
+            await using Stream stream = await EncryptAsync(new NetworkStream(socket), settings, server, limit.Token);
             await stream.WriteAsync(Encoding.ASCII.GetBytes(word), limit.Token);
             using var answer = new MemoryStream();
             await stream.CopyToAsync(answer, limit.Token);

@@ -6,12 +6,15 @@ namespace Orleans.Coord.Consensus;
 /// </summary>
 internal sealed class RaftCore
 {
+    private readonly Term? _rolledBackTo;
+
     /// <summary>Restores a member from its own storage.</summary>
     public RaftCore(RaftStart start, RaftOptions options)
     {
         Invariant.Check(start.Id != ReplicaId.None);
         Id = start.Id;
         Options = options;
+        _rolledBackTo = start.RolledBackTo;
         HeartbeatTicks = options.HeartbeatTicks;
         Snapshot = start.Snapshot;
         Tracker = new ProgressTracker(Id);
@@ -64,6 +67,9 @@ internal sealed class RaftCore
 
     /// <summary>Whether this member leads and has committed an entry of its own term.</summary>
     public bool HasCommittedInTerm => Leads && Log.TryGetTerm(Log.Commit, out Term term) && term == Term;
+
+    /// <summary>See <see cref="RaftNode.NeedsAllVotes"/>.</summary>
+    public bool NeedsAllVotes => _rolledBackTo is { } term && Log.LastTerm <= term;
 
     /// <summary>The configuration whose quorum decides.</summary>
     public QuorumConfig DecidingConfig =>

@@ -89,6 +89,13 @@ public sealed class RaftNode
     public bool HasCommittedInTerm => _core.HasCommittedInTerm;
 
     /// <summary>
+    /// Whether this member wins an election only with the votes of all voters. That is so after the stores were put
+    /// back to copies of different ages, until the log has an entry of a later term. A majority of such copies may lack
+    /// committed entries, but only the newest log of all gets every vote (Raft paper, section 5.4.1).
+    /// </summary>
+    internal bool NeedsAllVotes => _core.NeedsAllVotes;
+
+    /// <summary>
     /// The configuration in force at an entry, for a new snapshot. The entry must not be older than the newest
     /// snapshot.
     /// </summary>

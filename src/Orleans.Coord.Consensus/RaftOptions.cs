@@ -97,4 +97,10 @@ public sealed record RaftStart
 
     /// <summary>Reads the store's entries.</summary>
     public required EntryReader ReadEntries { get; init; }
+
+    /// <summary>
+    /// The term of the newest entry when an operator accepted this store as an old copy; null if that never happened.
+    /// See <see cref="RaftNode.NeedsAllVotes"/>.
+    /// </summary>
+    internal Term? RolledBackTo { get; init; }
 }

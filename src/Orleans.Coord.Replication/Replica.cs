@@ -38,6 +38,7 @@ public sealed class Replica
     private readonly Forwarding _forwarding;
     private readonly LeaderWatch _leader;
     private readonly CommitReports? _reports;
+    private readonly HungDisks _hungDisks;
 
     // The group.
     private readonly FeatureAgreement _features;
@@ -86,6 +87,7 @@ public sealed class Replica
         _pace = new GroupPace(options, raft, _tree, _clock, _status, Counters, _lag);
         _disks = new PeerDisks(options, raft, _tree, _clock, _status);
         _links = new PeerLinks(options, raft, _tree, _clock, tickets, transport);
+        _hungDisks = new HungDisks(options, raft, _clock, _links);
         _forwarding = new Forwarding(options, _tree, _status, _links);
         _features = new FeatureAgreement(options, raft, _tree, _links);
         _divergence = new DivergenceWatch(options, raft, _tree, _clock, _status, _links);
@@ -139,7 +141,7 @@ public sealed class Replica
             _gate);
         _inbox = new PeerInbox(
             options, raft, _raftWork, _clock, _status, Counters, buffers, transport, _disks, _pace, _lag, _links,
-            proposals, _membership, _expiry.Leases, _heartbeats, _divergence, _reports);
+            proposals, _membership, _expiry.Leases, _heartbeats, _divergence, _reports, _hungDisks);
         _snapshots = new SnapshotDuty(
             options, raft, _raftWork, _tree, _clock, _status, Counters, _lastResult, transport, _disks, _pace, _links,
             log, snapshots, _gate, _local);
@@ -250,6 +252,15 @@ public sealed class Replica
     public bool WantsTurn =>
         _snapshots.WantsTurn || _scheduler.WantsTurn || Machine.Watches.IsRemoving || _committed.WantsTurn;
 
+    /// <summary>Which members' disks finish no write.</summary>
+    internal HungDisks HungDisks => _hungDisks;
+
+    /// <summary>What this member remembers about the others' data; null if its host keeps no such record.</summary>
+    internal IPeerMemory? PeerMemory => _options.PeerMemory;
+
+    /// <inheritdoc cref="RaftNode.NeedsAllVotes"/>
+    internal bool NeedsAllVotes => Raft.NeedsAllVotes;
+
     /// <summary>Recovers a member from its storage.</summary>
     /// <param name="options">What the host decides.</param>
     /// <param name="log">The durable log, open and owned.</param>
@@ -279,6 +290,7 @@ public sealed class Replica
             LastIndex = log.LastIndex,
             NoConfigurationAfter = log.NoConfigurationAfter,
             ReadEntries = log.Read,
+            RolledBackTo = options.PeerMemory?.RolledBackTo,
         };
         var raft = new RaftNode(start, options.Raft, random);
         CoordStateMachine machine = latest is null
@@ -389,7 +401,11 @@ public sealed class Replica
     public void Reachable(bool isReachable) => _expiry.Reachable(isReachable);
 
     /// <summary>All appends with this token or a lower one are durable.</summary>
-    public void Persisted(long token) => Raft.Persisted(token);
+    public void Persisted(long token)
+    {
+        _hungDisks.Persisted(token);
+        Raft.Persisted(token);
+    }
 
     /// <summary>
     /// A snapshot is durable. If it is this member's own, the log before it may be deleted. If it is the leader's, it
@@ -545,6 +561,7 @@ public sealed class Replica
         _links.Lanes!.Tick(Now.MonotonicMs);
         _leader.ForgetWhatIsLost();
         _reports?.ReportIfDue(_options.Id, Raft, Now, _links);
+        _hungDisks.Tick(_membership);
         _lag.Update();
         _gate.OpenIfDue();
         _attaching.DropStuck();
@@ -560,6 +577,7 @@ public sealed class Replica
     {
         if (ready.Reset is { } reset)
         {
+            _hungDisks.Issued(reset.Token);
             _log.Reset(reset.Index, reset.Term, reset.Token);
         }
 
@@ -573,6 +591,7 @@ public sealed class Replica
             // The others get the entries before this member writes them, because their way to the disk is longer.
             _transport?.Flush();
             _snapshots.Logged(ready.Entries);
+            _hungDisks.Issued(ready.Token);
             _log.Append(ready.Entries, ready.HardState, ready.Token);
         }
 

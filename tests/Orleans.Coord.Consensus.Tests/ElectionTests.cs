@@ -21,6 +21,34 @@ public sealed class ElectionTests
     }
 
     [Fact]
+    public void AfterARollbackOnlyTheNewestCopyCanWinTheFirstElection()
+    {
+        Group group = Group.Led(3);
+        group.Isolate(1);
+        LogIndex newest = group.Propose(1).Index;
+        foreach (int id in (int[])[1, 2, 3])
+        {
+            group.Member(id).RolledBackTo = new Term(1);
+            group.Restart(id);
+        }
+
+        group.Tick(300);
+        Assert.DoesNotContain(group.Members, member => member.IsLeader);
+
+        group.Heal();
+        group.Tick(300);
+        Assert.Equal(RaftRole.Leader, group[1].Role);
+        Assert.True(group[2].Log.Commit > newest && group[2].Log.Matches(newest, new Term(1)));
+
+        // From now on a majority is enough, also after a restart with the same mark.
+        group.Isolate(1);
+        group.Restart(2);
+        group.Restart(3);
+        group.Tick(300);
+        Assert.True(group.Member(2).IsLeader || group.Member(3).IsLeader);
+    }
+
+    [Fact]
     public void PreVoteIsRefusedByThoseWhoHearALeader()
     {
         Group group = Group.Led(3);

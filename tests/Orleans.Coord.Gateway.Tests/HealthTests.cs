@@ -19,6 +19,13 @@ public sealed class HealthTests
     [InlineData("coord_member_linked_2=0 coord_member_voter_2=0", "member_down", 1, 200, 200)]
     [InlineData("coord_member_synced_2=0 coord_member_voter_2=1", "member_down", 2, 200, 200)]
     [InlineData("coord_member_linked_2=1 coord_member_synced_2=0", "member_behind", 1, 200, 200)]
+    [InlineData("coord_disk_hung=1", "disk_hung", 2, 200, 200)]
+    [InlineData(
+        "coord_member_linked_2=1 coord_member_synced_2=0 coord_member_disk_hung_2=1", "disk_hung", 2, 200, 200)]
+    [InlineData("coord_member_disk_hung_2=1 coord_member_voter_2=0", "disk_hung", 1, 200, 200)]
+    [InlineData("coord_old_copy=1 coord_member_linked_2=1 coord_member_old_copy_2=1", null, 0, 200, 200)]
+    [InlineData("coord_certificate_end_members_authority=1000", "certificate", 2, 200, 200)]
+    [InlineData("coord_certificate_end_other_authority=1000", "certificate", 1, 200, 200)]
     [InlineData("coord_member_diverged_2=1", "member_diverged", 2, 200, 200)]
     [InlineData("coord_certificate_end_clients=1000", "certificate", 2, 200, 200)]
     [InlineData("coord_backup_age_ms=3600000 coord_backup_interval_ms=60000", "backup_old", 1, 200, 200)]

@@ -262,6 +262,19 @@ internal sealed class ProgressTracker(ReplicaId self)
 
     public bool IsElectionWon(QuorumConfig config) => config.AgreedValue(_votes) == VoteGranted;
 
+    public bool HaveAllGranted(ReadOnlySpan<ReplicaId> voters)
+    {
+        foreach (ReplicaId voter in voters)
+        {
+            if (_votes[voter.Value] != VoteGranted)
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
     public bool IsElectionLost(QuorumConfig config) => config.AgreedValue(_votes) == 0;
 
     /// <summary>

@@ -39,6 +39,10 @@ internal sealed class Elections(
     /// </summary>
     private bool MayLead => core.Configurations.IsVoterAfter(core.Log.Commit, core.Id);
 
+    private bool HasWon => core.Tracker.IsElectionWon(core.DecidingConfig)
+        && (!core.NeedsAllVotes || (core.Tracker.HaveAllGranted(core.Configuration.Voters)
+            && core.Tracker.HaveAllGranted(core.Configuration.Outgoing)));
+
     /// <summary>
     /// The shortest time for an election. The candidate and then a voter must sync their disks within it. With slow
     /// disks and a fixed time, each election would cancel the one before, for ever. Pre-votes need no disk.
@@ -214,7 +218,7 @@ internal sealed class Elections(
 
         Invariant.Check(from != ReplicaId.None);
         core.Tracker.SetVote(from, granted);
-        if (core.Tracker.IsElectionWon(core.DecidingConfig))
+        if (HasWon)
         {
             if (asked == RaftRole.PreCandidate)
             {

@@ -16,6 +16,9 @@ internal sealed class Health(string? state, IReadOnlyDictionary<string, double> 
     /// <summary>A certificate's last days are a warning. Tools that renew certificates act before them.</summary>
     public const int CertificateDays = 14;
 
+    /// <summary>The use of an authority that is trusted beside others. Perhaps nobody depends on it any more.</summary>
+    public const string OtherAuthority = "other_authority";
+
     // Longer than an election or a slow sync takes.
     private const int StuckMs = 3000;
     private const int SlowMs = 100;
@@ -30,6 +33,10 @@ internal sealed class Health(string? state, IReadOnlyDictionary<string, double> 
     private const string StartTheOthers =
         "Start the members that are down, and check the network between them: a majority must reach each other.";
 
+    private const string MendOldCopies =
+        "Put the newest directory back, or replace that member. If all members were put back to disk snapshots, stop "
+        + "them, and run `coord recover --accept-rollback --data FOLDER` on each.";
+
     private static readonly Rule[] _rules =
     [
         new("serving", Readiness.Ends, static one => one.Serving()),
@@ -39,6 +46,7 @@ internal sealed class Health(string? state, IReadOnlyDictionary<string, double> 
         new("disk_low", Readiness.EndsForSpace, static one => one.DiskLow()),
         new("tree_full", Readiness.EndsForSpace, static one => one.TreeFull()),
         new("member_down", Readiness.Stays, static one => one.MembersDown()),
+        new("disk_hung", Readiness.Stays, static one => one.DisksHung()),
         new("member_behind", Readiness.Stays, static one => one.MembersBehind()),
         new("member_diverged", Readiness.Stays, static one => one.MembersDiverged()),
         new("certificate", Readiness.Stays, static one => one.Certificates()),
@@ -62,6 +70,18 @@ internal sealed class Health(string? state, IReadOnlyDictionary<string, double> 
 
     /// <summary>The names of all checks.</summary>
     public static IEnumerable<string> Checks => _rules.Select(static rule => rule.Name);
+
+    // Such a member links to nobody, so it cannot tell which of the others run.
+    private bool IsOldCopy => state is "looking" or "read-only" && Of("coord_old_copy") > 0;
+
+    /// <summary>What a value of the label <c>use</c> of a certificate's metric stands for.</summary>
+    public static string CertificateName(string use) => use switch
+    {
+        "clients_authority" => "the certificate of the authority for clients",
+        "members_authority" => "the certificate of the authority for members",
+        OtherAuthority => "the certificate of one of several trusted authorities",
+        _ => $"the certificate for {use}",
+    };
 
     /// <summary>What is wrong, the worst first; empty if all is well.</summary>
     public List<HealthProblem> Problems() =>
@@ -88,6 +108,9 @@ internal sealed class Health(string? state, IReadOnlyDictionary<string, double> 
     private Found[] Serving() => state switch
     {
         Silent => [Bad("not serving: the replica does not answer", "Restart the silo if that lasts.")],
+        _ when IsOldCopy => [Bad("not serving: another member refuses its data as an old copy", MendOldCopies)],
+        "looking" or "read-only" when Labels("coord_member_old_copy", 1).Any() =>
+            [Bad("no leader: this member refuses the data of others as old copies", MendOldCopies)],
         "looking" => [Bad("not serving: there is no leader, or this member has not caught up with it", StartTheOthers)],
         "read-only" => [Bad("read-only: this member has no leader", StartTheOthers)],
         _ => [],
@@ -119,16 +142,31 @@ internal sealed class Health(string? state, IReadOnlyDictionary<string, double> 
     private IEnumerable<Found> MembersDown() =>
         from id in Labels("coord_member_linked", 0).Concat(
             Labels("coord_member_synced", 0).Where(id => Of("coord_member_linked_" + id) is null))
-        let votes = Of("coord_member_voter_" + id) != 0
-        select new Found(
-            votes ? Severity.Bad : Severity.Warning,
-            $"member {id}, {(votes ? "a voter" : "which does not vote")}, "
-                + (Of("coord_member_linked_" + id) is null ? "does not follow the leader" : "cannot be reached"),
-            "Check whether it runs, and the network to it. Replace it if its machine is gone.");
+        where !IsOldCopy
+        select Of("coord_member_old_copy_" + id) > 0
+            ? AboutMember(id, "is refused, because its data are an old copy", MendOldCopies)
+            : AboutMember(
+                id, Of("coord_member_linked_" + id) is null ? "does not follow the leader" : "cannot be reached",
+                "Check whether it runs, and the network to it. Replace it if its machine is gone.");
+
+    // A voter that stores nothing is as good as down, although it answers.
+    private IEnumerable<Found> DisksHung() =>
+    [
+        .. If(Of("coord_disk_hung") > 0, Bad(
+            "the disk hangs: this member stores no write",
+            "Check the disk. Stop no other voter until it works, or until this member is replaced.")),
+        .. Labels("coord_member_disk_hung", 1).Select(id => AboutMember(
+            id, "stores no write, because its disk hangs",
+            "Check its disk. Stop no other voter until it works, or until that member is replaced.")),
+    ];
+
+    private Found AboutMember(string id, string what, string advice) => Of("coord_member_voter_" + id) != 0
+        ? Bad($"member {id}, a voter, {what}", advice)
+        : Warning($"member {id}, which does not vote, {what}", advice);
 
     private IEnumerable<Found> MembersBehind() =>
         from id in Labels("coord_member_synced", 0)
-        where Of("coord_member_linked_" + id) > 0
+        where Of("coord_member_linked_" + id) > 0 && Of("coord_member_disk_hung_" + id) is null or 0
         select Warning($"member {id} is behind the leader", "It catches up by itself, unless its disk is too slow.");
 
     private IEnumerable<Found> MembersDiverged() => Labels("coord_member_diverged", 1).Select(
@@ -138,9 +176,10 @@ internal sealed class Health(string? state, IReadOnlyDictionary<string, double> 
         from use in Labels("coord_certificate_end")
         let days = (Of("coord_certificate_end_" + use) - now.ToUnixTimeSeconds()) / 86_400
         where days < CertificateDays
-        select days <= 0
-            ? Bad($"the certificate for {use} has expired", "Replace its file.")
-            : Warning($"the certificate for {use} expires within {(int?)days + 1} days", "Replace its file.");
+        select new Found(
+            days <= 0 && use != OtherAuthority ? Severity.Bad : Severity.Warning,
+            $"{CertificateName(use)} {(days <= 0 ? "has expired" : $"expires within {(int?)days + 1} days")}",
+            use == OtherAuthority ? "Renew it, or remove it from its file if nobody uses it." : "Replace its file.");
 
     private Found[] DiskFilling() => If(
         Of("coord_disk_low") == 0

@@ -5,7 +5,9 @@ using Orleans.Coord.Migration.Export;
 
 namespace Orleans.Coord.Migration.Recovery;
 
-/// <summary><c>coord recover --force-new-group</c>: a new group from one survivor, once a majority is lost.</summary>
+/// <summary>
+/// <c>coord recover</c>: a new group from one survivor, once a majority is lost, or the same group from old copies.
+/// </summary>
 internal static class RecoverCommand
 {
     // Nothing was done, because the operator has not confirmed it.
@@ -16,11 +18,17 @@ internal static class RecoverCommand
         Description = "Start a new group with only the data of this member. Writes that only the others had are lost",
     };
 
+    private static readonly Option<bool> AcceptRollback = new("--accept-rollback")
+    {
+        Description = "All members were put back to disk snapshots: let them go on with the newest. Run it on each, "
+            + "while all are stopped. It changes --data, and includes the namespaces",
+    };
+
     private static readonly Option<string> Data = new("--data")
     {
         HelpName = "FOLDER",
         Description = "The data directory of the survivor, whose silo must be stopped. With --namespace, that of "
-            + "a silo with a surviving member, which may run. It does not change",
+            + "a silo with a surviving member, which may run. --force-new-group does not change it",
         Required = true,
     };
 
@@ -43,9 +51,9 @@ internal static class RecoverCommand
     /// <summary>The command.</summary>
     public static Command Create()
     {
-        var command = new Command("recover", "Start a new group from one survivor, after a majority is lost for good")
+        var command = new Command("recover", "Bring a group back after a majority is lost for good, or was rolled back")
         {
-            ForceNewGroup, Data, To, AcceptTailLoss, Yes, GlobalOptions.Auth,
+            ForceNewGroup, AcceptRollback, Data, To, AcceptTailLoss, Yes, GlobalOptions.Auth,
         };
         IntoNamespace.AddOptions(command);
         command.SetAction(parsed => Run(parsed));
@@ -68,11 +76,17 @@ internal static class RecoverCommand
 
     private static int Recover(ParseResult parsed)
     {
+        if (parsed.GetValue(AcceptRollback))
+        {
+            return RollBack(parsed);
+        }
+
         if (!parsed.GetValue(ForceNewGroup))
         {
             throw new StartupException(
                 "Add --force-new-group to confirm: the new group has only the data of this survivor. If you can bring "
-                + "back a majority of the voters with their data, start those instead, and nothing is lost.");
+                + "back a majority of the voters with their data, start those instead, and nothing is lost. If all "
+                + "members were put back to disk snapshots, use --accept-rollback.");
         }
 
         if ((IntoNamespace.NameOf(parsed) is null) == (parsed.GetValue(To) is null))
@@ -110,6 +124,29 @@ internal static class RecoverCommand
             CultureInfo.InvariantCulture,
             $"recovered: member {survivor.Id} of a new group at zxid 0x{survivor.Zxid:x} in {target}, verified. Start "
             + $"it with --data {target}, then add members under new ids."));
+        return 0;
+    }
+
+    private static int RollBack(ParseResult parsed)
+    {
+        if (parsed.GetValue(ForceNewGroup) || parsed.GetValue(To) is not null
+            || parsed.GetValue(NamespaceOption.Option) is not null)
+        {
+            throw new StartupException(
+                "--accept-rollback keeps the group and all its namespaces in --data. Leave out --force-new-group, --to "
+                + "and --namespace.");
+        }
+
+        var copy = RolledBackCopy.Read(parsed.GetValue(Data)!, parsed.GetValue(AcceptTailLoss));
+        Console.WriteLine(copy.Describe());
+        if (!parsed.GetValue(Yes))
+        {
+            Console.Error.WriteLine("coord: nothing was changed. Add --yes to do it.");
+            return NotConfirmed;
+        }
+
+        copy.Accept();
+        Console.WriteLine("accepted: do the same on each other member, and then start them all.");
         return 0;
     }
 

@@ -58,6 +58,9 @@ internal enum EnvelopeKind : byte
 
     /// <summary>The id that was asked about. It is in the sender's configuration.</summary>
     Vouch = 20,
+
+    /// <summary>The sender's disk finishes no write. It has no body. See <see cref="HungDisks"/>.</summary>
+    DiskHung = 21,
 }
 
 /// <summary>

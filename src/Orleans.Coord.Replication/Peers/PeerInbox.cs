@@ -10,7 +10,7 @@ internal sealed class PeerInbox(
     ReplicaOptions options, RaftNode raft, RaftWork raftWork, ReplicaTime clock, ReplicaStatus status,
     ReplicaCounters counters, WriteBuffers buffers, IPeerTransport? transport, PeerDisks disks, GroupPace pace, Lag lag,
     PeerLinks links, Proposals proposals, MembershipSteering membership, SessionLeases leases, Heartbeats heartbeats,
-    DivergenceWatch divergence, CommitReports? reports)
+    DivergenceWatch divergence, CommitReports? reports, HungDisks hungDisks)
 {
     private readonly Guests _guests = new(options, raft, clock, counters, transport, links);
 
@@ -91,6 +91,9 @@ internal sealed class PeerInbox(
                 break;
             case EnvelopeKind.Disk when isMember:
                 disks.Take(from, body.Span);
+                break;
+            case EnvelopeKind.DiskHung when isMember:
+                hungDisks.TakeReport(from);
                 break;
             case EnvelopeKind.Needed when from == status.Leader:
                 disks.TakeNeeded();

@@ -6,6 +6,9 @@ namespace Orleans.Coord.Replication;
 /// </summary>
 public interface IPeerMemory
 {
+    /// <inheritdoc cref="Consensus.RaftStart.RolledBackTo"/>
+    internal Term? RolledBackTo => null;
+
     /// <summary>A member has committed entries durably, up to this index.</summary>
     void Committed(ReplicaId member, long index);
 }

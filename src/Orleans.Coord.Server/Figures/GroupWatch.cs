@@ -18,6 +18,10 @@ internal sealed class GroupWatch(ILogger logger, SiloMeters meters)
     private const int LongestReminderMs = 300_000;
     private const int OldLevelMs = 60_000;
 
+    private const string AllVotesAdvice =
+        "After `coord recover --accept-rollback`, the first election needs every voter. Run that command on each, and "
+        + "start them all. If one is gone for good, stop the others and delete their files ROLLBACK-*";
+
     private readonly CommitMeter _commits = new(meters.Commit);
     private bool _hasLooked;
     private bool _hasServed;
@@ -203,6 +207,7 @@ internal sealed class GroupWatch(ILogger logger, SiloMeters meters)
         if (replica.IsMember)
         {
             (string linked, string notLinked, string advice) = Links(raft);
+            advice = replica.NeedsAllVotes ? AllVotesAdvice : advice;
             SiloLog.NoQuorum(
                 logger, raft.Id, (nowMs - _leaderlessSinceMs) / 1000, linked, notLinked,
                 string.Join(", ", raft.Configuration.Voters.ToArray()), advice);

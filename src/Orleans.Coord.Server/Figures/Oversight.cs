@@ -6,7 +6,7 @@ namespace Orleans.Coord.Server.Figures;
 /// Checks once a second for problems that cause no event of their own: a slow disk, a certificate that expires soon, a
 /// wrong clock, a process that did not run.
 /// </summary>
-internal sealed class Oversight : IAsyncDisposable
+internal sealed partial class Oversight : IAsyncDisposable
 {
     /// <summary>A sync that takes longer than this is logged.</summary>
     public static readonly TimeSpan SlowSync = TimeSpan.FromSeconds(1);
@@ -36,7 +36,7 @@ internal sealed class Oversight : IAsyncDisposable
     /// <param name="logger">Receives the problems.</param>
     /// <param name="meters">Measures the log's syncs.</param>
     /// <param name="path">Where the data are, for the operator.</param>
-    /// <param name="certificates">Reads the certificates that the silo shows from their files.</param>
+    /// <param name="certificates">See <see cref="CertificateEnds.Of"/>.</param>
     /// <param name="time">The clock.</param>
     public Oversight(
         ILogger logger, SiloMeters meters, string path, Func<IEnumerable<(string Use, DateTime End)>> certificates,
@@ -158,7 +158,11 @@ internal sealed class Oversight : IAsyncDisposable
         foreach ((string use, DateTime end) in _certificates())
         {
             TimeSpan left = end - now.UtcDateTime;
-            if (left <= TimeSpan.Zero)
+            if (use.EndsWith(CertificateEnds.AuthoritySuffix, StringComparison.Ordinal))
+            {
+                LookAtAuthority(use, end, left);
+            }
+            else if (left <= TimeSpan.Zero)
             {
                 SiloLog.CertificateEnded(_logger, use, end);
             }
@@ -168,4 +172,31 @@ internal sealed class Oversight : IAsyncDisposable
             }
         }
     }
+
+    private void LookAtAuthority(string use, DateTime end, TimeSpan left)
+    {
+        bool isNeeded = use != CertificateEnds.OtherAuthority;
+        string whom = isNeeded ? use[..^CertificateEnds.AuthoritySuffix.Length] : "some clients or members";
+        if (left <= TimeSpan.Zero && isNeeded)
+        {
+            AuthorityEnded(_logger, whom, end);
+        }
+        else if (left < _notice)
+        {
+            AuthorityEnds(_logger, whom, end);
+        }
+    }
+
+    [LoggerMessage(
+        1200, LogLevel.Warning,
+        "The certificate of an authority for {Whom} is only valid until {End:u}. After that, no certificate that it "
+        + "has signed can open a connection. Renew it in the files of Coord:PeerTls and Coord:ClientTls, or remove it "
+        + "if nobody uses it")]
+    private static partial void AuthorityEnds(ILogger logger, string whom, DateTime end);
+
+    [LoggerMessage(
+        1201, LogLevel.Error,
+        "The certificate of the authority for {Whom} expired on {End:u}. Open connections go on, but new ones fail. "
+        + "Restart no member before you have renewed it in the files of Coord:PeerTls and Coord:ClientTls")]
+    private static partial void AuthorityEnded(ILogger logger, string whom, DateTime end);
 }

@@ -62,6 +62,12 @@ internal static class ReplicaFigures
             new(
                 "coord_group_full", Gauge, "1 if no majority has room on its disks and in memory.",
                 Bit(replica.IsGroupFull)),
+            new(
+                "coord_disk_hung", Gauge, "1 if the disk has finished no write for 5 s, although one waits.",
+                Bit(replica.HungDisks.IsOwnHung)),
+            new(
+                "coord_old_copy", Gauge, "1 if another member has refused this one's data as an old copy.",
+                Bit(replica.PeerMemory is PeerMemory { RefusedBy.Count: > 0 })),
         ];
         AddMembers(figures, replica, watch);
         if (raft.Role == RaftRole.Leader && !replica.IsAlone)
@@ -220,6 +226,10 @@ internal static class ReplicaFigures
             }
 
             Add("coord_member_voter", "1 if another member votes, else 0.", Bit(group.Voters.Contains(id)));
+            Add("coord_member_disk_hung", "1 if another member's disk hangs.", Bit(replica.HungDisks.IsHung(id)));
+            Add(
+                "coord_member_old_copy", "1 if this member has refused another one's data as an old copy.",
+                Bit(replica.PeerMemory is PeerMemory memory && memory.IsOldCopy(id)));
             (long index, bool isSame) = replica.CompareWith(id) ?? (0, true);
             Add(
                 "coord_member_feature_level", "Highest feature level of another member, 0 if it is not known yet.",

@@ -1,6 +1,3 @@
-using System.Collections.Concurrent;
-using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Server.Admin;
 using Orleans.Coord.Wal;
@@ -14,9 +11,6 @@ namespace Orleans.Coord.Server.Figures;
 internal static class StorageFigures
 {
     private const double MsPerSecond = 1000;
-
-    // Anybody may ask for figures, and opening a certificate can take milliseconds.
-    private static readonly ConcurrentDictionary<string, (byte[] Hash, DateTime End)> _ends = [];
 
     /// <summary>All these figures.</summary>
     public static IEnumerable<Figure> Of(
@@ -68,23 +62,9 @@ internal static class StorageFigures
         return figures;
     }
 
-    /// <summary>The certificates that this silo shows, and when each one expires.</summary>
-    public static IEnumerable<(string Use, DateTime End)> Certificates(CoordSettings settings)
-    {
-        ClientTlsSettings clients = settings.ClientTls;
-        if (clients.Certificate.Length > 0)
-        {
-            if (EndOf(clients.Certificate, clients.Password) is { } end)
-            {
-                yield return ("clients", end);
-            }
-        }
-
-        if (EndOf(settings.PeerTls.CertificateFile, "") is { } peers)
-        {
-            yield return ("members", peers);
-        }
-    }
+    /// <inheritdoc cref="CertificateEnds.Of"/>
+    public static IEnumerable<(string Use, DateTime End)> Certificates(CoordSettings settings) =>
+        CertificateEnds.Of(settings);
 
     private static void AddDisk(List<Figure> figures, SiloSurroundings surroundings, CoordSettings settings)
     {
@@ -100,32 +80,6 @@ internal static class StorageFigures
         catch (DiskException)
         {
             // The figure is then missing, and the log says what is wrong with the disk.
-        }
-    }
-
-    private static DateTime? EndOf(string file, string password)
-    {
-        if (file.Length == 0)
-        {
-            return null;
-        }
-
-        try
-        {
-            byte[] hash = SHA256.HashData(File.ReadAllBytes(file));
-            if (!_ends.TryGetValue(file, out (byte[] Hash, DateTime End) known) || !hash.SequenceEqual(known.Hash))
-            {
-                using X509Certificate2 certificate = Path.GetExtension(file) is ".p12" or ".pfx"
-                    ? X509CertificateLoader.LoadPkcs12FromFile(file, password.Length == 0 ? null : password)
-                    : X509CertificateLoader.LoadCertificateFromFile(file);
-                _ends[file] = known = (hash, certificate.NotAfter.ToUniversalTime());
-            }
-
-            return known.End;
-        }
-        catch (Exception e) when (e is IOException or CryptographicException or UnauthorizedAccessException)
-        {
-            return null;
         }
     }
 }

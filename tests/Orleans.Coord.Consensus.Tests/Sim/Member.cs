@@ -32,6 +32,9 @@ internal sealed class Member(ReplicaId id, RaftOptions options, SafetyChecker ch
 
     public int ChunksReceived { get; private set; }
 
+    /// <summary>See <see cref="RaftStart.RolledBackTo"/>. It counts from the next start on.</summary>
+    public Term? RolledBackTo { get; set; }
+
     public void Start(ulong seed)
     {
         Machine.Load(Store.SnapshotBytes);
@@ -43,6 +46,7 @@ internal sealed class Member(ReplicaId id, RaftOptions options, SafetyChecker ch
             FirstIndex = Store.FirstIndex,
             LastIndex = Store.LastIndex,
             ReadEntries = Store.Read,
+            RolledBackTo = RolledBackTo,
         };
         _node = new RaftNode(start, options with { Faults = faults }, new SplitMix64(seed));
     }

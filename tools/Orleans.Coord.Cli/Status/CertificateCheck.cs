@@ -5,7 +5,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Orleans.Coord.Cli;
 
-/// <summary>Checks how long the certificates of the servers and of the caller are valid.</summary>
+/// <summary>Checks how long the certificates of the servers, their authorities and the caller are valid.</summary>
 internal static class CertificateCheck
 {
     private static readonly TimeSpan _near = TimeSpan.FromDays(Health.CertificateDays);
@@ -16,9 +16,13 @@ internal static class CertificateCheck
         var found = new List<Finding>();
         foreach (ServerAddress server in settings.Servers)
         {
-            if (await ReadAsync(settings, server, cancellation) is { } certificate)
+            if (await ReadAsync(settings, server, cancellation) is [var end, .. var ofIssuers])
             {
-                found.Add(Judge($"The certificate of {server}", certificate.NotAfter, DateTime.Now));
+                found.Add(Judge($"The certificate of {server}", end, DateTime.Now));
+                if (ofIssuers.DefaultIfEmpty(end).Min() is var first && first < end)
+                {
+                    found.Add(Judge($"The certificate of the authority of {server}", first, DateTime.Now));
+                }
             }
         }
 
@@ -41,26 +45,26 @@ internal static class CertificateCheck
             : new(Severity.Good, $"{name} is valid for {Units.Duration(left)}");
     }
 
-    // The certificate is read before it is validated, so this also sees an expired one.
-    private static async Task<X509Certificate2?> ReadAsync(
+    // The ends of a server's certificate and its issuers. They are read before the validation, so they may be past.
+    private static async Task<DateTime[]> ReadAsync(
         ConnectionSettings settings, ServerAddress server, CancellationToken cancellation)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         limit.CancelAfter(settings.Timeout);
-        X509Certificate2? seen = null;
+        DateTime[] seen = [];
         try
         {
-            using var client = new TcpClient();
-            await client.ConnectAsync(server.Host, server.Port, limit.Token);
-            await using var encrypted = new SslStream(client.GetStream());
+            using Socket socket = await Dialling.ConnectAsync(server.Host, server.Port, limit.Token);
+            await using var encrypted = new SslStream(new NetworkStream(socket));
             await encrypted.AuthenticateAsClientAsync(
                 new SslClientAuthenticationOptions
                 {
                     TargetHost = server.Host,
                     ClientCertificates = settings.Tls?.ClientCertificates,
-                    RemoteCertificateValidationCallback = (_, certificate, _, errors) =>
+                    CertificateChainPolicy = settings.Tls?.CertificateChainPolicy,
+                    RemoteCertificateValidationCallback = (_, _, chain, errors) =>
                     {
-                        seen = certificate is null ? null : new X509Certificate2(certificate);
+                        seen = [.. chain?.ChainElements.Select(static link => link.Certificate.NotAfter) ?? []];
                         return errors == SslPolicyErrors.None;
                     },
                 },

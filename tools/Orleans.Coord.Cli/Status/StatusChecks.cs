@@ -62,8 +62,11 @@ internal static class StatusChecks
         from name in server.Figures.Keys
         where name.StartsWith(CertificateKey, StringComparison.Ordinal)
         let end = DateTimeOffset.FromUnixTimeSeconds(server.Figure(name) ?? 0).LocalDateTime
+        let use = name[CertificateKey.Length..]
         select CertificateCheck.Judge(
-            $"The certificate that {server.Server} presents to {name[CertificateKey.Length..]}", end, DateTime.Now);
+            use is "clients" or "members" ? $"The certificate that {server.Server} presents to {use}"
+                : $"On {server.Server}, {Health.CertificateName(use)}",
+            end, DateTime.Now);
 
     private static IEnumerable<Finding> CheckLeaders(
         IReadOnlyList<ServerStatus> all, List<ServerStatus> serving)

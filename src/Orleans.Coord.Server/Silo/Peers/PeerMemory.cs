@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Tcp;
@@ -14,6 +15,8 @@ internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IThreadPoolWorkIt
     private readonly TimeSpan _saveEvery;
     private readonly ReplicaStorage _storage;
     private readonly PeerRegistry _registry;
+    private readonly Term? _rolledBackTo;
+    private readonly ConcurrentDictionary<ReplicaId, PeerJudgement> _judgements = [];
     private readonly Lock _savingAddresses = new();
 
     // Not a Timer, which throws if a late report changes it after it is disposed.
@@ -36,6 +39,7 @@ internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IThreadPoolWorkIt
         _saveEvery = TimeSpan.FromSeconds(storage.Disk is RecordDisk ? 10 : 1);
         _storage = storage;
         _registry = new PeerRegistry(storage.Path, storage.Disk);
+        _rolledBackTo = Rollback.Read(storage.Path, storage.Disk);
         _saver = TimeProvider.System.CreateTimer(
             _ => _writer.Post(this), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         _writer.Start();
@@ -45,6 +49,8 @@ internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IThreadPoolWorkIt
 
     /// <summary>Where the members listen, including this one. Empty without <see cref="KeepAddresses"/>.</summary>
     public IReadOnlyDictionary<ReplicaId, IPEndPoint> Addresses => _addresses;
+
+    Term? IPeerMemory.RolledBackTo => _rolledBackTo;
 
     /// <summary>Reads <see cref="Addresses"/> from the disk, and saves them from now on.</summary>
     /// <param name="source">See <see cref="LinkAddresses.Read"/>.</param>
@@ -77,7 +83,12 @@ internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IThreadPoolWorkIt
 
     public bool Knows(ReplicaId member) => _registry.Knows(member);
 
-    public PeerJudgement Judge(ReplicaId member, in PeerIdentity shown) => _registry.Judge(member, shown);
+    public PeerJudgement Judge(ReplicaId member, in PeerIdentity shown) =>
+        _judgements[member] = _registry.Judge(member, shown);
+
+    /// <summary>Whether a member was refused as an old copy when it last tried to link.</summary>
+    public bool IsOldCopy(ReplicaId member) =>
+        _judgements.GetValueOrDefault(member) is PeerJudgement.OldCopy or PeerJudgement.LostEntries;
 
     public void Dispose()
     {

@@ -19,14 +19,14 @@ public sealed class SiloConnectionsTests : IDisposable
 
     [Fact]
     public async Task A_silo_is_gone_when_its_port_refuses_connections() =>
-        Assert.True(await SiloConnections.IsGoneAsync(Silo, _long));
+        Assert.True(await SiloPort.IsGoneAsync(Silo, _long));
 
     [Fact]
     public async Task A_silo_that_keeps_the_connection_is_not_gone()
     {
         using Socket listener = Bind(Silo);
         listener.Listen();
-        Assert.False(await SiloConnections.IsGoneAsync(Silo, TimeSpan.FromMilliseconds(200)));
+        Assert.False(await SiloPort.IsGoneAsync(Silo, TimeSpan.FromMilliseconds(200)));
     }
 
     [Fact]
@@ -34,13 +34,34 @@ public sealed class SiloConnectionsTests : IDisposable
     {
         using Socket listener = Bind(Silo);
         listener.Listen();
-        Task<bool> asked = SiloConnections.IsGoneAsync(Silo, _long);
+        Task<bool> asked = SiloPort.IsGoneAsync(Silo, _long);
         using (await listener.AcceptAsync())
         {
             listener.Close();
         }
 
         Assert.True(await asked);
+    }
+
+    [Fact]
+    public async Task A_frozen_silo_does_not_react_although_its_kernel_accepts()
+    {
+        using Socket listener = Bind(Silo);
+        listener.Listen();
+        Assert.False(await SiloPort.ReactsAsync(Silo));
+    }
+
+    [Theory]
+    [InlineData("10.0.0.1:11112", 2)]
+    [InlineData("10.0.0.1:40000", 1, 2)]
+    [InlineData("[::ffff:10.0.0.2]:40000", 3)]
+    [InlineData("10.9.9.9:40000", 1, 2, 3)]
+    public void A_connection_belongs_to_the_silos_that_its_address_allows(string remote, params int[] expected)
+    {
+        string[] endpoints = ["10.0.0.1:11111", "10.0.0.1:11112", "10.0.0.2:11111"];
+        SiloAddress[] silos = [.. endpoints.Select(static (one, i) => SiloAddress.New(IPEndPoint.Parse(one), i + 1))];
+        Assert.Equal(
+            expected, SiloConnections.PeersAt(IPEndPoint.Parse(remote), silos).Select(static silo => silo.Generation));
     }
 
     private static Socket Bind(IPEndPoint address)

@@ -16,7 +16,7 @@ public sealed class GrainPeerTransport(ReplicaId self, ILoggerFactory loggers) :
 {
     private const int MaxBlamed = 256;
 
-    private readonly ILogger _logger = loggers.CreateLogger("Orleans.Coord.Links");
+    private readonly ILogger _logger = loggers.CreateLogger(LinkLog.Category);
     private readonly PeerLink?[] _links = new PeerLink?[byte.MaxValue + 1];
     private readonly List<PeerLink> _used = [];
     private readonly Dictionary<(ReplicaId Peer, string Reason), bool> _blamed = [];
@@ -48,7 +48,7 @@ public sealed class GrainPeerTransport(ReplicaId self, ILoggerFactory loggers) :
         var grains = silo.GetRequiredService<IGrainFactory>();
         var silos = silo.GetRequiredService<ReplicaSilos>();
         _connections = silo.GetRequiredService<SiloConnections>();
-        _connections.Closed += ConnectionClosed;
+        _connections.Gone += SiloEnded;
         _connect = peer => new PeerLink(
             (self, data, Founders), peer, grains, silos, KeyOf ?? silos.KeyOf, observer, Dropped, _logger);
     }
@@ -117,18 +117,18 @@ public sealed class GrainPeerTransport(ReplicaId self, ILoggerFactory loggers) :
     /// <summary>Drops what is queued and sends nothing more. Called only after the replica's last turn.</summary>
     public void Stop()
     {
-        _connections?.Closed -= ConnectionClosed;
+        _connections?.Gone -= SiloEnded;
         foreach (PeerLink link in _used)
         {
             link.Stop();
         }
     }
 
-    private void ConnectionClosed()
+    private void SiloEnded(IPEndPoint silo)
     {
         foreach (PeerLink? link in _links)
         {
-            _ = link?.CheckSiloAsync();
+            link?.SiloEnded(silo);
         }
     }
 }

@@ -35,7 +35,6 @@ internal sealed class PeerLink(
     private bool _stopped;
     private bool _broken;
     private string? _refusal;
-    private int _isChecking;
     private TaskCompletionSource _gone = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Queues an envelope during the turn. Drops it if the queue is full.</summary>
@@ -94,24 +93,14 @@ internal sealed class PeerLink(
         }
     }
 
-    /// <summary>
-    /// Looks whether the peer's silo is gone. If so, a call that waits for its answer would wait for long. Never fails.
-    /// </summary>
-    public async Task CheckSiloAsync()
+    /// <summary>A silo has ended. If it is the peer's, a call that waits for its answer would wait for long.</summary>
+    public void SiloEnded(IPEndPoint silo)
     {
-        // A check under way also notices a silo that ends meanwhile.
-        if (Interlocked.Exchange(ref _isChecking, 1) == 1)
-        {
-            return;
-        }
-
-        if (EndpointOfPeer() is { } silo && await SiloConnections.IsGoneAsync(silo, TimeSpan.FromSeconds(1)))
+        if (silo.Equals(EndpointOfPeer()))
         {
             Interlocked.Exchange(ref _gone, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
             Down(SiloGone());
         }
-
-        Volatile.Write(ref _isChecking, 0);
     }
 
     void IThreadPoolWorkItem.Execute() => _ = SendQueuedAsync();

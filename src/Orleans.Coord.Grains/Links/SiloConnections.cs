@@ -1,72 +1,180 @@
+using System.Collections.Concurrent;
 using System.Net;
-using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 
 namespace Orleans.Coord.Grains.Links;
 
 /// <summary>
-/// Shows that another silo's process has ended: its connections close, and its port refuses new ones. Orleans itself
-/// fails the calls to a silo only seconds later, when it has declared the silo dead.
+/// Supervises Orleans' connections between silos.
+/// <para>
+/// Orleans keeps a connection until the kernel gives it up, which takes a quarter of an hour if a firewall has
+/// forgotten it, or if only the other side has seen its reset. Meanwhile Orleans sends each message over the next of
+/// its connections to that silo, the dead one included. So enough of its probes pass to keep both silos in the cluster,
+/// while many calls are lost. This class closes such a connection, and Orleans opens another one.
+/// </para>
+/// <para>
+/// It also shows that another silo's process has ended. Orleans fails the calls to that silo only seconds later, when
+/// it has declared it dead.
+/// </para>
 /// </summary>
 internal sealed class SiloConnections
 {
-    private const int MaxAttempts = 5;
+    // Each ping's answer may take another connection, so one ping says little about this one.
+    private const int Pings = 10;
 
-    /// <summary>A connection with another silo has closed. Raised on any thread.</summary>
-    public event Action? Closed;
+    // Longer than the period of our probes of the membership, which then spare the pings.
+    private static readonly TimeSpan _quiet = TimeSpan.FromSeconds(2.5);
+    private static readonly TimeSpan _step = TimeSpan.FromSeconds(0.5);
+    private static readonly TimeSpan _pingEvery = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Watches all connections with other silos, whoever opened them.</summary>
+    // A silo that has just woken needs a moment for what waits on its connections.
+    private static readonly TimeSpan _grace = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _staysOpen = TimeSpan.FromSeconds(1);
+
+    private readonly ConcurrentDictionary<IPEndPoint, bool> _checking = new();
+
+    /// <summary>Nothing listens at a silo's address any more. Raised on any thread.</summary>
+    public event Action<IPEndPoint>? Gone;
+
+    /// <summary>Supervises all connections with other silos, whoever opened them.</summary>
     public void Watch(SiloConnectionOptions options)
     {
         options.ConfigureSiloInboundConnection(Watch);
         options.ConfigureSiloOutboundConnection(Watch);
     }
 
-    /// <summary>Whether nothing listens at a silo's address any more.</summary>
-    /// <param name="silo">The address.</param>
-    /// <param name="patience">The silo counts as alive if it keeps the connection open for this time.</param>
-    public static async Task<bool> IsGoneAsync(IPEndPoint silo, TimeSpan patience)
+    /// <summary>
+    /// The silos that may be at the other end of a connection. A silo dials from any port, and perhaps from another
+    /// address than the one that it publishes.
+    /// </summary>
+    internal static SiloAddress[] PeersAt(EndPoint? remote, SiloAddress[] others)
     {
-        // The port of a process that is ending may still accept a connection, which then breaks. A live silo keeps it
-        // open for longer.
-        for (int attempt = 0; attempt < MaxAttempts; attempt++)
+        if (remote is not IPEndPoint { Address: var address, Port: int port })
         {
-            // Windows tries a refused connection again for about two seconds, before it reports the refusal.
-            using var timeout = new CancellationTokenSource(patience + TimeSpan.FromSeconds(4));
-            try
+            return [];
+        }
+
+        address = address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
+        SiloAddress[] onMachine = Array.FindAll(others, silo => silo.Endpoint.Address.Equals(address));
+        SiloAddress[] atPort = Array.FindAll(onMachine, silo => silo.Endpoint.Port == port);
+        return atPort.Length > 0 ? atPort : onMachine.Length > 0 ? onMachine : others;
+    }
+
+    private static SiloAddress[] PeersOf(ConnectionContext connection, IServiceProvider services)
+    {
+        SiloAddress self = services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
+        return PeersAt(
+            connection.RemoteEndPoint,
+            [
+                .. services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot.Members.Values
+                    .Where(silo => silo.Status != SiloStatus.Dead && !silo.SiloAddress.Endpoint.Equals(self.Endpoint))
+                    .Select(static silo => silo.SiloAddress),
+            ]);
+    }
+
+    // Counts steps and not time, because no bytes arrive while this process itself is frozen.
+    private static async Task SuperviseAsync(
+        ConnectionContext connection, HeardTransport transport, IServiceProvider services, CancellationToken ended)
+    {
+        (long heard, TimeSpan silence) = (0, default);
+        while (true)
+        {
+            await Task.Delay(_step, ended);
+            long reads = transport.Reads;
+            (heard, silence) = (reads, reads == heard ? silence + _step : default);
+            // Orleans does not use a connection before the other side has introduced itself.
+            if (heard == 0 || silence < _quiet)
             {
-                using var socket = new Socket(silo.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-                await socket.ConnectAsync(silo, timeout.Token);
-                timeout.CancelAfter(patience);
-                await socket.ReceiveAsync(new byte[1], timeout.Token);
+                continue;
             }
-            catch (OperationCanceledException)
+
+            SiloAddress[] peers = PeersOf(connection, services);
+            if (await IsDeadAsync(peers, () => transport.Reads == reads, services, ended))
+            {
+                LinkLog.Silent(
+                    services.GetRequiredService<ILoggerFactory>().CreateLogger(LinkLog.Category),
+                    connection.RemoteEndPoint);
+                connection.Abort();
+                return;
+            }
+        }
+    }
+
+    // Closing a connection loses the calls on it. So one to a frozen or unreachable silo stays: it may yet deliver.
+    private static async Task<bool> IsDeadAsync(
+        SiloAddress[] peers, Func<bool> isSilent, IServiceProvider services, CancellationToken ended)
+    {
+        // This grain is always local, and every Orleans silo answers it, whatever else it runs.
+        var management = services.GetRequiredService<IGrainFactory>().GetGrain<IManagementGrain>(0);
+        List<Task> pings = [];
+        for (int round = 0; round < Pings && isSilent(); round++)
+        {
+            pings.AddRange(peers.Select(silo => management.GetRuntimeStatistics([silo])));
+            await Task.Delay(_pingEvery, CancellationToken.None);
+        }
+
+        pings.ForEach(static ping => ping.Ignore());
+        // If this silo could send no ping, the silence proves nothing.
+        if (!isSilent() || pings.TrueForAll(static ping => ping.IsFaulted))
+        {
+            return false;
+        }
+
+        while ((await Task.WhenAll(peers.Select(static silo => SiloPort.ReactsAsync(silo.Endpoint)))).Contains(false))
+        {
+            await Task.Delay(_step, ended);
+            // A silo that is declared dead meanwhile will never react.
+            ClusterMembershipSnapshot now = services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot;
+            peers = Array.FindAll(peers, silo => now.GetSiloStatus(silo) != SiloStatus.Dead);
+            if (!isSilent() || peers.Length == 0)
             {
                 return false;
             }
-            catch (SocketException exception) when (exception.SocketErrorCode == SocketError.ConnectionRefused)
-            {
-                return true;
-            }
-            catch (SocketException)
-            {
-                // It broke, or this process has no descriptor left.
-            }
         }
 
-        return false;
+        await Task.Delay(_grace, ended);
+        return isSilent();
     }
 
     private void Watch(IConnectionBuilder builder) => builder.Use(next => async connection =>
     {
+        using var ended = new CancellationTokenSource();
+        var transport = new HeardTransport(connection.Transport);
+        connection.Transport = transport;
+        // It fails only when the connection or the silo has ended.
+        SuperviseAsync(connection, transport, builder.ApplicationServices, ended.Token).Ignore();
         try
         {
             await next(connection);
         }
         finally
         {
-            Closed?.Invoke();
+            await ended.CancelAsync();
+            // A check's own connection says nothing. If its end began more checks, the silos would never stop.
+            if (transport.Reads > 0 && Gone is not null)
+            {
+                CheckAsync(connection, builder.ApplicationServices).Ignore();
+            }
         }
     });
+
+    private async Task CheckAsync(ConnectionContext closed, IServiceProvider services) =>
+        await Task.WhenAll(PeersOf(closed, services).Select(silo => CheckAsync(silo.Endpoint)));
+
+    private async Task CheckAsync(IPEndPoint silo)
+    {
+        // A check under way also notices a silo that ends meanwhile.
+        if (_checking.TryAdd(silo, true))
+        {
+            bool isGone = await SiloPort.IsGoneAsync(silo, _staysOpen);
+            _checking.TryRemove(silo, out _);
+            if (isGone)
+            {
+                Gone?.Invoke(silo);
+            }
+        }
+    }
 }

@@ -18,8 +18,3 @@ internal interface IConnectionCarrier
     /// <param name="stopping">Cancelled when the gateway stops.</param>
     Task CarryAsync(ClientWire wire, IPEndPoint client, Action spoke, CancellationToken stopping);
 }
-
-/// <summary>The client of a connection that another silo has accepted.</summary>
-/// <param name="Address">Where it has connected from.</param>
-/// <param name="Identities">What its connection to that silo proves.</param>
-internal sealed record CarriedClient(IPEndPoint Address, IReadOnlyList<(string Scheme, string Id)> Identities);

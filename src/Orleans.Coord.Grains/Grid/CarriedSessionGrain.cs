@@ -1,5 +1,7 @@
+using System.Buffers;
+using System.Diagnostics.CodeAnalysis;
+using System.IO.Pipelines;
 using System.Net;
-using System.Net.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
 using Orleans.Coord.Grains.Placement;
@@ -38,13 +40,14 @@ internal interface ICarriedSessionGrain : IGrainWithIntegerKey
 }
 
 /// <summary>
-/// Holds a socket to the member's gateway. So a carried client meets the same limits, and gets the same answers, as one
+/// Holds two pipes to the member's gateway. So a carried client meets the same limits, and gets the same answers, as one
 /// that connects there itself.
 /// </summary>
 [Reentrant]
 [PinnedPlacement]
 [GrainDirectory(EchoDirectory.Name)]
 [CollectionAgeLimit(Minutes = 2)]
+[SuppressMessage("Usage", "CA2213", Justification = "The token source has no timer, and its callbacks run later.")]
 internal sealed class CarriedSessionGrain(IGrainContext context)
     : IGrainBase, ICarriedSessionGrain, IIncomingGrainCallFilter, IDisposable
 {
@@ -53,66 +56,64 @@ internal sealed class CarriedSessionGrain(IGrainContext context)
     // Well below Orleans' time limit for a call.
     private static readonly TimeSpan _longestWait = TimeSpan.FromSeconds(10);
 
-    private Socket? _socket;
+    private static readonly PipeOptions _options = new(
+        pauseWriterThreshold: MaxBatchBytes, resumeWriterThreshold: MaxBatchBytes / 2,
+        useSynchronizationContext: false);
+
+    private readonly Pipe _requests = new(_options);
+    private readonly Pipe _replies = new(_options);
+    private readonly CancellationTokenSource _broken = new();
+    private bool _isOpen;
+    private bool _takesRequests;
 
     public IGrainContext GrainContext { get; } = context;
 
     // Only silos may name a client's identities.
     public Task Invoke(IIncomingGrainCallContext context) => GridKeys.OnlyFromSilos(context);
 
-    public async Task<bool> OpenAsync(long space, string client, string[] identities)
+    public Task<bool> OpenAsync(long space, string client, string[] identities)
     {
-        if (_socket is null && GrainContext.ActivationServices.GetService<IGridSilo>() is { } silo)
+        if (!_isOpen && GrainContext.ActivationServices.GetService<IGridSilo>() is { } silo)
         {
-            (string, string)[] proven = [.. identities.Chunk(2).Select(static pair => (pair[0], pair[1]))];
-            _socket = await Task.Run(() => silo.ConnectAsync(space, IPEndPoint.Parse(client), proven));
+            var carried = new CarriedClient(
+                IPEndPoint.Parse(client), [.. identities.Chunk(2).Select(static pair => (pair[0], pair[1]))],
+                _requests.Reader.AsStream(), _replies.Writer.AsStream(), _broken.Token);
+            OffGrain.Run(() => _takesRequests = _isOpen = silo.TryServe(space, carried));
         }
 
-        return _socket is not null;
+        return Task.FromResult(_isOpen);
     }
 
-    public async Task SendAsync(byte[] bytes)
+    // If the member has closed, the caller learns that from ReceiveAsync, after the last replies.
+    public Task SendAsync(byte[] bytes)
     {
-        try
+        if (!_takesRequests)
         {
-            if (bytes.Length == 0)
-            {
-                _socket?.Shutdown(SocketShutdown.Send);
-            }
-            else if (_socket is not null)
-            {
-                await _socket.SendAsync(bytes.AsMemory());
-            }
+            return Task.CompletedTask;
         }
-        catch (Exception e) when (e is SocketException or ObjectDisposedException)
-        {
-            // The member has closed. The caller learns that from ReceiveAsync, after the last replies.
-        }
+
+        _takesRequests = bytes.Length > 0;
+        return _takesRequests ? _requests.Writer.WriteAsync(bytes).AsTask() : _requests.Writer.CompleteAsync().AsTask();
     }
 
     public async Task<byte[]?> ReceiveAsync()
     {
-        if (_socket is null)
+        if (!_isOpen)
         {
             return null;
         }
 
-        using var patience = new CancellationTokenSource(_longestWait);
+        using var limit = new CancellationTokenSource(_longestWait);
         try
         {
-            // Waits without a buffer, because most connections are idle.
-            await _socket.ReceiveAsync(Memory<byte>.Empty, patience.Token);
-            byte[] bytes = new byte[Math.Clamp(_socket.Available, 1, MaxBatchBytes)];
-            int count = await _socket.ReceiveAsync(bytes.AsMemory(), patience.Token);
-            return count == 0 ? null : count == bytes.Length ? bytes : bytes[..count];
+            ReadResult read = await _replies.Reader.ReadAsync(limit.Token).AsTask();
+            byte[] bytes = read.Buffer.ToArray();
+            _replies.Reader.AdvanceTo(read.Buffer.End);
+            return bytes.Length == 0 && read.IsCompleted ? null : bytes;
         }
         catch (OperationCanceledException)
         {
             return [];
-        }
-        catch (Exception e) when (e is SocketException or ObjectDisposedException)
-        {
-            return null;
         }
     }
 
@@ -123,5 +124,6 @@ internal sealed class CarriedSessionGrain(IGrainContext context)
         return Task.CompletedTask;
     }
 
-    public void Dispose() => _socket?.Dispose();
+    // The gateway then ends both pipes, and with them the calls that wait.
+    public void Dispose() => _ = _broken.CancelAsync();
 }

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Net;
-using System.Net.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Gateway;
@@ -100,11 +99,13 @@ internal sealed class GridSilo(
     public async Task<ICarriedSessionGrain?> CarryAsync(string name, IPEndPoint client) =>
         _named.TryGetValue(name, out LocalSpace? space) ? await space.Carrier.OpenAsync(client, []) : null;
 
-    public async Task<Socket?> ConnectAsync(
-        long space, IPEndPoint client, IReadOnlyList<(string Scheme, string Id)> identities) =>
-        _spaces.GetValueOrDefault(space)?.Gateway is { } gateway
-            ? await gateway.ConnectAsync(new CarriedClient(client, identities))
-            : null;
+    public bool TryServe(long space, CarriedClient client)
+    {
+        GatewayServer? gateway = _spaces.GetValueOrDefault(space)?.Gateway;
+        _ = gateway?.ServeAsync(
+            new StreamWire(client.Requests, client.Replies, client.Identities, client.Broken), client.Address);
+        return gateway is not null;
+    }
 
     /// <summary>Follows the catalog until it is stopped, and then ends the members.</summary>
     public async Task RunAsync(CancellationToken stop)

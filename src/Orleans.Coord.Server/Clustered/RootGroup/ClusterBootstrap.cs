@@ -47,7 +47,7 @@ internal sealed partial class ClusterBootstrap
     public CoordSettings Settings { get; }
 
     /// <summary>Orleans' providers in the tree. They use this silo's own replica as long as it serves.</summary>
-    public RootGroupClustering Clustering => new(
+    public RootGroupClustering Clustering => field ??= new(
         Ports,
         [_own with { Host = PeerSecurity.IsLoopback(_own.Host) ? _own.Host : "127.0.0.1" }, .. Others],
         prefersFirst: true);

@@ -28,6 +28,7 @@ public sealed class CoordDataSource : IAsyncDisposable, IDisposable
         ArgumentNullException.ThrowIfNull(options);
         options.Validate();
         _options = options.Clone();
+        _options.Pin = new();
     }
 
     private CoordDataSource(CoordDataSource whole, Func<CoordClient, CoordClient> view) =>

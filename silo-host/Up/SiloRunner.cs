@@ -65,9 +65,15 @@ internal static class SiloRunner
         }
 
         LogAdminAddress(settings, log);
-        // Not later, because the database that Orleans waits for may itself wait for this service.
-        manager.Ready(silo.Root.IsMemberAsync);
         Task<Exception?> end = WaitAsync(silo, cancelled);
+        // A rolling restart goes on after this report, so it waits for the namespaces as the readiness probe does. Not
+        // with a database: Orleans waits for that, and it may itself wait for this service.
+        if (ServiceManager.IsService && silo.Description.OrleansNeedsTree && silo.Root.Replica.Grid is { } grid)
+        {
+            await Task.WhenAny(grid.AwaitStartedAsync(cancelled), end);
+        }
+
+        manager.Ready(silo.Root.IsMemberAsync);
         if (!silo.Started.IsCompleted)
         {
             SiloLog.NotJoined(log);

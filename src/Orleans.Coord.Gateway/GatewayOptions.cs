@@ -21,6 +21,9 @@ public sealed partial record GatewayOptions
     /// <summary>TLS for clients; null for none.</summary>
     public ClientTlsOptions? Tls { get; init; }
 
+    /// <summary>Lets the holders of this key log in by TLS, on every port for clients; null for none.</summary>
+    internal EnsembleCertificate? Key { get; init; }
+
     /// <summary>Where the admin server listens; null for none.</summary>
     public IPEndPoint? AdminEndPoint { get; init; }
 

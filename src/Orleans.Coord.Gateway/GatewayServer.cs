@@ -68,7 +68,7 @@ public sealed partial class GatewayServer : IAsyncDisposable
             _logger,
             connections,
             new FourLetterAnswers(reports),
-            options.Tls is null ? null : new TlsAcceptor(options.Tls, why => GatewayLog.OldCertificates(_logger, why)),
+            TlsAcceptor.Of(options, why => GatewayLog.OldCertificates(_logger, why)),
             budgets,
             new TokenBucket(options.MaxConnectsPerSecond, static () => Environment.TickCount64));
         Reports = reports;

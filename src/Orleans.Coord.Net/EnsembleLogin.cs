@@ -1,19 +1,53 @@
+using System.Net.Security;
 using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 
 namespace Orleans.Coord;
 
 /// <summary>
-/// How the holder of an ensemble's key logs in at the port for clients: as a super user who may also change the
-/// members. The token follows from the key, but does not reveal it. So somebody who reads it off the wire cannot pose
-/// as a member.
+/// How the holder of an ensemble's key logs in at a port for clients, as a super user who may also change the members:
+/// by mutual TLS with the <see cref="EnsembleCertificate"/>. Nothing on the wire can be used again.
 /// </summary>
 internal static class EnsembleLogin
 {
-    /// <summary>The scheme of the <c>auth</c> request.</summary>
+    /// <summary>The scheme of a key holder's identity, and of the <c>auth</c> request with the token.</summary>
     public const string Scheme = "ensemble";
 
-    /// <summary>The credentials of the <c>auth</c> request.</summary>
+    /// <summary>The server name with which a handshake asks for this login.</summary>
+    public const string ServerName = "session." + EnsembleCertificate.HostName;
+
+    /// <summary>What the handshake proves.</summary>
+    public static IReadOnlyList<(string Scheme, string Id)> Identities { get; } = [("super", ""), (Scheme, "key")];
+
+    /// <summary>What the command line of 0.2.0 sends instead, in an <c>auth</c> request. It never changes.</summary>
     /// <param name="secret">The ensemble's key.</param>
     public static string TokenOf(ReadOnlySpan<byte> secret) =>
         Convert.ToBase64String(HMACSHA256.HashData(secret, "orleans-coord client login"u8));
+
+    /// <summary>The client's side of the handshake.</summary>
+    public static SslClientAuthenticationOptions AsClient(EnsembleCertificate key) => new()
+    {
+        TargetHost = ServerName,
+        CertificateChainPolicy = NewOfflinePolicy(),
+        LocalCertificateSelectionCallback = (_, _, _, _, _) => key.Certificate,
+        RemoteCertificateValidationCallback = (_, shown, _, _) => key.Matches(shown),
+    };
+
+    /// <summary>The server's side.</summary>
+    public static SslServerAuthenticationOptions AsServer(EnsembleCertificate key) => new()
+    {
+        ServerCertificate = key.Certificate,
+        ClientCertificateRequired = true,
+        AllowTlsResume = false,
+        CertificateChainPolicy = NewOfflinePolicy(),
+        RemoteCertificateValidationCallback = (_, shown, _, _) => key.Matches(shown),
+    };
+
+    // The chain decides nothing, but .NET builds it. A stranger's certificate must not make it download anything.
+    private static X509ChainPolicy NewOfflinePolicy() => new()
+    {
+        TrustMode = X509ChainTrustMode.CustomRootTrust,
+        RevocationMode = X509RevocationMode.NoCheck,
+        DisableCertificateDownloads = true,
+    };
 }

@@ -189,6 +189,9 @@ public sealed record ReplicaOptions
     /// <summary>Whether to send large envelopes in pieces. Off in tests that simulate an older version.</summary>
     internal bool SendPieces { get; init; } = true;
 
+    /// <summary>Whether this is a root group, whose members' silos may carry namespaces.</summary>
+    internal bool HasGrid { get; init; }
+
     /// <summary>Bugs to plant; for tests only.</summary>
     internal ReplicaFaults Faults { get; init; }
 

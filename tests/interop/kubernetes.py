@@ -58,11 +58,24 @@ def test_rendered():
             assert "began with host=orleans and voters=1" in said, said
         upgrade = ("upgrade", "coord", CHART, "--set", "voters=1", "--set")
         assert "would delete silos" in server.helm(*upgrade, "replicas=2", code=1)
+        server.kubectl("create", "serviceaccount", "default")
+        server.kubectl("label", "namespace", "coord", "pod-security.kubernetes.io/enforce-")
+        server.kubectl("run", "coord-3", "--image=coord")
+        set_ready(server, "coord-3", "True")
+        assert "coord-3, which is still a member" in server.helm(*upgrade, "replicas=2,confirmScaleDown=true", code=1)
+        set_ready(server, "coord-3", "False")
+        server.kubectl("patch", "statefulset", "coord", "--subresource=status", "--type=merge",
+                       '--patch={"status": {"replicas": 3, "readyReplicas": 2}}')
         server.helm(*upgrade, "replicas=2,confirmScaleDown=true")
         server.kubectl("patch", "statefulset", "coord", "--subresource=status", "--type=merge",
                        '--patch={"status": {"replicas": 2, "readyReplicas": 1}}')
         assert "Only 1 of 2 silos are ready" in server.helm(*upgrade, "replicas=2", code=1)
         server.helm(*upgrade, "replicas=2,updateStrategy=OnDelete")
+
+
+def set_ready(server, pod, status):
+    server.kubectl("patch", "pod", pod, "--subresource=status", "--type=merge",
+                   f'--patch={{"status": {{"conditions": [{{"type": "Ready", "status": "{status}"}}]}}}}')
 
 
 def render(values, template):

@@ -312,7 +312,7 @@ def test_full_and_deleted(cluster):
     cluster.wait(lambda: b'coord_namespace_full{name="full"} 1' in urlopen(metrics).read(), "the metrics show it")
     cluster.coord("namespace", "delete", "full", "--yes")
     cluster.wait(lambda: not any(cluster.folders(silo, "full") for silo in cluster.living), "its data are deleted")
-    cluster.coord("namespace", "create", "full", "--port", cluster.ports["full"])
+    cluster.coord("namespace", "create", "full", "--port", cluster.ports["full"], "--yes")
     assert cluster.coord("ls", "/", "--namespace", "full").split() == ["zookeeper"]
     cluster.coord("namespace", "delete", "full", "--yes")
 

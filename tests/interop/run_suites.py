@@ -91,6 +91,7 @@ SUITES = {
     "namespace-operations": ("namespace_operations.py", "cluster", 40),
     "kazoo-namespace": ("kazoo_suite.py", "cluster", 30, "--namespace"),
     "namespace-clusters": ("namespace_clusters.py", "cluster", 20),
+    "namespace-health": ("namespace_health.py", "cluster", 30),
 }
 assert {part for _, part, *_ in SUITES.values()} == set(PARTS), "each suite needs one of PARTS, and each part a suite"
 # Clients against three silos of an Orleans cluster.
@@ -111,6 +112,7 @@ LONG_ONLY = {"duties", "released-programs", "portable",
              "dashboard", "operating", "recovery", "backup", "chaos", "diskless", "dotnet-orleans", "kazoo-orleans",
              "clouds", "secured", "clickhouse",
              "zkcli-orleans", "cclient-orleans", "disks", "mistakes", "conformance-orleans", "fulltrees",
+             "namespace-health",
              "own-cluster", "namespaces", "namespace-operations", "kazoo-namespace", "chaos-proxies",
              "namespace-clusters"}
 # What `--long` adds.

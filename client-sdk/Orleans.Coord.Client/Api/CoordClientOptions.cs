@@ -165,6 +165,9 @@ public sealed class CoordClientOptions
 
     private ConnectionStringParts Parts => ConnectionStringParts.Of(ConnectionString);
 
+    /// <summary>Shared by the sessions of a data source. A client that is given none makes its own.</summary>
+    internal NamespacePin? Pin { get; set; }
+
     /// <summary>
     /// Copies the options. Later changes to one copy do not affect the other, except changes to the TLS options.
     /// </summary>

@@ -21,6 +21,11 @@ internal static partial class Log
         "The server refused the credential of scheme {Scheme}: {Code}. The client is closed")]
     public static partial void AuthRefused(ILogger logger, string scheme, CoordErrorCode code);
 
+    [LoggerMessage(1100, LogLevel.Error,
+        "This client's namespace was deleted, and its name or port now means another one, called {Name}. The client "
+        + "is closed")]
+    public static partial void OtherNamespace(ILogger logger, string name);
+
     [LoggerMessage(6, LogLevel.Information, "Session {SessionId:x} closed")]
     public static partial void Closed(ILogger logger, long sessionId);
 

@@ -238,9 +238,9 @@ internal sealed partial class Session
             });
         }
 
-        preamble.Enqueue(new Request<DiscoveryOperation, ServerExtensions>(default)
+        preamble.Enqueue(new Request<DiscoveryOperation, Discovery>(default)
         {
-            Answered = (_, extensions) => Discovered(extensions),
+            Answered = (_, discovery) => Discovered(discovery),
         });
         foreach (WatchPaths portion in Watches.Snapshot())
         {
@@ -254,8 +254,16 @@ internal sealed partial class Session
         return preamble;
     }
 
-    private void Discovered(ServerExtensions extensions)
+    private void Discovered(Discovery discovery)
     {
+        if (discovery.Namespace is var (name, id)
+            && ((Options.Namespace is { Length: > 0 } wanted && wanted != name) || !Options.Pin!.Accepts(id)))
+        {
+            RefuseNamespace(name);
+            return;
+        }
+
+        ServerExtensions extensions = discovery.Extensions;
         Volatile.Write(ref _extensions, (int)extensions);
         Telemetry.Connected();
         Connection? connection = _connection;
@@ -266,6 +274,16 @@ internal sealed partial class Session
 
         State.TrySet(SessionState.Connected);
         connection?.Discovered(extensions);
+    }
+
+    private void RefuseNamespace(string name)
+    {
+        Log.OtherNamespace(_log, name);
+        End(new(
+            SessionState.Closed,
+            $"This client's namespace was deleted, and its name or port now means another one, called {name}. To use "
+            + "that one, create a new client or data source, or restart the program",
+            static (_, _, reason) => new OtherNamespaceException(reason)));
     }
 
     // Ends the session, unless the server has accepted the credential.

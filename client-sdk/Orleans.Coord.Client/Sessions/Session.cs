@@ -34,6 +34,7 @@ internal sealed partial class Session
     public Session(CoordClientOptions options, Task? after = null)
     {
         Options = options;
+        options.Pin ??= new();
         _places = new SemaphoreSlim(options.MaxPendingRequests);
         Credentials = new Credentials(options.Auth);
         ILogger? log = options.LoggerFactory?.CreateLogger<CoordClient>();

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using Orleans.Coord.Jute;
 
@@ -40,10 +41,15 @@ internal enum ServerExtensions
     DisconnectGrace = 4096,
 }
 
+/// <summary>What a server says about itself.</summary>
+/// <param name="Extensions">What it can do.</param>
+/// <param name="Namespace">Its namespace; null for a default tree, and for a server that does not say.</param>
+internal readonly record struct Discovery(ServerExtensions Extensions, (string Name, long Id)? Namespace);
+
 /// <summary>
 /// Finds a server's extensions by reading a znode that ZooKeeper does not have. No write is sent before the answer.
 /// </summary>
-internal readonly record struct DiscoveryOperation : IOperation<ServerExtensions>
+internal readonly record struct DiscoveryOperation : IOperation<Discovery>
 {
     public OpCode Code => OpCode.GetData;
 
@@ -58,13 +64,20 @@ internal readonly record struct DiscoveryOperation : IOperation<ServerExtensions
         writer.WriteBool(false);
     }
 
-    public ServerExtensions Read(ref JuteReader reader)
+    public Discovery Read(ref JuteReader reader)
     {
         string text = Encoding.UTF8.GetString(reader.ReadBuffer());
         reader.ReadStat();
         ServerExtensions found = ServerExtensions.None;
+        (string, long)? space = null;
         foreach (string line in text.Split('\n'))
         {
+            if (line.Split(' ') is ["namespace", var name, var hex]
+                && long.TryParse(hex, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out long id))
+            {
+                space = (name, id);
+            }
+
             found |= line switch
             {
                 "numbered-writes 1" => ServerExtensions.NumberedWrites,
@@ -81,6 +94,6 @@ internal readonly record struct DiscoveryOperation : IOperation<ServerExtensions
             };
         }
 
-        return found;
+        return new(found, space);
     }
 }

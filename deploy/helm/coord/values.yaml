@@ -5,7 +5,8 @@ host: orleans
 voters: 3
 # The number of silos. With `orleans`, the ones beyond `voters` are observers. With `standalone`, use the same number.
 replicas: 3
-# Allows an upgrade to lower `replicas`. Remove those members first, with `coord member remove`.
+# Allows an upgrade to lower `replicas`. Remove those members first, with `coord member remove`, which moves
+# their namespaces away. A pod that is still ready has not been removed, and the upgrade is refused.
 confirmScaleDown: false
 # `OnDelete` updates a pod only when you delete it. Use it to repair an ensemble in which a silo is down.
 updateStrategy: RollingUpdate

@@ -28,7 +28,7 @@ internal static class DashboardJson
     /// <summary>The catalog of namespaces and the silos' reports, as their znodes have them.</summary>
     /// <param name="catalog">Null if there is none.</param>
     /// <param name="status">Null if there is none.</param>
-    /// <param name="isStale">Whether the default tree has no leader, so that nobody renews the reports.</param>
+    /// <param name="isStale">Whether nobody renews the reports.</param>
     public static JsonObject Grid(byte[]? catalog, byte[]? status, bool isStale)
     {
         try

@@ -8,7 +8,7 @@ namespace Orleans.Coord.Diagnostics;
 /// <param name="state">The server's role, <c>looking</c>, <c>read-only</c> or <see cref="Silent"/>.</param>
 /// <param name="metrics">Its metrics, by their keys in <c>mntr</c> without <c>zk_</c>. Any may be missing.</param>
 /// <param name="now">The time, for the ends of certificates.</param>
-internal sealed class Health(string? state, IReadOnlyDictionary<string, double> metrics, DateTimeOffset now)
+internal sealed partial class Health(string? state, IReadOnlyDictionary<string, double> metrics, DateTimeOffset now)
 {
     /// <summary>The state of a silo whose replica does not answer.</summary>
     public const string Silent = "silent";
@@ -49,6 +49,10 @@ internal sealed class Health(string? state, IReadOnlyDictionary<string, double> 
         new("disk_hung", Readiness.Stays, static one => one.DisksHung()),
         new("member_behind", Readiness.Stays, static one => one.MembersBehind()),
         new("member_diverged", Readiness.Stays, static one => one.MembersDiverged()),
+        new("namespace_down", Readiness.Stays, static one => one.NamespacesDown()),
+        new("namespace_degraded", Readiness.Stays, static one => one.NamespacesDegraded()),
+        new(HealthReport.OldReportsCheck, Readiness.Stays, static one => one.NamespacesNotReported()),
+        new("namespaces_starting", Readiness.Waits, static one => one.NamespacesStarting()),
         new("certificate", Readiness.Stays, static one => one.Certificates()),
         new("disk_filling", Readiness.Stays, static one => one.DiskFilling()),
         new("disk_slow", Readiness.Stays, static one => one.DiskSlow()),
@@ -66,6 +70,9 @@ internal sealed class Health(string? state, IReadOnlyDictionary<string, double> 
         Stays,
         Ends,
         EndsForSpace,
+
+        // The member serves, but a rollout must not go on yet.
+        Waits,
     }
 
     /// <summary>The names of all checks.</summary>
@@ -97,13 +104,13 @@ internal sealed class Health(string? state, IReadOnlyDictionary<string, double> 
     /// Whether to stay ready while no member accepts writes for lack of space. Clients must reach one to delete znodes.
     /// </param>
     public string? WhyNotReady(bool excludesSpace) => _rules
-        .Where(rule => rule.Readiness == Readiness.Ends
+        .Where(rule => rule.Readiness is Readiness.Ends or Readiness.Waits
             || (rule.Readiness == Readiness.EndsForSpace && !(excludesSpace && Of("coord_group_full") > 0)))
         .SelectMany(rule => rule.Find(this)).Select(static found => found.What).FirstOrDefault();
 
     /// <summary>Whether a check's failure is a reason for which a server refuses writes.</summary>
-    public static bool RefusesWrites(string check) =>
-        Array.Exists(_rules, rule => rule.Name == check && rule.Readiness != Readiness.Stays);
+    public static bool RefusesWrites(string check) => Array.Exists(
+        _rules, rule => rule.Name == check && rule.Readiness is Readiness.Ends or Readiness.EndsForSpace);
 
     private Found[] Serving() => state switch
     {
@@ -162,6 +169,7 @@ internal sealed class Health(string? state, IReadOnlyDictionary<string, double> 
 
     private Found AboutMember(string id, string what, string advice) => Of("coord_member_voter_" + id) != 0
         ? Bad($"member {id}, a voter, {what}", advice)
+        : Of("coord_member_namespaces_" + id) > 0 ? Warning($"member {id}, a voter of namespaces, {what}", advice)
         : Warning($"member {id}, which does not vote, {what}", advice);
 
     private IEnumerable<Found> MembersBehind() =>

@@ -37,8 +37,20 @@ internal sealed record HealthReport(string State, long Zxid, IReadOnlyList<Healt
     /// <summary>The four-letter word that asks for it. A silo answers it whatever its whitelist says.</summary>
     public const string Word = "hlth";
 
+    /// <summary>The check that fails while the silos' reports on their namespaces are old.</summary>
+    public const string OldReportsCheck = "namespaces_unknown";
+
+    /// <summary>Whether <see cref="OldReportsCheck"/> fails.</summary>
+    public bool HasOldReports => Problems.Any(static one => one.Check == OldReportsCheck);
+
     /// <summary>Whether the silo that was asked has no member of the namespace, so another has answered.</summary>
     public bool IsCarried { get; init; }
+
+    /// <summary>The bytes of all paths and data; null from a silo of 0.2.0.</summary>
+    public long? DataBytes { get; init; }
+
+    /// <summary>The age of its process; null from a silo of 0.2.0.</summary>
+    public long? UptimeMs { get; init; }
 
     /// <summary>Reads a server's answer; null if it is something else.</summary>
     public static HealthReport? TryParse(string? text)
@@ -49,6 +61,8 @@ internal sealed record HealthReport(string State, long Zxid, IReadOnlyList<Healt
                 ? new(Text(json, "state"), Convert.ToInt64(Text(json, "zxid"), 16), [.. problems.Select(Problem)])
                 {
                     IsCarried = json.ContainsKey("carried"),
+                    DataBytes = (long?)json["data_bytes"],
+                    UptimeMs = (long?)json["uptime_ms"],
                 }
                 : null;
         }
@@ -70,6 +84,7 @@ internal sealed record HealthReport(string State, long Zxid, IReadOnlyList<Healt
     {
         answer["state"] = State;
         answer["zxid"] = "0x" + Zxid.ToString("x", CultureInfo.InvariantCulture);
+        (answer["data_bytes"], answer["uptime_ms"]) = (DataBytes, UptimeMs);
         answer["problems"] = new JsonArray([.. Problems.Select(static one => (JsonNode)new JsonObject
         {
             ["check"] = one.Check,

@@ -117,13 +117,15 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway)
     private async Task<ClientWire?> OpenWireAsync(
         NetworkStream connection, IPEndPoint client, bool tls, Admission admission, CancellationToken stopping)
     {
-        if (gateway.Tls is not { } acceptor || !(tls || acceptor.OnPlainPort))
+        bool takesTls = tls || gateway.Tls is { OnPlainPort: true };
+        if (gateway.Tls is not { } acceptor || !(takesTls || acceptor.HasKey))
         {
             return WithoutTls(connection, client);
         }
 
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(stopping, admission.Eviction.Token);
         deadline.CancelAfter(gateway.Options.HandshakeTimeout);
+        bool isHandshake = takesTls;
         try
         {
             byte[] first = new byte[1];
@@ -133,10 +135,11 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway)
             switch (TlsAcceptor.Classify(first.AsSpan(0, count)))
             {
                 case FirstByte.Hello:
+                    isHandshake = true;
                     gateway.Counters.BeginHandshake();
                     try
                     {
-                        return await acceptor.AcceptAsync(connection, connection, deadline.Token);
+                        return await acceptor.AcceptAsync(connection, connection, !takesTls, deadline.Token);
                     }
                     finally
                     {
@@ -154,7 +157,24 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway)
                     return WithoutTls(connection, client);
             }
         }
-        catch (Exception exception) when (exception is AuthenticationException or IOException or SocketException
+        catch (NoTlsException)
+        {
+            gateway.Counters.AddMalformed();
+            gateway.Log.WithTls(client);
+            return null;
+        }
+        catch (OperationCanceledException) when (!isHandshake)
+        {
+            if (!stopping.IsCancellationRequested && !admission.Eviction.IsCancellationRequested)
+            {
+                gateway.Counters.AddSilent();
+                gateway.Counters.AddMalformed();
+                gateway.Log.Malformed(client, "it did not send a whole first frame in time");
+            }
+
+            return null;
+        }
+        catch (Exception exception) when (isHandshake && exception is AuthenticationException or IOException or SocketException
             or OperationCanceledException or ObjectDisposedException or CryptographicException)
         {
             gateway.Counters.AddFailedHandshake();

@@ -41,7 +41,11 @@ internal sealed class SiloReading
         _health = new Health(state, values, Time);
         HealthProblem[] ofHost =
             server?.WhyNotReady is { Length: > 0 } why ? [new("serving", Severity.Bad, why, "")] : [];
-        Report = new(state, server?.LastZxid ?? 0, [.. ofHost, .. _health.Problems()]);
+        Report = new(state, server?.LastZxid ?? 0, [.. ofHost, .. _health.Problems()])
+        {
+            DataBytes = server?.ApproximateDataBytes,
+            UptimeMs = ProcessFigures.UptimeMs(),
+        };
         Figures = [.. measured, .. Health.Checks.Select(ResultOf)];
     }
 

@@ -80,7 +80,7 @@ internal static class ImportCommand
                 + "from a silo's snapshot")
         {
             From, FromData, FromLogs, FromSnapshot, Follow, Check, Auth, NewData.Data, NewData.Voters, LeastZxid,
-            IgnoreDigest, ToAuth,
+            IgnoreDigest, ToAuth, NamespaceRestore.Yes,
         };
         IntoNamespace.AddOptions(command);
         command.SetAction(parsed => Run(parsed));

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using Orleans.Coord.Jute;
@@ -84,9 +85,11 @@ internal sealed class Authenticator
     /// <param name="session">The session that sent it.</param>
     /// <param name="body">The request's body.</param>
     /// <param name="tooMany">Whether the credentials are too long, or the connection has too many identities.</param>
-    public CoordErrorCode Authenticate(ClientSession session, ReadOnlySpan<byte> body, out bool tooMany)
+    /// <param name="isExposed">Whether the key's token was refused, because others may have read it.</param>
+    public CoordErrorCode Authenticate(
+        ClientSession session, ReadOnlySpan<byte> body, out bool tooMany, out bool isExposed)
     {
-        tooMany = false;
+        (tooMany, isExposed) = (false, false);
         var reader = new JuteReader(body);
         reader.ReadInt();
         ReadOnlySpan<byte> name = reader.ReadString();
@@ -103,13 +106,15 @@ internal sealed class Authenticator
         }
 
         string scheme = Encoding.UTF8.GetString(name);
+        isExposed = scheme == EnsembleScheme && !session.Connection.IsEncrypted
+            && !IPAddress.IsLoopback(session.Connection.RemoteEndPoint.Address);
         bool known = scheme switch
         {
             "digest" => !none && AddDigest(session.Identities, credentials, out tooMany),
             // The address is an identity from the start, and so is a certificate. Asking for it again does no harm.
             "ip" => true,
             "x509" => session.Identities.Schemes.Contains("x509"),
-            EnsembleScheme => AddKeyHolder(session.Identities, credentials),
+            EnsembleScheme => !isExposed && AddKeyHolder(session.Identities, credentials),
             _ => AddByProvider(session, scheme, credentials, out tooMany),
         };
         return known ? CoordErrorCode.Ok : CoordErrorCode.AuthFailed;

@@ -12,7 +12,12 @@ namespace Orleans.Coord.Replication.Grid;
 /// <param name="Deleted">The ids of deleted namespaces. A silo that returns late still deletes their data.</param>
 /// <param name="Drained">The silos that are to have no members.</param>
 /// <param name="IsRebalancing">Whether members move until all silos have about as many.</param>
-internal sealed record Catalog(int Format, Space[] Namespaces, long[] Deleted, int[] Drained, bool IsRebalancing)
+/// <param name="FormerPorts">
+/// The port of each deleted namespace, whose clients may still dial it. A planner of 0.2.0 neither adds to this list
+/// nor keeps it, so it may be shorter than <paramref name="Deleted"/>.
+/// </param>
+internal sealed record Catalog(
+    int Format, Space[] Namespaces, long[] Deleted, int[] Drained, bool IsRebalancing, int[]? FormerPorts = null)
 {
     /// <summary>The only layout that this version reads. Rewriting a newer one would drop its fields.</summary>
     public const int KnownFormat = 1;
@@ -56,10 +61,18 @@ internal sealed record Catalog(int Format, Space[] Namespaces, long[] Deleted, i
 /// <param name="Pool">The pool of which it is a stripe; null for none.</param>
 /// <param name="Rate">The most requests that each member serves in a second; null for no limit.</param>
 /// <param name="FirstZxid">Where its restored tree began. A later restore begins above, so no zxid repeats.</param>
+/// <param name="Origin">The <see cref="Identity"/> of the group that it has replaced by force; null for none.</param>
 internal sealed record Space(
     string Name, long Id, int Port, long MemoryBytes, int Size, int NextMember, SpaceMember[] Members,
-    string? Pool = null, int? Rate = null, long? FirstZxid = null)
+    string? Pool = null, int? Rate = null, long? FirstZxid = null, long? Origin = null)
 {
+    /// <summary>
+    /// By this, clients notice that a name or a port now means another namespace. A new group that continues a lost
+    /// one keeps it.
+    /// </summary>
+    [JsonIgnore]
+    public long Identity => Origin ?? Id;
+
     /// <summary>Whether a member is joining or leaving.</summary>
     [JsonIgnore]
     public bool IsMoving => Array.Exists(Members, static member => member.Role != MemberRole.Voter);

@@ -21,7 +21,7 @@ internal sealed class CatalogEditor(
     // Leaves room for the silos of one machine, which each add an offset.
     private const int PortStep = 10;
 
-    private int LargestOffset => status.Silos.Select(static silo => silo.PortOffset).DefaultIfEmpty().Max();
+    private int LargestOffset => LargestOffsetOf(status);
 
     /// <summary>The catalog after a request.</summary>
     /// <exception cref="GridRefusedException">It cannot be granted.</exception>
@@ -30,7 +30,7 @@ internal sealed class CatalogEditor(
         GridAction.Create => Create(request),
         GridAction.Delete => Delete(request.Name),
         GridAction.Move => Move(request),
-        GridAction.Drain => Drain(request.Silo),
+        GridAction.Drain => Drain(request.Silo, request.IsConfirmed),
         GridAction.Undrain when catalog.Drained.Contains(request.Silo) =>
             catalog with { Drained = [.. catalog.Drained.Except([request.Silo])] },
         GridAction.Undrain => throw new GridRefusedException($"Silo {request.Silo} is not drained."),
@@ -45,6 +45,24 @@ internal sealed class CatalogEditor(
     /// <summary>The refusal of a name that no namespace has.</summary>
     public static GridRefusedException Unknown(string name) =>
         new($"There is no namespace {name}. `coord namespace list` shows those that exist.");
+
+    /// <summary>Why a new namespace's port needs the operator's confirmation; null if it needs none.</summary>
+    public static string? WarnOfPort(Catalog catalog, GridStatus status, GridRequest request)
+    {
+        int offset = LargestOffsetOf(status);
+        return Enumerable.Range(0, Math.Clamp(request.Stripes ?? 1, 0, MostStripes))
+            .Select(stripe => request.Port + (stripe * PortStep))
+            .FirstOrDefault(port => port is { } one && WasUsed(catalog.FormerPorts ?? [], one, offset)) is { } former
+            ? $"Port {former} belonged to a deleted namespace. If its programs still run, they will read and change "
+                + $"the znodes of {request.Name}."
+            : null;
+    }
+
+    private static int LargestOffsetOf(GridStatus status) =>
+        status.Silos.Select(static silo => silo.PortOffset).DefaultIfEmpty().Max();
+
+    private static bool WasUsed(ReadOnlySpan<int> formerPorts, int port, int offset) =>
+        formerPorts.ContainsAnyInRange(port - offset, port + offset);
 
     private static void Require(bool holds, string refusal)
     {
@@ -69,6 +87,11 @@ internal sealed class CatalogEditor(
             $"'{name}' cannot be a name. Use 1 to {LongestName} of the characters a-z, 0-9, - and _.");
         Require(catalog.Named(name).Length == 0, $"The name {name} is in use.");
         RequireRoom(request, count);
+        if (!request.IsConfirmed && WarnOfPort(catalog, status, request) is { } warning)
+        {
+            throw new GridRefusedException($"{warning} Choose another port, or confirm with --yes.");
+        }
+
         Catalog next = catalog;
         for (int stripe = 0; stripe < count; stripe++)
         {
@@ -146,7 +169,7 @@ internal sealed class CatalogEditor(
         Space space = old with
         {
             Id = newId(), Size = request.Members, NextMember = request.Members + 1, Members = [],
-            MemoryBytes = request.MemoryBytes,
+            MemoryBytes = request.MemoryBytes, Origin = old.Identity,
         };
         return Found(rest, space).Find(space.Id)!;
     }
@@ -168,13 +191,18 @@ internal sealed class CatalogEditor(
 
     private int FreePort(Catalog next)
     {
-        int port = FirstPort;
-        while (port < ushort.MaxValue && RefusePort(next, port) is not null)
+        // Where ports of deleted namespaces are not recorded, each namespace so far may have had one of the first.
+        int[] former = catalog.FormerPorts ?? [];
+        int skipped = former.Length < catalog.Deleted.Length ? catalog.Deleted.Length + catalog.Namespaces.Length : 0;
+        for (int port = FirstPort + (skipped * PortStep); port <= ushort.MaxValue; port += PortStep)
         {
-            port += PortStep;
+            if (!WasUsed(former, port, LargestOffset) && RefusePort(next, port) is null)
+            {
+                return port;
+            }
         }
 
-        return CheckedPort(next, port);
+        throw new GridRefusedException("All usual ports for namespaces have been used. Choose one with --port.");
     }
 
     private int CheckedPort(Catalog next, int port) =>
@@ -207,6 +235,7 @@ internal sealed class CatalogEditor(
         {
             Namespaces = [.. catalog.Namespaces.Except(named)],
             Deleted = [.. catalog.Deleted, .. named.Select(static space => space.Id)],
+            FormerPorts = [.. catalog.FormerPorts ?? [], .. named.Select(static space => space.Port)],
         };
     }
 
@@ -231,7 +260,7 @@ internal sealed class CatalogEditor(
         return WithMove(catalog, space, member, request.To);
     }
 
-    private Catalog Drain(int silo)
+    private Catalog Drain(int silo, bool isConfirmed)
     {
         Require(
             status.Find(silo) is not null || Placement.CountOn(catalog, silo) > 0,
@@ -240,7 +269,7 @@ internal sealed class CatalogEditor(
 
         // The planner makes the moves, a few at a time. This only tries whether all of them are possible.
         Catalog trial = drained;
-        foreach (Space space in catalog.Namespaces)
+        foreach (Space space in isConfirmed ? [] : catalog.Namespaces)
         {
             if (Array.Find(space.Members, m => m.Silo == silo && m.Role == MemberRole.Voter) is { } member
                 && space.SuccessorOf(member) is null)

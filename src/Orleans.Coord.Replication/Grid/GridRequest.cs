@@ -11,10 +11,13 @@ namespace Orleans.Coord.Replication.Grid;
 /// <param name="To">The silo that a member moves to; null for the best one.</param>
 /// <param name="Rate">The most requests that each member serves in a second; 0 for no limit.</param>
 /// <param name="Seed">For a restore, the founder's data.</param>
+/// <param name="IsConfirmed">
+/// Whether the operator accepts a risk: a deleted namespace's port, or a drained silo whose members cannot move.
+/// </param>
 internal sealed record GridRequest(
     GridAction Action, string Name = "", int Members = 3, int? Port = null,
     long MemoryBytes = GridRequest.DefaultMemoryBytes, int? Stripes = null, int Silo = 0, int? To = null,
-    int Rate = 0, Seed? Seed = null)
+    int Rate = 0, Seed? Seed = null, bool IsConfirmed = false)
 {
     /// <summary>The usual memory of a member.</summary>
     public const long DefaultMemoryBytes = CatalogEditor.LeastMemoryBytes;

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Orleans.Coord.Consensus;
 
 namespace Orleans.Coord.Replication.Grid;
@@ -9,6 +10,19 @@ namespace Orleans.Coord.Replication.Grid;
 /// <param name="Silos">The silos that have answered, by ascending id.</param>
 internal sealed record GridStatus(SiloReport[] Silos)
 {
+    /// <summary>Whether the planner has not renewed it lately, so that anything may have happened since.</summary>
+    [JsonIgnore]
+    public bool IsOld { get; init; }
+
+    /// <summary>The one judgement of a namespace, which the silos' health and the command line both show.</summary>
+    public NamespaceState StateOf(Space space) =>
+        IsOld ? NamespaceState.Unknown
+        : LeaderOf(space) is null ? NamespaceState.NoLeader
+        : space.Members.Count(member => member.Role == MemberRole.Voter && Serves(space, member)) < space.Size
+            ? NamespaceState.Degraded
+        : space.IsMoving ? NamespaceState.Moving
+        : NamespaceState.Healthy;
+
     /// <summary>The report of a silo; null if it has not answered.</summary>
     public SiloReport? Find(int silo) => Array.Find(Silos, report => report.Id == silo);
 
@@ -24,6 +38,25 @@ internal sealed record GridStatus(SiloReport[] Silos)
     /// <summary>The member that leads a namespace; null if none is known to.</summary>
     public SpaceMember? LeaderOf(Space space) =>
         Array.Find(space.Members, member => Find(space, member)?.State == MemberCondition.Leader);
+}
+
+/// <summary>How a namespace is. The numbers are the values of the metric <c>coord_namespace_state</c>.</summary>
+internal enum NamespaceState
+{
+    /// <summary>All its voters serve.</summary>
+    Healthy = 0,
+
+    /// <summary>They do, and a member joins or leaves.</summary>
+    Moving = 1,
+
+    /// <summary>It has a leader, but fewer voters serve than it should have.</summary>
+    Degraded = 2,
+
+    /// <summary>It serves nobody.</summary>
+    NoLeader = 3,
+
+    /// <summary>The reports are old.</summary>
+    Unknown = 4,
 }
 
 /// <summary>What a silo says about itself.</summary>

@@ -77,6 +77,12 @@ internal sealed class MemberKeeper(int id, long healAfterMs)
     /// <summary>In a turn of the replica: makes a group that it leads follow the catalog, and reports.</summary>
     public MemberStatus Steer(Replica replica, Space space)
     {
+        // A silo sends clients to a member only after this has run once.
+        if (replica.Machine.ReadRules is { About.Length: 0 } rules)
+        {
+            replica.Machine.ReadRules = rules with { About = $"namespace {space.Name} {space.Identity:x}\n" };
+        }
+
         replica.LimitRequests(space.Rate ?? 0);
         bool leads = replica.Raft.Role == RaftRole.Leader;
         if (leads && replica.CanServe && MemberList.NextChange(space, replica.Machine.Ensemble) is { } change)

@@ -1,6 +1,7 @@
 using System.Net;
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Jute;
+using Orleans.Coord.Replication.Grid;
 using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Replication;
@@ -110,10 +111,16 @@ internal sealed class MembershipSteering(
     /// <summary>
     /// Changes the membership on the host's behalf, where a cluster runtime knows the members. The change is judged
     /// when it is applied, like an operator's request. Returns false if this member does not lead or still replays,
-    /// another change is under way, or there is no room.
+    /// another change is under way, a namespace needs a silo that would leave, or there is no room.
     /// </summary>
     public bool Change(in ReconfigRequest request) =>
-        status.Governs && !IsChangeUnderWay && ProposeMembers(request);
+        status.Governs && !IsChangeUnderWay
+        && !(tree.Machine.Ensemble.TryChange(request, 0, tree.Machine.FeatureLevel, out EnsembleConfig? next)
+            && HarmsNamespaces(next))
+        && ProposeMembers(request);
+
+    private bool HarmsNamespaces(EnsembleConfig next) => options.HasGrid
+        && SiloRemoval.Harms(tree.Machine, next, silo => silo == options.Id || raft.IsCaughtUp(silo));
 
     private bool ProposeMembers(in ReconfigRequest request)
     {
@@ -374,6 +381,11 @@ internal sealed class MembershipSteering(
         // Requests that will be refused must not hold up an administrator's.
         if (request.IsAllowed(tree.Machine, identities))
         {
+            if (HarmsNamespaces(next))
+            {
+                return CommandOptions.NewConfigLacksQuorum;
+            }
+
             DoubtChanged(next);
         }
 

@@ -12,6 +12,7 @@ internal sealed class CurrentTree(CoordStateMachine first, ReplicaOptions option
         set
         {
             value.Watches.Origins = field.Watches.Origins;
+            value.ReadRules = value.ReadRules with { About = field.ReadRules.About };
             field = value;
         }
     } = first;

@@ -53,6 +53,7 @@ internal sealed class ReplicaReport(ReplicaHost host, CoordSettings settings, Si
 
         // Reads sizes on disk here, because the replica's turn must not touch files.
         SnapshotReport? snapshot = LastSnapshot();
+        Figure[] ofGrid = host.Grid is { } grid ? await grid.MeasureAsync() : [];
         return server with
         {
             Configuration = Configuration(server),
@@ -66,6 +67,7 @@ internal sealed class ReplicaReport(ReplicaHost host, CoordSettings settings, Si
                 .. ReplicaFigures.OfCluster(surroundings.IsInCluster()),
                 .. host.Archiver?.Figures ?? [],
                 .. host.NamespaceFigures(),
+                .. ofGrid,
                 .. StorageFigures.Of(host.Directory, surroundings, snapshot, settings),
             ],
         };

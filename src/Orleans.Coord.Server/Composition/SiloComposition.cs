@@ -46,6 +46,8 @@ internal sealed class SiloComposition : ISiloHost
 
     IReadOnlyList<ReplicaId> ISiloHost.Voters => Description.Voters;
 
+    EnsembleCertificate? ISiloHost.Key => Description.Security.KeyCertificate;
+
     PeerCounters? ISiloHost.LinkCounters => _links.Counters;
 
     long? ISiloHost.GrainLinkDrops => _links.GrainLinkDrops;
@@ -110,7 +112,7 @@ internal sealed class SiloComposition : ISiloHost
     bool? ISiloHost.IsLinkedTo(ReplicaId member) => _links.IsLinkedTo(member);
 
     ReplicaOptions ISiloHost.Complete(ReplicaOptions options) =>
-        _links.Complete(Description.Security.AddLogin(options));
+        _links.Complete(Description.Security.AddLogin(options with { HasGrid = Description.CarriesNamespaces }));
 
     IPeerTransport? ISiloHost.OpenLinks(ReplicaHost replica, PeerMemory memory, Beginning beginning)
     {

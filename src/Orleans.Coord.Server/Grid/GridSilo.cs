@@ -69,6 +69,7 @@ internal sealed class GridSilo(
 
     public byte[] Report()
     {
+        replica.Grid?.Asked();
         KeyValuePair<long, LocalSpace>[] spaces = [.. _spaces.OrderBy(static pair => pair.Key)];
         return GridZnodes.Write(new SiloReport(
             settings.ReplicaId, settings.Zone, _memory.OfferedBytes,

@@ -28,13 +28,15 @@ internal sealed class LocalSpace(CoordSettings silo, Space first, IServiceProvid
     private volatile LocalMember? _forGrains;
     private RunningSilo? _unbound;
     private GatewayServer? _carrier;
+    private long _reportedMs;
     private bool _hasWarned;
 
     /// <summary>The members on this silo. There are two only while one of them is wiped, or leaves.</summary>
     public IReadOnlyList<LocalMember> Members => _members;
 
-    /// <summary>The newest reports on them.</summary>
-    public IReadOnlyList<MemberStatus> Reports => _reports;
+    /// <summary>The newest reports on them; none if a member has not answered for long.</summary>
+    public IReadOnlyList<MemberStatus> Reports =>
+        Environment.TickCount64 - Volatile.Read(ref _reportedMs) > GridWatch.OldAfterMs ? [] : _reports;
 
     /// <summary>The gateway of the member that serves clients here; null if none does.</summary>
     public GatewayServer? Gateway => _serving?.Gateway;
@@ -82,6 +84,7 @@ internal sealed class LocalSpace(CoordSettings silo, Space first, IServiceProvid
         }
 
         _reports = [.. reports];
+        Volatile.Write(ref _reportedMs, Environment.TickCount64);
         await TendPortAsync(space, cancelled);
     }
 
@@ -150,6 +153,7 @@ internal sealed class LocalSpace(CoordSettings silo, Space first, IServiceProvid
                 EndPoint = address,
                 AlsoOnIPv6Loopback = settings.ClientAddress == "localhost",
                 Tls = ClientTls.OptionsOf(settings.ClientTls, address.Address),
+                Key = services.GetRequiredService<PeerSecurity>().KeyCertificate,
                 MaxConnections = settings.UsableConnections,
                 MaxConnectionsPerAddress = settings.MaxClientConnections,
             },

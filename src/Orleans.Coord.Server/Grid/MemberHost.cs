@@ -33,6 +33,8 @@ internal sealed class MemberHost(
 
     public IReadOnlyList<ReplicaId> Voters => keeper.FirstVoters(space);
 
+    public EnsembleCertificate? Key => services.GetRequiredService<PeerSecurity>().KeyCertificate;
+
     public PeerCounters? LinkCounters => null;
 
     public long? GrainLinkDrops => _links?.Drops;

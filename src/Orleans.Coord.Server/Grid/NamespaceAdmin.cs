@@ -20,7 +20,8 @@ internal sealed class NamespaceAdmin(CoordSettings silo, IReadOnlyDictionary<str
 
     /// <summary>The metrics of all namespaces. Any thread may ask.</summary>
     public IEnumerable<Figure> Figures() => _catalog.Namespaces
-        .SelectMany(space => NamespaceFigures.OfSilo(space, Newest(space.Name), silo.Backup.IntervalMs))
+        .SelectMany(space => NamespaceFigures.OfSilo(
+            space, ReportsOn(space).Count > 0 ? Newest(space.Name) : null, silo.Backup.IntervalMs))
         .OrderBy(static figure => figure.Key, StringComparer.Ordinal);
 
     /// <summary>Learns a version of the catalog. One task at a time calls this.</summary>
@@ -33,6 +34,9 @@ internal sealed class NamespaceAdmin(CoordSettings silo, IReadOnlyDictionary<str
             _seeds.Sweep(catalog, DateTime.UtcNow);
         }
     }
+
+    /// <summary>The reports on this silo's members of a namespace.</summary>
+    public IReadOnlyList<MemberStatus> ReportsOn(Space space) => spaces.GetValueOrDefault(space.Name)?.Reports ?? [];
 
     public GatewayServer? FindMember(string name) => Newest(name)?.Running?.Gateway;
 

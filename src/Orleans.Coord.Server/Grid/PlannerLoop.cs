@@ -19,12 +19,16 @@ internal sealed class PlannerLoop(
 
     private readonly PlannerTimers _timers = new(settings.HealAfterMs);
 
+    // Whether the last round could not store its reports.
+    private bool _areUnstored;
+
     /// <summary>Does one round of work.</summary>
     public async Task RunOnceAsync(CancellationToken cancelled)
     {
         if (!await root.LeadsAsync(cancelled))
         {
             _timers.Forget();
+            _areUnstored = false;
             return;
         }
 
@@ -35,30 +39,34 @@ internal sealed class PlannerLoop(
             return;
         }
 
-        GridStatus status = await CollectAsync(cancelled);
+        int[] removed = await root.RemovedSilosAsync(cancelled);
+        GridStatus status = await CollectAsync(removed, cancelled);
+        _areUnstored = stored.Data is not null;
         if (request is not null)
         {
-            await AnswerAsync(request, catalog, stored, status, cancelled);
+            await AnswerAsync(request, catalog, stored, status, removed, cancelled);
             (catalog, stored) = await root.ReadCatalogAsync(cancelled);
         }
 
         if (stored.Data is not null)
         {
-            await PlanAsync(catalog, stored, status, cancelled);
+            await PlanAsync(catalog, stored, status, removed, cancelled);
         }
     }
 
-    private async Task PlanAsync(Catalog catalog, RootZnode stored, GridStatus status, CancellationToken cancelled)
+    private async Task PlanAsync(
+        Catalog catalog, RootZnode stored, GridStatus status, int[] removed, CancellationToken cancelled)
     {
         RootZnode shown = await root.ReadAsync(GridZnodes.Status, cancelled);
-        if (GridZnodes.Write(status) is var text && !text.AsSpan().SequenceEqual(shown.Data))
-        {
-            await root.TryWriteAsync([(shown, text)], cancelled);
-        }
+        byte[] text = GridZnodes.Write(status);
+        _areUnstored =
+            !text.AsSpan().SequenceEqual(shown.Data) && !await root.TryWriteAsync([(shown, text)], cancelled);
 
         long now = Environment.TickCount64;
-        var planner = new Planner(
-            catalog, status, _timers.Gone(catalog, status, id => silos.Find(new ReplicaId((byte)id)) is not null, now));
+        HashSet<int> gone = _timers.Gone(catalog, status, id => silos.Find(new ReplicaId((byte)id)) is not null, now);
+        // A removed silo never returns, so its members are rebuilt at once.
+        gone.UnionWith(removed);
+        var planner = new Planner(catalog, status, gone);
         (Catalog next, IReadOnlyList<string> steps) = planner.Plan();
         if (steps.Count > 0)
         {
@@ -79,11 +87,19 @@ internal sealed class PlannerLoop(
         }
     }
 
-    private async Task<GridStatus> CollectAsync(CancellationToken cancelled)
+    // A removed silo may stay in the Orleans cluster until somebody stops it, but it no longer follows the catalog.
+    private IEnumerable<int> SilosBut(int[] removed) =>
+        silos.ActiveMembers.Select(static id => (int)id.Value).Except(removed);
+
+    private async Task<GridStatus> CollectAsync(int[] removed, CancellationToken cancelled)
     {
+        if (_areUnstored)
+        {
+            RequestContext.Set(GridWatch.UnstoredKey, true);
+        }
+
         byte[]?[] reports = await Task.WhenAll(
-            silos.ActiveMembers.Select(id => AskAsync(id.Value, static silo => silo.ReportAsync())))
-            .WaitAsync(cancelled);
+            SilosBut(removed).Select(id => AskAsync(id, static silo => silo.ReportAsync()))).WaitAsync(cancelled);
         return new GridStatus(
         [
             .. reports.Where(static report => report is { Length: > 0 })
@@ -112,7 +128,8 @@ internal sealed class PlannerLoop(
         : null;
 
     private async Task AnswerAsync(
-        RootZnode request, Catalog catalog, RootZnode stored, GridStatus status, CancellationToken cancelled)
+        RootZnode request, Catalog catalog, RootZnode stored, GridStatus status, int[] removed,
+        CancellationToken cancelled)
     {
         var answer = new GridAnswer(request.Stat.Czxid);
         (RootZnode, byte[])[] changes;
@@ -126,7 +143,7 @@ internal sealed class PlannerLoop(
                     + "--key FILE, or log in as the super user with --auth super:PASSWORD.");
             }
 
-            if (isLocal && status.Silos.Length != silos.ActiveMembers.Count)
+            if (isLocal && status.Silos.Length != SilosBut(removed).Count())
             {
                 // A silo that is slow to report may have logins. The next round decides.
                 return;

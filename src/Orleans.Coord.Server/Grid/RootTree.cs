@@ -27,6 +27,11 @@ internal sealed class RootTree(ReplicaHost root, CoordSettings settings)
     public Task<bool> LeadsAsync(CancellationToken cancelled) => root
         .LookAsync(static replica => replica.CanServe && replica.Raft.Role == RaftRole.Leader).WaitAsync(cancelled);
 
+    /// <summary>The silos that have left the root group for ever.</summary>
+    public Task<int[]> RemovedSilosAsync(CancellationToken cancelled) => root
+        .LookAsync(static replica => replica.Machine.Ensemble.Removed.Select(static gone => (int)gone.Id).ToArray())
+        .WaitAsync(cancelled);
+
     /// <summary>Reads a znode. It is committed, but may be old.</summary>
     public Task<RootZnode> ReadAsync(string path, CancellationToken cancelled) =>
         root.LookAsync(replica => Read(replica.Machine, path)).WaitAsync(cancelled);

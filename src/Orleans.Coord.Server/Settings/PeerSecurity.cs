@@ -19,6 +19,9 @@ internal sealed record PeerSecurity(PeerCertificates? Tls, EnsembleKey? Key, str
     private const UnixFileMode OthersMay = UnixFileMode.GroupRead | UnixFileMode.GroupWrite
         | UnixFileMode.OtherRead | UnixFileMode.OtherWrite;
 
+    /// <summary>What key holders show when they log in at a port for clients; null without a key.</summary>
+    public EnsembleCertificate? KeyCertificate => Key?.Certificates.Current.Options.Ensemble;
+
     /// <summary>The settings for the standalone host's links.</summary>
     /// <param name="settings">Checked settings.</param>
     /// <param name="own">Where this member listens for the others.</param>
@@ -43,7 +46,7 @@ internal sealed record PeerSecurity(PeerCertificates? Tls, EnsembleKey? Key, str
     public static bool IsLoopback(string host) =>
         host == "localhost" || (IPAddress.TryParse(host, out IPAddress? address) && IPAddress.IsLoopback(address));
 
-    /// <summary>Lets the key's holder log in as a client; see <see cref="EnsembleLogin"/>.</summary>
+    /// <summary>Lets the key's holder log in with the token; see <see cref="EnsembleLogin"/>.</summary>
     public ReplicaOptions AddLogin(ReplicaOptions options) => Key is null ? options : options with
     {
         Authentication = options.Authentication with

@@ -13,6 +13,9 @@ internal interface ISiloHost : IAsyncDisposable
     /// <summary>The group's voters at its first start; empty for a member that joins later.</summary>
     IReadOnlyList<ReplicaId> Voters { get; }
 
+    /// <summary>See <see cref="PeerSecurity.KeyCertificate"/>.</summary>
+    EnsembleCertificate? Key => null;
+
     /// <summary>The counters of the links to the other members; null without links.</summary>
     PeerCounters? LinkCounters { get; }
 

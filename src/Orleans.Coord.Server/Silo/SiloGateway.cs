@@ -33,7 +33,11 @@ internal static class SiloGateway
             IsStorageAnswering = () => host.IsStorageAnswering,
         };
         return new GatewayServer(
-            OptionsOf(settings, ListenAddress.Parse(settings)) with { OpenStream = replica.Sockets.Open },
+            OptionsOf(settings, ListenAddress.Parse(settings)) with
+            {
+                OpenStream = replica.Sockets.Open,
+                Key = host.Key,
+            },
             replica.Pump, loggers, new ReplicaReport(replica, settings, surroundings), snapshots,
             new AdminAuthority(replica.Pump, tokenFile, replica.Audit), new ReplicaTreeReader(replica.Pump))
         {

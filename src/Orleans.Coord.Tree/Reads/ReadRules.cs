@@ -1,3 +1,7 @@
+using System.Runtime.CompilerServices;
+
+[assembly: InternalsVisibleTo("Orleans.Coord.Replication")]
+
 namespace Orleans.Coord.Tree;
 
 /// <summary>The settings of a member that change what its reads answer. The log does not depend on them.</summary>
@@ -8,4 +12,7 @@ public sealed record ReadRules
 
     /// <summary>Whether this member accepts znodes with a time to live, which Keeper's flags announce.</summary>
     public bool HasTtl { get; init; }
+
+    /// <summary>Further lines of <c>/zookeeper/coord</c>, with which the host says whose tree this is.</summary>
+    internal string About { get; init; } = "";
 }

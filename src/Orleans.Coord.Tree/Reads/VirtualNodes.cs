@@ -40,7 +40,7 @@ internal sealed class VirtualNodes
         byte[] text = Encoding.ASCII.GetBytes(
             $"orleans.coord 1\nfeature-level {(int)_core.FeatureLevel}\n{numbered}linearizable-reads 1\n"
             + "change-history 1\nleadership-transfer 1\ntrace-context 1\nsession-end 1\nlock-turns 1\n"
-            + "paged-lists 1\nreserve 1\ndisconnect-grace 1\n");
+            + "paged-lists 1\nreserve 1\ndisconnect-grace 1\n" + _core.ReadRules.About);
         _tree.ImportData(_about, text, _term, default);
     }
 

@@ -83,6 +83,35 @@ public sealed class CatalogEditorTests
     }
 
     [Fact]
+    public void A_former_port_is_not_chosen_again_and_needs_a_confirmation()
+    {
+        var cluster = new TestCluster("", "", "") { PortOffsets = 1 };
+        cluster.Create("a");
+        cluster.Ask(new(GridAction.Delete, "a"));
+        cluster.Create("a");
+        Assert.Equal(2210, cluster.Catalog.Find("a")!.Port);
+
+        // The silos of one machine add their offsets, and each stripe adds ten.
+        Assert.Contains("Port 2202 belonged", cluster.Refusal(_create with { Port = 2202 }), StringComparison.Ordinal);
+        Assert.Contains(
+            "Port 2200 belonged", cluster.Refusal(_create with { Port = 2190, Stripes = 2 }), StringComparison.Ordinal);
+        cluster.Ask(_create with { Port = 2200, IsConfirmed = true });
+        Assert.Equal(2200, cluster.Catalog.Find("b")!.Port);
+    }
+
+    [Fact]
+    public void Ports_that_an_older_release_may_have_given_to_deleted_namespaces_are_skipped()
+    {
+        var cluster = TestCluster.Of(3);
+        cluster.Create("a", "b", "c");
+        cluster.Ask(new(GridAction.Delete, "c"));
+        cluster.Ask(new(GridAction.Delete, "a"));
+        cluster.Catalog = cluster.Catalog with { FormerPorts = null };
+        cluster.Create("d");
+        Assert.Equal(2230, cluster.Catalog.Find("d")!.Port);
+    }
+
+    [Fact]
     public void Only_what_the_catalog_has_struck_is_retired()
     {
         var cluster = TestCluster.Of(3);

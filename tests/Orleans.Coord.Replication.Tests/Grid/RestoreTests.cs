@@ -72,6 +72,7 @@ public sealed class RestoreTests
 
         Space next = _cluster.Catalog.Namespaces[0];
         Assert.Equal((900, "pool.0", "pool", old.Port, 7), (next.Id, next.Name, next.Pool, next.Port, next.Rate));
+        Assert.Equal(old.Identity, next.Identity);
         Assert.Single(_cluster.Catalog.Namespaces, space => space.Name == "pool.0");
         Assert.All(old.Members, member => Assert.False(_cluster.Catalog.HasRetired(old.Id, member.Id)));
         Assert.Contains("made or deleted pool.0", _cluster.Refusal(request));

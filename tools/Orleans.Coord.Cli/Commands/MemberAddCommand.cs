@@ -95,6 +95,7 @@ internal sealed class MemberAddCommand : CliCommand
 internal sealed class MemberReplaceCommand : CliCommand
 {
     private readonly Argument<int> _old = MemberCommand.IdArgument("old", "The id of the member that is gone");
+    private readonly Option<bool> _force = SiloExit.ForceOption();
     private readonly JoinerOptions _joiner = new();
 
     /// <inheritdoc/>
@@ -114,6 +115,7 @@ internal sealed class MemberReplaceCommand : CliCommand
     public override void Define(Command command)
     {
         command.Arguments.Add(_old);
+        command.Options.Add(_force);
         _joiner.Define(command);
     }
 
@@ -128,6 +130,7 @@ internal sealed class MemberReplaceCommand : CliCommand
             throw CliException.Usage($"Member {gone.Id} cannot replace itself. The new member needs a new id.");
         }
 
+        await SiloExit.PrepareAsync(context, context.Get(_old), context.Get(_force), wait: null);
         // This is one change, so the lost member and the new one never both count as voters.
         await MembershipChange.MakeAsync(context, before, joiner, gone);
         context.Note(

@@ -70,25 +70,33 @@ internal sealed class MemberCommand : CliCommand
 internal sealed class MemberRemoveCommand : CliCommand
 {
     private readonly Argument<int> _id = MemberCommand.IdArgument("id", "The member's id");
+    private readonly Option<bool> _force = SiloExit.ForceOption();
+    private readonly Option<string?> _wait = GridLink.WaitOption();
 
     /// <inheritdoc/>
     public override string Name => "remove";
 
     /// <inheritdoc/>
-    public override string Summary => "Remove a member; its id cannot be used again";
+    public override string Summary => "Move a member's namespaces away and remove it; its id cannot be used again";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>
         [("coord member remove 3 --key ensemble.key", "then stop that silo")];
 
     /// <inheritdoc/>
-    public override void Define(Command command) => command.Arguments.Add(_id);
+    public override void Define(Command command)
+    {
+        command.Arguments.Add(_id);
+        command.Options.Add(_force);
+        command.Options.Add(_wait);
+    }
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)
     {
         EnsembleConfig before = await Ensemble.ReadAsync(context);
         EnsembleMember member = Ensemble.Find(before, context.Get(_id));
+        await SiloExit.PrepareAsync(context, context.Get(_id), context.Get(_force), context.Get(_wait));
         await MembershipChange.MakeAsync(context, before, null, member);
         if (!member.IsObserver)
         {

@@ -108,6 +108,7 @@ internal static class EnsembleOverview
         figures["num_alive_connections"] ??= servers.Sum(static one => one.Connections);
         figures["outstanding_requests"] ??= servers.Sum(static one => one.Outstanding);
         figures["znode_count"] ??= best?.Znodes;
+        figures["approximate_data_size"] ??= best?.DataBytes;
         foreach (string part in (string[])["p50", "p99"])
         {
             figures["request_" + part] = Worst(servers, part + "_readlatency", part + "_updatelatency");

@@ -53,7 +53,8 @@ internal sealed class EnsembleView(CommandContext context, AdminLink? admin, Lin
     private async Task<JsonObject> GridAsync(CancellationToken cancellation)
     {
         (byte[]? catalog, byte[]? status) = await GridLink.ReadZnodesAsync(cluster, cancellation);
-        JsonObject answer = DashboardJson.Grid(catalog, status, isStale: cluster.IsReadOnly);
+        bool isStale = catalog is not null && await GridLink.AreReportsOldAsync(cluster, cancellation);
+        JsonObject answer = DashboardJson.Grid(catalog, status, isStale);
         answer["namespace"] = context.Link.Settings.Namespace;
         return answer;
     }

@@ -31,6 +31,9 @@ internal sealed record ConnectionSettings
     /// <summary>How to encrypt; null for no encryption.</summary>
     public SslClientAuthenticationOptions? Tls { get; init; }
 
+    /// <summary>The ensemble's key; null for none. Sessions use its TLS instead of <see cref="Tls"/>.</summary>
+    public EnsembleCertificate? Key { get; init; }
+
     /// <summary>How long to wait for a connection and for each answer.</summary>
     public TimeSpan Timeout { get; init; } = _defaultTimeout;
 
@@ -60,17 +63,18 @@ internal sealed record ConnectionSettings
             : null;
         string? certificate = parsed.GetValue(GlobalOptions.Certificate) ?? environment("COORD_CERT");
         string? key = parsed.GetValue(GlobalOptions.Key) ?? environment("COORD_KEY");
-        CoordAuth[] keyHolder = key is null ? [] : ReadEnsembleKey(key, isRequired: certificate is null);
+        EnsembleCertificate? ensembleKey = key is null ? null : ReadEnsembleKey(key, isRequired: certificate is null);
         return new()
         {
             Servers = servers,
             Root = root,
-            Auth = [.. keyHolder, .. credentials.Select(ParseAuth)],
+            Auth = [.. credentials.Select(ParseAuth)],
+            Key = ensembleKey,
             Tls = ReadTls(
                 parsed.GetValue(GlobalOptions.Tls),
                 parsed.GetValue(GlobalOptions.Ca) ?? environment("COORD_CA"),
                 certificate,
-                keyHolder.Length == 0 ? key : null),
+                ensembleKey is null ? key : null),
             Timeout = timeout ?? _defaultTimeout,
             WordTimeout = timeout ?? _wordTimeout,
         };
@@ -94,7 +98,7 @@ internal sealed record ConnectionSettings
         {
             ConnectionString = ServerNames + Root,
             ConnectTimeout = Timeout < TimeSpan.FromSeconds(4) ? Timeout / 2 : TimeSpan.FromSeconds(2),
-            Tls = Tls,
+            Tls = Key is null ? Tls : EnsembleLogin.AsClient(Key),
             // An operator wants to read the tree even without a quorum.
             AllowReadOnly = true,
         };
@@ -135,19 +139,18 @@ internal sealed record ConnectionSettings
     }
 
     // --key names the ensemble's key or a certificate's. The content tells which.
-    private static CoordAuth[] ReadEnsembleKey(string file, bool isRequired)
+    private static EnsembleCertificate? ReadEnsembleKey(string file, bool isRequired)
     {
         try
         {
-            string token = EnsembleLogin.TokenOf(EnsembleCertificate.ParseKey(File.ReadAllText(file)));
-            return [new(EnsembleLogin.Scheme, Encoding.UTF8.GetBytes(token))];
+            return EnsembleCertificate.FromText(File.ReadAllText(file));
         }
         catch (Exception e) when (e is FormatException or IOException or UnauthorizedAccessException)
         {
             return isRequired
                 ? throw CliException.Usage(
                     $"--key {file} is not an ensemble's key: {e.Message} For a certificate's key, --key needs --cert.")
-                : [];
+                : null;
         }
     }
 

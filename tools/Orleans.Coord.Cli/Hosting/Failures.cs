@@ -19,6 +19,9 @@ internal static class Failures
             "The server refused the changes as a whole. Nothing was changed.", ExitCode.Failed),
         TransactionFailedException refused => (
             $"Nothing was changed: {Explain(refused.Code, refused.Path)}", CodeOf(refused.Code)),
+        OtherNamespaceException => (
+            "That namespace was deleted, and its name or port now means another one. To use that, start again.",
+            ExitCode.Failed),
         // The client knows which side has refused the login, and what to check.
         CoordException { Code: CoordErrorCode.AuthFailed } login
             when login.Message.Contains("Kerberos", StringComparison.Ordinal) =>
@@ -46,7 +49,7 @@ internal static class Failures
                 + "shows who has access.",
             CoordErrorCode.AuthFailed =>
                 "The server refuses the credentials in --auth (or COORD_AUTH). Write SCHEME:CREDENTIALS, for instance "
-                + "digest:USER:PASSWORD. If you use --key, it must be the key of these members.",
+                + "digest:USER:PASSWORD.",
             CoordErrorCode.SessionClosedRequireSaslAuth =>
                 "The server accepts only authenticated sessions. Pass credentials with --auth or COORD_AUTH.",
             CoordErrorCode.InvalidAcl =>

@@ -1,4 +1,6 @@
+using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Authentication;
 
 namespace Orleans.Coord.Cli;
 
@@ -10,6 +12,7 @@ internal sealed class Link(ConnectionSettings settings) : IAsyncDisposable
     private static readonly TimeSpan _between = TimeSpan.FromMilliseconds(500);
 
     private readonly Lock _gate = new();
+    private readonly NamespacePin _pin = new();
     private Task<CoordClient>? _opening;
 
     /// <summary>The servers and how to connect to them.</summary>
@@ -81,6 +84,7 @@ internal sealed class Link(ConnectionSettings settings) : IAsyncDisposable
         // The library's own limit must not end a request before --timeout does.
         options.OperationTimeout = TimeSpan.FromMilliseconds(
             Math.Min(int.MaxValue, (options.OperationTimeout + settings.Timeout).TotalMilliseconds));
+        options.Pin = _pin;
         var client = new CoordClient(options);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         limit.CancelAfter(settings.Timeout);
@@ -96,11 +100,11 @@ internal sealed class Link(ConnectionSettings settings) : IAsyncDisposable
                 return client;
             }
 
-            throw new CliException(await UnreachableAsync(), ExitCode.Unreachable);
+            throw await UnreachableAsync();
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
-            throw new CliException(await UnreachableAsync(), ExitCode.Unreachable);
+            throw await UnreachableAsync();
         }
         finally
         {
@@ -111,14 +115,15 @@ internal sealed class Link(ConnectionSettings settings) : IAsyncDisposable
         }
     }
 
-    /// <summary>Whether no server listens on any of the ports. Waiting is then useless.</summary>
+    /// <summary>Whether each server is down, or does not take the key. Waiting is then useless.</summary>
     private async Task<bool> AreAllRefusingAsync(Task connecting, CancellationToken cancellation)
     {
         TimeSpan wait = _patience;
         while (await Task.WhenAny(connecting, Task.Delay(wait, cancellation)) != connecting
             && !cancellation.IsCancellationRequested)
         {
-            string?[] states = await Task.WhenAll(settings.Servers.Select(s => Probe.WhyDeadAsync(s, _between)));
+            string?[] states = await Task.WhenAll(settings.Servers.Select(async server =>
+                await Probe.WhyDeadAsync(server, _between) ?? await Probe.WhyNotKeyAsync(server, settings.Key)));
             if (states.All(state => state is not null))
             {
                 return true;
@@ -130,21 +135,34 @@ internal sealed class Link(ConnectionSettings settings) : IAsyncDisposable
         return false;
     }
 
-    private async Task<string> UnreachableAsync()
+    private async Task<CliException> UnreachableAsync()
     {
         string?[] states = await Task.WhenAll(settings.Servers.Select(
             server => Probe.WhyAsync(server, _between)));
+        string?[] ofKey = await Task.WhenAll(settings.Servers.Select(
+            server => Probe.WhyNotKeyAsync(server, settings.Key)));
+        if (ofKey.Any(static why => why is not null))
+        {
+            IEnumerable<string> refusals = settings.Servers.Select(
+                (server, i) => $"{server} {ofKey[i] ?? states[i] ?? "starts no session"}");
+            return new(
+                $"No server takes --key: {string.Join("; ", refusals)}. It must be the key of these members. Silos of "
+                + "0.2.0 take it only from the coord of their own release.",
+                ExitCode.Denied);
+        }
+
         IEnumerable<string> each = settings.Servers.Zip(
             states, (server, state) => $"{server} {state ?? "accepts connections but starts no session"}");
         string advice = states.All(state => state is not null)
             ? "Start a silo there (`coord up` in the repository), or pass the right servers with --servers or "
                 + "COORD_SERVERS."
+            : settings.Key is not null ? "It may have no quorum. `coord status` shows more."
             : settings.Tls is null
                 ? "It may have no quorum, or require TLS (--ca, --cert). `coord status` shows more. If it is at a "
                     + "limit on connections or sessions, its log says so."
                 : "It may have no quorum, no TLS on that port, or a certificate that --ca does not trust. `coord "
                     + "status` shows more.";
-        return $"No server answers: {string.Join("; ", each)}. {advice}";
+        return new($"No server answers: {string.Join("; ", each)}. {advice}", ExitCode.Unreachable);
     }
 }
 
@@ -166,13 +184,38 @@ internal static class Probe
     public static async Task<string?> WhyDeadAsync(ServerAddress server, TimeSpan timeout) =>
         await TryAsync(server, timeout) is { } error && error != SocketError.TimedOut ? error.ToString() : null;
 
+    /// <summary>Why a server refuses the login with a key; null if it does not, or if that is not known.</summary>
+    public static async Task<string?> WhyNotKeyAsync(ServerAddress server, EnsembleCertificate? key)
+    {
+        if (key is null)
+        {
+            return null;
+        }
+
+        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(2));
+        try
+        {
+            using Socket socket = await Dialling.ConnectAsync(server.Host, server.Port, limit.Token);
+            await using var stream = new SslStream(new NetworkStream(socket));
+            await stream.AuthenticateAsClientAsync(EnsembleLogin.AsClient(key), limit.Token);
+            return null;
+        }
+        catch (Exception e) when (e is SocketException or OperationCanceledException)
+        {
+            return null;
+        }
+        catch (Exception e) when (e is AuthenticationException or IOException)
+        {
+            return e is IOException ? "has no key, or is older" : "has another key, or none";
+        }
+    }
+
     private static async Task<SocketError?> TryAsync(ServerAddress server, TimeSpan timeout)
     {
         using var limit = new CancellationTokenSource(timeout);
         try
         {
-            using var client = new TcpClient();
-            await client.ConnectAsync(server.Host, server.Port, limit.Token);
+            using Socket socket = await Dialling.ConnectAsync(server.Host, server.Port, limit.Token);
             return null;
         }
         catch (SocketException e)

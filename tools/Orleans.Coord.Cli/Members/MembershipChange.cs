@@ -55,8 +55,8 @@ internal static class MembershipChange
             "This server runs alone. To let it grow, restart it with --cluster and its own address, or with "
             + "Coord:Members=1=HOST:PORT or Coord:Voters=1.",
         CoordErrorCode.NewConfigNoQuorum =>
-            "The remaining voters that are up would not be a majority, so the ensemble would stop. Nothing was "
-            + "changed.",
+            "The remaining voters that are up would not be a majority, so the ensemble would stop. Or a namespace "
+            + "still needs that silo, which `coord namespace list` shows. Nothing was changed.",
         CoordErrorCode.ReconfigInProgress => "Another change is in progress. Try again in a moment.",
         CoordErrorCode.BadVersion => "Somebody else has just changed the members. Check them with `coord member list`, "
             + "then try again.",

@@ -24,7 +24,29 @@ internal static class GridLink
             await ReadAsync<GridStatus>(context, GridZnodes.Status) ?? new GridStatus([]));
     }
 
-    /// <summary>The same as the JSON of their znodes, from one server's copy; null for one that is missing.</summary>
+    /// <summary>The same for display: reports that are old are marked.</summary>
+    public static async Task<(Catalog Catalog, GridStatus Status)> ReadJudgedAsync(CommandContext context)
+    {
+        (Catalog catalog, GridStatus status) = await ReadAsync(context);
+        bool isOld = catalog.Namespaces.Length > 0 && await AreReportsOldAsync(context.Link, context.Cancellation);
+        return (catalog, status with { IsOld = isOld });
+    }
+
+    /// <summary>Asks the session's server whether the planner still renews the reports.</summary>
+    public static async Task<bool> AreReportsOldAsync(Link link, CancellationToken cancellation)
+    {
+        CoordClient client = await link.OpenAsync(cancellation);
+        if (client.IsReadOnly || client.Session.Server is not { } server)
+        {
+            return true;
+        }
+
+        string? health = await ServerStatus.TryAskHealthAsync(
+            link.Settings, new ServerAddress(server.Host, server.Port), cancellation);
+        return HealthReport.TryParse(health) is { HasOldReports: true };
+    }
+
+    /// <summary>The JSON of both znodes, from one server's copy; null for one that is missing.</summary>
     public static async Task<(byte[]? Catalog, byte[]? Status)> ReadZnodesAsync(
         Link link, CancellationToken cancellation)
     {
@@ -65,6 +87,25 @@ internal static class GridLink
                 + "change was made.",
                 ExitCode.Unreachable);
         }
+    }
+
+    /// <summary>Asks the operator before a new namespace gets the port of a deleted one.</summary>
+    /// <exception cref="CliException">The answer is no, or nobody can answer.</exception>
+    public static async Task<GridRequest> ConfirmPortAsync(CommandContext context, GridRequest request, bool isYes)
+    {
+        if (request.Port is null || isYes)
+        {
+            return request with { IsConfirmed = isYes };
+        }
+
+        (Catalog catalog, GridStatus status) = await ReadAsync(context);
+        if (catalog.Named(request.Name).Length > 0 || CatalogEditor.WarnOfPort(catalog, status, request) is not { } why)
+        {
+            return request;
+        }
+
+        context.Confirm($"{why} Use the port all the same?");
+        return request with { IsConfirmed = true };
     }
 
     /// <summary>Waits until nothing is pending any more.</summary>

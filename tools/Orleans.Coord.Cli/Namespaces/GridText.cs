@@ -8,11 +8,7 @@ internal sealed class GridText(CommandContext context, Catalog catalog, GridStat
 {
     /// <summary>One word for a namespace's state, or two.</summary>
     public static string HealthOf(Space space, GridStatus status) =>
-        status.LeaderOf(space) is null ? "no leader"
-        : space.Members.Count(member => member.Role == MemberRole.Voter && status.Serves(space, member)) < space.Size
-            ? "degraded"
-        : space.IsMoving ? "moving"
-        : "healthy";
+        status.StateOf(space) is var state && state == NamespaceState.NoLeader ? "no leader" : Word(state);
 
     /// <summary>Writes one line for each namespace, and one for each silo.</summary>
     public void WriteOverview()
@@ -41,7 +37,7 @@ internal sealed class GridText(CommandContext context, Catalog catalog, GridStat
             spaces.Add(
                 new Cell(space.Name, context.Paint.Name), $"{space.Port}", Units.Size(space.MemoryBytes),
                 string.Join(',', space.Members.OrderBy(static member => member.Silo).Select(Marked)),
-                status.LeaderOf(space) is { } leader ? $"{leader.Silo}" : "-", Health(space));
+                status.IsOld ? "?" : status.LeaderOf(space) is { } leader ? $"{leader.Silo}" : "-", Health(space));
         }
 
         spaces.Write(context.Out, context.Paint, withHeadings: !context.Quiet);
@@ -50,6 +46,8 @@ internal sealed class GridText(CommandContext context, Catalog catalog, GridStat
             context.Out.WriteLine();
             WriteSilos();
         }
+
+        NoteIfOld();
     }
 
     /// <summary>Writes each member of some namespaces.</summary>
@@ -86,6 +84,8 @@ internal sealed class GridText(CommandContext context, Catalog catalog, GridStat
 
             members.Write(context.Out, context.Paint, withHeadings: !context.Quiet);
         }
+
+        NoteIfOld();
     }
 
     private static string Word(Enum value) => value.ToString().ToLowerInvariant();
@@ -111,6 +111,14 @@ internal sealed class GridText(CommandContext context, Catalog catalog, GridStat
         json.WriteEndArray();
     }
 
+    private void NoteIfOld()
+    {
+        if (status.IsOld)
+        {
+            context.Note("The silos' reports are old, so the namespaces may be down. `coord status` shows why.");
+        }
+    }
+
     private Cell Health(Space space) => HealthOf(space, status) switch
     {
         "healthy" => new Cell("healthy", context.Paint.Good),
@@ -119,10 +127,10 @@ internal sealed class GridText(CommandContext context, Catalog catalog, GridStat
     };
 
     private string StateOf(Space space, SpaceMember member) =>
-        status.Find(space, member) is { } report ? Word(report.State) : "absent";
+        status.IsOld ? "unknown" : status.Find(space, member) is { } report ? Word(report.State) : "absent";
 
     private string StateOf(int silo) =>
-        status.Find(silo) is null ? "absent" : catalog.Drained.Contains(silo) ? "drained" : "up";
+        status.IsOld ? "unknown" : status.Find(silo) is null ? "absent" : catalog.Drained.Contains(silo) ? "drained" : "up";
 
     private IEnumerable<int> SiloIds() => status.Silos.Select(static silo => silo.Id)
         .Union(catalog.Namespaces.SelectMany(static space => space.Members).Select(static member => member.Silo))
@@ -130,7 +138,8 @@ internal sealed class GridText(CommandContext context, Catalog catalog, GridStat
 
     private Space[] On(int silo) => [.. catalog.Namespaces.Where(space => space.Members.Any(m => m.Silo == silo))];
 
-    private int LeadersOn(int silo) => catalog.Namespaces.Count(space => status.LeaderOf(space)?.Silo == silo);
+    private int LeadersOn(int silo) =>
+        status.IsOld ? 0 : catalog.Namespaces.Count(space => status.LeaderOf(space)?.Silo == silo);
 
     private void WriteSilos()
     {

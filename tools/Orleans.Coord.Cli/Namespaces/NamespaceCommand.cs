@@ -56,7 +56,12 @@ internal sealed class NamespaceCreateCommand : CliCommand
 
     private readonly Option<int?> _port = new("--port")
     {
-        Description = "Where its clients connect, on every silo (default a free one from 2200 on)", HelpName = "PORT",
+        Description = "Where its clients connect, on every silo (default a new one from 2200 on)", HelpName = "PORT",
+    };
+
+    private readonly Option<bool> _yes = new("--yes", "-y")
+    {
+        Description = "Do not ask if --port is that of a deleted namespace",
     };
 
     private readonly Option<string?> _memory = new("--memory")
@@ -91,7 +96,7 @@ internal sealed class NamespaceCreateCommand : CliCommand
     public override void Define(Command command)
     {
         command.Arguments.Add(_name);
-        foreach (Option option in new Option[] { _members, _port, _memory, _rate, _stripes, _wait })
+        foreach (Option option in new Option[] { _members, _port, _memory, _rate, _stripes, _wait, _yes })
         {
             command.Options.Add(option);
         }
@@ -101,10 +106,11 @@ internal sealed class NamespaceCreateCommand : CliCommand
     public override async Task<int> RunAsync(CommandContext context)
     {
         (string name, TimeSpan wait) = (context.Get(_name)!, GridLink.ParseWait(context.Get(_wait)));
-        await GridLink.SubmitAsync(context, new GridRequest(
+        var request = new GridRequest(
             GridAction.Create, name, context.Get(_members) ?? 3, context.Get(_port),
             context.Get(_memory) is { } size ? ParseSize(size) : GridRequest.DefaultMemoryBytes,
-            context.Get(_stripes), Rate: context.Get(_rate) ?? 0));
+            context.Get(_stripes), Rate: context.Get(_rate) ?? 0);
+        await GridLink.SubmitAsync(context, await GridLink.ConfirmPortAsync(context, request, context.Get(_yes)));
         (Catalog catalog, GridStatus status) = await GridLink.AwaitAsync(context, wait, (now, reports) =>
             NamespaceCommand.Find(now, name).Select(one => Pending(one, reports)).OfType<string>().FirstOrDefault());
         new GridText(context, catalog, status).WriteDetails(catalog.Named(name));
@@ -125,7 +131,7 @@ internal sealed class NamespaceCreateCommand : CliCommand
 
     /// <summary>Why a new namespace is not ready for its clients; null if it is.</summary>
     internal static string? Pending(Space space, GridStatus status) =>
-        GridText.HealthOf(space, status) != "healthy" ? $"not all members of {space.Name} serve yet"
+        status.StateOf(space) != NamespaceState.Healthy ? $"not all members of {space.Name} serve yet"
         : Array.Find(status.Silos, silo => !silo.OpenPorts.Contains(space.Port)) is { } closed
             ? $"silo {closed.Id} does not listen for {space.Name} yet"
         : null;
@@ -147,7 +153,7 @@ internal sealed class NamespaceListCommand : CliCommand
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)
     {
-        (Catalog catalog, GridStatus status) = await GridLink.ReadAsync(context);
+        (Catalog catalog, GridStatus status) = await GridLink.ReadJudgedAsync(context);
         new GridText(context, catalog, status).WriteOverview();
         return ExitCode.Ok;
     }
@@ -174,7 +180,7 @@ internal sealed class NamespaceShowCommand : CliCommand
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)
     {
-        (Catalog catalog, GridStatus status) = await GridLink.ReadAsync(context);
+        (Catalog catalog, GridStatus status) = await GridLink.ReadJudgedAsync(context);
         new GridText(context, catalog, status).WriteDetails(NamespaceCommand.Find(catalog, context.Get(_name)!));
         return ExitCode.Ok;
     }
@@ -284,7 +290,7 @@ internal sealed class NamespaceRateCommand : CliCommand
     {
         string name = context.Get(_name)!;
         await GridLink.SubmitAsync(context, new GridRequest(GridAction.Rate, name, Rate: context.Get(_rate)));
-        (Catalog catalog, GridStatus status) = await GridLink.ReadAsync(context);
+        (Catalog catalog, GridStatus status) = await GridLink.ReadJudgedAsync(context);
         new GridText(context, catalog, status).WriteDetails(NamespaceCommand.Find(catalog, name));
         return ExitCode.Ok;
     }
@@ -350,7 +356,7 @@ internal sealed class DrainCommand : CliCommand
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>
-        [("coord drain 4", "then `coord member remove 4`, and stop it")];
+        [("coord drain 4", "before long maintenance; `coord member remove` drains by itself")];
 
     /// <inheritdoc/>
     public override void Define(Command command)
@@ -366,10 +372,8 @@ internal sealed class DrainCommand : CliCommand
         (int silo, bool undo) = (context.Get(_silo), context.Get(_undo));
         TimeSpan wait = GridLink.ParseWait(context.Get(_wait));
         await GridLink.SubmitAsync(context, new GridRequest(undo ? GridAction.Undrain : GridAction.Drain, Silo: silo));
-        (Catalog catalog, GridStatus status) = await GridLink.AwaitAsync(context, wait, (now, reports) =>
-            !undo && now.Namespaces.Where(space => space.Members.Any(m => m.Silo == silo)).ToArray() is [_, ..] left
-                ? NamespaceCommand.PendingMove(left, reports) ?? $"silo {silo} still has a member of {left[0].Name}"
-                : null);
+        (Catalog catalog, GridStatus status) =
+            undo ? await GridLink.ReadJudgedAsync(context) : await SiloExit.AwaitDrainedAsync(context, silo, wait);
         new GridText(context, catalog, status).WriteOverview();
         return ExitCode.Ok;
     }

@@ -166,6 +166,7 @@ internal sealed class NamespaceRestore : IDisposable
             _context.Get(_memory) is { } size ? NamespaceCreateCommand.ParseSize(size)
                 : Old?.MemoryBytes ?? GridRequest.DefaultMemoryBytes,
             Seed: new Seed(await _admin.ReadSiloAsync(_context.Cancellation), Replaces: Old?.Id));
+        _request = await GridLink.ConfirmPortAsync(_context, _request, _context.Get(Yes));
         await GridLink.SubmitAsync(_context, _request);
     }
 

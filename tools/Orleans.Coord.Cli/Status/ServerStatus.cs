@@ -53,6 +53,12 @@ internal sealed record ServerStatus(ServerAddress Server)
     /// <summary>The number of znodes in its tree.</summary>
     public long? Znodes { get; init; }
 
+    /// <summary>The bytes of all paths and data.</summary>
+    public long? DataBytes => Figure("approximate_data_size") ?? Report?.DataBytes;
+
+    /// <summary>The age of its process.</summary>
+    public long? UptimeMs => Figure("uptime") ?? Report?.UptimeMs;
+
     /// <summary>The number of packets received since it started.</summary>
     public long? Received { get; init; }
 
@@ -137,7 +143,8 @@ internal sealed record ServerStatus(ServerAddress Server)
         };
     }
 
-    private static async Task<string?> TryAskHealthAsync(
+    /// <summary>Asks a server for its own judgement of its health; null if it gives none.</summary>
+    public static async Task<string?> TryAskHealthAsync(
         ConnectionSettings settings, ServerAddress server, CancellationToken cancellation)
     {
         try

@@ -178,8 +178,8 @@ internal static class StatusScreen
             Number(server.Connections), Number(server.Outstanding),
             .. withRate ? [Rate(server, before)] : (string[])[],
             Number(server.Znodes),
-            server.Figure("approximate_data_size") is { } bytes ? Units.Size(bytes) : Unknown,
-            server.Figure("uptime") is { } uptime ? Units.Duration(TimeSpan.FromMilliseconds(uptime)) : Unknown,
+            server.DataBytes is { } bytes ? Units.Size(bytes) : Unknown,
+            server.UptimeMs is { } uptime ? Units.Duration(TimeSpan.FromMilliseconds(uptime)) : Unknown,
             server.Version?.EscapeMarkup() ?? Unknown,
         ];
     }

@@ -14,12 +14,22 @@
 {{- end }}
 {{- end }}
 {{- if and (lt (int $.Values.replicas) (int .spec.replicas)) (not $.Values.confirmScaleDown) }}
-{{- fail (printf "This would delete silos: %d run, but replicas is %d. They may be voters. Remove those members first, then set confirmScaleDown=true." (int .spec.replicas) (int $.Values.replicas)) }}
+{{- fail (printf "This would delete silos: %d run, but replicas is %d. They may be voters, or hold members of namespaces. Run `coord member remove` for each, which moves those first. Then set confirmScaleDown=true." (int .spec.replicas) (int $.Values.replicas)) }}
+{{- end }}
+{{- /* A removed member serves nobody, so a pod that is ready has not been removed. */}}
+{{- range $i := untilStep (int $.Values.replicas) (int .spec.replicas) 1 }}
+{{- $pod := printf "%s-%d" (include "coord.name" $) (add1 $i) }}
+{{- range ((lookup "v1" "Pod" $.Release.Namespace $pod).status).conditions }}
+{{- if and (eq .type "Ready") (eq .status "True") }}
+{{- fail (printf "This would delete %s, which is still a member, and may hold members of namespaces. `coord member list` shows its id. Run `coord member remove ID` first, which moves them or names those that cannot move." $pod) }}
+{{- end }}
+{{- end }}
 {{- end }}
 {{- /* Kubernetes stops the pod with the highest number even while another one is down. */}}
 {{- $ready := int .status.readyReplicas }}
-{{- if and (gt $ready 0) (lt $ready (int .spec.replicas)) (ne $.Values.updateStrategy "OnDelete") }}
-{{- fail (printf "Only %d of %d silos are ready, so a rolling update could cost the majority. Wait for them. Or set updateStrategy=OnDelete, and delete the pods one by one, the broken ones first." $ready (int .spec.replicas)) }}
+{{- $staying := min (int .spec.replicas) (int $.Values.replicas) }}
+{{- if and (gt $ready 0) (lt $ready $staying) (ne $.Values.updateStrategy "OnDelete") }}
+{{- fail (printf "Only %d of %d silos are ready, so a rolling update could cost the majority. Wait for them. Or set updateStrategy=OnDelete, and delete the pods one by one, the broken ones first." $ready $staying) }}
 {{- end }}
 {{- end }}
 {{- $hasDatabase := include "coord.databaseSecret" . }}

@@ -12,6 +12,7 @@ const MARKS = {
   leaving: ['○', 'leaves'],
   waiting: ['◌', 'waits'],
   down: ['✕', 'down'],
+  unknown: ['?', 'unknown'],
 };
 const FAULTS = { Stopped: 'cannot start', Failed: 'has failed', Lost: 'has lost its data' };
 
@@ -19,7 +20,7 @@ const several = (number, noun) => `${count(number)} ${noun}${number === 1 ? '' :
 const serves = (member) => member.state === 'Leader' || member.state === 'Follower';
 
 function markOf({ state, role }) {
-  if (state === 'Leader') return 'leader';
+  if (state === 'Leader' || state === 'Unknown') return state.toLowerCase();
   if (state === 'Absent' || FAULTS[state]) return 'down';
   if (role !== 'Voter') return role.toLowerCase();
   return state === 'Follower' ? 'follower' : 'waiting';
@@ -41,18 +42,18 @@ function moveText({ from, to }) {
 }
 
 /** Joins the catalog and the silos' reports. The states are those of `coord namespace list`. */
-function model({ catalog, status }) {
+function model({ catalog, status, stale }) {
   const reports = new Map((status?.silos ?? []).map((silo) => [silo.id, silo]));
   const spaces = (catalog?.namespaces ?? []).map((space) => {
     const members = space.members.map((member) => {
       const report = reports.get(member.silo)?.members.find((one) => one.space === space.id && one.id === member.id);
       // A silo that answers may not have heard of a new member yet.
-      const state = report?.state ?? (reports.has(member.silo) ? 'Waiting' : 'Absent');
+      const state = stale ? 'Unknown' : report?.state ?? (reports.has(member.silo) ? 'Waiting' : 'Absent');
       return { ...member, state, fault: report?.fault };
     });
     const voters = members.filter((one) => one.role === 'Voter');
     const moves = movesOf(members);
-    const state = !members.some((one) => one.state === 'Leader') ? 'no leader'
+    const state = stale ? 'unknown' : !members.some((one) => one.state === 'Leader') ? 'no leader'
       : !voters.every(serves) || voters.length < space.size ? 'degraded'
         : moves.length > 0 ? 'moving' : 'healthy';
     return { ...space, members, moves, state, serving: voters.filter(serves).length };
@@ -64,7 +65,7 @@ function model({ catalog, status }) {
       id, zone: reports.get(id)?.zone, offered: reports.get(id)?.memoryBytes, members: own.length,
       leaders: own.filter(([, one]) => one.state === 'Leader').length,
       used: own.reduce((sum, [space]) => sum + space.memoryBytes, 0),
-      state: !reports.has(id) ? 'absent' : catalog?.drained.includes(id) ? 'drained' : 'up',
+      state: stale ? 'unknown' : !reports.has(id) ? 'absent' : catalog?.drained.includes(id) ? 'drained' : 'up',
     };
   });
   return { spaces, silos };
@@ -72,7 +73,8 @@ function model({ catalog, status }) {
 
 function problems({ spaces, silos }, stale) {
   return [
-    ...(stale ? ['The default tree has no leader, so this map is not renewed, and nothing is moved or healed.'] : []),
+    ...(stale ? ['The reports are old, so the state of the namespaces is unknown, and nothing is moved or healed. '
+      + 'The default tree has no leader, or silos are outside their Orleans cluster.'] : []),
     ...spaces.filter((space) => space.state === 'no leader').map((space) => (
       `${space.name} has no leader, so its clients wait. It needs a majority of its ${space.size} members.`)),
     ...silos.filter((silo) => silo.state === 'absent').map((silo) => (
@@ -85,7 +87,7 @@ function problems({ spaces, silos }, stale) {
 
 function glance(grid, stale) {
   const found = problems(grid, stale);
-  const tally = ['healthy', 'moving', 'degraded', 'no leader']
+  const tally = ['healthy', 'moving', 'degraded', 'no leader', 'unknown']
     .map((state) => [state, grid.spaces.filter((space) => space.state === state).length])
     .filter(([, number]) => number > 0)
     .map(([state, number]) => `${count(number)} ${state === 'no leader' ? 'without a leader' : state}`);
@@ -130,7 +132,7 @@ function lineThrough(id, moves) {
 }
 
 function row(space, silos, link) {
-  const tone = { healthy: 'good', moving: 'moves', degraded: 'warn', 'no leader': 'bad' }[space.state];
+  const tone = { healthy: 'good', moving: 'moves', degraded: 'warn', 'no leader': 'bad', unknown: 'bad' }[space.state];
   const state = space.state === 'degraded' ? `degraded: ${space.serving} of ${space.size} serve` : space.state;
   return el('tr', { 'data-name': space.name },
     el('th', { scope: 'row' },

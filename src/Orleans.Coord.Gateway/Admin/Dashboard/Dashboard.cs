@@ -108,8 +108,10 @@ internal sealed class Dashboard(ReportSource source, AdminAnswers answers, ITree
             return new JsonObject { ["error"] = DashboardJson.NotServed };
         }
 
-        ServerStatistics? server = await source.Replica.TryReadAlwaysAsync(ReportParts.None);
-        JsonObject answer = DashboardJson.Grid(DataOf(catalog), DataOf(status), isStale: !(server?.LeaderId > 0));
+        SiloReading reading = await SiloReading.TakeAsync(source);
+        ServerStatistics? server = reading.Server;
+        bool isStale = !(server?.LeaderId > 0) || reading.Report.HasOldReports;
+        JsonObject answer = DashboardJson.Grid(DataOf(catalog), DataOf(status), isStale);
         answer["silo"] = server?.Configuration.ServerId;
         return answer;
     }

@@ -7,6 +7,7 @@ using Orleans.Coord.Gateway;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Server.Backup;
 using Orleans.Coord.Server.Figures;
+using Orleans.Coord.Server.Grid;
 using Orleans.Coord.Server.Requests;
 using Orleans.Coord.Server.Sockets;
 using Orleans.Coord.Tree;
@@ -38,6 +39,7 @@ internal sealed class ReplicaHost : IAsyncDisposable
     private const int StoredEntryBytes = 320 << 10;
     private static readonly TimeSpan _handOver = TimeSpan.FromSeconds(1);
 
+    private readonly CoordSettings _settings;
     private readonly TimeProvider _time;
     private readonly RequestWitness _witness;
     private readonly MemberNotes _notes;
@@ -49,7 +51,7 @@ internal sealed class ReplicaHost : IAsyncDisposable
         CoordSettings settings, DataDirectory directory, SiloMeters meters, ILoggerFactory loggers, TimeProvider time,
         AuditLog? audit)
     {
-        _time = time;
+        (_settings, _time) = (settings, time);
         Loggers = loggers;
         Directory = directory;
         Meters = meters;
@@ -116,6 +118,9 @@ internal sealed class ReplicaHost : IAsyncDisposable
     /// <summary>The namespaces on the same silo, for its admin port; null while it carries none.</summary>
     public INamespaceAdmin? Namespaces { get; set; }
 
+    /// <summary>Measures the whole grid; null unless this is a member of a root group that may have one.</summary>
+    public GridWatch? Grid { get; private set; }
+
     /// <summary>Takes ownership of the data, and recovers it. <see cref="Start"/> then runs the replica.</summary>
     /// <exception cref="StorageException">The data cannot be used or trusted.</exception>
     /// <exception cref="StartupException">The audit log cannot be written.</exception>
@@ -152,6 +157,7 @@ internal sealed class ReplicaHost : IAsyncDisposable
     public void Start(ReplicaOptions options, IPeerTransport? links, bool joins = false)
     {
         Founders = options.Voters;
+        Grid = options.HasGrid ? new GridWatch(this, _settings) : null;
         byte[] seed = RandomNumberGenerator.GetBytes(sizeof(ulong));
         // A pause within a sleep goes unnoticed, so the sleep must be short beside any session time-out.
         int sleepMs = Math.Min(options.LateTickMs / 2, options.MinSessionTimeoutMs / 3);

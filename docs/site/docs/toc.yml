@@ -3,6 +3,8 @@
   items:
     - name: Quick start
       href: QUICKSTART.md
+    - name: Which way do I run it?
+      href: MODES.md
     - name: Glossary
       href: GLOSSARY.md
 - name: Develop

@@ -10,7 +10,7 @@ public sealed class CertificateEndsTests : IDisposable
     private readonly DateTimeOffset _now = DateTimeOffset.UtcNow;
     private readonly string _folder = Directory.CreateTempSubdirectory("coord-ends-").FullName;
     private readonly Dictionary<string, ECDsa> _keys = [];
-    private readonly CoordSettings _settings = new();
+    private CoordSettings _settings = new();
 
     public void Dispose()
     {
@@ -24,8 +24,14 @@ public sealed class CertificateEndsTests : IDisposable
     [InlineData(300, 7, 7)]
     public void An_issuer_that_ends_first_is_reported(int root, int intermediate, int first)
     {
-        _settings.PeerTls.CertificateFile = Save(Make("silo", "middle", 100), Make("middle", "root", intermediate));
-        _settings.PeerTls.CaFile = Save(Make("root", "root", root));
+        _settings = new()
+        {
+            PeerTls = new()
+            {
+                CertificateFile = Save(Make("silo", "middle", 100), Make("middle", "root", intermediate)),
+                CaFile = Save(Make("root", "root", root)),
+            },
+        };
 
         Assert.Equal([("members", 100), ("members_authority", first)], Days());
     }
@@ -33,8 +39,14 @@ public sealed class CertificateEndsTests : IDisposable
     [Fact]
     public void A_renewed_authority_counts_and_an_unrelated_one_is_apart()
     {
-        _settings.PeerTls.CertificateFile = Save(Make("silo", "root", 100));
-        _settings.PeerTls.CaFile = Save(Make("root", "root", 2), Make("root", "root", 400), Make("old", "old", -3));
+        _settings = new()
+        {
+            PeerTls = new()
+            {
+                CertificateFile = Save(Make("silo", "root", 100)),
+                CaFile = Save(Make("root", "root", 2), Make("root", "root", 400), Make("old", "old", -3)),
+            },
+        };
 
         Assert.Equal([("members", 100), ("members_authority", 400), ("other_authority", -3)], Days());
     }
@@ -42,11 +54,17 @@ public sealed class CertificateEndsTests : IDisposable
     [Fact]
     public void The_authority_of_clients_counts_only_if_they_show_certificates()
     {
-        _settings.ClientTls.Certificate = Save(Make("silo", "public", 100));
-        _settings.ClientTls.Authorities = Save(Make("apps", "apps", 4));
+        _settings = new()
+        {
+            ClientTls = new()
+            {
+                Certificate = Save(Make("silo", "public", 100)),
+                Authorities = Save(Make("apps", "apps", 4)),
+            },
+        };
         Assert.Equal([("clients", 100), ("clients_authority", 4)], Days());
 
-        _settings.ClientTls.ClientAuth = "none";
+        _settings = _settings with { ClientTls = _settings.ClientTls with { ClientAuth = "none" } };
         Assert.Equal([("clients", 100)], Days());
     }
 

@@ -42,6 +42,8 @@ public sealed class CoordDataSource : IAsyncDisposable, IDisposable
 
     internal CoordClientOptions Options => _options;
 
+    internal bool IsDisposed => Volatile.Read(ref _disposed);
+
     /// <summary>The current session's state; <see cref="SessionState.Connecting"/> before the first one.</summary>
     public SessionState State
     {

@@ -96,13 +96,13 @@ public sealed partial class GatewayServer : IAsyncDisposable
             _admin = new AdminServer(admin, wire, _routes, loggers);
         }
 
-        _handler = new ClientConnectionHandler(_context);
+        _handler = new ClientConnectionHandler(_context, () => Namespaces());
     }
 
     /// <summary>Where clients connect. It has the real port once started.</summary>
-    public IPEndPoint EndPoint { get; private set; }
+    public IPEndPoint EndPoint { get; internal set; }
 
-    /// <summary>The silo's namespaces, for the admin port; null while it carries none.</summary>
+    /// <summary>The silo's namespaces, for clients and the admin port; null while it carries none.</summary>
     internal Func<INamespaceAdmin?> Namespaces { get; init; } = static () => null;
 
     /// <summary>What all connections hold.</summary>
@@ -142,7 +142,7 @@ public sealed partial class GatewayServer : IAsyncDisposable
     public async Task StartAsync(CancellationToken cancellationToken = default)
     {
         Invariant.Check(_listeners.Count == 0);
-        EndPoint = Listen(_context.Options.EndPoint, tls: _context.Options.Tls is { Only: true });
+        EndPoint = Listen(EndPoint, tls: _context.Options.Tls is { Only: true });
         if (_context.Options.Tls?.EndPoint is { } endPoint)
         {
             TlsEndPoint = Listen(endPoint, tls: true);
@@ -296,8 +296,17 @@ public sealed partial class GatewayServer : IAsyncDisposable
     private IPEndPoint Accept(IPEndPoint endPoint, bool tls)
     {
         Socket listener = SocketTransportOptions.CreateDefaultBoundListenSocket(endPoint);
+        try
+        {
+            listener.Listen(_context.Options.Backlog);
+        }
+        catch (SocketException)
+        {
+            listener.Dispose();
+            throw;
+        }
+
         _listeners.Add(listener);
-        listener.Listen(_context.Options.Backlog);
         _accepting = Task.WhenAll(
             _accepting, Task.Run(() => AcceptAsync(listener, tls), CancellationToken.None));
         return (IPEndPoint)listener.LocalEndPoint!;

@@ -24,7 +24,7 @@ public sealed class CoordClientOptions
 
     /// <summary>
     /// The namespace to use; null or empty for the default tree. <see cref="ConnectionString"/> names the servers of
-    /// the default tree all the same: each session first asks them for the namespace's port. Unless you set this,
+    /// the default tree all the same: each connection asks its server for the namespace. Unless you set this,
     /// it is the one that the connection string names.
     /// </summary>
     public string? Namespace
@@ -198,13 +198,6 @@ public sealed class CoordClientOptions
         ArgumentOutOfRangeException.ThrowIfLessThan(WatchBufferCapacity, 1, nameof(WatchBufferCapacity));
         ArgumentNullException.ThrowIfNull(DefaultAcl);
         ArgumentNullException.ThrowIfNull(TimeProvider);
-        if (!string.IsNullOrEmpty(Namespace) && ConnectCallback is not null && GrainCallback is null)
-        {
-            throw new ArgumentException(
-                "A namespace has a port of its own, so a client with a connect callback cannot choose one.",
-                nameof(Namespace));
-        }
-
         if (Parts.Namespace is { } named && (named.Length == 0 || named.AsSpan().ContainsAny("/;,")))
         {
             throw new FormatException($"'{ConnectionString}' is not host:port,host:port/root;Namespace=NAME");

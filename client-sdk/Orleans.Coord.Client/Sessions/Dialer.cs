@@ -76,11 +76,28 @@ internal sealed class Dialer(CoordClientOptions options, ILogger log)
             return attempt.Limit(own);
         }
 
-        Socket socket = options.ConnectCallback is null
-            ? Dial(Locate(server, attempt), attempt)
-            : options.ConnectCallback(attempt.Token).AsTask().GetAwaiter().GetResult();
-        Transport plain = attempt.Limit(new SocketTransport(socket));
-        return options.Tls is { } tls ? attempt.Limit(TlsBridge.Open(socket, server.Host, tls)) : plain;
+        Transport transport = Connect(server, attempt);
+        if (options.Namespace is not { Length: > 0 } name)
+        {
+            return transport;
+        }
+
+        try
+        {
+            Handshake.Choose(transport, name, options.Pin?.Id ?? 0);
+            return transport;
+        }
+        catch (Exception e)
+        {
+            transport.Dispose();
+            // A silo of 0.2.0 hangs up on that request. It serves a namespace only on the namespace's port.
+            if (e is IOException && !attempt.IsOver && !options.HasCallback && Locate(name, server, attempt) is { } old)
+            {
+                return Connect(old, attempt);
+            }
+
+            throw;
+        }
     }
 
     /// <summary>The server's name in messages. A connect callback does not say which server it reaches.</summary>
@@ -126,14 +143,18 @@ internal sealed class Dialer(CoordClientOptions options, ILogger log)
         cancellationToken.ThrowIfCancellationRequested();
     }
 
-    // A look-up that outlasts one attempt goes on for the next.
-    private DnsEndPoint Locate(DnsEndPoint server, Attempt attempt)
+    private Transport Connect(DnsEndPoint server, Attempt attempt)
     {
-        if (options.Namespace is not { Length: > 0 } name)
-        {
-            return server;
-        }
+        Socket socket = options.ConnectCallback is null
+            ? Dial(server, attempt)
+            : options.ConnectCallback(attempt.Token).AsTask().GetAwaiter().GetResult();
+        Transport plain = attempt.Limit(new SocketTransport(socket));
+        return options.Tls is { } tls ? attempt.Limit(TlsBridge.Open(socket, server.Host, tls)) : plain;
+    }
 
+    // A look-up that outlasts one attempt goes on for the next.
+    private DnsEndPoint? Locate(string name, DnsEndPoint server, Attempt attempt)
+    {
         if (_directory is null or { IsCompleted: true, IsCompletedSuccessfully: false })
         {
             _directory = ReadAsync();

@@ -4,18 +4,36 @@ using System.Text.Json;
 namespace Orleans.Coord.Client;
 
 /// <summary>
-/// Where the namespaces of a cluster are served, as the default tree says: each has a port, and silos that share a
-/// machine add an offset to it.
+/// The namespaces of a cluster, as the default tree lists them.
 /// </summary>
 internal sealed class NamespaceDirectory
 {
     private const string CatalogPath = "/zookeeper/config/grid";
     private const string StatusPath = "/zookeeper/config/grid-status";
 
-    private readonly List<(string Name, int Port, string? Pool)> _namespaces = [];
+    private readonly List<CoordNamespaceInfo> _namespaces = [];
 
     // By the port on which a silo serves the default tree.
     private readonly Dictionary<int, int> _offsets = [];
+
+    /// <summary>In the order of their creation.</summary>
+    public IReadOnlyList<CoordNamespaceInfo> Namespaces => _namespaces;
+
+    /// <summary>The same options for the whole default tree.</summary>
+    public static CoordClientOptions OfDefaultTree(CoordClientOptions options)
+    {
+        CoordClientOptions own = options.Clone();
+        (own.Namespace, own.ConnectionString) = (null, options.Servers.Split('/')[0]);
+        (own.Pin, own.LoggerFactory) = (null, null);
+        return own;
+    }
+
+    /// <summary>The error for a name that no namespace has.</summary>
+    public static CoordException Missing(string name, bool isPool) => new(
+        CoordErrorCode.NoNode, null,
+        isPool
+            ? $"{name} is a pool. Name one of its stripes, such as {name}.0, or use CoordPool"
+            : $"there is no namespace {name}");
 
     /// <summary>Reads it in a session of its own.</summary>
     /// <param name="options">Their servers are those of the default tree.</param>
@@ -23,10 +41,9 @@ internal sealed class NamespaceDirectory
     public static async Task<NamespaceDirectory> ReadAsync(
         CoordClientOptions options, CancellationToken cancellationToken)
     {
-        CoordClientOptions own = options.Clone();
-        (own.Namespace, own.ConnectionString) = (null, options.Servers.Split('/')[0]);
+        CoordClientOptions own = OfDefaultTree(options);
         // A namespace works while the default tree has no quorum.
-        (own.AllowReadOnly, own.LoggerFactory) = (true, null);
+        own.AllowReadOnly = true;
         CoordClient client = await CoordClient.ConnectAsync(own, cancellationToken).ConfigureAwait(false);
         await using (client.ConfigureAwait(false))
         {
@@ -40,22 +57,22 @@ internal sealed class NamespaceDirectory
         var directory = new NamespaceDirectory();
         ReadMode mode = client.IsReadOnly ? ReadMode.Local : ReadMode.Linearizable;
         ZnodeData? catalog = await client.TryGetAsync(CatalogPath, mode, cancellationToken).ConfigureAwait(false);
-        foreach (JsonElement space in Items(catalog, "namespaces"))
-        {
-            directory._namespaces.Add((
-                space.GetProperty("name").GetString()!, space.GetProperty("port").GetInt32(),
-                space.TryGetProperty("pool", out JsonElement pool) ? pool.GetString() : null));
-        }
-
         ZnodeData? status = await client.TryGetAsync(StatusPath, cancellationToken).ConfigureAwait(false);
+        Dictionary<long, int> leaders = [];
         foreach (JsonElement silo in Items(status, "silos"))
         {
             foreach (JsonElement port in silo.GetProperty("clientPorts").EnumerateArray())
             {
                 directory._offsets.TryAdd(port.GetInt32(), silo.GetProperty("portOffset").GetInt32());
             }
+
+            foreach (JsonElement leader in Members(silo, "state", "Leader"))
+            {
+                leaders[leader.GetProperty("space").GetInt64()] = silo.GetProperty("id").GetInt32();
+            }
         }
 
+        directory._namespaces.AddRange(Items(catalog, "namespaces").Select(space => Describe(space, leaders)));
         return directory;
     }
 
@@ -63,21 +80,39 @@ internal sealed class NamespaceDirectory
     public string[] StripesOf(string pool) =>
         [.. _namespaces.Where(space => space.Pool == pool).Select((_, number) => $"{pool}.{number}")];
 
+    /// <summary>The namespace of this name, or null.</summary>
+    public CoordNamespaceInfo? Find(string name) => _namespaces.Find(space => space.Name == name);
+
     /// <summary>Throws unless a namespace exists.</summary>
     /// <exception cref="CoordException">It does not.</exception>
-    public NamespaceDirectory Require(string name) => _namespaces.Exists(space => space.Name == name)
-        ? this
-        : throw new CoordException(
-            CoordErrorCode.NoNode, null,
-            StripesOf(name).Length > 0
-                ? $"{name} is a pool. Name one of its stripes, such as {name}.0, or use CoordPool"
-                : $"there is no namespace {name}");
+    public NamespaceDirectory Require(string name) =>
+        Find(name) is not null ? this : throw Missing(name, isPool: StripesOf(name).Length > 0);
 
-    /// <summary>Where a silo serves a namespace.</summary>
-    /// <param name="name">The namespace, which exists.</param>
+    /// <summary>A namespace's own port on a silo; null if it has none. Silos of one machine add an offset.</summary>
+    /// <param name="name">The namespace.</param>
     /// <param name="silo">Where that silo serves the default tree.</param>
-    public DnsEndPoint Locate(string name, DnsEndPoint silo) =>
-        new(silo.Host, _namespaces.Find(space => space.Name == name).Port + _offsets.GetValueOrDefault(silo.Port));
+    public DnsEndPoint? Locate(string name, DnsEndPoint silo) =>
+        Find(name)?.Port is { } port ? new(silo.Host, port + _offsets.GetValueOrDefault(silo.Port)) : null;
+
+    private static CoordNamespaceInfo Describe(JsonElement space, Dictionary<long, int> leaders)
+    {
+        long id = space.GetProperty("id").GetInt64();
+        return new()
+        {
+            Name = space.GetProperty("name").GetString()!,
+            Pool = space.TryGetProperty("pool", out JsonElement pool) ? pool.GetString() : null,
+            Port = space.GetProperty("port").GetInt32() is > 0 and int port ? port : null,
+            MemoryBytes = space.GetProperty("memoryBytes").GetInt64(),
+            RequestsPerSecond = space.TryGetProperty("rate", out JsonElement rate) ? rate.GetInt32() : 0,
+            Silos =
+                [.. Members(space, "role", "Voter").Select(static one => one.GetProperty("silo").GetInt32()).Order()],
+            LeaderSilo = leaders.TryGetValue(id, out int leader) ? leader : null,
+            Identity = space.TryGetProperty("origin", out JsonElement origin) ? origin.GetInt64() : id,
+        };
+    }
+
+    private static IEnumerable<JsonElement> Members(JsonElement owner, string field, string value) =>
+        owner.GetProperty("members").EnumerateArray().Where(member => member.GetProperty(field).ValueEquals(value));
 
     private static JsonElement[] Items(ZnodeData? znode, string list)
     {

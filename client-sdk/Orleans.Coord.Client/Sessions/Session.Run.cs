@@ -97,6 +97,11 @@ internal sealed partial class Session
         {
             connection = Connect(server, attempt);
         }
+        catch (OtherNamespaceException)
+        {
+            RefuseNamespace(Options.Namespace!);
+            return null;
+        }
         catch (Exception e)
         {
             if (!HasEnded)

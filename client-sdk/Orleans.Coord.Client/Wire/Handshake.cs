@@ -23,6 +23,24 @@ internal static class Handshake
     // closed.
     private const int MaxFrameBytes = 64 * 1024;
 
+    /// <summary>Asks a silo for a namespace, before anything else.</summary>
+    /// <param name="transport">A new connection to the default tree's port.</param>
+    /// <param name="name">The namespace.</param>
+    /// <param name="id">See <see cref="NamespacePin.Id"/>.</param>
+    /// <exception cref="CoordException">The silo does not have it.</exception>
+    public static void Choose(Transport transport, string name, long id)
+    {
+        Span<byte> answer = stackalloc byte[NamespaceRequest.AnswerBytes];
+        transport.Write(new NamespaceRequest(name, id).ToBytes());
+        transport.ReadExactly(answer);
+        if (NamespaceRequest.ReadAnswer(answer) is not NamespaceAnswer.Chosen and var refusal)
+        {
+            throw refusal == NamespaceAnswer.Other
+                ? new OtherNamespaceException($"{name} now means another namespace")
+                : NamespaceDirectory.Missing(name, isPool: refusal == NamespaceAnswer.Pool);
+        }
+    }
+
     /// <summary>Asks for a session. Throws <see cref="IOException"/> if the server turns the client away.</summary>
     public static Welcome Run(Transport transport, long lastZxid, CoordClientOptions options, Welcome? session)
     {
@@ -75,8 +93,7 @@ internal static class Handshake
         return reader.Failed ? throw new IOException("The server's answer is not valid") : answered == xid;
     }
 
-    /// <summary>Reads one frame, without its length.</summary>
-    public static byte[] ReadFrame(Transport transport)
+    private static byte[] ReadFrame(Transport transport)
     {
         byte[] head = new byte[sizeof(int)];
         transport.ReadExactly(head);

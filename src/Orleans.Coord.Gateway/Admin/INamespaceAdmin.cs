@@ -1,6 +1,6 @@
 namespace Orleans.Coord.Gateway;
 
-/// <summary>What the admin port needs from a silo that can carry namespaces.</summary>
+/// <summary>What the ports of the default tree need from a silo that can carry namespaces.</summary>
 internal interface INamespaceAdmin
 {
     /// <summary>The silo's id.</summary>
@@ -8,6 +8,9 @@ internal interface INamespaceAdmin
 
     /// <summary>The gateway of the silo's member of a namespace, even without a quorum; null if none runs.</summary>
     GatewayServer? FindMember(string name);
+
+    /// <summary>Answers a client that asks for a namespace. If it may have it, the target serves it.</summary>
+    (Jute.NamespaceAnswer Answer, IConnectionCarrier? Target) Choose(Jute.NamespaceRequest request);
 
     /// <summary>Makes the data of a new namespace's founder from a snapshot. The catalog does not change.</summary>
     /// <param name="name">The namespace.</param>

@@ -64,6 +64,9 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
     /// <summary>Whether another silo has accepted it, and passes its bytes on.</summary>
     public bool IsCarried => _wire is StreamWire;
 
+    /// <summary>What the client has asked for instead of a session. The wire is then still open.</summary>
+    public NamespaceRequest? Namespace { get; private set; }
+
     /// <summary>Whether the client speaks TLS.</summary>
     public bool IsSecure => _wire is TlsWire;
 
@@ -188,6 +191,13 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
                 return false;
             }
 
+            if (length == NamespaceRequest.Word)
+            {
+                _input.Skip(Prefix);
+                await ReadNamespaceAsync();
+                return false;
+            }
+
             if (!FrameDecoder.IsAllowed(length, MinHandshakeBytes, CoordLimits.MaxConnectBytes))
             {
                 NoConnectRequest(length);
@@ -208,6 +218,22 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
         }
 
         return false;
+    }
+
+    private async ValueTask ReadNamespaceAsync()
+    {
+        const int Prefix = FrameDecoder.PrefixBytes;
+        // Further bytes would be lost with this object's buffer, so the client must wait for the answer.
+        if (await FillAsync(Prefix) && NextLength is > 0 and <= NamespaceRequest.MaxBytes and int length
+            && await FillAsync(Prefix + length) && _input.Length == Prefix + length)
+        {
+            Namespace = NamespaceRequest.TryRead(_input.Bytes[Prefix..]);
+        }
+
+        if (Namespace is null)
+        {
+            Malformed("its request for a namespace is not valid, or it did not wait for the answer");
+        }
     }
 
     // Returns false if the input ends before it has so many bytes.

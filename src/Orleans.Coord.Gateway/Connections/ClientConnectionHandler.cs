@@ -2,11 +2,12 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography;
+using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Gateway;
 
 /// <summary>Takes accepted connections, and serves each until it ends.</summary>
-internal sealed class ClientConnectionHandler(GatewayContext gateway)
+internal sealed class ClientConnectionHandler(GatewayContext gateway, Func<INamespaceAdmin?> namespaces)
 {
     /// <summary>Serves a client until either side ends the connection, and closes the socket.</summary>
     /// <param name="socket">Its connection.</param>
@@ -68,6 +69,10 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway)
             await using CancellationTokenRegistration stop = stopping.Register(wire.Abort);
             await RunAsync(wire, client, admission, stopping);
         }
+        catch (IOException exception)
+        {
+            gateway.Log.Ended(client, exception.Message);
+        }
         finally
         {
             gateway.Connections.Leave(admission);
@@ -89,6 +94,22 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway)
         gateway.Connections.Add(served);
         await served.RunAsync();
         gateway.Connections.Remove(served);
+        if (served.Namespace is { } request)
+        {
+            gateway.Connections.Spoke(admission);
+            await PassOnAsync(request, wire, client, stopping);
+        }
+    }
+
+    // The connection keeps its place here, so the limits on connections count those of all namespaces at this port.
+    private async Task PassOnAsync(
+        NamespaceRequest request, ClientWire wire, IPEndPoint client, CancellationToken stopping)
+    {
+        (NamespaceAnswer answer, IConnectionCarrier? target) =
+            namespaces()?.Choose(request) ?? (NamespaceAnswer.Unknown, null);
+        await using CancellationTokenRegistration stop = stopping.Register(wire.Abort);
+        await wire.SendAsync(NamespaceRequest.ToBytes(answer));
+        await (target?.CarryAsync(wire, client, static () => { }, stopping) ?? Task.CompletedTask);
     }
 
     private Admission? TryAdmit(IPEndPoint client, Action abort)

@@ -13,6 +13,9 @@ namespace Orleans.Coord.Migration.Import;
 /// <remarks>It uses passes instead of watches, because a change of an access control list fires no watch.</remarks>
 internal sealed class LiveZooKeeper : IDisposable
 {
+    /// <summary>What stands between a silo and the name of a namespace.</summary>
+    public const string NamespaceMark = ";Namespace=";
+
     private const int TimeoutMs = 30_000;
     private const int Window = 256;
     private const int MaxNamed = 5;
@@ -60,7 +63,8 @@ internal sealed class LiveZooKeeper : IDisposable
     /// <exception cref="StartupException">It does not answer, or does not accept the credentials.</exception>
     public static ZooKeeperConnection Connect(string server, IEnumerable<string> auth)
     {
-        if (!ZooKeeperConnection.TryParse(server, out string host, out ushort port))
+        string[] parts = server.Split(NamespaceMark);
+        if (!ZooKeeperConnection.TryParse(parts[0], out string host, out ushort port))
         {
             throw new StartupException($"{server} must be HOST:PORT.");
         }
@@ -68,7 +72,7 @@ internal sealed class LiveZooKeeper : IDisposable
         ZooKeeperConnection connection;
         try
         {
-            connection = ZooKeeperConnection.Open(host, port, TimeoutMs);
+            connection = ZooKeeperConnection.Open(host, port, TimeoutMs, parts.ElementAtOrDefault(1));
         }
         catch (Exception e) when (e is SocketException or IOException)
         {

@@ -20,7 +20,7 @@ internal sealed class ZooKeeperConnection : IDisposable
     // Completes when the SDK asks for a second socket.
     private readonly TaskCompletionSource _broken = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private ZooKeeperConnection(Socket socket, TimeSpan timeout)
+    private ZooKeeperConnection(Socket socket, TimeSpan timeout, string? name)
     {
         Socket? unused = socket;
         _client = new CoordClient(new CoordClientOptions
@@ -35,6 +35,7 @@ internal sealed class ZooKeeperConnection : IDisposable
                 _broken.TrySetResult();
                 throw new IOException("the connection has ended");
             },
+            Namespace = name,
             SessionTimeout = timeout,
             AttemptTimeout = timeout,
             OperationTimeout = timeout,
@@ -59,11 +60,12 @@ internal sealed class ZooKeeperConnection : IDisposable
     /// <param name="host">The server's name or address.</param>
     /// <param name="port">Where it listens for clients.</param>
     /// <param name="timeoutMs">The longest wait for an answer, and the requested session time-out.</param>
+    /// <param name="name">A namespace of that silo; null for its default tree.</param>
     /// <exception cref="IOException">The server does not serve, or speaks another protocol.</exception>
     /// <exception cref="SocketException">Nobody listens there.</exception>
-    public static ZooKeeperConnection Open(string host, int port, int timeoutMs)
+    public static ZooKeeperConnection Open(string host, int port, int timeoutMs, string? name = null)
     {
-        var connection = new ZooKeeperConnection(Dial(host, port), TimeSpan.FromMilliseconds(timeoutMs));
+        var connection = new ZooKeeperConnection(Dial(host, port), TimeSpan.FromMilliseconds(timeoutMs), name);
         try
         {
             connection.Await(connection._client.WaitForConnectedAsync());

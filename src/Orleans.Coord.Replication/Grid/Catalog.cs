@@ -53,7 +53,7 @@ internal sealed record Catalog(
 /// <summary>A namespace: a consensus group with a tree of its own.</summary>
 /// <param name="Name">What users call it.</param>
 /// <param name="Id">Random. A later namespace of the same name has another.</param>
-/// <param name="Port">Where its clients connect, on every silo.</param>
+/// <param name="Port">Where ZooKeeper clients connect, on every silo; or <see cref="NoPort"/>.</param>
 /// <param name="MemoryBytes">What each member plans with.</param>
 /// <param name="Size">How many voters it has. The members with the ids up to this are its founders.</param>
 /// <param name="NextMember">The id of the next new member.</param>
@@ -66,6 +66,9 @@ internal sealed record Space(
     string Name, long Id, int Port, long MemoryBytes, int Size, int NextMember, SpaceMember[] Members,
     string? Pool = null, int? Rate = null, long? FirstZxid = null, long? Origin = null)
 {
+    /// <summary>The port of a namespace that has none. Its clients name it on the default tree's port.</summary>
+    public const int NoPort = 0;
+
     /// <summary>
     /// By this, clients notice that a name or a port now means another namespace. A new group that continues a lost
     /// one keeps it.

@@ -38,6 +38,7 @@ internal sealed class CatalogEditor(
         GridAction.Rate => catalog.Named(request.Name) is [_, ..] named
             ? named.Aggregate(catalog, (next, space) => next.With(space with { Rate = RateOf(request) }))
             : throw Unknown(request.Name),
+        GridAction.Port => AddPorts(request),
         GridAction.Restore when request.Seed is { } seed => Restore(request, seed),
         _ => throw new GridRefusedException("The silos do not know this kind of request."),
     };
@@ -50,7 +51,8 @@ internal sealed class CatalogEditor(
     public static string? WarnOfPort(Catalog catalog, GridStatus status, GridRequest request)
     {
         int offset = LargestOffsetOf(status);
-        return Enumerable.Range(0, Math.Clamp(request.Stripes ?? 1, 0, MostStripes))
+        return Enumerable
+            .Range(0, request.Port == Space.NoPort ? 0 : Math.Clamp(request.Stripes ?? 1, 0, MostStripes))
             .Select(stripe => request.Port + (stripe * PortStep))
             .FirstOrDefault(port => port is { } one && WasUsed(catalog.FormerPorts ?? [], one, offset)) is { } former
             ? $"Port {former} belonged to a deleted namespace. If its programs still run, they will read and change "
@@ -87,15 +89,11 @@ internal sealed class CatalogEditor(
             $"'{name}' cannot be a name. Use 1 to {LongestName} of the characters a-z, 0-9, - and _.");
         Require(catalog.Named(name).Length == 0, $"The name {name} is in use.");
         RequireRoom(request, count);
-        if (!request.IsConfirmed && WarnOfPort(catalog, status, request) is { } warning)
-        {
-            throw new GridRefusedException($"{warning} Choose another port, or confirm with --yes.");
-        }
-
+        RequirePorts(request);
         Catalog next = catalog;
         for (int stripe = 0; stripe < count; stripe++)
         {
-            int port = request.Port is { } first ? CheckedPort(next, first + (stripe * PortStep)) : FreePort(next);
+            int port = PortOf(next, request, stripe);
             next = Found(next, new Space(
                 request.Stripes is null ? name : $"{name}.{stripe}", newId(), port, request.MemoryBytes,
                 request.Members, NextMember: request.Members + 1, Members: [],
@@ -104,6 +102,50 @@ internal sealed class CatalogEditor(
 
         return next;
     }
+
+    // A port never changes or goes, because its clients would then dial another namespace, or none.
+    private Catalog AddPorts(GridRequest request)
+    {
+        Space[] named = catalog.Named(request.Name) is [_, ..] found ? found : throw Unknown(request.Name);
+        Space? old = Array.Find(named, static space => space.Port != Space.NoPort);
+        Require(old is null, $"{old?.Name} keeps its port, {old?.Port}.");
+        Require(
+            request.Port != Space.NoPort, $"{request.Name} has no port. Name one, or leave the choice to the silos.");
+        RequirePorts(request with { Stripes = named.Length });
+        Catalog next = catalog;
+        for (int stripe = 0; stripe < named.Length; stripe++)
+        {
+            next = next.With(named[stripe] with { Port = PortOf(next, request, stripe) });
+        }
+
+        return next;
+    }
+
+    private void RequirePorts(GridRequest request)
+    {
+        if (request.Port == Space.NoPort)
+        {
+            SiloReport? old = Array.Find(status.Silos, static silo => silo.OpensPorts is null);
+            Require(
+                old is null, $"Silo {old?.Id} runs 0.2.0, where a namespace needs a port. Upgrade all silos first.");
+            return;
+        }
+
+        Require(
+            !status.Silos.All(static silo => silo.OpensPorts == false),
+            "No silo has a ClientPort, so none opens a port for a namespace. Make it without one.");
+        if (!request.IsConfirmed && WarnOfPort(catalog, status, request) is { } warning)
+        {
+            throw new GridRefusedException($"{warning} Choose another port, or confirm with --yes.");
+        }
+    }
+
+    private int PortOf(Catalog next, GridRequest request, int stripe) => request.Port switch
+    {
+        null => FreePort(next),
+        Space.NoPort => Space.NoPort,
+        { } first => CheckedPort(next, first + (stripe * PortStep)),
+    };
 
     private void RequireRoom(GridRequest request, int count)
     {
@@ -115,7 +157,8 @@ internal sealed class CatalogEditor(
             $"A member needs at least {LeastMemoryBytes >> 20} MiB of memory, or its budgets do not fit.");
         Require(
             catalog.Namespaces.Sum(static space => space.Size) + (count * request.Members) <= MostMembers,
-            $"The catalog has room for {MostMembers} members of all namespaces together.");
+            $"The catalog has room for {MostMembers} members of all namespaces together, which is {MostMembers / 3} "
+            + "namespaces of three members. Delete some, or use a second cluster.");
         int usable = status.Silos.Count(silo => !catalog.Drained.Contains(silo.Id));
         Require(
             usable >= request.Members,
@@ -164,7 +207,9 @@ internal sealed class CatalogEditor(
         Require(
             status.LeaderOf(old) is null && running <= old.Members.Count(static m => m.Role == MemberRole.Voter) / 2,
             $"A majority of the members of {old.Name} runs, so it needs no new group. Two groups would be two trees.");
-        Require((request.Port ?? old.Port) == old.Port, $"{old.Name} keeps its port, {old.Port}.");
+        Require(
+            (request.Port ?? old.Port) == old.Port,
+            $"{old.Name} keeps its port, {(old.Port == Space.NoPort ? "none" : $"{old.Port}")}.");
         RequireRoom(request, count: 1);
         Space space = old with
         {
@@ -212,7 +257,8 @@ internal sealed class CatalogEditor(
     {
         int offset = LargestOffset;
         return port < 1 || port > ushort.MaxValue - offset ? $"A port is a number from 1 to {ushort.MaxValue - offset}."
-            : Array.Find(next.Namespaces, other => Math.Abs(other.Port - port) <= offset) is { } owner
+            : Array.Find(next.Namespaces, other => other.Port != Space.NoPort && Math.Abs(other.Port - port) <= offset)
+                is { } owner
                 ? $"Port {port} is in use: namespace {owner.Name} has "
                     + (offset == 0 ? "it." : $"{owner.Port} to {owner.Port + offset}, one for each silo.")
             : busyPorts.TryGetValue(port, out int silo) ? $"Port {port} is in use, or not allowed, on silo {silo}."

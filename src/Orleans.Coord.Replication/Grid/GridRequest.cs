@@ -4,7 +4,7 @@ namespace Orleans.Coord.Replication.Grid;
 /// <param name="Action">The kind of change.</param>
 /// <param name="Name">The namespace or the pool.</param>
 /// <param name="Members">For a new namespace, the number of its voters.</param>
-/// <param name="Port">For a new namespace, its port; null for a free one.</param>
+/// <param name="Port">The namespace's port; null for a free one, <see cref="Space.NoPort"/> for none.</param>
 /// <param name="MemoryBytes">For a new namespace, the memory of each member.</param>
 /// <param name="Stripes">For a new pool, the number of its namespaces.</param>
 /// <param name="Silo">The silo to drain, or the one that a member moves from.</param>
@@ -49,6 +49,9 @@ internal enum GridAction
 
     /// <summary>Makes a namespace from a <see cref="Seed"/>, or replaces one that has lost its majority.</summary>
     Restore,
+
+    /// <summary>Gives a port to a namespace that has none, or one to each stripe of a pool.</summary>
+    Port,
 }
 
 /// <summary>The planner's answer to a request.</summary>

@@ -68,9 +68,12 @@ internal enum NamespaceState
 /// <param name="Members">The members that its catalog gives it.</param>
 /// <param name="OpenPorts">The ports of the namespaces that it listens for, without its offset.</param>
 /// <param name="TrustsLocalUser">Whether only its own machine reaches it, and it has no logins.</param>
+/// <param name="OpensPorts">
+/// Whether it listens for clients. Null from a silo of 0.2.0, which knows no namespace without a port.
+/// </param>
 internal sealed record SiloReport(
     int Id, string Zone, long MemoryBytes, int[] ClientPorts, int PortOffset, MemberStatus[] Members, int[] OpenPorts,
-    bool TrustsLocalUser = false);
+    bool TrustsLocalUser = false, bool? OpensPorts = null);
 
 /// <summary>What a silo says about one of its members.</summary>
 /// <param name="Space">The namespace's id.</param>

@@ -5,20 +5,22 @@ using Orleans.Coord.Gateway;
 using Orleans.Coord.Grains;
 using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Replication.Grid;
+using Orleans.Coord.Server.Composition;
 using Orleans.Coord.Server.Silo;
 
 namespace Orleans.Coord.Server.Grid;
 
 /// <summary>
-/// One namespace on this silo: the members that the catalog puts here, and its port. A member that has caught up has
-/// the port. At all other times a <see cref="ConnectionCarrier"/> has it.
+/// One namespace on this silo: the members that the catalog puts here, and its port, if any. A member that has
+/// caught up serves the clients, also those who name the namespace on the default tree's port. At all other times a
+/// <see cref="ConnectionCarrier"/> does.
 /// </summary>
 /// <param name="silo">The silo's settings.</param>
 /// <param name="first">The namespace, when this silo learns of it.</param>
 /// <param name="services">Those of the Orleans silo.</param>
 /// <param name="siloLoggers">The silo's loggers.</param>
 internal sealed class LocalSpace(CoordSettings silo, Space first, IServiceProvider services, ILoggerFactory siloLoggers)
-    : IAsyncDisposable
+    : IConnectionCarrier, IAsyncDisposable
 {
     private readonly NamespaceLoggers _loggers = new(siloLoggers, first.Name);
     private volatile Space _space = first;
@@ -26,7 +28,7 @@ internal sealed class LocalSpace(CoordSettings silo, Space first, IServiceProvid
     private volatile MemberStatus[] _reports = [];
     private volatile RunningSilo? _serving;
     private volatile LocalMember? _forGrains;
-    private RunningSilo? _unbound;
+    private RunningSilo? _reachable;
     private GatewayServer? _carrier;
     private long _reportedMs;
     private bool _hasWarned;
@@ -39,7 +41,7 @@ internal sealed class LocalSpace(CoordSettings silo, Space first, IServiceProvid
         Environment.TickCount64 - Volatile.Read(ref _reportedMs) > GridWatch.OldAfterMs ? [] : _reports;
 
     /// <summary>The gateway of the member that serves clients here; null if none does.</summary>
-    public GatewayServer? Gateway => _serving?.Gateway;
+    public GatewayServer? Gateway => _forGrains is { IsFit: true } member ? member.Running?.Gateway : null;
 
     /// <summary>The member that grains may use here, even if its port is taken; null if there is none.</summary>
     public LocalReplica? Replica => _forGrains is { IsFit: true } member ? member.Local : null;
@@ -60,6 +62,10 @@ internal sealed class LocalSpace(CoordSettings silo, Space first, IServiceProvid
 
     /// <summary>Whether this silo listens on the namespace's port.</summary>
     public bool IsListening => _serving is not null || _carrier is not null;
+
+    /// <summary>Whether a silo listens for clients at all. An application's needs a ClientPort for that.</summary>
+    public static bool OpensPorts(IServiceProvider services) =>
+        services.GetRequiredService<SiloOrleans>().Description.Environment.HasGateway;
 
     /// <summary>Starts and stops what the catalog asks for. One task at a time calls this.</summary>
     public async Task TendAsync(Space space, CancellationToken cancelled)
@@ -88,6 +94,9 @@ internal sealed class LocalSpace(CoordSettings silo, Space first, IServiceProvid
         await TendPortAsync(space, cancelled);
     }
 
+    Task IConnectionCarrier.CarryAsync(ClientWire wire, IPEndPoint client, Action spoke, CancellationToken stopping) =>
+        Gateway?.ServeAsync(wire, client) ?? Carrier.CarryAsync(wire, client, spoke, stopping);
+
     public async ValueTask DisposeAsync()
     {
         _serving = null;
@@ -105,9 +114,15 @@ internal sealed class LocalSpace(CoordSettings silo, Space first, IServiceProvid
         // The founder of a restored namespace is alone at first, and would acknowledge writes that have only one copy.
         bool hasCopies = space.Members.Count(static member => member.Role == MemberRole.Voter) > space.Size / 2;
         _forGrains = Array.Find(_members, member => member.IsFit && hasCopies);
-        RunningSilo? fit = _members.Where(member => member.IsFit && hasCopies).Select(static member => member.Running)
-            .FirstOrDefault(running => running != _unbound);
-        if (fit is null ? _carrier is not null : fit == _serving)
+        RunningSilo? fit = _forGrains?.Running;
+        if (Interlocked.Exchange(ref _reachable, fit) != fit)
+        {
+            // Its clients need no port, so their sessions age from here on.
+            fit?.Replica.Pump.Inspect(static replica => replica.Reachable(true));
+        }
+
+        if (space.Port == Space.NoPort || !OpensPorts(services)
+            || (fit is null ? _carrier is not null : fit == _serving))
         {
             return;
         }
@@ -117,29 +132,27 @@ internal sealed class LocalSpace(CoordSettings silo, Space first, IServiceProvid
         CoordSettings settings = silo.ForNamespace(space.Port, space.MemoryBytes);
         IPEndPoint address = ListenAddress.Parse(settings);
         bool isOpen = FreePorts.IsFree(address.Port, address.Address)
-            && await (fit is null ? TryCarryAsync(settings, address) : TryServeAsync(fit, cancelled));
+            && await (fit is null ? TryCarryAsync(settings, address) : TryServeAsync(fit, address, cancelled));
         if (!isOpen && !_hasWarned)
         {
             GridLog.PortBusy(_loggers.CreateLogger(GridLog.Category), space.Name, address.Port);
-            // It may lead, and the sessions at other members must age.
-            fit?.Replica.Pump.Inspect(static replica => replica.Reachable(true));
         }
 
         _hasWarned = !isOpen;
     }
 
-    private async Task<bool> TryServeAsync(RunningSilo member, CancellationToken cancelled)
+    private async Task<bool> TryServeAsync(RunningSilo member, IPEndPoint address, CancellationToken cancelled)
     {
         try
         {
+            // The namespace may have had no port when the member started.
+            member.Gateway!.EndPoint = address;
             await member.ServeAsync(cancelled);
             _serving = member;
         }
         catch (StartupException)
         {
-            // A gateway binds only once. The carrier takes the port from here on.
-            _unbound = member;
-            await member.Gateway!.StopAsync();
+            // The next round tries again.
         }
 
         return _serving is not null;

@@ -1,5 +1,6 @@
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Grains.Grid;
+using Orleans.Coord.Jute;
 using Orleans.Coord.Replication.Grid;
 
 namespace Orleans.Coord.Server.Grid;
@@ -37,6 +38,24 @@ internal sealed class NamespaceAdmin(CoordSettings silo, IReadOnlyDictionary<str
 
     /// <summary>The reports on this silo's members of a namespace.</summary>
     public IReadOnlyList<MemberStatus> ReportsOn(Space space) => spaces.GetValueOrDefault(space.Name)?.Reports ?? [];
+
+    public (NamespaceAnswer Answer, IConnectionCarrier? Target) Choose(NamespaceRequest request)
+    {
+        Catalog catalog = _catalog;
+        if (spaces.GetValueOrDefault(request.Name) is not { } local)
+        {
+            bool isPool = Array.Exists(catalog.Namespaces, space => space.Pool == request.Name);
+            return (isPool ? NamespaceAnswer.Pool : NamespaceAnswer.Unknown, null);
+        }
+
+        if (request.Id == 0 || request.Id == local.Space.Identity)
+        {
+            return (NamespaceAnswer.Chosen, local);
+        }
+
+        // The client gives up for good after Other. Unless its namespace is known to be deleted, this silo may be late.
+        return (catalog.Deleted.Contains(request.Id) ? NamespaceAnswer.Other : NamespaceAnswer.Unknown, null);
+    }
 
     public GatewayServer? FindMember(string name) => Newest(name)?.Running?.Gateway;
 

@@ -185,7 +185,7 @@ internal sealed class PlannerLoop(
             (int Port, int Silo)[] probes =
             [
                 .. from space in next.Namespaces
-                   where catalog.Namespaces.All(old => old.Port != space.Port)
+                   where space.Port != Space.NoPort && catalog.Namespaces.All(old => old.Port != space.Port)
                    from silo in status.Silos
                    select (space.Port, silo.Id),
             ];

@@ -19,8 +19,8 @@ internal sealed record ConnectionSettings
     /// <summary>The namespace that the command is about; null for the default tree.</summary>
     public string? Namespace { get; init; }
 
-    /// <summary>Where the default tree is served, if <see cref="Servers"/> are a namespace's ports.</summary>
-    public IReadOnlyList<ServerAddress>? ClusterServers { get; init; }
+    /// <summary>Whether sessions and words go to <see cref="Namespace"/>, and not to the default tree.</summary>
+    public bool IsInNamespace { get; init; }
 
     /// <summary>The znode that all paths are below; empty for the root.</summary>
     public string Root { get; init; } = "";
@@ -88,8 +88,7 @@ internal sealed record ConnectionSettings
     }
 
     /// <summary>The settings for the whole default tree of the same silos, which has the catalog.</summary>
-    public ConnectionSettings OfCluster() =>
-        this with { Servers = ClusterServers ?? Servers, Root = "", Namespace = null, ClusterServers = null };
+    public ConnectionSettings OfCluster() => this with { Root = "", Namespace = null, IsInNamespace = false };
 
     /// <summary>Converts the settings for the client library.</summary>
     public CoordClientOptions ToClientOptions()
@@ -97,6 +96,7 @@ internal sealed record ConnectionSettings
         var options = new CoordClientOptions
         {
             ConnectionString = ServerNames + Root,
+            Namespace = IsInNamespace ? Namespace : null,
             ConnectTimeout = Timeout < TimeSpan.FromSeconds(4) ? Timeout / 2 : TimeSpan.FromSeconds(2),
             Tls = Key is null ? Tls : EnsembleLogin.AsClient(Key),
             // An operator wants to read the tree even without a quorum.

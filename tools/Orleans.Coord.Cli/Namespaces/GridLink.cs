@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Globalization;
 using Orleans.Coord.Replication.Grid;
 
 namespace Orleans.Coord.Cli;
@@ -13,6 +14,28 @@ internal static class GridLink
     {
         Description = "How long to wait until it is done (default 10m); the silos go on after that",
         HelpName = "TIME",
+    };
+
+    /// <summary>The option with a new namespace's port: a number, or <c>none</c>.</summary>
+    public static Option<int?> PortOption(string description) => new("--port")
+    {
+        Description = description,
+        HelpName = "PORT",
+        CustomParser = static typed =>
+        {
+            string text = typed.Tokens[0].Value;
+            if (text.Equals("none", StringComparison.OrdinalIgnoreCase))
+            {
+                return Space.NoPort;
+            }
+
+            if (!int.TryParse(text, CultureInfo.InvariantCulture, out int port) || port == Space.NoPort)
+            {
+                typed.AddError($"--port {text} is not valid. Write a number from 1 to {ushort.MaxValue}, or none.");
+            }
+
+            return port;
+        },
     };
 
     /// <summary>The catalog, and the silos' reports.</summary>
@@ -68,13 +91,7 @@ internal static class GridLink
         limit.CancelAfter(patience);
         try
         {
-            GridAnswer? answer = null;
-            while (answer is null)
-            {
-                answer = await TrySubmitAsync(context, client, GridZnodes.Write(request), limit.Token);
-            }
-
-            if (answer.Refusal is { } refusal)
+            if (await PlannerRequests.SubmitAsync(client, GridZnodes.Write(request), limit.Token) is { } refusal)
             {
                 throw new CliException(refusal);
             }
@@ -99,7 +116,8 @@ internal static class GridLink
         }
 
         (Catalog catalog, GridStatus status) = await ReadAsync(context);
-        if (catalog.Named(request.Name).Length > 0 || CatalogEditor.WarnOfPort(catalog, status, request) is not { } why)
+        if ((request.Action != GridAction.Port && catalog.Named(request.Name).Length > 0)
+            || CatalogEditor.WarnOfPort(catalog, status, request) is not { } why)
         {
             return request;
         }
@@ -165,47 +183,5 @@ internal static class GridLink
         {
             throw new CliException($"{e.Message} It is in {path}.");
         }
-    }
-
-    // Null if another operator's request is under way, or if the answer was meant for one.
-    private static async Task<GridAnswer?> TrySubmitAsync(
-        CommandContext context, CoordClient client, byte[] request, CancellationToken limit)
-    {
-        CoordResult<CreatedZnode> made;
-        try
-        {
-            made = await CreateAsync(GridZnodes.Request);
-        }
-        catch (CoordException e) when (e.Code == CoordErrorCode.NoAuth)
-        {
-            made = await CreateAsync(GridZnodes.LocalRequest);
-        }
-
-        if (made.Value is not { } own)
-        {
-            await Task.Delay(_pause, limit);
-            return null;
-        }
-
-        try
-        {
-            ZnodeData seen;
-            while ((seen = await client.GetAsync(own.Path, limit)).Stat.Version == 0)
-            {
-                await Task.Delay(_pause, limit);
-            }
-
-            GridAnswer answer = GridZnodes.Read<GridAnswer>(seen.Data.Span);
-            return answer.Request == own.Stat.Czxid ? answer : null;
-        }
-        finally
-        {
-            // A shell's session goes on, and the znode would keep other operators out.
-            await context.Link.AskAsync(
-                (_, patience) => client.TryDeleteAsync(own.Path, cancellationToken: patience), CancellationToken.None);
-        }
-
-        Task<CoordResult<CreatedZnode>> CreateAsync(string path) =>
-            client.TryCreateAsync(path, request, CreateMode.Ephemeral, [Acl.ReadOnly], cancellationToken: limit);
     }
 }

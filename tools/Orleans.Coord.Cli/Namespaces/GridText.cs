@@ -35,7 +35,8 @@ internal sealed class GridText(CommandContext context, Catalog catalog, GridStat
         foreach (Space space in catalog.Namespaces)
         {
             spaces.Add(
-                new Cell(space.Name, context.Paint.Name), $"{space.Port}", Units.Size(space.MemoryBytes),
+                new Cell(space.Name, context.Paint.Name), space.Port == Space.NoPort ? "none" : $"{space.Port}",
+                Units.Size(space.MemoryBytes),
                 string.Join(',', space.Members.OrderBy(static member => member.Silo).Select(Marked)),
                 status.IsOld ? "?" : status.LeaderOf(space) is { } leader ? $"{leader.Silo}" : "-", Health(space));
         }
@@ -73,7 +74,9 @@ internal sealed class GridText(CommandContext context, Catalog catalog, GridStat
             context.Out.WriteLine(
                 $"{context.Paint.Name(space.Name)}: {HealthOf(space, status)}; {Units.Size(space.MemoryBytes)} "
                 + (space.Rate is { } rate ? $"and {rate} requests a second " : "")
-                + $"for each member; port {(isSame ? $"{space.Port} on every silo" : ports)}");
+                + "for each member; "
+                + (space.Port == Space.NoPort ? "no port"
+                    : $"port {(isSame ? $"{space.Port} on every silo" : ports)}"));
             var members = new TextTable(">MEMBER", ">SILO", "ROLE", "STATE", "");
             foreach (SpaceMember member in space.Members)
             {
@@ -83,6 +86,13 @@ internal sealed class GridText(CommandContext context, Catalog catalog, GridStat
             }
 
             members.Write(context.Out, context.Paint, withHeadings: !context.Quiet);
+        }
+
+        if (!context.Quiet && Array.Find(spaces, static space => space.Port == Space.NoPort) is { } closed)
+        {
+            context.Out.WriteLine(
+                ".NET, grains and `coord` name it on the usual port. ZooKeeper clients need a port of its own: "
+                + $"`coord namespace port {closed.Pool ?? closed.Name}` adds one.");
         }
 
         NoteIfOld();

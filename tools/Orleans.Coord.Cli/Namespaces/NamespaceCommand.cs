@@ -18,7 +18,7 @@ internal sealed class NamespaceCommand : CliCommand
     [
         new NamespaceCreateCommand(), new NamespaceListCommand(), new NamespaceShowCommand(),
         new NamespaceMoveCommand(), new NamespaceRebalanceCommand(), new NamespaceRateCommand(),
-        new NamespaceDeleteCommand(),
+        new NamespacePortCommand(), new NamespaceDeleteCommand(),
     ];
 
     /// <summary>The argument with a namespace's name.</summary>
@@ -54,10 +54,8 @@ internal sealed class NamespaceCreateCommand : CliCommand
         Description = "How many silos have its data: 1, 3, 5 or 7 (default 3)", HelpName = "N",
     };
 
-    private readonly Option<int?> _port = new("--port")
-    {
-        Description = "Where its clients connect, on every silo (default a new one from 2200 on)", HelpName = "PORT",
-    };
+    private readonly Option<int?> _port = GridLink.PortOption(
+        "Where ZooKeeper clients connect, on every silo, or none (default a new one from 2200 on)");
 
     private readonly Option<bool> _yes = new("--yes", "-y")
     {
@@ -89,6 +87,7 @@ internal sealed class NamespaceCreateCommand : CliCommand
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>
     [
         ("coord namespace create kafka --port 2281 --memory 2G", "clients connect to port 2281 of any silo"),
+        ("coord namespace create acme --port none", "for .NET, grains and `coord`, which name it on the usual port"),
         ("coord namespace create locks --stripes 4", "a pool: locks.0 to locks.3"),
     ];
 
@@ -110,7 +109,14 @@ internal sealed class NamespaceCreateCommand : CliCommand
             GridAction.Create, name, context.Get(_members) ?? 3, context.Get(_port),
             context.Get(_memory) is { } size ? ParseSize(size) : GridRequest.DefaultMemoryBytes,
             context.Get(_stripes), Rate: context.Get(_rate) ?? 0);
-        await GridLink.SubmitAsync(context, await GridLink.ConfirmPortAsync(context, request, context.Get(_yes)));
+        return await SubmitAsync(context, request, wait, context.Get(_yes));
+    }
+
+    /// <summary>Submits a request that may choose a port, and waits until clients can connect.</summary>
+    internal static async Task<int> SubmitAsync(CommandContext context, GridRequest request, TimeSpan wait, bool isYes)
+    {
+        string name = request.Name;
+        await GridLink.SubmitAsync(context, await GridLink.ConfirmPortAsync(context, request, isYes));
         (Catalog catalog, GridStatus status) = await GridLink.AwaitAsync(context, wait, (now, reports) =>
             NamespaceCommand.Find(now, name).Select(one => Pending(one, reports)).OfType<string>().FirstOrDefault());
         new GridText(context, catalog, status).WriteDetails(catalog.Named(name));
@@ -132,7 +138,9 @@ internal sealed class NamespaceCreateCommand : CliCommand
     /// <summary>Why a new namespace is not ready for its clients; null if it is.</summary>
     internal static string? Pending(Space space, GridStatus status) =>
         status.StateOf(space) != NamespaceState.Healthy ? $"not all members of {space.Name} serve yet"
-        : Array.Find(status.Silos, silo => !silo.OpenPorts.Contains(space.Port)) is { } closed
+        : space.Port == Space.NoPort ? null
+        : Array.Find(status.Silos, silo => silo.OpensPorts != false && !silo.OpenPorts.Contains(space.Port))
+            is { } closed
             ? $"silo {closed.Id} does not listen for {space.Name} yet"
         : null;
 }
@@ -294,6 +302,42 @@ internal sealed class NamespaceRateCommand : CliCommand
         new GridText(context, catalog, status).WriteDetails(NamespaceCommand.Find(catalog, name));
         return ExitCode.Ok;
     }
+}
+
+/// <summary><c>coord namespace port</c>.</summary>
+internal sealed class NamespacePortCommand : CliCommand
+{
+    private readonly Argument<string> _name = NamespaceCommand.NameArgument();
+    private readonly Option<string?> _wait = GridLink.WaitOption();
+    private readonly Option<bool> _yes = new("--yes", "-y") { Description = "Do not ask about a port that was used" };
+    private readonly Argument<int?> _port = new("port")
+    {
+        Description = "On every silo (default a new one from 2200 on)", Arity = ArgumentArity.ZeroOrOne,
+    };
+
+    /// <inheritdoc/>
+    public override string Name => "port";
+
+    /// <inheritdoc/>
+    public override string Summary => "Give a namespace that has none a port, for ZooKeeper clients; it never changes";
+
+    /// <inheritdoc/>
+    public override IReadOnlyList<(string Line, string Meaning)> Examples =>
+        [("coord namespace port acme 2281", "its sessions go on")];
+
+    /// <inheritdoc/>
+    public override void Define(Command command)
+    {
+        command.Arguments.Add(_name);
+        command.Arguments.Add(_port);
+        command.Options.Add(_wait);
+        command.Options.Add(_yes);
+    }
+
+    /// <inheritdoc/>
+    public override Task<int> RunAsync(CommandContext context) => NamespaceCreateCommand.SubmitAsync(
+        context, new GridRequest(GridAction.Port, context.Get(_name)!, Port: context.Get(_port)),
+        GridLink.ParseWait(context.Get(_wait)), context.Get(_yes));
 }
 
 /// <summary><c>coord namespace delete</c>.</summary>

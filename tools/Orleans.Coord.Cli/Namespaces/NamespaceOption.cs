@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
-using System.Net;
 using Orleans.Coord.Replication.Grid;
 
 namespace Orleans.Coord.Cli;
@@ -48,35 +47,39 @@ internal static class NamespaceOption
         };
     }
 
-    /// <summary>The same settings, with a namespace's port on each server.</summary>
+    /// <summary>The same settings, with sessions and words that go to a namespace.</summary>
     /// <exception cref="CliException">There is no such namespace.</exception>
     public static async Task<ConnectionSettings> LocateAsync(
         ConnectionSettings settings, string name, CancellationToken cancellation)
     {
-        ConnectionSettings cluster = settings.OfCluster();
-        await using var link = new Link(cluster);
-        NamespaceDirectory directory = await link.AskAsync(NamespaceDirectory.ReadAsync, cancellation);
-        try
+        ConnectionSettings located = settings with { Namespace = name, IsInNamespace = true };
+        // The silos come first, because the catalog may be out of reach while the default tree has no quorum.
+        await foreach (Task<string?> answer in Task.WhenEach(
+            located.Servers.Select(server => FourLetterWords.AskAsync(located, server, "ruok", cancellation))))
         {
-            directory.Require(name);
-        }
-        catch (CoordException)
-        {
-            throw directory.StripesOf(name).Length > 0
-                ? IsPool(name)
-                : new CliException(CatalogEditor.Unknown(name).Message);
+            if (answer.IsCompletedSuccessfully)
+            {
+                return located;
+            }
+
+            if (answer.Exception?.InnerException is UnansweredException)
+            {
+                break;
+            }
         }
 
-        return settings with
-        {
-            Namespace = name,
-            ClusterServers = cluster.Servers,
-            Servers =
-            [
-                .. from server in cluster.Servers
-                   select server with { Port = directory.Locate(name, new DnsEndPoint(server.Host, server.Port)).Port },
-            ],
-        };
+        NamespaceDirectory directory = await ReadDirectoryAsync(settings, cancellation);
+        return directory.Find(name) is not null ? located
+            : directory.StripesOf(name).Length > 0 ? throw IsPool(name)
+            : throw new CliException(CatalogEditor.Unknown(name).Message);
+    }
+
+    /// <summary>Reads the cluster's namespaces in a session of its own.</summary>
+    public static async Task<NamespaceDirectory> ReadDirectoryAsync(
+        ConnectionSettings settings, CancellationToken cancellation)
+    {
+        await using var link = new Link(settings.OfCluster());
+        return await link.AskAsync(NamespaceDirectory.ReadAsync, cancellation);
     }
 
     /// <summary>The refusal of a pool's name where one tree is needed.</summary>

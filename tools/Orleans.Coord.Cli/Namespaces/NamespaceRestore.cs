@@ -32,10 +32,8 @@ internal sealed class NamespaceRestore : IDisposable
         Description = "For a new namespace, how many silos have its data (default 3)", HelpName = "N",
     };
 
-    private static readonly Option<int?> _port = new("--port")
-    {
-        Description = "For a new namespace, where its clients connect (default a free one)", HelpName = "PORT",
-    };
+    private static readonly Option<int?> _port =
+        GridLink.PortOption("For a new namespace, where ZooKeeper clients connect, or none (default a free one)");
 
     private static readonly Option<string?> _memory = new("--memory")
     {

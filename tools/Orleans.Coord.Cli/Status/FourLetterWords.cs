@@ -1,7 +1,9 @@
+using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text;
+using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Cli;
 
@@ -26,6 +28,16 @@ internal static class FourLetterWords
         {
             using Socket socket = await Dialling.ConnectAsync(server.Host, server.Port, limit.Token);
             await using Stream stream = await EncryptAsync(new NetworkStream(socket), settings, server, limit.Token);
+            if (settings is { IsInNamespace: true, Namespace: { } name }
+                && !await ChooseAsync(stream, name, limit.Token))
+            {
+                // A silo of 0.2.0 serves a namespace only on the namespace's port.
+                NamespaceDirectory directory = await NamespaceOption.ReadDirectoryAsync(settings, limit.Token);
+                return directory.Locate(name, new DnsEndPoint(server.Host, server.Port)) is { } own
+                    ? await AskAsync(settings.OfCluster(), server with { Port = own.Port }, word, cancellation)
+                    : throw NoNamespace(name);
+            }
+
             await stream.WriteAsync(Encoding.ASCII.GetBytes(word), limit.Token);
             using var answer = new MemoryStream();
             await stream.CopyToAsync(answer, limit.Token);
@@ -35,6 +47,10 @@ internal static class FourLetterWords
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
             throw new IOException("does not answer");
+        }
+        catch (CliException e)
+        {
+            throw new IOException("hangs up", e);
         }
         catch (SocketException e) when (e.SocketErrorCode == SocketError.ConnectionRefused)
         {
@@ -47,6 +63,26 @@ internal static class FourLetterWords
                 : $"cannot be reached ({e.SocketErrorCode})");
         }
     }
+
+    // Returns false if the server hangs up.
+    private static async Task<bool> ChooseAsync(Stream stream, string name, CancellationToken cancellation)
+    {
+        byte[] answer = new byte[NamespaceRequest.AnswerBytes];
+        await stream.WriteAsync(new NamespaceRequest(name).ToBytes(), cancellation);
+        try
+        {
+            await stream.ReadExactlyAsync(answer, cancellation);
+        }
+        catch (IOException)
+        {
+            return false;
+        }
+
+        return NamespaceRequest.ReadAnswer(answer) == NamespaceAnswer.Chosen ? true : throw NoNamespace(name);
+    }
+
+    private static UnansweredException NoNamespace(string name) =>
+        new($"does not know the namespace {name}", "If it has just started, ask again. Otherwise its log says why.");
 
     private static async Task<Stream> EncryptAsync(
         Stream stream, ConnectionSettings settings, ServerAddress server, CancellationToken cancellation)

@@ -137,7 +137,7 @@ function row(space, silos, link) {
   return el('tr', { 'data-name': space.name },
     el('th', { scope: 'row' },
       link(space) ? el('a', { href: link(space), text: space.name }) : el('b', { text: space.name }),
-      el('small', { class: 'word', text: `port ${space.port} · ${bytes(space.memoryBytes)}` }),
+      el('small', { class: 'word', text: `port ${space.port || 'none'} · ${bytes(space.memoryBytes)}` }),
       space.state === 'moving' ? null : el('small', { class: tone, text: state }),
       space.moves.map((move) => el('small', { class: 'moves', text: moveText(move) }))),
     silos.map((silo) => el('td', { class: `${silo.state} ${lineThrough(silo.id, space.moves)}` },

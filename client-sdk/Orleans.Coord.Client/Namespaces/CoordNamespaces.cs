@@ -1,0 +1,273 @@
+using System.Buffers;
+using System.Diagnostics.CodeAnalysis;
+using System.Text.Json;
+
+namespace Orleans.Coord.Client;
+
+/// <summary>
+/// Makes, lists and deletes the namespaces of a cluster, and hands out their data sources. A namespace is a consensus
+/// group of its own, with its own znodes, sessions and limits. Safe for concurrent use.
+/// </summary>
+/// <remarks>
+/// A silo of <c>UseCoordCluster</c> or <c>AddCoord</c>, and an Orleans client of <c>UseCoordCluster</c>, may change
+/// namespaces. Any other program needs the right that <c>coord namespace</c> needs: put the super user's credential
+/// into <see cref="CoordClientOptions.Auth"/>. All methods but <see cref="GetDataSource"/> need the default tree's
+/// quorum, and throw <see cref="CoordTimeoutException"/> after <see cref="CoordClientOptions.OperationTimeout"/>.
+/// </remarks>
+public sealed class CoordNamespaces : IAsyncDisposable, IDisposable
+{
+    private const string NoRight = "Changing namespaces needs";
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, CoordDataSource> _sources = [];
+    private readonly CoordClientOptions _options;
+    private readonly CoordClientOptions _catalog;
+
+    // The planner takes one request at a time. A caller's time limit begins when it is its turn.
+    [SuppressMessage("Usage", "CA2213", Justification = "It has no wait handle, so it holds no resource.")]
+    private readonly SemaphoreSlim _turn = new(1);
+    private bool _disposed;
+
+    /// <summary>Creates the service. It sends nothing yet. With dependency injection, inject it instead.</summary>
+    /// <param name="options">
+    /// The servers of the default tree, and the options of each data source. Later changes have no effect.
+    /// </param>
+    /// <exception cref="ArgumentException">An option is not valid.</exception>
+    /// <exception cref="FormatException">The connection string is not valid.</exception>
+    public CoordNamespaces(CoordClientOptions options)
+        : this(options, access: null)
+    {
+    }
+
+    internal CoordNamespaces(CoordClientOptions options, CatalogAccess? access)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        options.Validate();
+        _options = options.Clone();
+        _catalog = NamespaceDirectory.OfDefaultTree(options);
+        if (access is not null)
+        {
+            (_catalog.GrainCallback, _catalog.ConnectCallback) = (null, null);
+            access.Configure(_catalog);
+        }
+    }
+
+    /// <summary>
+    /// The data source of a namespace, on which all recipes work. It connects when it is first used. This never creates
+    /// a namespace: with a misspelt name, the source finds no server, and its exceptions say why.
+    /// </summary>
+    /// <param name="name">The namespace.</param>
+    /// <returns>The same source for each call. This service owns it; do not dispose it.</returns>
+    /// <exception cref="ObjectDisposedException">This service was disposed.</exception>
+    public CoordDataSource GetDataSource(string name)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        lock (_gate)
+        {
+            ObjectDisposedException.ThrowIf(_disposed, this);
+            if (!_sources.TryGetValue(name, out CoordDataSource? source) || source.IsDisposed)
+            {
+                CoordClientOptions own = _options.Clone();
+                own.Namespace = name;
+                _sources[name] = source = new CoordDataSource(own);
+            }
+
+            return source;
+        }
+    }
+
+    /// <summary>Creates a namespace with the default options unless it exists, and waits until it serves.</summary>
+    /// <inheritdoc cref="CreateIfAbsentAsync(string, CoordNamespaceOptions, CancellationToken)"/>
+    public Task<CoordNamespaceInfo> CreateIfAbsentAsync(string name, CancellationToken cancellationToken = default) =>
+        CreateIfAbsentAsync(name, new CoordNamespaceOptions(), cancellationToken);
+
+    /// <summary>Creates a namespace unless it exists, and waits until it serves.</summary>
+    /// <param name="name">1 to 40 of the characters a-z, 0-9, - and _.</param>
+    /// <param name="options">They do not change a namespace that exists.</param>
+    /// <param name="cancellationToken">Stops waiting. The namespace may be created all the same.</param>
+    /// <exception cref="CoordException">
+    /// <see cref="CoordErrorCode.NoAuth"/> without the right. <see cref="CoordErrorCode.BadArguments"/> if the cluster
+    /// refuses the name or the options, or has no room. The message says why.
+    /// </exception>
+    public async Task<CoordNamespaceInfo> CreateIfAbsentAsync(
+        string name, CoordNamespaceOptions options, CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        ArgumentNullException.ThrowIfNull(options);
+        if (options.Port is < 1 or > ushort.MaxValue)
+        {
+            throw new ArgumentOutOfRangeException(nameof(options), "A port is a number from 1 to 65535, or null.");
+        }
+
+        byte[] request = Request("Create", name, options);
+        await ChangeAsync(request, directory => directory.Find(name) is not null, cancellationToken)
+            .ConfigureAwait(false);
+        CoordNamespaceInfo made = await InSessionAsync(AwaitLeaderAsync, cancellationToken).ConfigureAwait(false);
+        // Somebody else may have deleted an earlier namespace of this name. A source never moves on to another one.
+        await DropAsync(name, source => source.Options.Pin?.Id is > 0 and long id && id != made.Identity)
+            .ConfigureAwait(false);
+        return made;
+
+        async Task<CoordNamespaceInfo> AwaitLeaderAsync(CoordClient client, CancellationToken limit)
+        {
+            while (true)
+            {
+                NamespaceDirectory directory = await NamespaceDirectory.ReadAsync(client, limit).ConfigureAwait(false);
+                if (directory.Require(name).Find(name) is { LeaderSilo: not null } found)
+                {
+                    return found;
+                }
+
+                await PlannerRequests.PauseAsync(client, limit).ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <summary>All namespaces, in the order of their creation.</summary>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    public async Task<IReadOnlyList<CoordNamespaceInfo>> ListAsync(CancellationToken cancellationToken = default) =>
+        (await InSessionAsync(NamespaceDirectory.ReadAsync, cancellationToken).ConfigureAwait(false)).Namespaces;
+
+    /// <summary>Describes a namespace. Returns null if there is none of that name.</summary>
+    /// <param name="name">The namespace.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    public async Task<CoordNamespaceInfo?> DescribeAsync(string name, CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        return (await InSessionAsync(NamespaceDirectory.ReadAsync, cancellationToken).ConfigureAwait(false)).Find(name);
+    }
+
+    /// <summary>Deletes a namespace or a pool, with all znodes and sessions. This cannot be undone.</summary>
+    /// <param name="name">The namespace or the pool.</param>
+    /// <param name="cancellationToken">Stops waiting. The namespace may be deleted all the same.</param>
+    /// <returns>False if there was none of that name.</returns>
+    /// <exception cref="CoordException">The caller lacks the right, or names one stripe of a pool.</exception>
+    public async Task<bool> DeleteAsync(string name, CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        bool hasDeleted = await ChangeAsync(
+            Request("Delete", name, options: null),
+            directory => directory.Find(name) is null && directory.StripesOf(name).Length == 0,
+            cancellationToken).ConfigureAwait(false);
+        await DropAsync(name, static _ => true).ConfigureAwait(false);
+        return hasDeleted;
+    }
+
+    /// <summary>Ends the sessions of all data sources.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        CoordDataSource[] sources;
+        lock (_gate)
+        {
+            (_disposed, sources) = (true, [.. _sources.Values]);
+            _sources.Clear();
+        }
+
+        await Task.WhenAll(sources.Select(static source => source.DisposeAsync().AsTask())).ConfigureAwait(false);
+    }
+
+    /// <summary>Like <see cref="DisposeAsync"/>, but blocks the thread. Use it only where you cannot await.</summary>
+    public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
+
+    private static byte[] Request(string action, string name, CoordNamespaceOptions? options)
+    {
+        var bytes = new ArrayBufferWriter<byte>();
+        using (var json = new Utf8JsonWriter(bytes))
+        {
+            json.WriteStartObject();
+            json.WriteString("action", action);
+            json.WriteString("name", name);
+            if (options is not null)
+            {
+                json.WriteNumber("members", options.Members);
+                json.WriteNumber("port", options.Port ?? 0);
+                json.WriteNumber("memoryBytes", options.MemoryBytes);
+                json.WriteNumber("rate", options.RequestsPerSecond);
+            }
+
+            json.WriteEndObject();
+        }
+
+        return bytes.WrittenSpan.ToArray();
+    }
+
+    // Returns false if the catalog was as wanted already, perhaps because another caller was faster.
+    private async Task<bool> ChangeAsync(
+        byte[] request, Func<NamespaceDirectory, bool> isAsWanted, CancellationToken cancellationToken)
+    {
+        await _turn.WaitAsync(cancellationToken).ConfigureAwait(false);
+        try
+        {
+            return await InSessionAsync(SubmitAsync, cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            _turn.Release();
+        }
+
+        async Task<bool> SubmitAsync(CoordClient client, CancellationToken limit)
+        {
+            if (isAsWanted(await NamespaceDirectory.ReadAsync(client, limit).ConfigureAwait(false)))
+            {
+                return false;
+            }
+
+            if (await PlannerRequests.SubmitAsync(client, request, limit).ConfigureAwait(false) is not { } refusal)
+            {
+                return true;
+            }
+
+            return isAsWanted(await NamespaceDirectory.ReadAsync(client, limit).ConfigureAwait(false)) ? false
+                : throw (refusal.StartsWith(NoRight, StringComparison.Ordinal)
+                    ? new CoordException(
+                        CoordErrorCode.NoAuth, null,
+                        $"{NoRight} the right of the super user. Add its credential to CoordClientOptions.Auth.")
+                    : new CoordException(CoordErrorCode.BadArguments, null, refusal));
+        }
+    }
+
+    // Each call has a session of its own. So a request that it leaves behind ends with it, and blocks nobody.
+    private async Task<T> InSessionAsync<T>(
+        Func<CoordClient, CancellationToken, Task<T>> work, CancellationToken cancellationToken)
+    {
+        ObjectDisposedException.ThrowIf(Volatile.Read(ref _disposed), this);
+        using var limit = new TimeLimit(_catalog.OperationTimeout, _catalog.TimeProvider, cancellationToken);
+        try
+        {
+            var client = new CoordClient(_catalog);
+            await using (client.ConfigureAwait(false))
+            {
+                await client.ConnectAsync(limit.Token).ConfigureAwait(false);
+                return await work(client, limit.Token).ConfigureAwait(false);
+            }
+        }
+        catch (OperationCanceledException) when (limit.IsOver)
+        {
+            throw new CoordTimeoutException(
+                null,
+                $"The cluster did not finish within {_catalog.OperationTimeout.TotalSeconds:0.###} s. It needs silos "
+                + "with Orleans and data directories, and a quorum. A change may have been made. Call again.",
+                outcomeUnknown: true);
+        }
+    }
+
+    private ValueTask DropAsync(string name, Func<CoordDataSource, bool> isOutdated)
+    {
+        CoordDataSource? source;
+        lock (_gate)
+        {
+            if (!_sources.TryGetValue(name, out source) || !isOutdated(source))
+            {
+                return default;
+            }
+
+            _sources.Remove(name);
+        }
+
+        return source.DisposeAsync();
+    }
+}
+
+/// <summary>A service of silos and clients that may change namespaces without a credential.</summary>
+/// <param name="Configure">Makes a client connect to the default tree with that right.</param>
+internal sealed record CatalogAccess(Action<CoordClientOptions> Configure);

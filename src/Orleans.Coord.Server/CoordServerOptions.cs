@@ -43,7 +43,7 @@ public sealed class CoordServerOptions
     /// <see cref="Members"/> and <see cref="ReplicaId"/>.
     /// </summary>
     public IDictionary<string, string?> Settings { get; } =
-        new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
+        new Dictionary<string, string?>(SaslUserNames.Comparer);
 
     /// <summary>Where the server logs, under <c>Orleans.Coord</c>; null for nowhere.</summary>
     public ILoggerFactory? LoggerFactory { get; set; }

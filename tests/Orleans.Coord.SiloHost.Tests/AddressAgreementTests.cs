@@ -28,6 +28,12 @@ public sealed class AddressAgreementTests
     }
 
     [Fact]
+    public void A_wildcard_is_replaced_even_if_its_member_is_away_and_the_others_name_it_differently() => Assert.Equal(
+        TextOf("1=a:2888,2=b:2888,3=c:2888;2181"),
+        Next(
+            ConfigOf("1=a:2888,2=b:2888,3=0.0.0.0:2888;2181"), Member(1, "3=c:2888"), Member(2, "3=10.0.0.3:2888")));
+
+    [Fact]
     public void A_member_that_runs_and_has_said_nothing_is_awaited() =>
         Assert.Null(Member(1, "1=new:2888").NextList(ConfigOf(Old), static _ => true, 0));
 
@@ -44,7 +50,7 @@ public sealed class AddressAgreementTests
     {
         leader.Look(config, serves: true);
         Assert.True(leader.Take(new ReplicaId(2), follower.Look(config, serves: true), nowMs: 0));
-        return leader.NextList(config, static _ => true, nowMs: 0);
+        return leader.NextList(config, static id => id.Value == 2, nowMs: 0);
     }
 
     private static AddressAgreement Member(byte id, string members) =>

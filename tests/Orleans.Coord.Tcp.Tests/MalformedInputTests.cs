@@ -14,7 +14,6 @@ public sealed class MalformedInputTests
     [InlineData("ruok....", "not a member's greeting")]
     [InlineData("OCPL\0\u0001\0\u0005", "not a member's greeting")]
     [InlineData("OCP", "closed the connection before its greeting was complete")]
-    [InlineData("", "closed the connection before its greeting was complete")]
     public async Task What_is_no_greeting_is_closed_with_one_line(string bytes, string reason)
     {
         await using Member member = new Member(Member.Configure(2)[0]).Start();
@@ -28,6 +27,19 @@ public sealed class MalformedInputTests
         Assert.Equal(1, member.Log.Count(221));
         Assert.Equal(1, member.Counters.ConnectionsMalformed);
         await AssertHealthyAsync(member);
+    }
+
+    [Fact]
+    public async Task A_probe_that_only_connects_is_not_logged()
+    {
+        await using Member member = new Member(Member.Configure(2)[0]).Start();
+        var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        await socket.ConnectAsync(member.Transport.EndPoint);
+        using var probe = new RawPeer(socket);
+        socket.Shutdown(SocketShutdown.Send);
+        Assert.Equal(0, await probe.ReadToEndAsync());
+        Assert.Equal(0, member.Log.Count(221));
+        Assert.Equal(0, member.Counters.ConnectionsMalformed);
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
@@ -30,6 +31,30 @@ internal static class OrleansDefaults
                 && options.MinProbeTimeout <= _probe)
             {
                 options.MaxProbeTimeout = _probe;
+            }
+        });
+    }
+
+    /// <summary>Advertises the address and the ports of the settings, and listens where the machine can.</summary>
+    public static void AddEndpoints(IServiceCollection services, CoordSettings settings)
+    {
+        var advertised = IPAddress.Parse(settings.SiloAddress);
+        Add<EndpointOptions>(services, endpoints =>
+        {
+            endpoints.AdvertisedIPAddress = advertised;
+            endpoints.SiloPort = settings.SiloPort == 0 ? FreePorts.Find() : settings.SiloPort;
+            endpoints.GatewayPort = settings.GrainClientPort == 0 ? FreePorts.Find() : settings.GrainClientPort;
+        });
+
+        // This comes last, because the application may choose other ports.
+        services.PostConfigure<EndpointOptions>(endpoints =>
+        {
+            IPAddress listening = ListenAddress.ForSilos(settings);
+            if (advertised.Equals(endpoints.AdvertisedIPAddress) && !listening.Equals(advertised))
+            {
+                endpoints.SiloListeningEndpoint ??= new(listening, endpoints.SiloPort);
+                endpoints.GatewayListeningEndpoint ??=
+                    endpoints.GatewayPort == 0 ? null : new(listening, endpoints.GatewayPort);
             }
         });
     }

@@ -42,6 +42,18 @@ internal sealed class OrleansTls(PeerCertificates certificates, string serverNam
     /// <summary>Protects a connection that a silo or an Orleans client opens to a silo.</summary>
     public void Dial(IConnectionBuilder connection) => connection.UseClientTls(Options(RefuseSilo));
 
+    /// <summary>
+    /// Closes a connection that sends nothing, without a word. Load balancers probe a port in that way, and so do other
+    /// silos. Orleans would log a stack trace for each.
+    /// </summary>
+    public static void IgnoreProbes(IConnectionBuilder port) => port.Use(static next => async connection =>
+    {
+        if (await FirstByte.PeekAsync(connection.Transport.Input) is not null)
+        {
+            await next(connection);
+        }
+    });
+
     private static void LimitHandshakes(IConnectionBuilder port, Action<IConnectionBuilder> authenticate)
     {
         var unauthenticated = new Strangers<ConnectionContext>(MaxHandshakes);
@@ -57,6 +69,7 @@ internal sealed class OrleansTls(PeerCertificates certificates, string serverNam
                 unauthenticated.Remove(connection);
             }
         });
+        IgnoreProbes(port);
         authenticate(port);
         port.Use(next => connection => unauthenticated.Remove(connection) ? next(connection) : Task.CompletedTask);
     }

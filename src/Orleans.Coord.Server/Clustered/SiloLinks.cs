@@ -253,7 +253,7 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
         _settings.LinkPort == 0 && _memory.Addresses.TryGetValue(_settings.Replica, out IPEndPoint? last)
         && FreePorts.IsFree(last.Port, last.Address)
             ? last
-            : new IPEndPoint(IPAddress.Parse(_settings.SiloAddress), _settings.LinkPort);
+            : new IPEndPoint(ListenAddress.ForSilos(_settings), _settings.LinkPort);
 
     /// <summary>The name of a cluster's group. The cluster's own may be too long, or have other characters.</summary>
     public static string NameOf(string cluster) =>

@@ -262,7 +262,7 @@ internal sealed partial class OwnOrleans : SiloOrleans
     // Orleans would log a stack trace without the setting or the port.
     private int PortOf(string setting, int chosen, int last)
     {
-        var address = IPAddress.Parse(Settings.SiloAddress);
+        IPAddress address = ListenAddress.ForSilos(Settings);
         int wanted = chosen == 0 ? last : chosen;
         return FreePorts.IsFree(wanted, address) ? wanted
             : chosen == 0 ? FreePorts.Find()
@@ -315,6 +315,12 @@ internal sealed partial class OwnOrleans : SiloOrleans
         {
             var legacy = new LegacyLinks(key, () => Replica?.Pump.FeatureLevel ?? 0);
             new OrleansTls(key.Certificates).ProtectSilos(connections, legacy, _logger);
+            connections.ConfigureGatewayInboundConnection(OrleansTls.IgnoreProbes);
+        }
+        else
+        {
+            connections.ConfigureSiloInboundConnection(OrleansTls.IgnoreProbes);
+            connections.ConfigureGatewayInboundConnection(OrleansTls.IgnoreProbes);
         }
     }
 
@@ -336,6 +342,7 @@ internal sealed partial class OwnOrleans : SiloOrleans
         options.AdvertisedIPAddress = IPAddress.Parse(Settings.SiloAddress);
         options.SiloPort = _siloPort;
         options.GatewayPort = _gatewayPort;
+        options.SiloListeningEndpoint = new IPEndPoint(ListenAddress.ForSilos(Settings), _siloPort);
         options.GatewayListeningEndpoint = new IPEndPoint(Description.GrainClientAddress, _gatewayPort);
     }
 

@@ -98,7 +98,7 @@ internal sealed partial record SiloDescription
         return this with
         {
             GrainClientAddress =
-                isUnprotected && !Settings.TrustNetwork ? IPAddress.Loopback : IPAddress.Parse(Settings.SiloAddress),
+                isUnprotected && !Settings.TrustNetwork ? IPAddress.Loopback : ListenAddress.ForSilos(Settings),
             Warning = !MayHaveCompany && isOnLoopback ? null
                 : isUnprotected ? $"{aboutClients} {Security.Warning}".TrimEnd()
                 : Security.Warning,

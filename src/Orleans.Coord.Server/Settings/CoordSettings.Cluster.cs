@@ -54,7 +54,11 @@ internal sealed partial record CoordSettings
         OneOf = ["Disk", "GrainStorage"], Host = Hosts.Orleans)]
     public string Storage { get; init; } = "Disk";
 
-    [Setting("The IP address at which other silos and Orleans clients reach this silo", Host = Hosts.Orleans)]
+    [Setting(
+        "The IP address at which other silos and Orleans clients reach this silo. With `Cluster`, it is by default "
+        + "that of the silo's entry. If the machine does not have it, a silo with a key or `PeerTls` listens on all "
+        + "addresses",
+        Host = Hosts.Orleans)]
     public string SiloAddress { get; init; } = "127.0.0.1";
 
     [Setting("The port for other silos. 0 means any free port", Min = 0, Max = 65535, Host = Hosts.Orleans)]
@@ -135,8 +139,7 @@ internal sealed partial record CoordSettings
     private void ValidateCluster()
     {
         Require(
-            System.Net.IPAddress.TryParse(SiloAddress, out _), nameof(SiloAddress), SiloAddress,
-            "an IP address of this machine");
+            System.Net.IPAddress.TryParse(SiloAddress, out _), nameof(SiloAddress), SiloAddress, "an IP address");
         Require(
             !IsInGrainStorage || Database.Length > 0, nameof(Storage), Storage,
             "Disk unless Coord:Database names the PostgreSQL database that keeps the replicas");

@@ -1,8 +1,9 @@
 using System.Net;
+using System.Net.Sockets;
 
 namespace Orleans.Coord.Server;
 
-/// <summary>Setting <c>Coord:ClientAddress</c> as an address to bind.</summary>
+/// <summary>The settings <c>Coord:ClientAddress</c> and <c>Coord:SiloAddress</c> as addresses to bind.</summary>
 internal static class ListenAddress
 {
     /// <summary>Reads <c>localhost</c>, <c>*</c> or an IP address.</summary>
@@ -12,7 +13,7 @@ internal static class ListenAddress
         IPAddress? address = settings.ClientAddress switch
         {
             "localhost" => IPAddress.Loopback,
-            "*" => System.Net.Sockets.Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any,
+            "*" => Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any,
             string text => IPAddress.TryParse(text, out IPAddress? parsed) ? parsed : null,
         };
         return address is not null
@@ -20,6 +21,22 @@ internal static class ListenAddress
             : throw new StartupException(
                 $"Setting Coord:ClientAddress is '{settings.ClientAddress}'; "
                 + "it must be localhost, * or an IP address.");
+    }
+
+    /// <summary>
+    /// Where to listen for other silos. The address that they dial may not be this machine's, as with a floating
+    /// address or a published port. Then it is all addresses, but only if the ports keep strangers out.
+    /// </summary>
+    /// <param name="settings">Checked settings.</param>
+    /// <param name="advertised">The address that they dial; by default <c>Coord:SiloAddress</c>.</param>
+    public static IPAddress ForSilos(CoordSettings settings, IPAddress? advertised = null)
+    {
+        advertised ??= IPAddress.Parse(settings.SiloAddress);
+        bool isProtected = PeerSecurity.IsChosen(settings) && (settings.HasCluster || !settings.TrustNetwork);
+        return !isProtected || IPAddress.IsLoopback(advertised) || advertised.IsIPv6LinkLocal
+            || Clustered.ThisMachine.Addresses.Contains(advertised)
+            ? advertised
+            : advertised.AddressFamily == AddressFamily.InterNetwork ? IPAddress.Any : IPAddress.IPv6Any;
     }
 
     /// <summary>Whether an address stands for all addresses of a machine.</summary>

@@ -26,7 +26,8 @@ internal sealed record Members(IReadOnlyDictionary<ReplicaId, EnsembleMember> By
         }
 
         var members = new SortedDictionary<ReplicaId, EnsembleMember>();
-        foreach (string part in settings.Members.Split(',', StringSplitOptions.TrimEntries))
+        foreach (string part in settings.Members.Split(
+            [',', '\r', '\n'], StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
         {
             if (EnsembleMember.ParseShort(part) is not { } member || !members.TryAdd(member.Replica, member))
             {

@@ -5,7 +5,7 @@ using Orleans.Coord.Server.Figures;
 namespace Orleans.Coord.Server.Silo;
 
 /// <summary>What a silo tells its operator at the start.</summary>
-internal static class StartWarnings
+internal static partial class StartWarnings
 {
     /// <summary>Names the ports that keep nobody out, and the settings that have less effect than they say.</summary>
     public static void OfSettings(ILogger log, SiloDescription silo)
@@ -22,6 +22,11 @@ internal static class StartWarnings
                 log,
                 "Coord:RequireAuth keeps nobody out, because any client passes digest and ip. Require SASL or "
                 + "certificates instead.");
+        }
+
+        if (silo.Owner != OrleansOwner.None && ListenAddress.IsWildcard(ListenAddress.ForSilos(settings)))
+        {
+            ForeignAddress(log, settings.SiloAddress);
         }
 
         Authentication.Warn(log, settings);
@@ -55,4 +60,10 @@ internal static class StartWarnings
                 log, "Coord:AcceptTailLoss is on. Turn it off after this start, or later starts may drop writes too.");
         }
     }
+
+    [LoggerMessage(
+        1202, LogLevel.Information,
+        "Other silos reach this one at {Address}, which this machine does not have, so it listens on all addresses. "
+        + "Forward Orleans' two ports here too. If they should use another address, set Coord:SiloAddress")]
+    private static partial void ForeignAddress(ILogger logger, string address);
 }

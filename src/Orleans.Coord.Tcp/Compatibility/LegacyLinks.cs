@@ -63,7 +63,7 @@ internal sealed class LegacyLinks(EnsembleKey key, Func<byte> featureLevel)
         ConnectionDelegate tls = Branch(port, useTls, next);
         return async connection =>
         {
-            byte? first = await PeekAsync(connection.Transport.Input);
+            byte? first = await FirstByte.PeekAsync(connection.Transport.Input);
             if (first == PeerTls.FirstByte)
             {
                 await tls(connection);
@@ -106,23 +106,6 @@ internal sealed class LegacyLinks(EnsembleKey key, Func<byte> featureLevel)
         var branch = new ConnectionBuilder(port.ApplicationServices);
         use(branch);
         return branch.Use(_ => next).Build();
-    }
-
-    // Null if the other side hangs up or stays silent. Health probes only connect and close, so that is not logged.
-    private static async Task<byte?> PeekAsync(PipeReader input)
-    {
-        try
-        {
-            using var timeout = new CancellationTokenSource(_handshakeTimeout);
-            ReadResult read = await input.ReadAsync(timeout.Token);
-            byte? first = read.Buffer.IsEmpty ? null : read.Buffer.FirstSpan[0];
-            input.AdvanceTo(read.Buffer.Start);
-            return first;
-        }
-        catch (Exception e) when (e is OperationCanceledException or IOException)
-        {
-            return null;
-        }
     }
 
     private static async Task ServeAsync(

@@ -153,7 +153,7 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
         try
         {
             PeerConnection.Prepare(newcomer.Stream.Socket);
-            Stream stream = await context.Handshake.SecureAcceptedAsync(newcomer.Stream, deadline.Token);
+            Stream? stream = await context.Handshake.SecureAcceptedAsync(newcomer.Stream, deadline.Token);
             if (stream is SslStream tls && newcomer.Remote is IPEndPoint remote
                 && context.Options.ServeKeyHolder?.Invoke(tls, remote, stopping) is { } serving)
             {
@@ -166,7 +166,7 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
                 return null;
             }
 
-            return await context.Handshake.AcceptAsync(stream, deadline.Token);
+            return stream is null ? null : await context.Handshake.AcceptAsync(stream, deadline.Token);
         }
         catch (PeerRefusedException exception)
         {

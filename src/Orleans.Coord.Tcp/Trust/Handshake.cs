@@ -177,14 +177,22 @@ internal sealed class Handshake(
     /// Authenticates the side that dialled this one. The first byte decides how, because neither TLS nor a greeting can
     /// tell what else the other side speaks.
     /// </summary>
-    public async Task<Stream> SecureAcceptedAsync(NetworkStream connection, CancellationToken cancellationToken)
+    /// <returns>Null if it has hung up before that byte, as a load balancer's probe does.</returns>
+    public async Task<Stream?> SecureAcceptedAsync(NetworkStream connection, CancellationToken cancellationToken)
     {
         byte[] first = new byte[1];
-        // Waits through the stream. If the peek had to wait, .NET would poll this socket too, until it is closed.
-        _ = await connection.ReadAsync(Memory<byte>.Empty, cancellationToken);
-        if (await connection.Socket.ReceiveAsync(first, SocketFlags.Peek, cancellationToken) == 0)
+        try
         {
-            throw new IOException("it closed the connection before its greeting was complete");
+            // Waits through the stream. If the peek had to wait, .NET would poll this socket too, until it is closed.
+            _ = await connection.ReadAsync(Memory<byte>.Empty, cancellationToken);
+            if (await connection.Socket.ReceiveAsync(first, SocketFlags.Peek, cancellationToken) == 0)
+            {
+                return null;
+            }
+        }
+        catch (Exception e) when (e is IOException or SocketException)
+        {
+            return null;
         }
 
         if (first[0] == PeerTls.FirstByte)

@@ -91,6 +91,7 @@ internal sealed class AddressAgreement(ReplicaId self, IEnumerable<EnsembleMembe
         }
 
         EnsembleMember[] next = [.. config.Members.Select(member => views.ContainsKey(member.Replica)
+                || IsWildcard(member.Host)
             ? Agreed(member, [.. views.Values.Select(all => all.GetValueOrDefault(member.Id)).OfType<View>()])
             : member)];
         return next.SequenceEqual(config.Members) ? null : string.Join(',', (object[])next);
@@ -115,7 +116,8 @@ internal sealed class AddressAgreement(ReplicaId self, IEnumerable<EnsembleMembe
             addresses = [(ownAddress(), member.PeerPort)];
         }
 
-        if (addresses is not [var (host, port)])
+        // A wildcard leads nowhere. So any address is better, even if the members name it differently.
+        if ((IsWildcard(member.Host) ? addresses.Take(1).ToArray() : addresses) is not [var (host, port)])
         {
             return member;
         }

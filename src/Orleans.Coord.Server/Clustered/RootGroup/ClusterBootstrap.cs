@@ -35,7 +35,8 @@ internal sealed partial class ClusterBootstrap
         bool joins = given.Join || (given.JoinIfUnlisted && EntriesOfThisMachine(given, _list).Length == 0);
         _own = joins ? JoinerOf(given, _list) : FindOwn(given, _list);
         CoordSettings placed = WithEndpoints(given, _own.Host, Others, _own.Port == ClusterList.DefaultPort);
-        bool hasOneAddress = given.MemberAddress.Length > 0 || PeerSecurity.IsLoopback(placed.SiloAddress);
+        bool hasOneAddress = (given.MemberAddress.Length > 0 || PeerSecurity.IsLoopback(placed.SiloAddress))
+            && !ListenAddress.IsWildcard(ListenAddress.ForSilos(placed));
         Settings = placed with
         {
             Join = joins,
@@ -67,6 +68,7 @@ internal sealed partial class ClusterBootstrap
         IPAddress address = settings.SiloAddress == new CoordSettings().SiloAddress
             ? ThisMachine.AddressFor(ownHost, others.Select(static other => other.Host))
             : IPAddress.Parse(settings.SiloAddress);
+        IPAddress listening = ListenAddress.ForSilos(settings, address);
         return settings with
         {
             SiloAddress = address.ToString(),
@@ -75,7 +77,7 @@ internal sealed partial class ClusterBootstrap
         };
 
         int Choose(int chosen, int usual) => chosen != 0 ? chosen
-            : usesDefaultPorts && !IPAddress.IsLoopback(address) && FreePorts.IsFree(usual, address) ? usual
+            : usesDefaultPorts && !IPAddress.IsLoopback(address) && FreePorts.IsFree(usual, listening) ? usual
             : 0;
     }
 
@@ -134,7 +136,8 @@ internal sealed partial class ClusterBootstrap
         get
         {
             IPAddress listening = ListenAddress.Parse(Settings).Address;
-            bool isOwnHost = ListenAddress.IsWildcard(listening) || Settings.SiloAddress == listening.ToString();
+            bool isOwnHost = ListenAddress.IsWildcard(listening) || Settings.SiloAddress == listening.ToString()
+                || (!IPAddress.IsLoopback(listening) && ListenAddress.IsWildcard(ListenAddress.ForSilos(Settings)));
             return Settings.ClientPort == 0 ? ""
                 : ClusterEntry.Format(isOwnHost ? _own.Host : listening.ToString(), Settings.ClientPort);
         }

@@ -89,9 +89,8 @@ internal sealed class MemberPorts(PeerCertificates certificates)
         now.Apply(handshake);
         try
         {
-            using var socket = new TcpClient();
-            await socket.ConnectAsync(member.Host, member.Port, limit.Token);
-            await using var stream = new SslStream(socket.GetStream());
+            using Socket socket = await Dialling.ConnectAsync(member.Host, member.Port, limit.Token);
+            await using var stream = new SslStream(new NetworkStream(socket));
             await stream.AuthenticateAsClientAsync(handshake, limit.Token);
             return new(member, await JsonSerializer.DeserializeAsync<MemberDescription>(
                 stream, cancellationToken: limit.Token));

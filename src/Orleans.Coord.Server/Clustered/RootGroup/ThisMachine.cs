@@ -24,7 +24,7 @@ internal static class ThisMachine
         // A container's name may enter the DNS only after its start.
         IPAddress[] found = Resolve(host);
         return found.Length == 0
-            ? host.Split('.')[0].Equals(Dns.GetHostName().Split('.')[0], StringComparison.OrdinalIgnoreCase)
+            ? IsHostName(host)
             : found.Any(IPAddress.IsLoopback) || found.Intersect(Addresses).Any();
     }
 
@@ -44,13 +44,30 @@ internal static class ThisMachine
 
         // Debian gives a machine's own name a loopback address, which is of no use to others.
         IPAddress[] own = Addresses;
-        return own.Intersect(ownHost is null ? [] : Resolve(ownHost)).FirstOrDefault()
+        IPAddress[] named = ownHost is null ? [] : Array.FindAll(Resolve(ownHost), one => !IPAddress.IsLoopback(one));
+        return Choose(named, own, mayBeForeign: ownHost is not null && !IsNameOfThisPod(ownHost))
             ?? others.SelectMany(host => Resolve(host).Where(
                     address => PeerSecurity.IsLoopback(host) || !IPAddress.IsLoopback(address)))
                 .Select(SourceFor).FirstOrDefault(static source => source is not null)
             ?? own.FirstOrDefault()
             ?? IPAddress.Loopback;
     }
+
+    /// <summary>Chooses among the addresses of this machine's name; null if none will do.</summary>
+    /// <param name="named">Those addresses, IPv4 first. Firewalls drop it less often than IPv6.</param>
+    /// <param name="own">The addresses of the machine's interfaces.</param>
+    /// <param name="mayBeForeign">Whether another address may lead here, such as a floating one.</param>
+    internal static IPAddress? Choose(IPAddress[] named, IPAddress[] own, bool mayBeForeign) => mayBeForeign
+        ? named.Intersect(own).FirstOrDefault(one => one.AddressFamily == named[0].AddressFamily)
+            ?? named.FirstOrDefault()
+        : named.Intersect(own).FirstOrDefault();
+
+    // After a restart, Kubernetes' DNS gives a pod's old address for some seconds. That one leads nowhere.
+    private static bool IsNameOfThisPod(string host) =>
+        Environment.GetEnvironmentVariable("KUBERNETES_SERVICE_HOST") is not null && IsHostName(host);
+
+    private static bool IsHostName(string host) =>
+        host.Split('.')[0].Equals(Dns.GetHostName().Split('.')[0], StringComparison.OrdinalIgnoreCase);
 
     private static IPAddress[] Resolve(string host)
     {

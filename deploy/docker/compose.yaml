@@ -5,9 +5,8 @@ name: coord
 
 x-silo: &silo
   image: coord
-  build:
-    context: ../..
-    dockerfile: deploy/docker/Dockerfile
+  # Only silo1 builds it. Three builds of one tag at the same time can collide.
+  pull_policy: never
   restart: unless-stopped
   read_only: true
   tmpfs: [/tmp]
@@ -38,6 +37,10 @@ services:
 
   silo1:
     <<: *silo
+    build:
+      context: ../..
+      dockerfile: deploy/docker/Dockerfile
+    pull_policy: build
     environment: {<<: *settings, Coord__MemberAddress: silo1}
     ports: ["127.0.0.1:2181:2181"]
     volumes: ["silo1:/data", "key:/key:ro"]

@@ -25,6 +25,13 @@ groups:
         annotations:
           summary: "A voter cannot be reached, so the ensemble survives fewer failures than it should."
           action: "`coord status` names it. Start it, or replace it if its machine is gone: docs/MEMBERSHIP.md."
+      - alert: CoordDiskHung
+        expr: coord_disk_hung == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} finishes no write, so that member is as good as down."
+          action: "Check the disk. Stop no other voter until it works, or until that member is replaced."
       - alert: CoordNoLeader
         expr: coord_health{check="serving"} > 0
         for: 1m

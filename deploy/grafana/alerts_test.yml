@@ -111,6 +111,7 @@ tests:
       - {series: 'coord_health{job="coord", instance="a", check="certificate"}', values: '0x5 1x25'}
       - {series: 'coord_health{job="coord", instance="a", check="commit_stuck"}', values: '0x10 2x20'}
       - {series: 'stale_sessions_expired{job="coord", instance="a"}', values: '0x10 100x20'}
+      - {series: 'coord_disk_hung{job="coord", instance="a"}', values: '0x10 1x20'}
       - {series: 'global_sessions{job="coord", instance="a"}', values: '500x30'}
       - {series: 'coord_certificate_expiry_timestamp_seconds{job="coord", instance="a", use="clients"}', values: '1209900x30'}
       - {series: 'coord_health{job="coord", instance="a", check="writes_stopped"}', values: '0x10 2x20'}
@@ -123,6 +124,14 @@ tests:
             exp_annotations:
               summary: "On a, one log sync in a hundred takes more than 100 ms."
               action: "Use a faster disk for the log, or a separate one."
+      - {eval_time: 9m, alertname: CoordDiskHung, exp_alerts: []}
+      - eval_time: 13m
+        alertname: CoordDiskHung
+        exp_alerts:
+          - exp_labels: {severity: critical, job: coord, instance: a}
+            exp_annotations:
+              summary: "The disk of a finishes no write, so that member is as good as down."
+              action: "Check the disk. Stop no other voter until it works, or until that member is replaced."
       - {eval_time: 9m, alertname: CoordSessionsDropping, exp_alerts: []}
       - eval_time: 13m
         alertname: CoordSessionsDropping

@@ -161,6 +161,7 @@ def test_compose(folder):
     compose = servers.REPOSITORY / "deploy/docker/compose.yaml"
     found = json.loads(run(tools.find("docker-compose"), "-f", compose, "config", "--format=json"))["services"]
     assert len(found) == 6, found.keys()
+    assert [name for name, service in found.items() if "build" in service] == ["silo1"]
     for service in found.values():
         for volume in service.get("volumes", []):
             assert volume["type"] != "bind" or Path(volume["source"]).is_file(), volume

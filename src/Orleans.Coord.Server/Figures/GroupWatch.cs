@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Replication;
+using Orleans.Coord.Server.Silo;
 using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Server.Figures;
@@ -17,6 +18,10 @@ internal sealed class GroupWatch(ILogger logger, SiloMeters meters)
     private const int FirstReminderMs = 5_000;
     private const int LongestReminderMs = 300_000;
     private const int OldLevelMs = 60_000;
+
+    private const string OldCopyAdvice =
+        "Members refuse each other's data as old copies. Put the newest directories back. If all members were put back "
+        + "to disk snapshots, stop them, and run `coord recover --accept-rollback --data FOLDER` on each";
 
     private const string AllVotesAdvice =
         "After `coord recover --accept-rollback`, the first election needs every voter. Run that command on each, and "
@@ -207,7 +212,9 @@ internal sealed class GroupWatch(ILogger logger, SiloMeters meters)
         if (replica.IsMember)
         {
             (string linked, string notLinked, string advice) = Links(raft);
-            advice = replica.NeedsAllVotes ? AllVotesAdvice : advice;
+            bool hasOldCopy = replica.PeerMemory is PeerMemory memory
+                && (memory.RefusedBy.Count > 0 || raft.Configuration.Voters.ToArray().Any(memory.IsOldCopy));
+            advice = replica.NeedsAllVotes ? AllVotesAdvice : hasOldCopy ? OldCopyAdvice : advice;
             SiloLog.NoQuorum(
                 logger, raft.Id, (nowMs - _leaderlessSinceMs) / 1000, linked, notLinked,
                 string.Join(", ", raft.Configuration.Voters.ToArray()), advice);

@@ -45,7 +45,10 @@ internal static class ThisMachine
         // Debian gives a machine's own name a loopback address, which is of no use to others.
         IPAddress[] own = Addresses;
         IPAddress[] named = ownHost is null ? [] : Array.FindAll(Resolve(ownHost), one => !IPAddress.IsLoopback(one));
-        return Choose(named, own, mayBeForeign: ownHost is not null && !IsNameOfThisPod(ownHost))
+        bool mayBeForeign = ownHost is not null && !IsNameOfThisPod(ownHost);
+        // To the addresses of the machine's own name, .NET appends those of all interfaces.
+        bool isPadded = mayBeForeign && Dns.GetHostName().Equals(ownHost, StringComparison.OrdinalIgnoreCase);
+        return Choose(isPadded ? [.. named.Take(1)] : named, own, mayBeForeign)
             ?? others.SelectMany(host => Resolve(host).Where(
                     address => PeerSecurity.IsLoopback(host) || !IPAddress.IsLoopback(address)))
                 .Select(SourceFor).FirstOrDefault(static source => source is not null)

@@ -2,16 +2,20 @@
 """What a release offered is still there, and what it stored opens whole. tests/released has the records.
 
 For a new release, `--record NAME` adds what its program offers to the lists, and saves its data as NAME.tar.gz.
+That takes the sample ClusterDuties too, which must be built.
 """
 
+import base64
 import contextlib
 import json
+import os
 import re
 import shutil
 import subprocess
 import sys
 import tarfile
 import tempfile
+import types
 import unittest
 import urllib.error
 import urllib.request
@@ -20,6 +24,8 @@ from pathlib import Path
 from kazoo.client import KazooClient
 from kazoo.security import make_digest_acl, make_digest_acl_credential
 
+import duties
+import samples
 import servers
 import suite
 import zkwire
@@ -29,8 +35,10 @@ SUPER = "super:secret"
 SETTINGS = [f"Coord:SuperDigest={make_digest_acl_credential(*SUPER.split(':'))}", "Coord:ExtendedTypes=true",
             "Coord:FourLetterWords=*", servers.WITHOUT_ORLEANS]
 YEAR_MS = 365 * 86_400_000
-# The commit whose PublicAPI files list what was released first.
-API_RELEASE = "339de3a0"
+# The newest release. Its PublicAPI files list all that was released.
+API_RELEASE = "3a75d849"
+# Namespaces keep their ports, so those of the records are reached with an offset.
+NAMESPACE_PORT = 9000
 
 
 def coord(*words, program=("./coord",), check=True):
@@ -165,7 +173,7 @@ def test_routes(server):
 def test_metrics(_):
     """each released metric still has its name"""
     # Some metrics appear only once there is a snapshot, or a backup.
-    with unpacked(RELEASED / "339de3a0.tar.gz") as (folder, _):
+    with unpacked(RELEASED / "3a75d849.tar.gz") as (folder, _):
         (folder / "new").mkdir()
         backup = [f"Coord:Backup:To={folder / 'new'}", "Coord:Backup:IntervalMs=100"]
         server = servers.Server("coord", SETTINGS + backup)
@@ -198,7 +206,7 @@ def test_backups(_):
         with server:
             assert tree_of(server) == tree, release
         restored.append(release)
-    assert len(restored) >= 2, restored
+    assert len(restored) >= 3, restored
 
 
 def test_dumps(server):
@@ -215,7 +223,94 @@ def test_dumps(server):
             with connected(server) as client:
                 client.delete("/app", recursive=True)
             loaded.append(release)
-    assert len(loaded) >= 4, loaded
+    assert len(loaded) >= 6, loaded
+
+
+@contextlib.contextmanager
+def cluster_of_three(program=("./coord",), data=None):
+    """Three silos with `--cluster`, at new addresses, and a server that stands for their namespace."""
+    port = servers.free_port(3, among=range(NAMESPACE_PORT, NAMESPACE_PORT + 990))
+    silos = servers.silos(3, SETTINGS[:-1])
+    with contextlib.ExitStack() as ends:
+        for number, silo in enumerate(silos):
+            silo.program = program
+            silo._extra.append(f"Coord:NamespacePortOffset={port - NAMESPACE_PORT + number}")
+            if data:
+                shutil.copytree(data / str(number + 1), silo.data, dirs_exist_ok=True)
+            ends.enter_context(silo.launched())
+        for silo in silos:
+            silo.wait_ready()
+        yield silos, types.SimpleNamespace(address=",".join(f"{zkwire.HOST}:{port + n}" for n in range(3)))
+
+
+@suite.long_only
+def test_clusters(_):
+    """the data of a cluster with a namespace open whole, and take writes"""
+    opened = []
+    for release, data, _ in stored("cluster"):
+        trees = json.loads((data / "trees.json").read_text())
+        with cluster_of_three(data=data) as (silos, namespace):
+            assert [tree_of(silos[0]), tree_of(namespace)] == trees, release
+            with connected(namespace) as client:
+                assert client.create("/app/queue/entry-", sequence=True) == "/app/queue/entry-0000000005", release
+        opened.append(release)
+    assert opened
+
+
+@contextlib.contextmanager
+def application(data, program=None):
+    """One silo of the sample ClusterDuties."""
+    address, key = f"{zkwire.HOST}:{servers.free_port()}", data.with_suffix(".key")
+    key.touch(0o600)
+    key.write_bytes(base64.b64encode(os.urandom(32)))
+    with samples.Sample(duties.SAMPLE, address, key, address, data, servers.free_port(), folder=data.parent,
+                        command=program and ["dotnet", program]) as silo:
+        yield silo
+    key.unlink()
+
+
+def printed(silo, word):
+    return [int(found[1]) for line in list(silo.lines) if (found := re.match(rf"{word} (\d+),", line))]
+
+
+@suite.long_only
+def test_applications(_):
+    """an application's singleton and job go on where they had stopped"""
+    servers.build(servers.program_of(f"samples/{duties.SAMPLE}"))
+    opened = []
+    for release, data, _ in stored("application"):
+        last = json.loads((data.parent / "duties.json").read_text())
+        with application(data) as silo:
+            for word in ("count", "tick"):
+                silo.await_line(f"^{word} ")
+                # The stop may have cut the last step off, before or after its write.
+                assert printed(silo, word)[0] - last[word] in (0, 1, 2), (release, word, last, silo.lines)
+        opened.append(release)
+    assert opened
+
+
+def record_cluster(folder, program):
+    with cluster_of_three(program) as (silos, namespace):
+        coord("namespace", "create", "orders", "--port", NAMESPACE_PORT, "--servers", silos[0].address, "--key",
+              silos[0].key, "--timeout", "180s", program=program)
+        for server in (silos[0], namespace):
+            fill_log(server)
+        with connected(namespace) as client:
+            client.create("/app/only-here", "grüße".encode())
+        folder.mkdir()
+        (folder / "trees.json").write_text(json.dumps([tree_of(silos[0]), tree_of(namespace)], indent=1))
+        for silo in silos:
+            silo.stop()
+        for number, silo in enumerate(silos, 1):
+            shutil.copytree(silo.data, folder / str(number), ignore=shutil.ignore_patterns("admin-token*"))
+
+
+def record_application(folder, program):
+    with application(folder, program) as silo:
+        silo.await_line("^count 10,")
+        silo.await_line("^tick ", len(silo.lines))
+        silo.stop()
+    (folder.parent / "duties.json").write_text(json.dumps({w: printed(silo, w)[-1] for w in ("count", "tick")}))
 
 
 def fill_snapshot(server):
@@ -283,6 +378,10 @@ def record(name, program):
                     r"^coord_backup_zxid\S* (\S+)", fetch(server, "/metrics")[1], re.MULTILINE)[1]) >= newest, "backup")
             server.stop()
             shutil.copytree(server.data, folder / "data", ignore=shutil.ignore_patterns("admin-token*"))
+        record_cluster(folder / "cluster", program)
+        checkout = Path(program[0]).resolve().parent
+        record_application(folder / "application", checkout / servers.program_of(
+            f"samples/{duties.SAMPLE}").relative_to(servers.REPOSITORY))
         with tarfile.open(RELEASED / f"{name}.tar.gz", "w:gz") as archive:
             for part in sorted(folder.iterdir()):
                 archive.add(part, part.name)
@@ -292,6 +391,7 @@ def record(name, program):
 
 def main():
     parser = suite.arguments(__doc__)
+    parser.add_argument("--long", action="store_true", help="also the data of clusters and applications")
     parser.add_argument("--record", metavar="NAME")
     parser.add_argument("--program", default="./coord", help="the program to record")
     options = parser.parse_args()
@@ -299,7 +399,7 @@ def main():
         return record(options.record, [options.program])
     report = suite.Report("compatibility")
     with servers.Server("coord", [*SETTINGS, "Coord:Dashboard=true"]) as server:
-        suite.run_tests(report, options.match, suite.tests_of(sys.modules[__name__]), server)
+        suite.run_tests(report, options.match, suite.tests_of(sys.modules[__name__], options.long), server)
     sys.exit(report.finish())
 
 

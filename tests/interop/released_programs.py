@@ -1,18 +1,21 @@
 #!/usr/bin/env python3
-"""Programs that were written against 11e2f10 compile unchanged with today's packages, and run on today's silo."""
+"""Programs that were written against a release compile unchanged with today's packages, and run on today's silo."""
 
+import contextlib
 import re
 import subprocess
 import sys
 import tempfile
 from pathlib import Path
 
+import duties
+import ensemble
 import samples
 import servers
 import suite
 import zkwire
 
-RELEASE = "11e2f10"
+FIRST, NEWEST = "11e2f10", "3a75d849"
 SAMPLES = ("LeaderWorker", "LiveConfiguration", "LockWorkers", "RecipeBook", "WorkQueue")
 
 PROJECT = """<Project Sdk="Microsoft.NET.Sdk{sdk}">
@@ -106,16 +109,38 @@ def test_orleans_client(old):
         assert run("dotnet", program, port, timeout=zkwire.DEADLINE) == "/config 2 True /config/entry-0000000000\n"
 
 
-def main():
-    options = suite.arguments(__doc__).parse_args()
-    report = suite.Report("released-programs")
+def test_orleans_samples(old):
+    """the samples with Orleans compile; their singleton and job survive a kill, and their clients take turns"""
+    orleans = re.search("<OrleansVersion>(.*)<", (servers.REPOSITORY / "Directory.Packages.props").read_text())[1]
+    server = (f'<ProjectReference Include="{servers.REPOSITORY}/src/Orleans.Coord.Server/*.csproj" />'
+              f'<PackageReference Include="Microsoft.Orleans.Server" Version="{orleans}" />')
+    client = f'<PackageReference Include="Microsoft.Orleans.Client" Version="{orleans}" />' + todays("Recipes")
+    samples.Sample.programs = {name: build(old / "samples" / name, items) for name, items in (
+        ("ClusterDuties", server + todays("Client.Hosting")), ("OwnCluster", server),
+        ("OrleansClient", client + todays("Client.Grains")))}
+    duties.test_faults(rounds=1)
+    with ensemble.Ensemble() as group:
+        samples.test_orleans_client(group)
+
+
+@contextlib.contextmanager
+def sources_of(release):
     with tempfile.TemporaryDirectory(prefix="coord-released-") as folder:
         archive = Path(folder) / "release.tar"
-        run("git", "archive", "-o", archive, RELEASE, "samples", "README.md", "src/Orleans.Coord.Primitives",
+        run("git", "archive", "-o", archive, release, "samples", "README.md", "src/Orleans.Coord.Primitives",
             "src/Orleans.Coord.Grains.Abstractions", cwd=servers.REPOSITORY)
         # The build rules of that checkout are not part of the programs.
         run("tar", "-xf", archive, "-C", folder, "--exclude", "Directory.Build.props")
-        suite.run_tests(report, options.match, suite.tests_of(sys.modules[__name__]), Path(folder))
+        yield Path(folder)
+
+
+def main():
+    options = suite.arguments(__doc__).parse_args()
+    report = suite.Report("released-programs")
+    for release, tests in ((FIRST, [test_samples, test_readme, test_orleans_client]),
+                           (NEWEST, [test_samples, test_readme, test_orleans_samples])):
+        report.suite = f"programs of {release}"
+        suite.run_with(sources_of(release), report, options.match, tests)
     sys.exit(report.finish())
 
 

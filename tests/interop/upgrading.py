@@ -11,13 +11,16 @@ import sys
 import tempfile
 from pathlib import Path
 
+import duties
 import membership
+import namespaces
+import samples
 import servers
 import suite
 import zkwire
 
 # What users of the main branch had before this version. Another one: COORD_PREVIOUS=COMMIT.
-PREVIOUS = os.environ.get("COORD_PREVIOUS", "339de3a0")
+PREVIOUS = os.environ.get("COORD_PREVIOUS", "3a75d849")
 # The last one of an older feature level, whose Orleans silos were linked in another way.
 OLD = "11e2f10"
 # The last one whose members protect their links with a cipher of their own, if they share a key.
@@ -77,15 +80,15 @@ class KeyedCluster(membership.Group):
         return sum(silo["Status"] == active for silo in table["Silos"]) == 3
 
 
-def program_of(commit):
-    """The command that runs an older version. It is built once, in artifacts/releases.
+def program_of(commit, project="silo-host", name="Orleans.Coord.SiloHost"):
+    """The command that runs a program of an older version. It is built once, in artifacts/releases.
 
     COORD_RELEASE_<COMMIT> may name a checkout of it that is already built in Release.
     """
     if checkout := os.environ.get(f"COORD_RELEASE_{commit}"):
-        return ["dotnet", str(Path(checkout) / "silo-host/bin/Release/net10.0/Orleans.Coord.SiloHost.dll")]
-    folder = servers.REPOSITORY / "artifacts" / "releases" / commit
-    program = folder / "Orleans.Coord.SiloHost.dll"
+        return ["dotnet", str(Path(checkout) / project / f"bin/Release/net10.0/{name}.dll")]
+    folder = servers.REPOSITORY / "artifacts" / "releases" / f"{commit}-{Path(project).name}"
+    program = folder / f"{name}.dll"
     if not program.exists():
         with tempfile.TemporaryDirectory(prefix="coord-release-") as sources:
             archive = subprocess.run(["git", "archive", commit], cwd=servers.REPOSITORY, check=True,
@@ -93,7 +96,7 @@ def program_of(commit):
             subprocess.run(["tar", "-x", "-C", sources], input=archive.stdout, check=True)
             # Its warnings were its own time's matter.
             done = subprocess.run(
-                ["dotnet", "publish", "silo-host", "-c", "Release", "-o", folder.with_suffix(".new"), "--nologo",
+                ["dotnet", "publish", project, "-c", "Release", "-o", folder.with_suffix(".new"), "--nologo",
                  "-v", "quiet", "-nodeReuse:false", "-p:RunAnalyzers=false", "-p:TreatWarningsAsErrors=false"],
                 cwd=sources, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
             assert done.returncode == 0, done.stdout[-3000:]
@@ -164,6 +167,79 @@ def test_members():
 def test_cluster():
     """the same with the silos of an Orleans cluster"""
     return exchange_all(Cluster)
+
+
+def replace(silo, program):
+    """`exchange` for a servers.Server."""
+    assert silo.stop() == 0, silo.log_tail()
+    silo.program = program
+    silo.start()
+
+
+def test_namespaces():
+    """a cluster with namespaces is exchanged silo by silo, one back and forth: no write and no session is lost"""
+    old, new = program_of(PREVIOUS), membership.Silo.program
+    cluster = namespaces.Cluster(3)
+    for silo in cluster.silos.values():
+        silo.program = old
+    with cluster:
+        # Only the old command line can be sure to talk to the old silos as their users did.
+        for name in "ab":
+            cluster.ports[name] = servers.free_port(3)
+            subprocess.run([*old, "namespace", "create", name, "--port", str(cluster.ports[name]), "--timeout", "180s",
+                            "--servers", cluster.silos[1].address], check=True, stdout=subprocess.DEVNULL)
+        cluster.wait(cluster.is_whole, "the namespaces to serve")
+        writers = [namespaces.Writer(cluster, name, "/written") for name in "ab"]
+        with suite.Background(writers[0].write), suite.Background(writers[1].write):
+            for number, program in ((1, new), (1, old), (1, new), (2, new), (3, new)):
+                replace(cluster.silos[number], program)
+                counts = [len(writer.acknowledged) for writer in writers]
+                cluster.wait(lambda: cluster.is_whole() and all(
+                    len(writer.acknowledged) > count for writer, count in zip(writers, counts)), "all to write")
+        for writer in writers:
+            writer.check()
+        cluster.create("c")
+        cluster.wait(cluster.is_whole, "a new namespace to serve")
+    return f"from {PREVIOUS}"
+
+
+def test_application():
+    """an application's silos are exchanged one by one: its singleton and its job go on, and repeat nothing"""
+    servers.build(servers.program_of(f"samples/{duties.SAMPLE}"))
+    samples.Sample.programs = {duties.SAMPLE: program_of(PREVIOUS, f"samples/{duties.SAMPLE}", duties.SAMPLE)[1]}
+    with duties.Cluster() as cluster:
+        cluster.heal()
+        cluster.next_to("tick")
+        samples.Sample.programs = {}
+        for number in range(3):
+            cluster.silos[number].stop()
+            cluster.heal()
+            cluster.next_to("count")
+            cluster.next_to("tick")
+        return f"from {PREVIOUS}: {duties.check(cluster)}"
+
+
+def test_members_to_cluster():
+    """an ensemble goes from Members to Cluster one silo after the other, as docs/MODES.md says, and gets namespaces"""
+    silos = servers.with_members(3, [servers.LONG_SESSIONS, "Coord:EnsembleName=shop"])
+    key = base64.b64encode(os.urandom(32))
+    cluster = namespaces.Cluster(0)
+    cluster.silos = dict(enumerate(silos, 1))
+    for silo in silos:
+        silo.key.touch(0o600)
+        silo.key.write_bytes(key)
+    with cluster:
+        holder = zkwire.Client(silos[0].port)
+        holder.must(zkwire.create("/held", flags=namespaces.EPHEMERAL))
+        for number, silo in enumerate(silos):
+            *kept, _, members = silo._extra
+            entries = members.removeprefix("Coord:Members=")
+            silo._extra = [*kept, f"Coord:Cluster={entries}", f"Coord:MemberAddress={entries.split(',')[number][2:]}"]
+            replace(silo, silo.program)
+        client = namespaces.connect(lambda: [silos[0].port], session=holder.session, last_zxid=holder.last_zxid)
+        client.must(zkwire.put("/held", b"still here"))
+        cluster.create("a")
+        cluster.wait(cluster.is_whole, "the namespace to serve")
 
 
 class Holder:

@@ -1,5 +1,6 @@
 """The servers that are compared: how each is started, found, loaded, killed and cleaned up."""
 
+import base64
 import contextlib
 import os
 import re
@@ -231,24 +232,28 @@ class Silo(Server):
         return int((self.data / "silo.pid").read_text())
 
 
-class SiloEnsemble(Silo):
-    """Silos of one ensemble, started by one command."""
+class SiloEnsemble(Ensemble):
+    """The silos of one cluster, each started with the README's line."""
 
     def __init__(self, directory, template, nodes, name="ours"):
-        super().__init__(directory, template + f" --nodes {nodes}", name)
+        self.home = self.data = Path(directory) / name
+        self.data.mkdir(parents=True)
+        key = Path(directory) / f"{name}.key"
+        key.touch(0o600)
+        key.write_bytes(base64.b64encode(os.urandom(32)))
+        addresses = [f"127.0.0.1:{free_port()}" for _ in range(nodes)]
+        command = f"{template} --cluster {','.join(addresses)} --key {key} --address"
+        super().__init__([Silo(self.home, f"{command} {address}", str(number))
+                          for number, address in enumerate(addresses, 1)])
+        self.name = name
         self.port = _free_ports(nodes)
-        self._numbers = range(1, nodes + 1)
-
-    def pids(self):
-        return [int((self.data / str(number) / "silo.pid").read_text()) for number in self._numbers]
-
-    def addresses(self):
-        return [f"127.0.0.1:{self.port + number - 1}" for number in self._numbers]
+        for offset, member in enumerate(self._members):
+            member.port = self.port + offset
 
     def start(self):
-        self.spawn()
-        for number in self._numbers:
-            self.wait_for_read("/", self.port + number - 1)
+        for member in self._members:
+            member.data.mkdir(parents=True, exist_ok=True)
+        super().start()
 
 
 def _resident_bytes(pid):

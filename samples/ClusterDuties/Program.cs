@@ -31,6 +31,8 @@ builder.UseOrleans(silo =>
     {
         (cluster.Members, cluster.KeyFile, cluster.Address) = (members, keyFile, address);
         (cluster.DataDirectory, cluster.ClientPort) = (folder, clientPort);
+        // So much of this process's memory may go to namespaces: ./coord namespace create orders --key cluster.key
+        cluster.Settings["NamespaceMemoryBytes"] = $"{512 << 20}";
     });
     silo.AddCoordSingleton<Counter>();
     silo.UseCoordLeaseProvider();

@@ -233,6 +233,11 @@ def main() -> None:
     for (name, count), loads in zip(cases, itertools.repeat(everything) if options.long else [short]):
         members = servers.silos(count, [servers.LONG_SESSIONS, *options.set], container_mib=512)
         hostile.run_group(report, options.match, hostile.Group(name, members, options.long), loads)
+    if options.long:
+        # The promise holds at the time-out that users have, and the long run has the machine to itself.
+        members = servers.silos(3, [servers.LONG_SESSIONS, hostile.DEFAULT_ELECTIONS, *options.set], container_mib=512)
+        group = hostile.Group("three silos with the default election time-out", members, options.long)
+        hostile.run_group(report, options.match, group, [*short, burst, writing_herd])
     sys.exit(report.finish())
 
 

@@ -29,7 +29,7 @@ def silo():
 @contextmanager
 def members(host="standalone"):
     users = [f"Coord:Sasl:Users:{user}={password}" for user, password in SASL.items()]
-    with ensemble.Ensemble(["Coord:ExtendedTypes=true", servers.PATIENT_ELECTIONS, *users], host) as group:
+    with ensemble.Cluster(["Coord:ExtendedTypes=true", *users], host) as group:
         yield group.address
 
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Three silos of one ensemble on this machine, as processes: killed, frozen and stopped under load."""
 
+import contextlib
 import itertools
 import os
 import shutil
@@ -109,6 +110,45 @@ class Ensemble:
         return leaders[0]
 
 
+class Cluster(Ensemble):
+    """Three silos with `--cluster`. One that has ended is started again, as a service manager would do it."""
+
+    def __init__(self, settings=(), host=None):
+        self.silos = servers.silos(MEMBERS, [*settings, *([f"Coord:Host={host}"] if host else [])])
+        self.ports = [silo.port for silo in self.silos]
+        self.log = self.silos[0].log
+
+    def __enter__(self):
+        with contextlib.ExitStack() as self._ends:
+            for silo in self.silos:
+                self._ends.enter_context(silo.launched())
+            for silo in self.silos:
+                silo.wait_ready()
+            self._ends.enter_context(suite.Background(self._revive))
+            self._ends = self._ends.pop_all()
+        return self
+
+    def __exit__(self, *_):
+        for number in range(1, MEMBERS + 1):
+            self.signal(number, signal.SIGCONT)
+        self._ends.close()
+
+    def wait(self, condition, what, seconds=DEADLINE):
+        try:
+            suite.eventually(condition, what, seconds)
+        except AssertionError as failure:
+            raise AssertionError("\n".join([str(failure), *(silo.log_tail() for silo in self.silos)])) from None
+
+    def pid(self, number):
+        return int((self.silos[number - 1].data / "silo.pid").read_text())
+
+    def _revive(self):
+        ended = [silo for silo in self.silos if not silo.running]
+        time.sleep(1 if ended else 0.2)
+        for silo in ended:
+            silo.launch()
+
+
 def _lives(pid):
     try:
         # The state comes after the command's name. A zombie answers nobody.
@@ -123,14 +163,14 @@ def on_each_server(options, report, run, **settings):
     ours = [servers.PATIENT_ELECTIONS, *options.set, *servers.coord_settings(**settings)]
     if options.orleans:
         report.suite = f"{name}, three Orleans silos"
-        with Ensemble(ours, "orleans") as server:
+        with Cluster(ours) as server:
             run(server)
         return
     with servers.Server(options.server, options.set, **settings) as server:
         run(server)
     if options.ensemble and options.server == "coord":
         report.suite = f"{name}, three silos"
-        with Ensemble(ours, "standalone") as server:
+        with Cluster(ours, "standalone") as server:
             run(server)
 
 

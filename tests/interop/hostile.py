@@ -840,7 +840,7 @@ def run_in_database(report, match, extra):
                         stray.start()
                     suite.eventually(lambda: "began with the voters 4" in stray.log.read_text(), "its refusal")
 
-        run_group(report, match, Group(name, servers.silos(3, stored), long=False),
+        run_group(report, match, Group(name, servers.with_voters(3, stored), long=False),
                   [*attacks(), late_member, wrong_voters])
 
 

@@ -1,8 +1,6 @@
 #!/usr/bin/python3
-"""Namespaces with the other kinds of Orleans' membership. The suite `namespaces` has it in a folder."""
+"""Namespaces with the other kinds of Orleans' membership. The suite `namespaces` has it in the tree."""
 
-import base64
-import os
 import sys
 import tempfile
 import unittest
@@ -44,13 +42,12 @@ def make_and_heal(cluster):
     assert "grüße" in cluster.coord("get", "/carried", "--namespace", "a")
 
 
-def test_listed():
-    """with a list of members and no database, a namespace is made, carried and healed"""
-    addresses = [f"{servers.HOST}:{servers.free_port()}" for _ in range(SILOS)]
-    with tempfile.NamedTemporaryFile(prefix="interop-", buffering=0) as key:
-        key.write(base64.b64encode(os.urandom(32)))
-        shared = [f"Coord:Cluster={','.join(addresses)}", f"Coord:EnsembleKeyFile={key.name}"]
-        with Cluster(lambda number: [*shared, f"Coord:MemberAddress={addresses[number - 1]}"]) as cluster:
+def test_folder():
+    """with the membership in a folder, a namespace is made, carried and healed"""
+    voters = ",".join(map(str, range(1, SILOS + 1)))
+    with tempfile.TemporaryDirectory(prefix="interop-") as folder:
+        shared = [f"Coord:ClusterDirectory={folder}", f"Coord:Voters={voters}"]
+        with Cluster(lambda number: [*shared, f"Coord:ReplicaId={number}"]) as cluster:
             make_and_heal(cluster)
 
 

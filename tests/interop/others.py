@@ -73,7 +73,7 @@ class Three:
     """Three silos. The leader is killed, and restarts automatically."""
 
     def __init__(self, options):
-        self._members = ensemble.Ensemble(options.set)
+        self._members = ensemble.Cluster(options.set)
 
     def __enter__(self):
         self._members.__enter__()

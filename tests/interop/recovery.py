@@ -112,12 +112,12 @@ def lose_two_and_recover(group):
 
 def test_standalone():
     """two of three silos are lost for good: one begins a new group, clients go on, an old member is refused"""
-    lose_two_and_recover(servers.ensemble(3))
+    lose_two_and_recover(servers.with_members(3))
 
 
 def test_orleans():
     """the same on the Orleans host"""
-    lose_two_and_recover(servers.silos(3))
+    lose_two_and_recover(servers.with_voters(3))
 
 
 class Certificates(tls.Folder):

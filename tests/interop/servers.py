@@ -1,5 +1,6 @@
 """Starts and stops the server under test: our silo, or Debian's real ZooKeeper to prove the tests."""
 
+import base64
 import contextlib
 import fcntl
 import os
@@ -54,7 +55,7 @@ WITHOUT_ORLEANS = "Coord:Host=standalone"
 _reservations = []
 
 
-def free_port(in_a_row=1):
+def free_port(in_a_row=1, among=None):
     """A free port outside the range of outgoing connections, or the first of several in a row.
 
     The servers are restarted on the same port while clients keep trying to connect: inside that range
@@ -63,7 +64,7 @@ def free_port(in_a_row=1):
     """
     lowest_outgoing = int(Path("/proc/sys/net/ipv4/ip_local_port_range").read_text().split()[0])
     while True:
-        first = random.SystemRandom().randrange(10000, lowest_outgoing - in_a_row)
+        first = random.SystemRandom().choice(among or range(10000, lowest_outgoing - in_a_row))
         taken = [_reserve(port) for port in range(first, first + in_a_row)]
         if all(taken):
             _reservations.extend(taken)
@@ -148,7 +149,25 @@ def coord_settings(sasl_users=(), **settings):
 
 
 def silos(count, extra=(), **settings):
-    """The same as silos of an Orleans cluster on this machine, which meet in a folder of the first one's."""
+    """The silos of one cluster, as the README starts them. Not launched yet; each is ready only once others are."""
+    addresses = [f"{HOST}:{free_port()}" for _ in range(count)]
+    made = [Server("coord", [PATIENT_ELECTIONS, *extra, f"Coord:Cluster={','.join(addresses)}",
+                             f"Coord:MemberAddress={address}"], **settings)
+            for address in addresses]
+    key = base64.b64encode(os.urandom(32))
+    for server in made:
+        server.key.touch(0o600)
+        server.key.write_bytes(key)
+    return made
+
+
+def ensemble(count, extra=(), **settings):
+    """The same without Orleans, for tests that need neither grains nor namespaces."""
+    return silos(count, [WITHOUT_ORLEANS, *extra], **settings)
+
+
+def with_voters(count, extra=(), **settings):
+    """Silos with Coord:Voters, which meet in a folder of the first one's."""
     voters = ",".join(str(number) for number in range(1, count + 1))
     made = [Server("coord", [PATIENT_ELECTIONS, *extra, "Coord:Host=orleans", f"Coord:ReplicaId={number}", f"Coord:Voters={voters}"],
                    **settings)
@@ -158,8 +177,8 @@ def silos(count, extra=(), **settings):
     return made
 
 
-def ensemble(count, extra=(), **settings):
-    """Our members of one ensemble, not launched yet; each is ready only once others are, too."""
+def with_members(count, extra=(), **settings):
+    """Silos with Coord:Members."""
     members = ",".join(f"{number}={HOST}:{free_port()}" for number in range(1, count + 1))
     return [Server("coord", [PATIENT_ELECTIONS, *extra, f"Coord:ReplicaId={number}", f"Coord:Members={members}"],
                    **settings)
@@ -177,6 +196,8 @@ class Server:
         self.data = self.folder / "data"
         self.data.mkdir()
         self.log = self.folder / "server.log"
+        # It is used if it exists, unless the silo has certificates.
+        self.key = self.folder / "ensemble.key"
         self.program = ["./coord"]
         self._settings = settings
         self._extra = list(extra)
@@ -333,6 +354,9 @@ class Server:
         command = [*self.program, "up", "--port", str(self.port), "--data", str(self.data)]
         for setting in [f"Coord:AdminPort={self.admin_port}", *coord_settings(self._sasl_users, **self._settings), *self._extra]:
             command += ["--set", setting]
+        if self.key.exists() and not any(setting.startswith(("Coord:PeerTls", "Coord:EnsembleKey"))
+                                         for setting in self._extra):
+            command += ["--key", str(self.key)]
         return command
 
     def _zookeeper_command(self):

@@ -15,7 +15,6 @@ namespace Orleans.Coord.Server.Composition;
 internal sealed class SiloComposition : ISiloHost
 {
     private readonly MemberLinks _links;
-    private readonly SiloOrleans? _orleans;
     private readonly CancellationTokenSource _stop = new();
     private readonly Lazy<Task> _closing;
     private readonly Lazy<Task> _disposal;
@@ -25,7 +24,7 @@ internal sealed class SiloComposition : ISiloHost
 
     private SiloComposition(SiloDescription description, MemberLinks links, SiloOrleans? orleans)
     {
-        (Description, _links, _orleans) = (description, links, orleans);
+        (Description, _links, Grains) = (description, links, orleans);
         _orleansFailure = orleans?.Failure ?? new TaskCompletionSource<Exception>().Task;
         _closing = new(CloseOnceAsync);
         _disposal = new(DisposeOnceAsync);
@@ -35,6 +34,9 @@ internal sealed class SiloComposition : ISiloHost
     /// <summary>What the silo is, with its id.</summary>
     public SiloDescription Description { get; }
 
+    /// <summary>The Orleans in which its grains run; null if it has none.</summary>
+    public SiloOrleans? Grains { get; }
+
     /// <summary>The replica of the root group, and its gateway.</summary>
     public RunningSilo Root => _root!;
 
@@ -42,7 +44,7 @@ internal sealed class SiloComposition : ISiloHost
     public Task<Exception> Failure => field ??= Task.WhenAny(Root.Failure, _orleansFailure).Unwrap();
 
     /// <summary>Completes when Orleans has joined its cluster too. That can be long after the replica serves.</summary>
-    public Task Started => _orleans?.Started ?? Task.CompletedTask;
+    public Task Started => Grains?.Started ?? Task.CompletedTask;
 
     IReadOnlyList<ReplicaId> ISiloHost.Voters => Description.Voters;
 
@@ -52,11 +54,11 @@ internal sealed class SiloComposition : ISiloHost
 
     long? ISiloHost.GrainLinkDrops => _links.GrainLinkDrops;
 
-    long ISiloHost.GrainRefusals => _orleans?.Replicas.Refusals.Count ?? 0;
+    long ISiloHost.GrainRefusals => Grains?.Replicas.Refusals.Count ?? 0;
 
     bool? ISiloHost.IsStorageAnswering => _links.IsStorageAnswering;
 
-    bool? ISiloHost.IsInCluster => _orleans?.IsInCluster;
+    bool? ISiloHost.IsInCluster => Grains?.IsInCluster;
 
     Task<Exception> ISiloHost.Failure => _orleansFailure;
 
@@ -100,7 +102,7 @@ internal sealed class SiloComposition : ISiloHost
     public async Task StartAsync(ReplicaHost replica)
     {
         await _links.StartAsync(replica);
-        _orleans?.Start();
+        Grains?.Start();
     }
 
     /// <summary>Hands leadership over, closes the clients' connections, and releases the data.</summary>
@@ -117,13 +119,13 @@ internal sealed class SiloComposition : ISiloHost
     IPeerTransport? ISiloHost.OpenLinks(ReplicaHost replica, PeerMemory memory, Beginning beginning)
     {
         IPeerTransport? transport = _links.Open(replica, memory, beginning);
-        _orleans?.Prepare();
+        Grains?.Prepare();
         return transport;
     }
 
     async ValueTask ISiloHost.StopAsync()
     {
-        await (_orleans?.StopServingAsync() ?? Task.CompletedTask);
+        await (Grains?.StopServingAsync() ?? Task.CompletedTask);
         await _links.StopAsync();
     }
 
@@ -146,7 +148,7 @@ internal sealed class SiloComposition : ISiloHost
         }
 
         _root = RunningSilo.Open(settings, this, loggers, storage, Description.Environment);
-        _orleans?.Publish(_root);
+        Grains?.Publish(_root);
         StartWarnings.OfData(log, settings, _root);
         _ = _root.Removed.ContinueWith(_ => SiloLog.Removed(log), TaskScheduler.Default);
         _comparing = Description.Bootstrap?.CompareListsAsync(Description.Name, log, _stop.Token) ?? _comparing;
@@ -176,7 +178,7 @@ internal sealed class SiloComposition : ISiloHost
     {
         await CloseAsync();
         await _links.DisposeAsync();
-        await (_orleans?.DisposeAsync() ?? default);
+        await (Grains?.DisposeAsync() ?? default);
         _stop.Dispose();
     }
 }

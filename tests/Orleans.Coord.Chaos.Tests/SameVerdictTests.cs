@@ -1,5 +1,5 @@
 using System.Globalization;
-using Orleans.Coord.Chaos.Load;
+using Orleans.Coord.Chaos.Checks;
 using Orleans.Coord.Simulation;
 
 namespace Orleans.Coord.Chaos.Tests;

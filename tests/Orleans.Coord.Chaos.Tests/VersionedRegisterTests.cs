@@ -1,4 +1,4 @@
-using Orleans.Coord.Chaos.Load;
+using Orleans.Coord.Chaos.Checks;
 
 namespace Orleans.Coord.Chaos.Tests;
 

@@ -2,20 +2,66 @@ using System.Globalization;
 
 namespace Orleans.Coord.Chaos;
 
+/// <summary>The ways in which users run silos.</summary>
+internal enum Shape
+{
+    /// <summary><c>coord up</c> with <c>Members</c>, which has no Orleans.</summary>
+    Standalone,
+
+    /// <summary><c>coord up --cluster</c> on three silos, and <c>--join</c> on the others.</summary>
+    Program,
+
+    /// <summary>An application with <c>UseCoordCluster</c>: three members, one that joins, and further silos.</summary>
+    Application,
+}
+
 /// <summary>What to run.</summary>
-/// <param name="Silo">The silo's program, a .dll.</param>
+/// <param name="Silo">The program <c>coord</c>, a .dll.</param>
 /// <param name="Folder">An empty folder for the disks.</param>
-/// <param name="Members">3 or 5.</param>
-/// <param name="Seconds">How long faults go on.</param>
-/// <param name="Seed">Decides the faults and the choices of the load, though not the timing.</param>
-/// <param name="Faults">The names of the only faults; null for all.</param>
-/// <param name="Namespaces">Hosts and disks of their own; if not, proxies and no disk faults.</param>
-internal sealed record Options(
-    string Silo, string Folder, int Members, int Seconds, ulong Seed, IReadOnlySet<string>? Faults, bool Namespaces)
+internal sealed record Options(string Silo, string Folder)
 {
     public const string Usage =
-        "usage: coord-chaos SILO.dll FOLDER [--members 3|5] [--seconds N] [--seed N] [--faults NAME,NAME] "
-        + "[--links namespaces|proxies]";
+        "usage: coord-chaos SILO.dll FOLDER [--shape standalone|program|application] [--application APPLICATION.dll] "
+        + "[--members N] [--namespaces N] [--seconds N] [--recovery SECONDS] [--seed N] [--faults NAME,NAME] "
+        + "[--links namespaces|proxies] [--trial chaos|soak] [--logs FOLDER] [--stock-client PROGRAM]";
+
+    public Shape Shape { get; init; }
+
+    /// <summary>The .dll of <c>tests/Orleans.Coord.Chaos.Application</c>.</summary>
+    public string Application { get; init; } = "";
+
+    /// <summary>A program that uses another project's client, and prints facts; null for none.</summary>
+    public string? StockClient { get; init; }
+
+    /// <summary>Where each silo's output goes.</summary>
+    public string Logs { get; init; } = Folder;
+
+    /// <summary>How many silos there are.</summary>
+    public int Members { get; init; } = 3;
+
+    /// <summary>The names of the namespaces beside the default tree.</summary>
+    public IReadOnlyList<string> Namespaces { get; init; } = [];
+
+    /// <summary>How long faults go on.</summary>
+    public int Seconds { get; init; } = 60;
+
+    /// <summary>How soon after the end of a fault everything must serve again.</summary>
+    public TimeSpan Recovery { get; init; } = TimeSpan.FromSeconds(60);
+
+    /// <summary>Decides the faults and the choices of the load, though not the timing.</summary>
+    public ulong Seed { get; init; } = 1;
+
+    /// <summary>The names of the only faults; null for all.</summary>
+    public IReadOnlySet<string>? Faults { get; init; }
+
+    /// <summary>Whether each silo has a host and a disk of its own. If not, there are proxies and folders.</summary>
+    public bool HasHosts { get; init; } = true;
+
+    /// <summary>Whether this run looks for leaks: things come and go, and the only faults are restarts.</summary>
+    public bool IsSoak { get; init; }
+
+    /// <summary>Whether the silos form an Orleans cluster.</summary>
+    public bool IsCluster => Shape != Shape.Standalone;
 
     /// <exception cref="FormatException">The arguments are not understood.</exception>
     public static Options Parse(string[] arguments)
@@ -25,22 +71,38 @@ internal sealed record Options(
             throw new FormatException(Usage);
         }
 
-        var options = new Options(arguments[0], arguments[1], 3, 60, 1, null, true);
+        var options = new Options(arguments[0], arguments[1]);
         for (int i = 2; i < arguments.Length; i += 2)
         {
             string value = arguments[i + 1];
             options = arguments[i] switch
             {
-                "--members" => options with { Members = int.Parse(value, CultureInfo.InvariantCulture) },
-                "--seconds" => options with { Seconds = int.Parse(value, CultureInfo.InvariantCulture) },
+                "--shape" when Enum.TryParse(value, ignoreCase: true, out Shape kind) => options with { Shape = kind },
+                "--application" => options with { Application = value },
+                "--stock-client" => options with { StockClient = value },
+                "--logs" => options with { Logs = value },
+                "--members" => options with { Members = Number(value) },
+                "--namespaces" =>
+                    options with { Namespaces = [.. Enumerable.Range(1, Number(value)).Select(n => $"n{n}")] },
+                "--seconds" => options with { Seconds = Number(value) },
+                "--recovery" => options with { Recovery = TimeSpan.FromSeconds(Number(value)) },
                 "--seed" => options with { Seed = ulong.Parse(value, CultureInfo.InvariantCulture) },
                 "--faults" => options with { Faults = value.Split(',').ToHashSet(StringComparer.Ordinal) },
-                "--links" when value is "namespaces" or "proxies" =>
-                    options with { Namespaces = value == "namespaces" },
+                "--links" when value is "namespaces" or "proxies" => options with { HasHosts = value == "namespaces" },
+                "--trial" when value is "chaos" or "soak" => options with { IsSoak = value == "soak" },
                 _ => throw new FormatException(Usage),
             };
         }
 
-        return options;
+        return options switch
+        {
+            { IsCluster: true } and ({ HasHosts: false } or { Members: < 4 }) =>
+                throw new FormatException("A cluster needs --links namespaces, and at least four members."),
+            { IsCluster: false } and ({ IsSoak: true } or { Namespaces.Count: > 0 }) =>
+                throw new FormatException("Namespaces and the soak need --shape program or application."),
+            _ => options,
+        };
+
+        static int Number(string text) => int.Parse(text, NumberStyles.None, CultureInfo.InvariantCulture);
     }
 }

@@ -3,6 +3,8 @@
 using Orleans.Coord.Chaos;
 using Orleans.Coord.Chaos.Lab;
 
+// Faults wait for the system's tools on threads of the pool, which must not delay the clients' heartbeats.
+ThreadPool.SetMinThreads(32, 32);
 try
 {
     return await Trial.RunAsync(Options.Parse(args)) ? 0 : 1;

@@ -1,3 +1,7 @@
+using System.Diagnostics;
+using System.Globalization;
+using Orleans.Coord.Chaos.Checks;
+using Orleans.Coord.Chaos.Faults;
 using Orleans.Coord.Chaos.Lab;
 using Orleans.Coord.Chaos.Load;
 using Orleans.Coord.Client;
@@ -7,29 +11,39 @@ namespace Orleans.Coord.Chaos;
 /// <summary>One run: prepare, load and faults at once, mend everything, look whether all promises were kept.</summary>
 internal sealed class Trial
 {
-    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(60);
-
-    // How many actors each load has.
-    private static readonly (Func<Run, ILoad> Make, int Actors)[] _loads =
-    [
-        (run => new RegisterLoad(run), 6),
-        (run => new SetLoad(run), 3),
-        (run => new EphemeralLoad(run), 4),
-        (run => new WatchLoad(run), 5),
-        (run => new LockLoad(run), 4),
-    ];
+    // For what is no promise, such as the first start, on a machine that may be busy.
+    private static readonly TimeSpan _deadline = TimeSpan.FromMinutes(3);
 
     private readonly Options _options;
     private readonly Ensemble _ensemble;
     private readonly CancellationTokenSource _stop;
     private readonly Run _run;
+    private readonly Grid _grid;
+    private readonly ClusterFaults _cluster;
+    private readonly ServiceHistory _service;
+    private readonly (Run Run, (ILoad Load, int Actors)[] Loads)[] _trees;
+    private TimeSpan _longestRecovery;
+    private long? _loadEnded;
 
     private Trial(Options options, Ensemble ensemble, CancellationTokenSource stop)
     {
-        _options = options;
-        _ensemble = ensemble;
-        _stop = stop;
-        _run = new Run(ensemble.ConnectionString, options.Seed, stop.Token);
+        (_options, _ensemble, _stop) = (options, ensemble, stop);
+        _run = new Run(Run.DefaultTree, ensemble.ConnectionString, options.Seed, stop.Token)
+        {
+            Slowness = options.IsCluster ? 10 : 0,
+        };
+        _grid = new Grid(options, ensemble, _run);
+        _cluster = new ClusterFaults(options, ensemble, _grid, _run);
+        _service = new ServiceHistory(
+            [Run.DefaultTree, .. options.Namespaces], [.. ensemble.WithData.Select(member => member.Id)]);
+
+        // The SDK finds every second namespace by its name, and the others by their ports.
+        IEnumerable<Run> runs = options.Namespaces.Select((name, index) => _run with
+        {
+            Tree = name,
+            ConnectionString = index % 2 == 0 ? $"{_run.ConnectionString};Namespace={name}" : _grid.AddressesOf(name),
+        });
+        _trees = [.. runs.Prepend(_run).Select(run => (run, LoadsOf(run).ToArray()))];
     }
 
     /// <summary>Runs it and prints what was found.</summary>
@@ -37,9 +51,8 @@ internal sealed class Trial
     /// <exception cref="LabException">The machine does not permit the lab.</exception>
     public static async Task<bool> RunAsync(Options options)
     {
-        Console.WriteLine($"{options.Members} members, {options.Seconds} s, seed {options.Seed}");
-        Ensemble ensemble = Ensemble.Start(
-            options.Members, options.Silo, options.Folder, options.Namespaces);
+        Console.WriteLine($"{options.Shape}, {options.Members} members, {options.Seconds} s, seed {options.Seed}");
+        var ensemble = new Ensemble(options);
         using var stop = new CancellationTokenSource();
         try
         {
@@ -47,13 +60,60 @@ internal sealed class Trial
         }
         finally
         {
+            await stop.CancelAsync();
             ensemble.End();
+        }
+    }
+
+    public static void Say(string what) =>
+        Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"  {DateTime.UtcNow:HH:mm:ss.fff} {what}"));
+
+    private static async Task<TimeSpan> AwaitAsync(Func<Task<string[]>> lacking, TimeSpan limit, string after)
+    {
+        long begun = Run.Now;
+        for (; await lacking() is { Length: > 0 } left; await Task.Delay(300))
+        {
+            if (Stopwatch.GetElapsedTime(begun) > limit)
+            {
+                throw new LivenessException($"{limit.TotalSeconds} s after {after}: {string.Join("; ", left)}");
+            }
+        }
+
+        return Stopwatch.GetElapsedTime(begun);
+    }
+
+    // Each load, and how many actors it has.
+    private IEnumerable<(ILoad, int)> LoadsOf(Run run)
+    {
+        bool isAlone = !_options.IsCluster;
+        yield return (new RegisterLoad(run), isAlone ? 6 : 3);
+        yield return (new EphemeralLoad(run), isAlone ? 4 : 2);
+        yield return (new WatchLoad(run), isAlone ? 5 : 2);
+        yield return (new LockLoad(run), isAlone ? 4 : 3);
+        yield return (new ProbeLoad(run, _ensemble, _grid, _service), 1);
+        if (!_options.IsSoak)
+        {
+            yield return (new SetLoad(run), isAlone ? 3 : 1);
+        }
+        else if (run.Tree == Run.DefaultTree)
+        {
+            yield return (new SoakLoad(run, _ensemble, TimeSpan.FromSeconds(Math.Max(1, _options.Seconds / 720))), 1);
+        }
+
+        if (_options.StockClient is { } program)
+        {
+            yield return (new StockClientLoad(run, program, _grid.AddressesOf(run.Tree)), 1);
+        }
+
+        if (_options.Shape == Shape.Application && run.Tree == Run.DefaultTree)
+        {
+            yield return (new DutyLoad(run, _ensemble), 1);
         }
     }
 
     private async Task<bool> RunAsync()
     {
-        var nemesis = new Nemesis(_ensemble, _options);
+        var nemesis = new Nemesis(_ensemble, _cluster, _options);
         try
         {
             await RunAsync(nemesis);
@@ -61,26 +121,22 @@ internal sealed class Trial
         catch (LivenessException e)
         {
             _run.Report(e.Message);
-            _ensemble.Members.ToList().ForEach(member => Console.WriteLine(member.Describe()));
+            _ensemble.WithData.ToList().ForEach(member => member.Keep(member.Describe()));
         }
         catch (Exception e) when (e is not LabException)
         {
             _run.Report($"an answer that nothing explains: {e}");
         }
 
-        foreach (string complaint in _ensemble.Members.Select(member => member.Complaint).OfType<string>())
-        {
-            _run.Report(complaint);
-        }
-
-        if (_run.Violations.Count > 0)
-        {
-            Console.WriteLine($"seed {_options.Seed}; the members' own words:");
-            _ensemble.Members.ToList().ForEach(member => Console.WriteLine($"[{member.Id}]\n{member.Output}"));
-        }
+        long end = _loadEnded ?? Run.Now;
+        _service.Check(end).Concat(_ensemble.Members.Select(member => member.Complaint).OfType<string>())
+            .ToList().ForEach(_run.Report);
 
         // The verdict last: whoever keeps only the end has it.
         Console.WriteLine("faults: " + string.Join(", ", nemesis.Tally.Select(pair => $"{pair.Value} {pair.Key}")));
+        Console.WriteLine(
+            $"longest recovery {_longestRecovery.TotalSeconds:0} s, {_service.Outages(end).Count()} long outages, "
+            + $"{_ensemble.Members.Sum(member => member.OwnEnds)} silos ended by themselves");
         foreach (string violation in _run.Violations.Take(20))
         {
             Console.WriteLine("BROKEN: " + violation);
@@ -91,47 +147,129 @@ internal sealed class Trial
 
     private async Task RunAsync(Nemesis nemesis)
     {
-        await ComeBackAsync("the ensemble was started");
-        ILoad[] loads = [.. _loads.Select(load => load.Make(_run))];
-        await using (CoordClient client = _run.Client())
+        await StartAsync();
+        int actor = 0;
+        Task[] actors =
+        [
+            .. _trees.SelectMany(tree => tree.Loads).SelectMany(
+                one => Enumerable.Range(0, one.Actors).Select(_ => ActAsync(one.Load, actor++))),
+            .. _options.IsCluster ? _ensemble.WithData.Select(WatchHealthAsync) : [],
+        ];
+        long loaded = Run.Now;
+        await AwaitAsync(() => LackingAsync(loaded), _deadline, "the start of the load");
+        using var faults = new CancellationTokenSource(TimeSpan.FromSeconds(_options.Seconds));
+        await nemesis.RunAsync(RecoverAsync, faults.Token);
+        await RecoverAsync("all faults");
+        _loadEnded = Run.Now;
+        await _stop.CancelAsync();
+        await Task.WhenAll(actors).WaitAsync(_deadline);
+        foreach ((Run run, (ILoad Load, int)[] loads) in _trees)
         {
-            await client.EnsurePathAsync("/chaos");
-            foreach (ILoad load in loads)
+            await using CoordClient last = run.Client();
+            foreach ((ILoad load, _) in loads)
             {
-                await load.PrepareAsync(client);
+                await last.SyncAsync().WaitAsync(_deadline);
+                await load.FinishAsync(last).WaitAsync(_deadline);
+            }
+
+            Console.WriteLine($"{run.Tree}: {string.Join(", ", loads.Select(one => one.Load.Summary))}");
+        }
+    }
+
+    // A silo that joins gets the next free id. So they start one after the other, and their ids are ours.
+    private async Task StartAsync()
+    {
+        int founders = _options.IsCluster ? SiloCommand.Founders : _options.Members;
+        for (int count = founders; count <= _options.Members; count++)
+        {
+            List<Member> started = [.. _ensemble.Members.Take(count)];
+            await AwaitAsync(
+                () =>
+                {
+                    started.ForEach(member => member.Start());
+                    return Task.FromResult<string[]>([.. started.Where(one => one.HasData && one.Mode() is null)
+                        .Select(member => $"member {member.Id} does not serve")]);
+                },
+                _deadline, "the start");
+        }
+
+        _ = SuperviseAsync();
+        _grid.CreateAll();
+        foreach ((Run run, (ILoad Load, int)[] loads) in _trees)
+        {
+            await using CoordClient client = run.Client();
+            await client.EnsurePathAsync("/chaos").WaitAsync(_deadline);
+            await Task.WhenAll(loads.Select(one => one.Load.PrepareAsync(client))).WaitAsync(_deadline);
+        }
+    }
+
+    private async Task ActAsync(ILoad load, int actor)
+    {
+        try
+        {
+            await load.RunAsync(actor);
+        }
+        catch (Exception e)
+        {
+            _run.Report($"an answer to {load.GetType().Name} that nothing explains: {e}");
+        }
+    }
+
+    private async Task SuperviseAsync()
+    {
+        for (; !_run.Stop.IsCancellationRequested; await Task.Delay(1000))
+        {
+            _ensemble.Members.ToList().ForEach(member => member.Supervise());
+        }
+    }
+
+    private async Task WatchHealthAsync(Member member)
+    {
+        for (; !_run.Stop.IsCancellationRequested; await Task.Delay(1000))
+        {
+            long begun = Run.Now;
+            if ((await member.GetAsync("/healthz")).IsOk)
+            {
+                _service.SaidAllIsWell(member.Id, begun, Run.Now);
+            }
+        }
+    }
+
+    private async Task RecoverAsync(string after)
+    {
+        long since = Run.Now;
+        TimeSpan took = await AwaitAsync(() => LackingAsync(since), _options.Recovery, after);
+        _longestRecovery = took > _longestRecovery ? took : _longestRecovery;
+        Say($"  all serves after {took.TotalSeconds:0.0} s");
+    }
+
+    // While the default tree is full, it owes its clients no write, and is rightly called unhealthy.
+    private async Task<string[]> LackingAsync(long since)
+    {
+        bool isFull = _cluster.IsTreeFull;
+        List<string> lacking =
+            [.. _trees.Skip(isFull ? 1 : 0).SelectMany(tree => tree.Loads).SelectMany(one => one.Load.Lacking(since))];
+
+        // The rest costs the silos work, so it is asked last.
+        if (lacking.Count > 0)
+        {
+            return [.. lacking];
+        }
+
+        lacking.AddRange(_ensemble.Lacking());
+        lacking.AddRange(await _grid.LackingAsync());
+        string probe = isFull ? "/readyz?exclude=space" : "/healthz";
+        foreach (Member member in _options.IsCluster ? _ensemble.WithData : [])
+        {
+            if (await member.GetAsync(probe) is (false, string why))
+            {
+                lacking.Add($"{probe} of silo {member.Id} says {why.ReplaceLineEndings(" ")}");
             }
         }
 
-        int actor = 0;
-        Task[] actors = [.. loads.Zip(_loads).SelectMany(
-            pair => Enumerable.Range(0, pair.Second.Actors).Select(_ => pair.First.RunAsync(actor++)))];
-        using var faults = new CancellationTokenSource(TimeSpan.FromSeconds(_options.Seconds));
-        try
-        {
-            await nemesis.RunAsync(faults.Token);
-        }
-        finally
-        {
-            _ensemble.Heal();
-            await _stop.CancelAsync();
-        }
-
-        await ComeBackAsync("all faults were mended");
-        await Task.WhenAll(actors).WaitAsync(_patience);
-        await using CoordClient last = _run.Client();
-        foreach (ILoad load in loads)
-        {
-            await last.SyncAsync();
-            await load.FinishAsync(last);
-            Console.WriteLine(load.Summary);
-        }
-    }
-
-    private async Task ComeBackAsync(string after)
-    {
-        if (!await _ensemble.WaitForAllAsync(_patience))
-        {
-            throw new LivenessException($"{after}, and a minute later not all members serve");
-        }
+        return [.. lacking];
     }
 }
+
+/// <summary>A healed ensemble does not serve.</summary>
+internal sealed class LivenessException(string message) : Exception(message);

@@ -1,6 +1,9 @@
 #!/usr/bin/env python3
-"""Ensembles of 3 and 5 silos as processes under load, killed, frozen, cut off, with full and slow disks; every promise
-is checked (tests/Orleans.Coord.Chaos)."""
+"""Silos as processes under load and random faults. Every promise is checked (tests/Orleans.Coord.Chaos).
+
+The shapes are `standalone` (ensembles of 3 and 5), `program` (`coord up --cluster`, and silos that join) and
+`application` (`UseCoordCluster`). What happened, and each silo's log, stay in artifacts/chaos.
+"""
 
 import os
 import random
@@ -8,13 +11,16 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import unittest
 from pathlib import Path
 
 import servers
 import suite
 
 PROGRAM = servers.REPOSITORY / "tests/Orleans.Coord.Chaos/bin/Release/net10.0/coord-chaos.dll"
-SILO = servers.REPOSITORY / "silo-host/bin/Release/net10.0/Orleans.Coord.SiloHost.dll"
+STOCK_CLIENT = servers.REPOSITORY / "tests/interop/stock_client.py"
+SILO = "silo-host/bin/Release/net10.0/Orleans.Coord.SiloHost.dll"
+APPLICATION = "tests/Orleans.Coord.Chaos.Application/bin/Release/net10.0/ChaosApplication.dll"
 
 # Hosts, cuts and disks are made in namespaces of our own, which vanish with the processes in them.
 NAMESPACES = ["unshare", "--net", "--mount", "--propagation", "private", "--pid", "--fork", "--mount-proc",
@@ -22,46 +28,72 @@ NAMESPACES = ["unshare", "--net", "--mount", "--propagation", "private", "--pid"
 
 
 def permitted():
-    return all(map(shutil.which, ("unshare", "ip", "mkfs.ext4", "fsfreeze"))) and subprocess.run(
+    return all(map(shutil.which, ("unshare", "ip", "mkfs.ext4", "strace"))) and subprocess.run(
         [*NAMESPACES, "true"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL).returncode == 0
 
 
-def run(members, seconds, seed, faults, links):
-    folder = Path(tempfile.mkdtemp(prefix="chaos-"))
-    try:
-        command = (NAMESPACES if links == "namespaces" else []) + [
-            "dotnet", PROGRAM, SILO, folder, "--members", str(members), "--seconds", str(seconds), "--seed", str(seed),
-            "--links", links] + (["--faults", faults] if faults else [])
-        done = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                              text=True, errors="replace")
-        assert done.returncode == 0, f"seed {seed}, code {done.returncode}:\n{done.stdout[-20000:]}"
-        return ", ".join(done.stdout.strip().splitlines()[-6:])
-    finally:
-        shutil.rmtree(folder, ignore_errors=True)
+def run(options, shape, members, links):
+    trial = "soak" if options.soak else "chaos"
+    logs = servers.REPOSITORY / f"artifacts/chaos/{trial}-{shape}-{members}-{links}-{options.seed}"
+    shutil.rmtree(logs, ignore_errors=True)
+    logs.mkdir(parents=True)
+    checkout = options.binaries or servers.REPOSITORY
+    given = {"shape": shape, "members": members, "seconds": options.seconds, "seed": options.seed, "links": links,
+             "trial": trial, "logs": logs, "recovery": options.recovery, "application": checkout / APPLICATION}
+    if options.faults:
+        given["faults"] = options.faults
+    if shape != "standalone":
+        given |= {"namespaces": options.namespaces, "stock-client": STOCK_CLIENT}
+    with tempfile.TemporaryDirectory(prefix="chaos-") as folder, open(logs / "run.log", "w") as log:
+        command = [*(NAMESPACES if links == "namespaces" else []), "dotnet", PROGRAM, checkout / SILO, folder,
+                   *(word for name, value in given.items() for word in (f"--{name}", str(value)))]
+        code = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT).returncode
+    said = (logs / "run.log").read_text(errors="replace")
+    assert code == 0, f"seed {options.seed}, code {code}, logs in {logs}:\n{said[-20000:]}"
+    return "; ".join(line for line in said.splitlines() if not line.startswith(" "))
+
+
+def test_of(options, shape, members, links):
+    def test():
+        if shape != "standalone" and (links == "proxies" or not shutil.which("nft")):
+            raise unittest.SkipTest("a cluster wants network namespaces, and nft")
+        return run(options, shape, members, links)
+    promise = "use no more as time goes by" if options.soak else "keep every promise under faults"
+    test.__doc__ = f"{members} silos {promise}: {shape}, {links}"
+    return test
 
 
 def main():
     parser = suite.arguments(__doc__)
-    parser.add_argument("--seconds", type=int, default=12, help="how long each ensemble is disturbed")
+    parser.add_argument("--shape", choices=["standalone", "program", "application"], default="standalone")
+    parser.add_argument("--seconds", type=int, default=12, help="for how long new faults begin")
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 32))
     parser.add_argument("--faults", default="", help="only these, separated by commas")
+    parser.add_argument("--members", type=int, help="how many silos; in a cluster at least 4, by default 5")
+    parser.add_argument("--namespaces", type=int, default=2, help="how many a cluster has beside the default tree")
+    parser.add_argument("--recovery", type=int, default=60, metavar="SECONDS",
+                        help="how soon after a fault everything must serve again")
+    parser.add_argument("--soak", action="store_true",
+                        help="look for leaks: sessions, locks, namespaces and grains come and go, and silos restart")
+    parser.add_argument("--binaries", type=lambda text: Path(text).resolve(), metavar="CHECKOUT",
+                        help="run the silos of another checkout that is built, such as a release")
     parser.add_argument("--links", choices=["namespaces", "proxies"], action="append",
                         help="hosts and disks of their own, the default where permitted, or proxies between members")
     options = parser.parse_args()
-    report = suite.Report("chaos")
+    needed = [SILO, APPLICATION] if options.shape == "application" else [SILO]
+    for program in needed if options.binaries else []:
+        if not (options.binaries / program).exists():
+            parser.error(f"{options.binaries} has no {program}")
+    report = suite.Report("soak" if options.soak else "chaos")
     if options.server != "coord":
         report.add("SKIP", "all", "for our own ensemble")
     else:
-        servers.build(PROGRAM, SILO)
+        servers.build(PROGRAM, *([] if options.binaries else [servers.REPOSITORY / program for program in needed]))
+        sizes = [options.members] if options.members else [3, 5] if options.shape == "standalone" else [5]
         for links in options.links or ["namespaces" if permitted() else "proxies"]:
             if links == "proxies":
                 report.add("SKIP", "full and slow disks", "behind proxies the members have folders, not disks")
-            for members in (3, 5):
-                def test(members=members, links=links):
-                    return f"{links}, seed {options.seed}, " + run(
-                        members, options.seconds, options.seed, options.faults, links)
-                test.__doc__ = f"{members} members keep every promise under faults, {links}"
-                suite.run_tests(report, options.match, [test])
+            suite.run_tests(report, options.match, [test_of(options, options.shape, size, links) for size in sizes])
     report.finish()
     sys.exit(1 if report.failed else 0)
 

@@ -1,38 +1,34 @@
+using System.Security.Cryptography;
+
 namespace Orleans.Coord.Chaos.Lab;
 
 /// <summary>The members of one ensemble, each on a host and a disk of its own where that is permitted.</summary>
 internal sealed class Ensemble
 {
-    private Ensemble(Network network, IReadOnlyList<Member> members)
+    /// <summary>Builds hosts and disks. The members do not run yet.</summary>
+    /// <exception cref="LabException">What it takes is not permitted here.</exception>
+    public Ensemble(Options options)
     {
-        Network = network;
-        Members = members;
+        File.WriteAllText(SiloCommand.KeyFile(options), Convert.ToBase64String(RandomNumberGenerator.GetBytes(32)));
+        Network = options.HasHosts ? new NamespaceNetwork(options.Members) : new ProxyNetwork(options.Members);
+        long? diskBytes = !options.HasHosts ? null : options.IsCluster ? 768L << 20 : 256L << 20;
+        Members = [.. Enumerable.Range(1, options.Members).Select(id => new Member(
+            id, options, Network, new MemberDisk(Path.Combine(options.Folder, $"disk{id}"), diskBytes)))];
+        WithData = [.. Members.Where(member => member.HasData)];
     }
 
     public Network Network { get; }
 
     public IReadOnlyList<Member> Members { get; }
 
-    /// <summary>How clients name it.</summary>
-    public string ConnectionString => string.Join(',', Members.Select(member => member.ClientAddress));
+    /// <summary>The members that have a replica, and serve clients.</summary>
+    public IReadOnlyList<Member> WithData { get; }
 
-    /// <summary>Builds hosts and disks, and starts the members.</summary>
-    /// <param name="count">How many.</param>
-    /// <param name="silo">The silo's program.</param>
-    /// <param name="folder">Where the disks are kept.</param>
-    /// <param name="namespaces">Hosts and disks of their own; if not, proxies between them and folders.</param>
-    /// <exception cref="LabException">What it takes is not permitted here.</exception>
-    public static Ensemble Start(int count, string silo, string folder, bool namespaces)
-    {
-        Network network = namespaces ? new NamespaceNetwork(count) : new ProxyNetwork(count);
-        List<Member> members = [.. Enumerable.Range(1, count).Select(
-            id => new Member(id, silo, network, new MemberDisk(Path.Combine(folder, $"disk{id}"), namespaces)))];
-        members.ForEach(member => member.Start());
-        return new Ensemble(network, members);
-    }
+    /// <summary>How clients name it.</summary>
+    public string ConnectionString => string.Join(',', WithData.Select(member => member.ClientAddress));
 
     /// <summary>The member that leads, if one says so.</summary>
-    public Member? Leader() => Members.FirstOrDefault(member => member.IsRunning && member.Mode() == "leader");
+    public Member? Leader() => WithData.FirstOrDefault(member => member.IsRunning && member.Mode() == "leader");
 
     /// <summary>Mends everything: cuts, disks, frozen and dead members.</summary>
     public void Heal()
@@ -42,37 +38,24 @@ internal sealed class Ensemble
         {
             member.Disk.Heal();
             member.Signal("CONT");
-            member.StartAgainIfEnded();
-            if (!member.IsRunning)
-            {
-                member.Start();
-            }
+            member.Start();
         }
     }
 
-    /// <summary>Waits until one member leads and all others follow.</summary>
-    /// <returns>False when that does not happen in time.</returns>
-    public async Task<bool> WaitForAllAsync(TimeSpan patience)
+    /// <summary>What keeps it from having one member that leads, and all others behind that one.</summary>
+    public IEnumerable<string> Lacking()
     {
-        for (DateTime end = DateTime.UtcNow + patience; DateTime.UtcNow < end; await Task.Delay(200))
-        {
-            List<string?> modes = [.. Members.Select(member => member.Mode())];
-            if (modes.Count(mode => mode == "leader") == 1
-                && modes.Count(mode => mode == "follower") == modes.Count - 1)
-            {
-                return true;
-            }
-        }
-
-        return false;
+        List<(int Id, string? Mode)> modes = [.. WithData.Select(member => (member.Id, member.Mode()))];
+        int leaders = modes.Count(one => one.Mode == "leader");
+        return modes.Where(one => one.Mode is not ("leader" or "follower" or "observer"))
+            .Select(one => $"member {one.Id} does not serve")
+            .Concat(leaders == 1 ? [] : [$"{leaders} members lead"]);
     }
 
     public void End()
     {
-        Network.Heal();
         foreach (Member member in Members)
         {
-            member.Disk.Heal();
             member.End("KILL");
         }
 

@@ -1,105 +1,192 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Net.Sockets;
-using System.Security.Cryptography;
 using System.Text;
+using Orleans.Coord.Chaos.Checks;
 
 namespace Orleans.Coord.Chaos.Lab;
 
 /// <summary>One silo of the ensemble: a process on a host and a disk of its own.</summary>
-internal sealed class Member(int id, string silo, Network network, MemberDisk disk)
+internal sealed class Member(int id, Options options, Network network, MemberDisk disk)
 {
-    // The members know each other by it: their links leave the loopback.
-    private static readonly string _ensembleKey = Convert.ToBase64String(RandomNumberGenerator.GetBytes(32));
+    /// <summary>The port of the probes and the metrics, in a cluster.</summary>
+    public const int AdminPort = 8080;
+
+    private static readonly TimeSpan _stopTimeout = TimeSpan.FromMinutes(3);
+    private static readonly HttpClient _http =
+        new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(3) };
 
     private readonly Lock _gate = new();
-    private readonly StringBuilder _output = new();
+    private readonly Lock _logGate = new();
     private Process? _process;
+    private bool _isToldToEnd;
+
+    /// <summary>The application says that something was acknowledged to it.</summary>
+    public event Action<Fact>? Stated;
 
     public int Id { get; } = id;
 
     public MemberDisk Disk { get; } = disk;
 
+    /// <summary>False for a further silo of an application, which has neither a replica nor our ports.</summary>
+    public bool HasData => options.Shape != Shape.Application || Id <= SiloCommand.Founders + 1;
+
+    public string Host => network.ClientAddress(Id).Host;
+
     /// <summary>Where clients reach it.</summary>
-    public string ClientAddress
-    {
-        get
-        {
-            (string host, int port) = network.ClientAddress(Id);
-            return string.Create(CultureInfo.InvariantCulture, $"{host}:{port}");
-        }
-    }
+    public string ClientAddress => $"{Host}:{network.ClientAddress(Id).Port}";
 
-    public bool IsRunning => _process is { HasExited: false };
+    /// <summary>The file with all that it has printed.</summary>
+    public string Log => Path.Combine(options.Logs, $"silo{Id}.log");
 
-    /// <summary>Why it ended when nobody told it to; null while all is well.</summary>
+    public bool IsRunning => ProcessId is not null;
+
+    public int? ProcessId => _process is { HasExited: false } process ? process.Id : null;
+
+    public int Starts { get; private set; }
+
+    /// <summary>How often it has ended although nobody told it to.</summary>
+    public int OwnEnds { get; private set; }
+
+    /// <summary>What its process did wrong; null while all is well.</summary>
     public string? Complaint { get; private set; }
 
-    /// <summary>All that it has printed.</summary>
-    public string Output
+    /// <summary>Starts it, unless it runs.</summary>
+    public void Start()
     {
-        get
+        lock (_gate)
         {
-            lock (_gate)
+            if (IsRunning)
             {
-                return _output.ToString();
+                return;
             }
+
+            if (_process is { } ended && !_isToldToEnd)
+            {
+                OwnEnds++;
+                Keep($"--- ended by itself with code {ended.ExitCode}");
+
+                // Orleans ends an application's silo that it has declared dead. Our program joins again instead.
+                Complaint ??= options.Shape == Shape.Application
+                    ? null
+                    : $"member {Id} ended by itself with code {ended.ExitCode}";
+            }
+
+            Process process = new() { StartInfo = SiloCommand.Of(this, options, network) };
+            process.OutputDataReceived += (_, line) => Keep(line.Data);
+            process.ErrorDataReceived += (_, line) => Keep(line.Data);
+            Keep("--- start");
+            process.Start();
+            process.BeginOutputReadLine();
+            process.BeginErrorReadLine();
+            (_process, _isToldToEnd) = (process, false);
+            Starts++;
         }
     }
 
-    public void Start()
+    /// <summary>Does what a service manager does: starts it again if it has ended by itself.</summary>
+    public void Supervise()
     {
-        Process process = new() { StartInfo = StartInfo(), EnableRaisingEvents = true };
-        process.OutputDataReceived += (_, line) => Keep(line.Data);
-        process.ErrorDataReceived += (_, line) => Keep(line.Data);
-        Keep("--- start");
-        process.Start();
-        process.BeginOutputReadLine();
-        process.BeginErrorReadLine();
-        _process = process;
+        lock (_gate)
+        {
+            if (_process is not null && !_isToldToEnd)
+            {
+                Start();
+            }
+        }
     }
 
     /// <summary>Sends a signal to the process, if there is one.</summary>
     public void Signal(string name)
     {
-        if (IsRunning)
+        lock (_gate)
         {
-            Shell.Signal(name, _process!.Id);
+            if (ProcessId is { } pid)
+            {
+                _isToldToEnd |= name is "KILL" or "TERM";
+                Shell.Signal(name, pid);
+            }
         }
     }
 
     /// <summary>Ends it with a signal and waits for the end.</summary>
     public void End(string signal)
     {
-        if (_process is not { } process)
+        Process? process;
+        lock (_gate)
         {
-            return;
+            process = _process;
+            Signal(signal);
         }
 
-        Signal(signal);
-        process.WaitForExit();
-        Keep($"--- ended after {signal} with code {process.ExitCode}");
-        _process = null;
+        if (process?.WaitForExit(_stopTimeout) == false)
+        {
+            Complaint ??= $"member {Id} did not end within {_stopTimeout.TotalSeconds} s of {signal}";
+            process.Kill();
+            process.WaitForExit();
+        }
+
+        Keep($"--- ended after {signal} with code {process?.ExitCode}");
     }
 
-    /// <summary>Notes a complaint, and starts it again, when it has ended although nobody told it to.</summary>
-    public void StartAgainIfEnded()
+    /// <summary>Holds up each of its writes and syncs. Unlike a frozen file system, this ends with the lab.</summary>
+    /// <param name="delayMs">For how long each one waits.</param>
+    /// <param name="lasting">Completes when the disk is to work again.</param>
+    /// <returns>False if there was no process to hold up until the end.</returns>
+    public async Task<bool> DelayDiskAsync(int delayMs, Task lasting)
     {
-        if (_process is { HasExited: true } process)
+        const string Calls = "pwrite64,fdatasync,fsync";
+        using Process? tracer = ProcessId is not { } pid ? null : Process.Start(
+            "strace",
+            $"-f -qqq -o /dev/null -p {pid} -e trace={Calls} -e inject={Calls}:delay_enter={delayMs}ms");
+        await lasting;
+        if (tracer is not { HasExited: false })
         {
-            Complaint ??= $"member {Id} ended by itself with code {process.ExitCode}";
-            Start();
+            return false;
         }
+
+        tracer.Kill();
+        await tracer.WaitForExitAsync();
+        return true;
     }
 
     /// <summary>leader, follower or observer; null while it serves nobody.</summary>
     public string? Mode() => Ask("srvr").Split('\n')
         .FirstOrDefault(line => line.StartsWith("Mode: ", StringComparison.Ordinal))?["Mode: ".Length..];
 
+    /// <summary>Asks its admin port.</summary>
+    public async Task<(bool IsOk, string Text)> GetAsync(string path)
+    {
+        try
+        {
+            using HttpResponseMessage answer = await _http.GetAsync(new Uri($"http://{Host}:{AdminPort}{path}"));
+            return (answer.IsSuccessStatusCode, await answer.Content.ReadAsStringAsync());
+        }
+        catch (Exception e) when (e is HttpRequestException or OperationCanceledException or IOException)
+        {
+            return (false, e.Message);
+        }
+    }
+
     /// <summary>What it says of itself, and how full its disk is.</summary>
-    public string Describe() => string.Create(
-        CultureInfo.InvariantCulture,
-        $"member {Id}: {(IsRunning ? "runs" : "ended")}, {Disk.FreeBytes >> 20} MiB free\n{Ask("mntr")}");
+    public string Describe() =>
+        $"member {Id}: {(IsRunning ? "runs" : "ended")}, {Disk.FreeBytes >> 20} MiB free\n{Ask("mntr")}";
+
+    /// <summary>Adds a line to its log, unless it is a fact.</summary>
+    public void Keep(string? line)
+    {
+        if (Fact.Parse(Id, line) is { } fact)
+        {
+            Stated?.Invoke(fact);
+            return;
+        }
+
+        lock (_logGate)
+        {
+            File.AppendAllText(
+                Log, string.Create(CultureInfo.InvariantCulture, $"{DateTime.UtcNow:HH:mm:ss.fff} {line}\n"));
+        }
+    }
 
     private string Ask(string word)
     {
@@ -119,37 +206,6 @@ internal sealed class Member(int id, string silo, Network network, MemberDisk di
         catch (Exception e) when (e is IOException or SocketException or AggregateException)
         {
             return e.Message;
-        }
-    }
-
-    private ProcessStartInfo StartInfo()
-    {
-        (string host, string members) = network.Settings(Id);
-        string[] words =
-        [
-            .. network.Launcher(Id), silo, "up",
-            "--data", Path.Combine(Disk.Folder, "data"), "--address", host,
-            "--port", network.ClientAddress(Id).Port.ToString(CultureInfo.InvariantCulture),
-            "--set", $"Coord:ReplicaId={Id}", "--set", "Coord:Members=" + members,
-            // Small files, so that segments roll and snapshots are taken and sent within a short run.
-            "--set", "Coord:SegmentBytes=8388608", "--set", "Coord:SnapshotLogBytes=4194304",
-            "--set", "Coord:DiskReserveBytes=33554432", "--set", "Coord:TickTimeMs=1000",
-            "--set", "Coord:FourLetterWords=srvr,mntr",
-        ];
-        var info = new ProcessStartInfo(words[0], words[1..])
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
-        info.Environment["Coord__EnsembleKey"] = _ensembleKey;
-        return info;
-    }
-
-    private void Keep(string? line)
-    {
-        lock (_gate)
-        {
-            _output.Append(CultureInfo.InvariantCulture, $"{DateTime.UtcNow:HH:mm:ss.fff} ").AppendLine(line);
         }
     }
 }

@@ -2,42 +2,38 @@ namespace Orleans.Coord.Chaos.Lab;
 
 /// <summary>
 /// A small disk of a member's own: a file with a real file system in it, or memory where only root may mount files. It
-/// can be filled up, and a real one can be made to stall every write and sync for a while. Where nothing may be mounted
-/// it is a folder, and no faults.
+/// can be filled up. Where nothing may be mounted it is a folder, and has no faults.
 /// </summary>
 internal sealed class MemberDisk
 {
-    private const long Bytes = 256L << 20;
-
     private readonly string _filler;
-    private bool _stalled;
 
     /// <summary>Makes the file system and mounts it.</summary>
     /// <param name="folder">Where it is mounted; the file stands beside it.</param>
-    /// <param name="mounted">Whether it is a disk of its own.</param>
+    /// <param name="bytes">Its size; null for a plain folder.</param>
     /// <exception cref="LabException">Mounting is not permitted here.</exception>
-    public MemberDisk(string folder, bool mounted)
+    public MemberDisk(string folder, long? bytes)
     {
         Folder = folder;
         _filler = Path.Combine(folder, "filler");
         Directory.CreateDirectory(folder);
-        if (!mounted)
+        if (bytes is null)
         {
             return;
         }
 
         if (MayMountFiles)
         {
-            MountFile(folder);
+            MountFile(folder, bytes.Value);
         }
         else
         {
-            Shell.Run($"mount -t tmpfs -o size={Bytes} tmpfs {folder}");
+            Shell.Run($"mount -t tmpfs -o size={bytes} tmpfs {folder}");
         }
     }
 
-    /// <summary>Whether disks are real, and so can stall: only the machine's own root may mount files.</summary>
-    public static bool MayMountFiles { get; } = File.ReadAllText("/proc/self/uid_map").Split(
+    /// <summary>Whether disks are real: only the machine's own root may mount files.</summary>
+    private static bool MayMountFiles { get; } = File.ReadAllText("/proc/self/uid_map").Split(
         (char[]?)null, StringSplitOptions.RemoveEmptyEntries) is ["0", "0", ..];
 
     /// <summary>Where it is mounted.</summary>
@@ -45,6 +41,9 @@ internal sealed class MemberDisk
 
     /// <summary>Space left.</summary>
     public long FreeBytes => new DriveInfo(Folder).AvailableFreeSpace;
+
+    /// <summary>Space taken.</summary>
+    public long UsedBytes => new DriveInfo(Folder).TotalSize - FreeBytes;
 
     /// <summary>Takes all space but <paramref name="left"/> bytes, which the member may use meanwhile.</summary>
     public void Fill(long left)
@@ -56,27 +55,8 @@ internal sealed class MemberDisk
         }
     }
 
-    /// <summary>Stalls every write and sync until <see cref="Heal"/>.</summary>
-    public void Stall()
-    {
-        if (!_stalled)
-        {
-            _stalled = true;
-            Shell.Run($"fsfreeze -f {Folder}");
-        }
-    }
-
-    /// <summary>Works again, and has its space back.</summary>
-    public void Heal()
-    {
-        if (_stalled)
-        {
-            _stalled = false;
-            Shell.Run($"fsfreeze -u {Folder}");
-        }
-
-        File.Delete(_filler);
-    }
+    /// <summary>Gives the space back.</summary>
+    public void Heal() => File.Delete(_filler);
 
     private bool TryFill(long bytes)
     {
@@ -91,12 +71,12 @@ internal sealed class MemberDisk
         }
     }
 
-    private static void MountFile(string folder)
+    private static void MountFile(string folder, long bytes)
     {
         string image = folder + ".image";
         using (FileStream file = File.Create(image))
         {
-            file.SetLength(Bytes);
+            file.SetLength(bytes);
         }
 
         // No reserved blocks: root's writes must fail when the disk is full, too.

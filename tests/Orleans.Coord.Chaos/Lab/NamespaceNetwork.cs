@@ -1,3 +1,5 @@
+using System.Net;
+
 namespace Orleans.Coord.Chaos.Lab;
 
 /// <summary>
@@ -7,8 +9,15 @@ namespace Orleans.Coord.Chaos.Lab;
 /// <remarks>Needs network and mount namespaces of our own: <c>tests/interop/chaos.py</c> starts us in them.</remarks>
 internal sealed class NamespaceNetwork : Network
 {
+    /// <summary>The port of the default tree's links.</summary>
+    public const int PeerPort = 2888;
+
+    /// <summary>The port on which Orleans' silos call each other.</summary>
+    public const int SiloPort = 11111;
+
     private const int ClientPort = 2181;
-    private const int PeerPort = 2888;
+    private readonly Lock _gate = new();
+    private readonly HashSet<int> _filtering = [];
     private readonly HashSet<(int From, int To)> _cuts = [];
     private readonly int _hosts;
 
@@ -42,9 +51,12 @@ internal sealed class NamespaceNetwork : Network
 
     public override void Cut(int from, int to)
     {
-        if (from != to && _cuts.Add((from, to)))
+        lock (_gate)
         {
-            Shell.Run($"ip -n {Name(from)} route add blackhole {Address(to)}/32");
+            if (from != to && _cuts.Add((from, to)))
+            {
+                Shell.Run($"ip -n {Name(from)} route add blackhole {Address(to)}/32");
+            }
         }
     }
 
@@ -58,7 +70,66 @@ internal sealed class NamespaceNetwork : Network
         _cuts.Clear();
     }
 
+    /// <summary>The established connections that other silos have opened to a port.</summary>
+    public IReadOnlyList<Connection> ConnectionsTo(int port) =>
+    [
+        .. from server in Enumerable.Range(1, _hosts)
+           from line in Shell.Run($"ip netns exec {Name(server)} ss -Htn state established sport = :{port}")
+               .Split('\n', StringSplitOptions.RemoveEmptyEntries)
+           let peer = IPEndPoint.Parse(line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[3])
+           let client = (int)peer.Address.GetAddressBytes()[^1]
+           where client != server && client <= _hosts && !IPAddress.IsLoopback(peer.Address.MapToIPv4())
+           orderby server, client
+           select new Connection(client, peer.Port, server, port),
+    ];
+
+    /// <summary>
+    /// Loses one connection, as a firewall does that has forgotten it. New connections pass. <see cref="Heal"/> does
+    /// not bring it back.
+    /// </summary>
+    /// <param name="connection">The connection.</param>
+    /// <param name="resets">Whether its packets are answered with a reset. If not, they vanish.</param>
+    public void Lose(Connection connection, bool resets)
+    {
+        Filter(connection.Server, connection.ServerPort, connection.Client, connection.ClientPort);
+        Filter(connection.Client, connection.ClientPort, connection.Server, connection.ServerPort);
+
+        void Filter(int host, int port, int peer, int peerPort)
+        {
+            lock (_gate)
+            {
+                _filtering.Add(host);
+                Shell.Run(
+                [
+                    "ip", "netns", "exec", Name(host), "nft",
+                    "add table ip lost; add chain ip lost in { type filter hook input priority 0; }; "
+                        + $"add rule ip lost in ip saddr {Address(peer)} tcp sport {peerPort} tcp dport {port} "
+                        + (resets ? "reject with tcp reset" : "drop"),
+                ]);
+            }
+        }
+    }
+
+    /// <summary>Frees the ports of the lost connections, once the silos have shown that they do without them.</summary>
+    public void ForgetLosses()
+    {
+        foreach (int host in _filtering)
+        {
+            Shell.Run($"ip netns exec {Name(host)} nft delete table ip lost");
+        }
+
+        _filtering.Clear();
+    }
+
     private static string Name(int host) => $"host{host}";
 
     private static string Address(int host) => $"10.77.0.{host}";
+}
+
+/// <summary>A TCP connection between the hosts of two silos.</summary>
+internal sealed record Connection(int Client, int ClientPort, int Server, int ServerPort)
+{
+    public bool Touches(int silo) => Client == silo || Server == silo;
+
+    public override string ToString() => $"from {Client}:{ClientPort} to {Server}:{ServerPort}";
 }

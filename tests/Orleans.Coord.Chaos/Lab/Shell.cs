@@ -5,11 +5,14 @@ namespace Orleans.Coord.Chaos.Lab;
 /// <summary>Runs the system's own tools.</summary>
 internal static class Shell
 {
-    /// <summary>Runs a command line of plain words to its end.</summary>
+    /// <summary>Runs a command line of plain words to its end, and returns what it printed.</summary>
     /// <exception cref="LabException">It cannot be run, or ends with an error; carries what it printed.</exception>
-    public static void Run(string command)
+    public static string Run(string command) => Run(command.Split(' ', StringSplitOptions.RemoveEmptyEntries));
+
+    /// <inheritdoc cref="Run(string)"/>
+    public static string Run(string[] words)
     {
-        string[] words = command.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        string command = string.Join(' ', words);
         try
         {
             using Process process = Process.Start(new ProcessStartInfo(words[0], words[1..])
@@ -17,12 +20,12 @@ internal static class Shell
                 RedirectStandardError = true,
                 RedirectStandardOutput = true,
             })!;
-            string said = process.StandardError.ReadToEnd() + process.StandardOutput.ReadToEnd();
+            Task<string> errors = process.StandardError.ReadToEndAsync();
+            string said = process.StandardOutput.ReadToEnd() + errors.Result;
             process.WaitForExit();
-            if (process.ExitCode != 0)
-            {
-                throw new LabException($"`{command}` ended with code {process.ExitCode}: {said.Trim()}");
-            }
+            return process.ExitCode == 0
+                ? said
+                : throw new LabException($"`{command}` ended with code {process.ExitCode}: {said.Trim()}");
         }
         catch (System.ComponentModel.Win32Exception e)
         {

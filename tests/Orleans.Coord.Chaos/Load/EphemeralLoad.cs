@@ -76,6 +76,7 @@ internal sealed class EphemeralLoad(Run run) : ILoad
             Compare(present, begun, Run.Now);
             Interlocked.Increment(ref _looks);
             await Task.Delay(50, CancellationToken.None);
+            await run.PaceAsync(20);
         }
     }
 

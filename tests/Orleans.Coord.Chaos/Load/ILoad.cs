@@ -14,6 +14,9 @@ internal interface ILoad
     /// <summary>One actor's life, until the run's stop.</summary>
     Task RunAsync(int actor);
 
+    /// <summary>What has not served since a moment of <see cref="Run.Now"/>, although it should.</summary>
+    IEnumerable<string> Lacking(long since) => [];
+
     /// <summary>Looks at the healed ensemble and at what was noted, and reports every broken promise.</summary>
     Task FinishAsync(CoordClient client);
 }

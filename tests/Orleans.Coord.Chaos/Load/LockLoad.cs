@@ -1,4 +1,4 @@
-using System.Globalization;
+using Orleans.Coord.Chaos.Checks;
 using Orleans.Coord.Client;
 using Orleans.Coord.Recipes;
 
@@ -14,13 +14,14 @@ internal sealed class LockLoad(Run run) : ILoad
     private const string Guarded = "/chaos/guarded";
 
     private readonly Lock _gate = new();
+    private readonly FencedWrites _writes = new(Guarded);
     private CoordHandle? _holder;
     private long _newestToken;
     private int _grants;
 
     public string Summary => $"{_grants} lock grants";
 
-    public Task PrepareAsync(CoordClient client) => client.TryCreateAsync(Guarded, "0"u8.ToArray());
+    public Task PrepareAsync(CoordClient client) => client.TryCreateAsync(Guarded);
 
     public async Task RunAsync(int actor)
     {
@@ -35,8 +36,16 @@ internal sealed class LockLoad(Run run) : ILoad
                 Enter(handle);
                 try
                 {
-                    await WriteGuardedAsync(client, handle);
-                    await Task.Delay(choices.Below(100), lost);
+                    // It is made while the lock is held, and sent after that: the write of a holder that was paused.
+                    CoordTransaction late = handle.CreateGuardedTransaction().Set(Guarded, default);
+                    await WriteGuardedAsync(handle);
+                    await Task.Delay(choices.Below(100 + (20 * run.Slowness)), lost);
+                    if (choices.Below(4) == 0)
+                    {
+                        Leave(handle);
+                        await handle.DisposeAsync();
+                        _writes.AfterRelease(handle.FencingToken, (await late.TryCommitAsync()).Committed);
+                    }
                 }
                 catch (OperationCanceledException)
                 {
@@ -50,28 +59,19 @@ internal sealed class LockLoad(Run run) : ILoad
         });
     }
 
-    public Task FinishAsync(CoordClient client) => Task.CompletedTask;
-
-    // Every holder leaves its token; the next one must not find a greater one than its own.
-    private async Task WriteGuardedAsync(CoordClient client, CoordHandle handle)
+    public Task FinishAsync(CoordClient client)
     {
-        ZnodeData before = await client.GetAsync(Guarded);
-        long token = long.Parse(before.Data.Span, CultureInfo.InvariantCulture);
-        byte[] own = System.Text.Encoding.ASCII.GetBytes(
-            handle.FencingToken.ToString(CultureInfo.InvariantCulture));
-        try
-        {
-            await handle.CreateGuardedTransaction().Set(Guarded, own, before.Stat.Version).CommitAsync();
-        }
-        catch (TransactionFailedException)
-        {
-            // Lost meanwhile, and the write was refused: that is what the guard is for.
-            return;
-        }
+        _writes.Check().ToList().ForEach(run.Report);
+        return Task.CompletedTask;
+    }
 
-        if (token > handle.FencingToken)
+    // If the lock is lost meanwhile, the write is refused: that is what the guard is for.
+    private async Task WriteGuardedAsync(CoordHandle handle)
+    {
+        TransactionOutcome outcome = await handle.CreateGuardedTransaction().Set(Guarded, default).TryCommitAsync();
+        if (outcome.Committed)
         {
-            run.Report($"{Path}: token {handle.FencingToken} wrote after token {token}");
+            _writes.Wrote(handle.FencingToken, ((SetResult)outcome.Results[^1]).Stat.Version);
         }
     }
 

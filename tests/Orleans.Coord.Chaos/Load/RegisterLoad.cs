@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Orleans.Coord.Chaos.Checks;
 using Orleans.Coord.Client;
 
 namespace Orleans.Coord.Chaos.Load;
@@ -33,6 +34,7 @@ internal sealed class RegisterLoad(Run run) : ILoad
             int[] known = new int[Registers];
             while (!run.Stop.IsCancellationRequested)
             {
+                await run.PaceAsync(choices.Below(20));
                 int number = choices.Below(Registers);
                 string value = string.Create(CultureInfo.InvariantCulture, $"{actor}-{written}");
                 switch (choices.Below(4))

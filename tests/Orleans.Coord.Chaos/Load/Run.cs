@@ -4,16 +4,24 @@ using Orleans.Coord.Client;
 
 namespace Orleans.Coord.Chaos.Load;
 
-/// <summary>What the loads of one run share: the servers, the seed, the clock and the end.</summary>
-internal sealed class Run(string connectionString, ulong seed, CancellationToken stop)
+/// <summary>What the loads on one tree share: the servers, the seed, the clock and the end.</summary>
+/// <param name="Tree">The tree's name in reports.</param>
+/// <param name="ConnectionString">Its servers.</param>
+/// <param name="Seed">Decides the actors' choices.</param>
+/// <param name="Stop">Cancelled when no further operation is to begin.</param>
+internal sealed record Run(string Tree, string ConnectionString, ulong Seed, CancellationToken Stop)
 {
+    /// <summary>The name of the tree that every cluster has.</summary>
+    public const string DefaultTree = "default";
+
     /// <summary>Requested by every session; faults last longer than that, too.</summary>
     public static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(6);
 
+    // Copies for other trees share it.
     private readonly ConcurrentQueue<string> _violations = new();
 
-    /// <summary>Cancelled when no further operation is to begin.</summary>
-    public CancellationToken Stop { get; } = stop;
+    /// <summary>By how much actors slow down, so that the silos of a cluster have processor time left.</summary>
+    public int Slowness { get; init; }
 
     /// <summary>Promises found broken so far.</summary>
     public IReadOnlyCollection<string> Violations => _violations;
@@ -22,15 +30,18 @@ internal sealed class Run(string connectionString, ulong seed, CancellationToken
     public static long Now => Stopwatch.GetTimestamp();
 
     /// <summary>A generator of its own for one actor.</summary>
-    public SplitMix64 Choices(int actor) => new(seed * 1000 + (ulong)actor);
+    public SplitMix64 Choices(int actor) => new((Seed * 1000) + (ulong)actor);
 
     /// <summary>Notes a broken promise.</summary>
-    public void Report(string violation) => _violations.Enqueue(violation);
+    public void Report(string violation) => _violations.Enqueue($"{Tree}: {violation}");
+
+    /// <summary>Waits between two operations: so many milliseconds for each step of <see cref="Slowness"/>.</summary>
+    public Task PaceAsync(int ms) => Task.Delay(Slowness * ms, CancellationToken.None);
 
     /// <summary>A client that is not connected yet: it looks for a server by itself.</summary>
     public CoordClient Client() => new(new CoordClientOptions
     {
-        ConnectionString = connectionString,
+        ConnectionString = ConnectionString,
         SessionTimeout = SessionTimeout,
         AttemptTimeout = TimeSpan.FromSeconds(1),
         // What becomes of an operation is what the checkers go by.

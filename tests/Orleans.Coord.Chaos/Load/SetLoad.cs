@@ -31,6 +31,7 @@ internal sealed class SetLoad(Run run) : ILoad
 
                 // The log is to grow, not to flood: the other loads want their turn, and the disks are small.
                 await Task.Delay(100, CancellationToken.None);
+                await run.PaceAsync(100);
             }
         });
     }

@@ -46,6 +46,7 @@ internal sealed class WatchLoad(Run run) : ILoad
             long next = Interlocked.Increment(ref _written);
             await client.SetAsync(Counter, Encoding.ASCII.GetBytes(next.ToString(CultureInfo.InvariantCulture)));
             await Task.Delay(10, CancellationToken.None);
+            await run.PaceAsync(20);
         }
     });
 

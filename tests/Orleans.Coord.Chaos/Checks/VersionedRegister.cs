@@ -1,4 +1,4 @@
-namespace Orleans.Coord.Chaos.Load;
+namespace Orleans.Coord.Chaos.Checks;
 
 /// <summary>
 /// Checks one znode's history for linearizability. Each write that happened has a version of its own, so the order of

@@ -1,0 +1,84 @@
+// A silo of an application with UseCoordCluster. It uses grain states, a reminder, a singleton and a job, and prints
+// each thing that was acknowledged. tests/Orleans.Coord.Chaos starts it, disturbs it, and checks what it prints.
+using System.Diagnostics;
+using ChaosApplication;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Orleans.Coord.Client.Hosting;
+
+HostApplicationBuilder builder = Host.CreateApplicationBuilder(args);
+ConfigurationManager given = builder.Configuration;
+builder.Logging.SetMinimumLevel(LogLevel.Warning).AddFilter("Orleans.Coord", LogLevel.Information)
+    .AddSimpleConsole(console => console.SingleLine = true);
+builder.UseOrleans(silo => silo
+    .UseCoordCluster(cluster =>
+    {
+        (cluster.Members, cluster.KeyFile, cluster.DataDirectory) = (given["members"]!, given["key"], given["data"]);
+        cluster.Join = given.GetValue<bool>("join");
+        cluster.ClientPort = cluster.DataDirectory is null ? null : 2181;
+        foreach ((string name, string? value) in given.GetSection("set").AsEnumerable(makePathsRelative: true)
+            .Where(setting => setting.Value is not null))
+        {
+            cluster.Settings[name] = value;
+        }
+    })
+    .Configure<ReminderOptions>(reminders =>
+    {
+        // Orleans' defaults are minutes, and would decide how long a recovery takes.
+        reminders.MinimumReminderPeriod = TimeSpan.FromSeconds(1);
+        reminders.RefreshReminderListPeriod = TimeSpan.FromSeconds(10);
+    })
+    .AddCoordSingleton<Importer>());
+builder.Services.AddCoordJob<Tick>("* * * * * *");
+
+using IHost host = builder.Build();
+await host.StartAsync();
+Console.WriteLine("ready");
+IGrainFactory grains = host.Services.GetRequiredService<IGrainFactory>();
+CancellationToken stopping = host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
+for (int i = 0; i < 4; i++)
+{
+    string name = $"counter-{i}";
+    _ = RepeatAsync(async begun =>
+        Facts.Print("grain-state", begun, name, await grains.GetGrain<ICounter>(name).AddAsync()));
+}
+
+// Only in the first start, so that a reminder which was lost stays lost.
+bool needsReminder = given.GetValue<bool>("first");
+_ = RepeatAsync(async begun =>
+{
+    if (needsReminder)
+    {
+        string name = $"of-silo-{given["silo"]}";
+        await grains.GetGrain<IAlarm>(name).SetAsync();
+        Facts.Print("reminder-set", begun, name);
+        needsReminder = false;
+    }
+});
+if (given.GetValue<bool>("soak"))
+{
+    _ = RepeatAsync(async begun =>
+    {
+        await grains.GetGrain<IVisitor>(Guid.NewGuid()).VisitAsync();
+        Facts.Print("visitor", begun, "-");
+    });
+}
+
+await host.WaitForShutdownAsync();
+
+async Task RepeatAsync(Func<long, Task> call)
+{
+    for (; !stopping.IsCancellationRequested; await Task.Delay(300, CancellationToken.None))
+    {
+        try
+        {
+            await call(Stopwatch.GetTimestamp()).WaitAsync(TimeSpan.FromSeconds(5), CancellationToken.None);
+        }
+        catch (Exception e)
+        {
+            Console.WriteLine($"a call failed with {e.GetType().Name}: {e.Message.ReplaceLineEndings(" ")}");
+        }
+    }
+}

@@ -1,0 +1,137 @@
+using System.Diagnostics;
+using Orleans.Coord.Chaos.Checks;
+
+namespace Orleans.Coord.Chaos.Tests;
+
+/// <summary>Each check accepts a sound history, and names what is wrong once a bug is planted in it.</summary>
+public sealed class PlantedHistoryTests
+{
+    [Fact]
+    public void A_write_under_an_old_token_is_caught()
+    {
+        var writes = new FencedWrites("lock");
+        writes.Wrote(token: 9, position: 3);
+        writes.Wrote(token: 7, position: 1);
+        writes.Wrote(token: 7, position: 2);
+        Assert.Empty(writes.Check());
+
+        writes.Wrote(token: 7, position: 4);
+        Assert.Equal(["lock: token 7 wrote after token 9"], writes.Check());
+    }
+
+    [Fact]
+    public void A_guarded_write_after_the_release_is_caught()
+    {
+        var writes = new FencedWrites("lock");
+        writes.AfterRelease(token: 7, passed: false);
+        Assert.Empty(writes.Check());
+
+        writes.AfterRelease(token: 8, passed: true);
+        Assert.Equal(["lock: token 8 wrote after its lock was released"], writes.Check());
+    }
+
+    [Theory]
+    [InlineData("fact grain-state 50 51 c 2 0", "c: version 2 has two values")]
+    [InlineData("fact grain-state 50 51 c 0 0", "is older than")]
+    [InlineData("fact singleton 50 51 importer 2 9", "importer: version 2 has two values")]
+    [InlineData("fact singleton 50 51 importer 3 5", "the singleton: token 5 wrote after token 6")]
+    [InlineData("fact job 50 51 tick 100 9", "the job finished 100 twice")]
+    [InlineData("fact job 50 51 tick 101 9", "the job finished 101, and its write is missing")]
+    [InlineData("fact job 70 71 tick 101 7", "the job: token 7 wrote after token 8")]
+    public void A_broken_promise_to_an_application_is_caught(string planted, string expected)
+    {
+        DutyHistory history = SoundDuties();
+        Assert.Empty(history.Check(recordedUntil: 60));
+
+        history.Add(Fact.Parse(2, planted)!);
+        Assert.Contains(history.Check(recordedUntil: 60), one => one.Contains(expected, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void A_second_finish_is_caught_even_if_nobody_heard_of_it()
+    {
+        DutyHistory history = SoundDuties();
+        history.Recorded("100-0000000002");
+        Assert.Equal(["the job finished 100 twice"], history.Check(recordedUntil: 60));
+    }
+
+    [Fact]
+    public void Duties_that_do_not_return_are_named()
+    {
+        DutyHistory history = SoundDuties();
+        Assert.Empty(history.Lacking(since: 9, [1]));
+        Assert.Equal(["a grain call of silo 2 has not worked"], history.Lacking(since: 9, [1, 2]));
+        Assert.Equal(5, history.Lacking(since: 40, [1]).Count());
+
+        history.Add(Fact.Parse(1, "fact reminder-set 50 51 lost 0 0")!);
+        Assert.Equal(["the reminder lost has not worked"], history.Lacking(since: 9, [1]));
+    }
+
+    [Theory]
+    [InlineData(5, false)]
+    [InlineData(20, true)]
+    [InlineData(38, false)]
+    public void Health_that_hides_an_outage_is_caught(int saidAtSecond, bool isCaught)
+    {
+        var history = new ServiceHistory(["default", "orders"], [1, 2]);
+        for (int second = 0; second <= 50; second++)
+        {
+            history.Wrote("default", 1, At(second), At(second));
+            if (second is <= 1 or >= 40)
+            {
+                history.Wrote("orders", 1, At(second), At(second));
+            }
+        }
+
+        history.SaidAllIsWell(2, At(saidAtSecond), At(saidAtSecond));
+
+        string[] expected = isCaught ? ["silo 2 said that all is well when orders had taken no write for 19 s"] : [];
+        Assert.Equal(expected, history.Check(At(50)));
+    }
+
+    [Fact]
+    public void An_outage_that_never_ends_counts_too()
+    {
+        var history = new ServiceHistory(["orders"], [1, 2]);
+        history.Wrote("orders", 1, At(1), At(1));
+        history.SaidAllIsWell(1, At(30), At(30));
+
+        Assert.Single(history.Check(At(60)));
+        Assert.Equal(["orders takes no steady writes at silo 2"], history.Lacking("orders", At(0)));
+        Assert.Equal(2, history.Lacking("orders", At(2)).Count());
+    }
+
+    [Theory]
+    [InlineData(0.0, false)]
+    [InlineData(0.1, true)]
+    public void A_leak_below_a_saw_is_caught(double leakPerSample, bool isCaught)
+    {
+        var heap = new ResourceHistory("heap", noise: 4);
+        for (int sample = 0; sample < 720; sample++)
+        {
+            // It warms up in the first half, and its collections free far more than has leaked between them.
+            heap.Add((Math.Min(sample, 300) / 5.0) + (sample % 37) + (leakPerSample * sample));
+        }
+
+        Assert.Equal(isCaught, heap.Check().Any());
+    }
+
+    [Fact]
+    public void A_soak_without_samples_does_not_pass() => Assert.Single(new ResourceHistory("heap", 4).Check());
+
+    private static long At(int second) => second * Stopwatch.Frequency;
+
+    private static DutyHistory SoundDuties()
+    {
+        var history = new DutyHistory();
+        string[] lines =
+        [
+            "fact grain-state 10 11 c 1 0", "fact grain-state 20 21 c 2 0",
+            "fact singleton 10 11 importer 1 5", "fact singleton 20 21 importer 2 6",
+            "fact job 10 11 tick 100 8", "fact reminder-set 1 2 r 0 0", "fact reminder 10 11 r 0 0",
+        ];
+        Array.ForEach(lines, line => history.Add(Fact.Parse(1, line)!));
+        history.Recorded("100-0000000001");
+        return history;
+    }
+}

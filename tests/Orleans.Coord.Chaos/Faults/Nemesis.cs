@@ -1,0 +1,85 @@
+using Orleans.Coord.Chaos.Lab;
+
+namespace Orleans.Coord.Chaos.Faults;
+
+/// <summary>Breaks things, one or two at a time, as the seed has it, and mends them again.</summary>
+internal sealed class Nemesis
+{
+    private readonly Ensemble _ensemble;
+    private readonly ClusterFaults _cluster;
+    private readonly Dice _dice;
+    private readonly bool _isSoak;
+    private readonly List<Fault> _faults;
+    private readonly Queue<Fault> _deck = new();
+
+    /// <exception cref="FormatException">The options name a fault that this run cannot have.</exception>
+    public Nemesis(Ensemble ensemble, ClusterFaults cluster, Options options)
+    {
+        (_ensemble, _cluster, _dice, _isSoak) = (ensemble, cluster, new Dice(options.Seed), options.IsSoak);
+        var machine = new MachineFaults(ensemble);
+        Fault[] all = options.IsSoak ? [.. cluster.OfSoak] :
+        [
+            .. machine.OfProcessesAndLinks,
+            .. options.HasHosts ? machine.OfDisks : [],
+            .. options.IsCluster ? cluster.OfSilos : [],
+            .. options.Namespaces.Count > 0 ? cluster.OfNamespaces : [],
+        ];
+        string[] names = [.. all.Select(fault => fault.Name)];
+        if (options.Faults?.Except(names).FirstOrDefault() is { } unknown)
+        {
+            throw new FormatException($"This run has no fault {unknown}. It has {string.Join(", ", names)}.");
+        }
+
+        _faults = [.. all.Where(fault => options.Faults?.Contains(fault.Name) != false)];
+    }
+
+    /// <summary>How often each fault was brought about.</summary>
+    public SortedDictionary<string, int> Tally { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>Brings about faults until the time is up.</summary>
+    /// <param name="recover">Waits until everything serves. Its argument says what has just ended.</param>
+    /// <param name="stop">Ends it; the faults under way are mended first.</param>
+    /// <exception cref="LivenessException">A healed ensemble did not come back.</exception>
+    public async Task RunAsync(Func<string, Task> recover, CancellationToken stop)
+    {
+        while (!stop.IsCancellationRequested)
+        {
+            Fault[] faults = !_isSoak && _dice.Below(3) == 0 ? [.. new[] { Draw(), Draw() }.Distinct()] : [Draw()];
+            string names = string.Join(" and ", faults.Select(fault => fault.Name));
+            Trial.Say(names);
+            await Task.WhenAll(faults.Select(fault => BringAboutAsync(fault, _dice.Fork())));
+            _ensemble.Heal();
+
+            // Now and then the next fault strikes before the last is got over.
+            if (_dice.Below(3) > 0 || _isSoak || _cluster.NeedsCleanUp)
+            {
+                await recover(names);
+            }
+
+            if (_cluster.NeedsCleanUp)
+            {
+                await _cluster.CleanUpAsync();
+                await recover($"the clean-up after {names}");
+            }
+
+            await _dice.PauseAsync(300, 1500);
+        }
+    }
+
+    // Faults are dealt like cards, so that a run has each of them before it has any twice.
+    private Fault Draw()
+    {
+        if (_deck.Count == 0)
+        {
+            _dice.Shuffle(_faults).ForEach(_deck.Enqueue);
+        }
+
+        return _deck.Dequeue();
+    }
+
+    private async Task BringAboutAsync(Fault fault, Dice dice)
+    {
+        Tally[fault.Name] = Tally.GetValueOrDefault(fault.Name) + 1;
+        Trial.Say($"  {fault.Name}: {await Task.Run(() => fault.BringAbout(dice))}");
+    }
+}

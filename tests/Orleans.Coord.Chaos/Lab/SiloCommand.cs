@@ -1,0 +1,72 @@
+using System.Diagnostics;
+
+namespace Orleans.Coord.Chaos.Lab;
+
+/// <summary>How a silo of each shape is started. Those of a cluster keep the default time-outs of elections.</summary>
+internal static class SiloCommand
+{
+    /// <summary>So many silos of a cluster are in its list. The others join as observers.</summary>
+    public const int Founders = 3;
+
+    /// <summary>After so long without a silo, the others rebuild its members of namespaces.</summary>
+    public const int HealAfterMs = 15_000;
+
+    public static string KeyFile(Options options) => Path.Combine(options.Folder, "ensemble.key");
+
+    public static ProcessStartInfo Of(Member member, Options options, Network network)
+    {
+        string data = Path.Combine(member.Disk.Folder, "data");
+        string founders = string.Join(',', Enumerable.Range(1, Founders).Select(id => network.ClientAddress(id).Host));
+        bool joins = member.Id > Founders;
+        List<string> settings =
+        [
+            // Small files, so that segments roll and snapshots are taken and sent within a short run.
+            "SegmentBytes=8388608", "SnapshotLogBytes=4194304", "DiskReserveBytes=33554432", "TickTimeMs=1000",
+            "FourLetterWords=srvr,mntr",
+        ];
+        if (options.IsCluster)
+        {
+            settings.AddRange($"AdminPort={Member.AdminPort}", $"MaxTreeBytes={32 << 20}", "ContainerCheckMs=2000");
+        }
+
+        if (options.Namespaces.Count > 0)
+        {
+            settings.AddRange($"NamespaceMemoryBytes={2L << 30}", $"HealAfterMs={HealAfterMs}");
+        }
+
+        string[] arguments = options.Shape switch
+        {
+            Shape.Standalone =>
+            [
+                options.Silo, "up", "--data", data, "--address", network.Settings(member.Id).ClientHost,
+                "--port", $"{network.ClientAddress(member.Id).Port}",
+                .. Set([
+                    .. settings, $"EnsembleKeyFile={KeyFile(options)}", $"ReplicaId={member.Id}",
+                    $"Members={network.Settings(member.Id).Members}",
+                ]),
+            ],
+            Shape.Program =>
+            [
+                options.Silo, "up", joins ? "--join" : "--cluster", founders, "--key", KeyFile(options), "--data", data,
+                .. Set(settings),
+            ],
+            _ =>
+            [
+                options.Application, $"members={founders}", $"key={KeyFile(options)}", $"silo={member.Id}",
+                $"first={member.Starts == 0}", $"soak={options.IsSoak}",
+                .. member.HasData ? [$"data={data}", $"join={joins}", .. settings.Select(one => $"set:{one}")]
+                    : Array.Empty<string>(),
+            ],
+        };
+        string[] words = [.. network.Launcher(member.Id), .. arguments];
+        return new ProcessStartInfo(words[0], words[1..])
+        {
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+            WorkingDirectory = options.Folder,
+        };
+
+        static IEnumerable<string> Set(IEnumerable<string> all) =>
+            all.SelectMany(one => (string[])["--set", $"Coord:{one}"]);
+    }
+}

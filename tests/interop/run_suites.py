@@ -18,12 +18,16 @@ import suite
 
 HERE = Path(__file__).resolve().parent
 
-# The parts of `--long`. Each should take at most 45 minutes on two cores; split one that takes longer.
+# The parts of `--long`. Each but the soak should take at most 45 minutes on two cores; split one that takes longer.
 PARTS = {
     "clients": "other projects' clients, ours, and the protocol",
     "operations": "commands, monitoring, backups, imports and upgrades",
     "faults": "crashes, cut links, and failing disks and databases",
     "cluster": "Orleans' cluster, its duties, and namespaces",
+    "chaos-coord": "half an hour of random faults on `coord up --cluster`",
+    "chaos-app": "the same on an application with `UseCoordCluster`",
+    "power-cut": "100 power cuts",
+    "soak": "an hour in which nothing may leak",
     "hostile": "hostile clients and peers",
     "memory": "overload, and full trees in small heaps",
     "packages": "the packages, programs that use them, other platforms, and the site",
@@ -47,6 +51,11 @@ SUITES = {
     "dotnet-orleans": ("dotnet_client.py", "clients", 20, "--orleans"),
     "chaos": ("chaos.py", "faults", 90),
     "chaos-proxies": ("chaos.py", "faults", 20, "--links", "proxies"),
+    "chaos-coord": ("chaos.py", "chaos-coord", 60, "--shape", "program"),
+    "chaos-app": ("chaos.py", "chaos-app", 60, "--shape", "application"),
+    "soak": ("chaos.py", "soak", 90, "--shape", "application", "--members", "4", "--soak"),
+    "power-cut": ("power_cut.py", "power-cut", 90),
+    "application-backup": ("application_backup.py", "operations", 20),
     "memory": ("memory.py", "memory", 40),
     "grid": ("grid.py", "cluster", 20),
     "postgres": ("postgres.py", "faults", 20),
@@ -107,6 +116,9 @@ SHORTCUTS = {"DOTNET_TieredPGO", "DOTNET_EnableWriteXorExecute"}
 # the others' programs.
 ALONE = MEASURING | {"released-programs", "packages", "shipping", "portable", "production", "kubernetes", "site",
                      "namespaces", "applications"}
+# These judge how long a recovery takes, or how resources grow.
+TRIALS = {"chaos-coord", "chaos-app", "soak"}
+ALONE |= TRIALS
 # Only with `--long`, or when named.
 LONG_ONLY = {"duties", "released-programs", "portable",
              "others", "applications", "upgrade", "shipping", "kubernetes", "production", "site", "packages", "samples",
@@ -116,6 +128,7 @@ LONG_ONLY = {"duties", "released-programs", "portable",
              "namespace-health",
              "own-cluster", "namespaces", "namespace-operations", "kazoo-namespace", "chaos-proxies",
              "namespace-clusters"}
+LONG_ONLY |= TRIALS | {"power-cut", "application-backup"}
 # What `--long` adds.
 LONGER = {
     "kill9": ["--rounds", "100"],
@@ -128,6 +141,10 @@ LONGER = {
     "memory": ["--long"],
     "membership": ["--long"],
     "chaos": ["--seconds", "460"],
+    "chaos-coord": ["--seconds", "1800"],
+    "chaos-app": ["--seconds", "1800"],
+    "soak": ["--seconds", "3600"],
+    "power-cut": ["--rounds", "100"],
     # Proxies only stand in where namespaces are not permitted. They have the same faults, but none of disks.
     "chaos-proxies": ["--seconds", "60"],
     "kazoo": ["--ensemble"],
@@ -165,7 +182,8 @@ NEEDS = {
     "applications.py": ("python3-kazoo", "gcc"),
     "others.py": ("libcurator-recipes-java", "default-jdk-headless"),
     "disks.py": ("strace",),
-    "chaos.py": ("iproute2", "e2fsprogs"),
+    "chaos.py": ("iproute2", "e2fsprogs", "nftables", "strace", "python3-kazoo"),
+    "power_cut.py": ("e2fsprogs", "strace"),
     "kubernetes.py": ("buildah", "containerd"),
     "shipping.py": ("qemu-user-static",),
 }

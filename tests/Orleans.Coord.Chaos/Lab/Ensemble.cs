@@ -10,6 +10,7 @@ internal sealed class Ensemble
     public Ensemble(Options options)
     {
         File.WriteAllText(SiloCommand.KeyFile(options), Convert.ToBase64String(RandomNumberGenerator.GetBytes(32)));
+        Shell.Run(["chmod", "600", SiloCommand.KeyFile(options)]);
         Network = options.HasHosts ? new NamespaceNetwork(options.Members) : new ProxyNetwork(options.Members);
         long? diskBytes = !options.HasHosts ? null : options.IsCluster ? 768L << 20 : 256L << 20;
         Members = [.. Enumerable.Range(1, options.Members).Select(id => new Member(

@@ -38,6 +38,8 @@ def test_rendered():
             "helm, standalone": server.helm(
                 "template", "coord", CHART, "--set", "host=standalone,clientCertificates.secret=c", "--set",
                 "antiAffinity=preferred,settings.TickTimeMs=1000,storage.className=fast,podAnnotations.a=b"),
+            "helm, ports": server.helm(
+                "template", "coord", CHART, "--set", "namespacePorts.first=2200,namespacePorts.last=2219"),
             "helm, PostgreSQL": server.helm("template", "coord", CHART, "--set", "database.secret=db"),
             "kustomize": server.run("kustomize", "build", "deploy/kubernetes/cluster"),
             "kustomize, PostgreSQL": server.run("kustomize", "build", "deploy/kubernetes/orleans"),
@@ -95,6 +97,24 @@ def test_database_values():
     assert not any(word in pods for word in ("Coord__Database", "Coord__Voters", "Coord__ReplicaId", "init-db")), pods
     pods = render("database: {secret: db}", "statefulset")
     assert "name: db" in pods and "init-db" in pods and "Coord__Voters" in pods and "Coord__Cluster," not in pods, pods
+
+
+def test_namespace_port_values():
+    """chart values: a range of ports for namespaces is in the Service and in the network policy"""
+    assert "namespace-" not in render("{}", "services") and "endPort" not in render("namespacePorts: null", "network")
+    ports = "namespacePorts: {first: 2200, last: 2202}"
+    assert render(ports, "services").count("name: namespace-220") == 3
+    assert "{port: grains} - {port: 2200, endPort: 2202}" in render(ports, "network")
+    for values, cause in [
+        ("namespacePorts: {first: 2800, last: 2900}", "contains 2888"), ("namespacePorts: {first: 2200}", "last"),
+        ("namespacePorts: {first: 2201, last: 2200}", "first <= last"), (ports + "\nhost: standalone", "host=orleans"),
+    ]:
+        try:
+            said = render(values, "services")
+        except AssertionError as refusal:
+            assert cause in str(refusal), refusal
+        else:
+            raise AssertionError(f"{values} was accepted: {said}")
 
 
 def test_backup_values():

@@ -69,6 +69,10 @@ nodeSelector: {}
 tolerations: []
 podAnnotations: {}
 
+# Ports for Coord's namespaces (docs/GRID.md), in the Service and the network policy: `{first: 2200, last: 2219}`.
+# Only ZooKeeper clients need them. .NET, grains and `coord` name a namespace on port 2181.
+namespacePorts: {}
+
 networkPolicy:
   enabled: true
   # Namespaces with these labels can connect to the port for clients, and to the port with the metrics.

@@ -1,5 +1,5 @@
 {{- if .Values.networkPolicy.enabled }}
-# Applications can reach the client port, and Prometheus the admin port. Only silos can reach the other ports.
+# Applications can reach the ports for clients, and Prometheus the admin port. Only silos can reach the others.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -13,7 +13,14 @@ spec:
     - from:
         - namespaceSelector:
             matchLabels: {{- toYaml .Values.networkPolicy.clients | nindent 14 }}
-      ports: [{port: client}{{ if eq .Values.host "orleans" }}, {port: grains}{{ end }}]
+      ports:
+        - {port: client}
+        {{- if eq .Values.host "orleans" }}
+        - {port: grains}
+        {{- end }}
+        {{- with .Values.namespacePorts }}
+        - {port: {{ .first }}, endPort: {{ .last }}}
+        {{- end }}
     - from:
         - namespaceSelector:
             matchLabels: {{- toYaml .Values.networkPolicy.monitoring | nindent 14 }}

@@ -1,3 +1,7 @@
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Coord.Client;
+using Orleans.Coord.Client.Grains;
+using Orleans.Coord.Grains;
 using Orleans.Coord.Server;
 using Orleans.Coord.Server.Clustered;
 using Orleans.Coord.Server.Composition;
@@ -32,6 +36,10 @@ public static class CoordSiloHostingExtensions
             throw new CoordServerException(e.Message, e);
         }
 
+        // The application owns the replica, so it may change namespaces.
+        builder.Services.AddSingleton(static services => new CatalogAccess(catalog =>
+            catalog.OwnServerCallback = _ => new OwnReplicaTransport(services.GetRequiredService<LocalReplicas>())));
+        builder.Services.AddCoordNamespaces();
         if (options.UseMembershipTimings)
         {
             OrleansDefaults.AddMembershipTimings(builder.Services);

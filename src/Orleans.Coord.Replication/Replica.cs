@@ -58,6 +58,7 @@ public sealed class Replica
     private readonly Attaching _attaching;
     private readonly LocalSessions _local;
     private readonly SessionExpiry _expiry;
+    private readonly DisconnectGraces _graces;
     private readonly Heartbeats _heartbeats;
     private readonly Confirmations _confirmations;
     private readonly Resending _resending;
@@ -109,6 +110,7 @@ public sealed class Replica
         _reaping = new Reaping(options, raft, _tree, _clock, buffers, _disks, _pace, proposals);
         _expiry = new SessionExpiry(
             options, raft, _tree, _clock, _status, Counters, buffers, _lastResult, _pace, _table, proposals);
+        _graces = new DisconnectGraces(options, _tree, _clock, _table, _expiry);
         _heartbeats = new Heartbeats(
             options, raft, _raftWork, _tree, _clock, _status, tickets, _lag, _links, _table, _expiry.Leases,
             firstBatch);
@@ -361,6 +363,12 @@ public sealed class Replica
     /// </summary>
     public int TicksUntilDue(int most)
     {
+        long dueMs = Math.Min(_graces.DueMs, Math.Min(_table.UnloggedLeases.DueMs, _expiry.DueMs));
+        if (dueMs < Now.MonotonicMs + ((long)most * _options.TickMs))
+        {
+            most = (int)Math.Max(1, (dueMs - Now.MonotonicMs + _options.TickMs - 1) / _options.TickMs);
+        }
+
         // What a lone member asks for cannot be lost.
         bool waits = _snapshots.IsWriting || _expiry.IsBehind || _local.IsBehind || _reaping.IsBehind || (!IsAlone
             && ((!Raft.Leads() && _heartbeats.HasUnacknowledged) || _table.Attaching.Count > 0
@@ -384,6 +392,7 @@ public sealed class Replica
         _replies.Tick(_clock.RanMs, _committed.AnyWait);
         _scheduler.Retry();
         _local.Expire();
+        _graces.ProposeExpiries();
         if (_status.Governs)
         {
             _expiry.ProposeExpiries();
@@ -398,7 +407,14 @@ public sealed class Replica
     /// Whether clients can connect to this member; true at first. While its host starts or stops they cannot, and
     /// their sessions do not age.
     /// </summary>
-    public void Reachable(bool isReachable) => _expiry.Reachable(isReachable);
+    public void Reachable(bool isReachable)
+    {
+        _expiry.Reachable(isReachable);
+        if (!isReachable)
+        {
+            _graces.WithdrawAll();
+        }
+    }
 
     /// <summary>All appends with this token or a lower one are durable.</summary>
     public void Persisted(long token)
@@ -482,8 +498,12 @@ public sealed class Replica
         }
     }
 
-    /// <summary>The connection is gone. The session stays until it expires.</summary>
-    public void Disconnected(IClientConnection connection) => _table.Disconnected(connection);
+    /// <summary>The connection is gone. The session stays until it expires, or its disconnect grace is over.</summary>
+    public void Disconnected(IClientConnection connection)
+    {
+        _graces.Disconnected(connection);
+        _table.Disconnected(connection);
+    }
 
     /// <summary>Milliseconds until a local session expires, negative once it has; null if there is none.</summary>
     public long? LocalSessionRemaining(long sessionId) => _local.Remaining(sessionId);

@@ -2,6 +2,9 @@ namespace Orleans.Coord.Replication;
 
 public partial interface IClientConnection
 {
+    /// <summary>Whether <see cref="IsClosedByClient"/> can become true. If not, a disconnect grace is refused.</summary>
+    internal bool SeesClientClose => false;
+
     /// <summary>
     /// Whether the client's side has closed or reset the connection. The replica reads it when it hears that the
     /// connection is gone, and starts the session's disconnect grace. It must be false for every end that the host

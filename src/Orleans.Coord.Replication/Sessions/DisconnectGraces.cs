@@ -28,6 +28,7 @@ internal sealed class DisconnectGraces(
         CoordErrorCode code = reader.Failed ? CoordErrorCode.MarshallingError
             : graceMs < DisconnectGraceWire.MinMs ? CoordErrorCode.BadArguments
             : session.IsReadOnly ? CoordErrorCode.NotReadOnly
+            : !session.Connection.SeesClientClose ? CoordErrorCode.Unimplemented
             : CoordErrorCode.Ok;
         session.GraceMs = code == CoordErrorCode.Ok ? graceMs : session.GraceMs;
         return code;

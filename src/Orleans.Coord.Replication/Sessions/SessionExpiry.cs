@@ -39,6 +39,9 @@ internal sealed class SessionExpiry(
     /// <summary>Each session's deadline, while this member leads.</summary>
     public SessionLeases Leases { get; } = new(options.LeaseStepMs);
 
+    /// <summary>The earliest time at which a lease may run out, on the monotonic clock.</summary>
+    public long DueMs => status.Governs ? Leases.DueMs : long.MaxValue;
+
     /// <summary>Whether the next tick has more sessions to end.</summary>
     public bool IsBehind =>
         raft.Leads() && (_overdue.Count + _ending.Count > 0 || _expired.Count == ExpiriesPerTick);

@@ -17,6 +17,7 @@ internal sealed class SimConnection(SimWorld world, ISimClient client, SimProces
     private long _unsent;
     private bool _queued;
     private bool _serverClosed;
+    private bool _isClosedByClient;
     private bool _stalledUp;
     private bool _stalledDown;
     private long _nextUpUs;
@@ -29,7 +30,9 @@ internal sealed class SimConnection(SimWorld world, ISimClient client, SimProces
 
     public object? Attachment { get; set; }
 
-    public bool IsClosedByClient { get; private set; }
+    bool IClientConnection.SeesClientClose => true;
+
+    bool IClientConnection.IsClosedByClient => _isClosedByClient;
 
     public bool IsOutputFull => Account.IsOutputFull;
 
@@ -225,7 +228,7 @@ internal sealed class SimConnection(SimWorld world, ISimClient client, SimProces
 
     private void ClosedByClient()
     {
-        IsClosedByClient = true;
+        _isClosedByClient = true;
         Disconnected();
     }
 

@@ -1,7 +1,10 @@
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 using Orleans.Coord.Client;
 using Orleans.Coord.Client.Grains;
+using Orleans.Coord.Grains;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
@@ -17,14 +20,25 @@ public static class CoordGrainServiceCollectionExtensions
     public static IServiceCollection AddCoordGrainClient(
         this IServiceCollection services, Action<CoordClientOptions>? configure = null)
     {
+        services.TryAddSingleton<GatewayConnections>();
+        services.TryAddEnumerable(
+            ServiceDescriptor.Singleton<IPostConfigureOptions<ClientConnectionOptions>, WatchGateways>());
         services.TryAddSingleton(provider =>
         {
             var options = new CoordClientOptions();
             configure?.Invoke(options);
             options.LoggerFactory ??= provider.GetService<ILoggerFactory>();
-            return new CoordDataSource(GrainConnection.Through(provider.GetRequiredService<IGrainFactory>(), options));
+            options.Owner = provider.GetService<ISessionOwner>();
+            return new CoordDataSource(
+                GrainConnection.Through(provider.GetRequiredService<IGrainFactory>(), options, provider));
         });
         CoordGrainClientExtensions.AddClientSource(services);
         return services;
+    }
+
+    private sealed class WatchGateways(GatewayConnections gateways) : IPostConfigureOptions<ClientConnectionOptions>
+    {
+        public void PostConfigure(string? name, ClientConnectionOptions options) =>
+            options.ConfigureConnection(gateways.WatchOutbound);
     }
 }

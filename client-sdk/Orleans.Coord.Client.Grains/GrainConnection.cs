@@ -1,3 +1,4 @@
+using Microsoft.Extensions.DependencyInjection;
 using Orleans.Coord.Grains;
 
 namespace Orleans.Coord.Client.Grains;
@@ -22,12 +23,24 @@ internal sealed class GrainConnection : IDisposable
     private GrainConnection(ISessionGrain grain) => _grain = grain;
 
     /// <summary>Copies a client's options, so that the client connects through grains.</summary>
-    public static CoordClientOptions Through(IGrainFactory grains, CoordClientOptions options)
+    /// <param name="grains">Those of an Orleans client or a silo.</param>
+    /// <param name="options">The client's options.</param>
+    /// <param name="services">Those of the same client or silo, if the caller has them.</param>
+    public static CoordClientOptions Through(
+        IGrainFactory grains, CoordClientOptions options, IServiceProvider? services = null)
     {
         CoordClientOptions own = options.Clone();
-        own.GrainCallback = async (name, cancellationToken) => Open(string.IsNullOrEmpty(name)
-            ? grains.GetGrain<ISessionGrain>(Guid.NewGuid())
-            : await FindAsync(grains, name, cancellationToken).ConfigureAwait(false));
+        services ??= (grains as IClusterClient)?.ServiceProvider;
+        // In a silo, these would be the connections of other processes.
+        GatewayConnections? gateways =
+            own.DisconnectGrace == TimeSpan.Zero || services?.GetService<ILocalSiloDetails>() is not null
+                ? null
+                : services?.GetService<GatewayConnections>();
+        own.GrainCallback = async (name, cancellationToken) => Open(
+            string.IsNullOrEmpty(name)
+                ? grains.GetGrain<ISessionGrain>(Guid.NewGuid())
+                : await FindAsync(grains, name, cancellationToken).ConfigureAwait(false),
+            gateways);
         return own;
     }
 
@@ -59,15 +72,15 @@ internal sealed class GrainConnection : IDisposable
         return grain;
     }
 
-    private static MemoryTransport Open(ISessionGrain grain)
+    private static MemoryTransport Open(ISessionGrain grain, GatewayConnections? gateways)
     {
         var connection = new GrainConnection(grain);
         // Not on the caller's thread, which may be in a grain's turn.
-        _ = Task.Run(connection.RunAsync, CancellationToken.None);
+        _ = Task.Run(() => connection.RunAsync(gateways), CancellationToken.None);
         return connection._client;
     }
 
-    private async Task RunAsync()
+    private async Task RunAsync(GatewayConnections? gateways)
     {
         using GrainConnection end = this;
         // The session outlives the call that created it, and a silo may refuse that call's values. The caller's own
@@ -75,13 +88,22 @@ internal sealed class GrainConnection : IDisposable
         RequestContext.Clear();
         RequestContext.Set(CallerCredentials.SecretKey, Guid.NewGuid());
         Task receiving = Task.CompletedTask;
+        CancellationTokenSource? broken = null;
         try
         {
+            if (gateways is not null)
+            {
+                // The grain's silo may be one that this Orleans client has not called yet.
+                await _grain.SendAsync(0, 0, []).ConfigureAwait(false);
+                broken = EndWithAny([.. gateways.Open]);
+            }
+
             for (long number = 1; await ReadFramesAsync().ConfigureAwait(false) is { } frames; number++)
             {
                 await SendAsync(number, frames).ConfigureAwait(false);
                 if (number == 1)
                 {
+                    RequestContext.Remove(GatewayConnections.ContextKey);
                     receiving = ReceiveAsync();
                 }
             }
@@ -93,10 +115,22 @@ internal sealed class GrainConnection : IDisposable
             // The client finds its transport closed.
         }
 
+        broken?.Dispose();
         await _over.CancelAsync().ConfigureAwait(false);
         _client.Dispose();
         await receiving.ConfigureAwait(false);
         await LetGoAsync().ConfigureAwait(false);
+    }
+
+    // The grain's silo starts the disconnect grace when its connection among these ends. The client must notice that,
+    // although Orleans would connect again without a word. It does not know which one that is.
+    private CancellationTokenSource EndWithAny(KeyValuePair<string, CancellationToken>[] connections)
+    {
+        RequestContext.Set(GatewayConnections.ContextKey, string.Join(' ', connections.Select(static one => one.Key)));
+        var broken = CancellationTokenSource.CreateLinkedTokenSource(
+            [CancellationToken.None, .. connections.Select(static one => one.Value)]);
+        broken.Token.Register(_client.Dispose);
+        return broken;
     }
 
     // Returns null when the client has closed its end.

@@ -48,6 +48,10 @@ public static class CoordSiloBuilderExtensions
         var connections = new SiloConnections();
         silo.Services.AddSingleton(connections);
         silo.Services.PostConfigure<SiloConnectionOptions>(connections.Watch);
+        var clients = new GatewayConnections();
+        silo.Services.AddSingleton(clients);
+        silo.Services.PostConfigure<SiloConnectionOptions>(
+            options => options.ConfigureGatewayInboundConnection(clients.WatchInbound));
         return silo;
     }
 

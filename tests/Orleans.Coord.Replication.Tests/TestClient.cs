@@ -36,6 +36,14 @@ internal sealed class TestClient(ITurns silo) : IClientConnection
 
     public bool IsOutputFull { get; set; }
 
+    public bool SeesClientClose { get; set; } = true;
+
+    public bool IsClosedByClient { get; set; }
+
+    bool IClientConnection.SeesClientClose => SeesClientClose;
+
+    bool IClientConnection.IsClosedByClient => IsClosedByClient;
+
     /// <summary>Why the replica closed the connection, or null.</summary>
     public string? Closed { get; private set; }
 

@@ -160,6 +160,9 @@ public sealed class CoordClientOptions
     /// <summary>Connects to a server if it runs in this process. Otherwise it returns null.</summary>
     internal Func<DnsEndPoint, Transport?>? OwnServerCallback { get; set; }
 
+    /// <summary>Learns of each session, unless it belongs to a namespace.</summary>
+    internal ISessionOwner? Owner { get; set; }
+
     /// <summary>Whether a callback chooses the server, so that the client does not know which one it has.</summary>
     internal bool HasCallback => ConnectCallback is not null || GrainCallback is not null;
 

@@ -13,7 +13,7 @@ internal sealed partial class Connection
     public GraceClock? Grace => _grace;
 
     /// <summary>Asks for a grace before any caller's request. Call it before <see cref="Discovered"/>.</summary>
-    public void AskForGrace(int graceMs)
+    public void AskForGrace(int graceMs, Action refused)
     {
         var grace = new GraceClock(graceMs, HeartbeatThread.NowMs);
         _grace = grace;
@@ -31,6 +31,7 @@ internal sealed partial class Connection
                 if (code != CoordErrorCode.Ok)
                 {
                     grace.Withdraw();
+                    refused();
                 }
             },
         };

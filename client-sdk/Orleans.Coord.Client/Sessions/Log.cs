@@ -34,7 +34,7 @@ internal static partial class Log
     public static partial void ClosedLate(ILogger logger, long sessionId);
 
     [LoggerMessage(1180, LogLevel.Warning,
-        "DisconnectGrace has no effect with {Server}, which is ZooKeeper or an Orleans.Coord before 0.3.0. If this "
-        + "process ends, its locks are released after the session's time-out")]
+        "DisconnectGrace has no effect with {Server}, so this process keeps its locks for the session's time-out if it "
+        + "ends. The server is ZooKeeper or older than 0.3.0, or it cannot see this client's connection over grains")]
     public static partial void NoGrace(ILogger logger, string server);
 }

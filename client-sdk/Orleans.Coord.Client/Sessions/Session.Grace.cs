@@ -19,11 +19,19 @@ internal sealed partial class Session
 
         if (extensions.HasFlag(ServerExtensions.DisconnectGrace))
         {
-            connection.AskForGrace((int)Options.DisconnectGrace.TotalMilliseconds);
+            connection.AskForGrace((int)Options.DisconnectGrace.TotalMilliseconds, SayNoGrace);
             _graced = connection;
             HeartbeatThread.Nudge();
         }
-        else if (!_saidNoGrace)
+        else
+        {
+            SayNoGrace();
+        }
+    }
+
+    private void SayNoGrace()
+    {
+        if (!_saidNoGrace)
         {
             _saidNoGrace = true;
             Log.NoGrace(_log, _dialer.NameOf(_server!));

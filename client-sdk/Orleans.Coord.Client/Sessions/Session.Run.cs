@@ -216,6 +216,7 @@ internal sealed partial class Session
         if (isFirst)
         {
             HeartbeatThread.Register(this);
+            (string.IsNullOrEmpty(Options.Namespace) ? Options.Owner : null)?.Began(this);
         }
 
         connection.Start();

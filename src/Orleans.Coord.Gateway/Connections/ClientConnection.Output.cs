@@ -10,6 +10,7 @@ internal sealed partial class ClientConnection
     // No more requests are accepted. Anything that the client still sends is discarded.
     private volatile bool _isClosing;
 
+    private volatile bool _isClosedByClient;
     private bool _flushAsked;
     private string? _closeReason;
 
@@ -30,6 +31,10 @@ internal sealed partial class ClientConnection
 
     /// <inheritdoc/>
     public bool HasOnlyEvents => OutputChannel.AreEvents(_output.TurnBytes);
+
+    bool IClientConnection.SeesClientClose => true;
+
+    bool IClientConnection.IsClosedByClient => _isClosedByClient;
 
     /// <inheritdoc/>
     public void FlushAfterTurn()
@@ -145,7 +150,17 @@ internal sealed partial class ClientConnection
     void IOutputOwner.SendFailed(Exception exception)
     {
         _gateway.Log.Ended(RemoteEndPoint, exception.Message);
+        NoteEnd(exception);
         Stop();
+    }
+
+    // The input has ended, or a read or a send has failed. After our own close, that says nothing about the client.
+    private void NoteEnd(Exception? error)
+    {
+        if (!_isClosing && !_admission.Eviction.IsCancellationRequested && (error is null || ClientWire.IsReset(error)))
+        {
+            _isClosedByClient = true;
+        }
     }
 
     private void CountOutput()

@@ -113,6 +113,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
             or OperationCanceledException)
         {
             _gateway.Log.Ended(RemoteEndPoint, exception.Message);
+            NoteEnd(exception);
         }
 #pragma warning disable CA1031 // An error of one connection must not harm the others.
         catch (Exception exception)
@@ -410,6 +411,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
 
     private void EndOfInput()
     {
+        NoteEnd(error: null);
         if (_input.Length > 0)
         {
             Malformed($"it ended within a frame, after {_input.Length} bytes of it");

@@ -11,6 +11,12 @@ internal abstract class ClientWire : IDisposable
     /// <summary>How many bytes the client has taken so far; 0 if that is not known.</summary>
     public abstract long Delivered { get; }
 
+    /// <summary>Whether a read or a send has failed because the client's side has reset the connection.</summary>
+    public static bool IsReset(Exception error) => (error.InnerException ?? error) is SocketException
+    {
+        SocketErrorCode: SocketError.ConnectionReset or SocketError.Shutdown,
+    };
+
     /// <summary>Keeps short what the system queues for this connection, because no budget counts that.</summary>
     /// <param name="connections">How many share the room for unread requests; 0 leaves that as it is.</param>
     public virtual void LimitQueues(int connections)

@@ -14,6 +14,7 @@ internal sealed class ReplicaConnection : LocalConnection
     private readonly CancellationToken _failed;
     private TaskCompletionSource? _room;
     private CancellationTokenRegistration _onFailure;
+    private CancellationTokenRegistration _onClientClose;
 
     /// <param name="replica">The replica.</param>
     /// <param name="budgets">Its budgets.</param>
@@ -30,6 +31,20 @@ internal sealed class ReplicaConnection : LocalConnection
         // A replica that has failed closes nothing, so its callers would wait for ever.
         _onFailure = _failed.UnsafeRegister(static own => ((ReplicaConnection)own!).Abort(), this);
         base.Connect(request);
+    }
+
+    /// <summary>Ends when the caller's connection to this silo does. Call it before <see cref="Connect"/>.</summary>
+    public void EndWith(CancellationToken closed)
+    {
+        SeesClientClose = true;
+        _onClientClose = closed.UnsafeRegister(
+            static own =>
+            {
+                var connection = (ReplicaConnection)own!;
+                connection.IsClosedByClient = true;
+                connection.Abort();
+            },
+            this);
     }
 
     /// <summary>Completes when the client may send more.</summary>
@@ -78,6 +93,7 @@ internal sealed class ReplicaConnection : LocalConnection
     protected override void End()
     {
         _onFailure.Unregister();
+        _onClientClose.Unregister();
         base.End();
     }
 }

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
 using Orleans.Coord.Grains.Grid;
 using Orleans.Coord.Grains.Placement;
@@ -173,6 +174,16 @@ internal sealed class SessionGrain : IGrainBase, ISessionGrain, ICountedGrain, I
             ?? throw new ReplicaRefusedException("The first frame is not a connect request.");
         _connection!.Origin = Place.Client!;
         _connection.IsOfSilo = Place.IsOfSilo;
+        if (RequestContext.Get(GatewayConnections.ContextKey) is string names)
+        {
+            GatewayConnections clients = GrainContext.ActivationServices.GetRequiredService<GatewayConnections>();
+            CancellationToken closed = default;
+            if (names.Split(' ').Any(name => clients.Open.TryGetValue(name, out closed)))
+            {
+                _connection.EndWith(closed);
+            }
+        }
+
         _connection.Connect(request);
         return frames.AsMemory(FrameDecoder.PrefixBytes + length);
     }

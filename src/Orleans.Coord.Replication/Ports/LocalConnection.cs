@@ -40,6 +40,10 @@ internal class LocalConnection(ICoordFrontend frontend, ClientBudgets budgets, I
 
     bool IClientConnection.IsOfSilo => IsOfSilo;
 
+    bool IClientConnection.SeesClientClose => SeesClientClose;
+
+    bool IClientConnection.IsClosedByClient => IsClosedByClient;
+
     public JuteWriter Output { get; protected init; } = new();
 
     public bool IsOutputFull => Account.IsOutputFull;
@@ -52,6 +56,12 @@ internal class LocalConnection(ICoordFrontend frontend, ClientBudgets budgets, I
     /// <summary>Whether the budget for requests is used up, and this connection has more than its window.</summary>
     public bool IsOverBudget =>
         budgets.Requests.Bytes >= budgets.Requests.Limit && Account.CountedRequestBytes > _window.RequestBytes;
+
+    /// <inheritdoc cref="IClientConnection.SeesClientClose"/>
+    protected bool SeesClientClose { get; set; }
+
+    /// <inheritdoc cref="IClientConnection.IsClosedByClient"/>
+    protected bool IsClosedByClient { get; set; }
 
     /// <summary>Opened at its first use, so that a grain that never becomes active leaves none behind.</summary>
     protected ClientAccount Account

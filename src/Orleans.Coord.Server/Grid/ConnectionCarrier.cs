@@ -55,7 +55,7 @@ internal sealed class ConnectionCarrier(Func<Space> current, int ownSilo, IGrain
 
     private static async Task PassRequestsAsync(ClientWire wire, ICarriedSessionGrain grain, byte[] buffer, int count)
     {
-        for (; count > 0; count = await wire.ReceiveAsync(buffer))
+        for (; count > 0; count = await ReceiveAsync(wire, buffer))
         {
             await grain.SendAsync(buffer[..count]);
             buffer = count == IdleBytes && buffer.Length == IdleBytes ? new byte[BusyBytes] : buffer;
@@ -64,13 +64,30 @@ internal sealed class ConnectionCarrier(Func<Space> current, int ownSilo, IGrain
         await grain.SendAsync([]);
     }
 
+    // The member must hear of a reset as of any other close by the client, because it may start a disconnect grace.
+    private static async ValueTask<int> ReceiveAsync(ClientWire wire, byte[] buffer)
+    {
+        try
+        {
+            return await wire.ReceiveAsync(buffer);
+        }
+        catch (Exception e) when (ClientWire.IsReset(e))
+        {
+            return 0;
+        }
+    }
+
     private static async Task PassRepliesAsync(ClientWire wire, ICarriedSessionGrain grain, CancellationToken ending)
     {
         while (await grain.ReceiveAsync().WaitAsync(ending) is { } bytes)
         {
-            if (bytes.Length > 0)
+            try
             {
-                await wire.SendAsync(bytes);
+                await (bytes.Length > 0 ? wire.SendAsync(bytes) : default);
+            }
+            catch (Exception e) when (ClientWire.IsReset(e))
+            {
+                // The read ends too, and tells the member, which then closes.
             }
         }
 

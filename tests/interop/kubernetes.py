@@ -242,6 +242,7 @@ if __name__ == "__main__":
     options = suite.arguments(__doc__).parse_args()
     report = suite.Report("kubernetes")
     suite.run_tests(report, options.match,
-                    [test_database_values, test_backup_values, test_admin_tls_values, test_rendered])
+                    [test_database_values, test_backup_values, test_admin_tls_values, test_namespace_port_values,
+                     test_rendered])
     suite.run_with(site(), report, options.match, [test_standalone, test_cluster, test_orleans, test_kustomize])
     sys.exit(report.finish())

@@ -193,6 +193,13 @@ groups:
         annotations:
           summary: "The namespace {{ $labels.name }} has only {{ $value }} members that serve, and has not healed."
           action: "`coord namespace list` shows whether a silo has room for a new member. Start the missing silo, or add one."
+      - alert: CoordNamespacesUnknown
+        expr: min by (job, namespace, service) (coord_health{check="namespaces_unknown"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No silo knows the state of the namespaces, so they may all be down."
+          action: "`coord status` shows whether the default tree has a leader, and which silos are outside their Orleans cluster."
       - alert: CoordNamespaceFull
         expr: max by (job, namespace, service, name) (coord_namespace_full) == 1
         labels: {severity: critical}

@@ -55,6 +55,20 @@ tests:
             exp_annotations:
               summary: "a is not in its Orleans cluster, so Orleans clients cannot use it."
               action: "Read its log. Check the database with the membership, and the network between the silos."
+  - name: the reports on the namespaces are old, on one silo and then on all
+    interval: 15s
+    input_series:
+      - {series: 'coord_health{job="coord", instance="a", check="namespaces_unknown"}', values: '2x20'}
+      - {series: 'coord_health{job="coord", instance="b", check="namespaces_unknown"}', values: '0x8 2x12'}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: CoordNamespacesUnknown, exp_alerts: []}
+      - eval_time: 4m
+        alertname: CoordNamespacesUnknown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: coord}
+            exp_annotations:
+              summary: "No silo knows the state of the namespaces, so they may all be down."
+              action: "`coord status` shows whether the default tree has a leader, and which silos are outside their Orleans cluster."
   - name: a disk fills
     interval: 15s
     input_series:

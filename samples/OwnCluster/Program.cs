@@ -37,6 +37,11 @@ if (role == "silo")
         cluster.Address = given["address"];
         cluster.Join = given.GetValue<bool>("join");
         cluster.ClientPort = given.GetValue<int?>("port");
+        // Any other setting, such as --Coord:AdminPort 8080.
+        foreach ((string name, string? value) in given.GetSection("Coord").AsEnumerable(makePathsRelative: true))
+        {
+            cluster.Settings[name] = value;
+        }
     }));
 }
 else

@@ -6,13 +6,25 @@ namespace Orleans.Coord.Grains.Clustering;
 /// Orleans' membership over a store that holds the whole table. An update succeeds only if the table and the row are
 /// still as the caller read them.
 /// </summary>
-internal sealed class StoredMembershipTable(ISiloTableStore store) : IMembershipTable
+/// <param name="store">The table.</param>
+/// <param name="self">The silo that uses it; null for other callers.</param>
+internal sealed class StoredMembershipTable(ISiloTableStore store, ILocalSiloDetails? self = null) : IMembershipTable
 {
     // If another silo changes the table between this silo's reading and writing, Orleans tries again after two to four
     // seconds. Silos that start together would wait for that, so they read and write one after the other.
     private bool _hasJoined;
 
-    public Task InitializeMembershipTable(bool tryInitTableVersion) => store.InitializeAsync();
+    public async Task InitializeMembershipTable(bool tryInitTableVersion)
+    {
+        await store.InitializeAsync();
+        if (self is not null)
+        {
+            // Orleans declares the former silos at its address dead too, but with that pause after a conflict. No silo
+            // can join meanwhile, and after a crash of all silos each of them has such a row.
+            await store.ChangeAsync(table => table.DeclareDead(
+                row => self.SiloAddress.IsSuccessorOf(SiloAddress.FromParsableString(row.Address))));
+        }
+    }
 
     public async Task<MembershipTableData> ReadRow(SiloAddress key)
     {

@@ -73,6 +73,21 @@ public sealed class ZnodeSiloTableTests : IClassFixture<OneServer>
     }
 
     [Fact]
+    public async Task A_silo_declares_the_former_ones_at_its_address_dead_before_it_joins()
+    {
+        var table = new StoredMembershipTable(_store);
+        await JoinAsync(table, 1, SiloStatus.Active, DateTime.UtcNow);
+        await JoinAsync(table, 3, SiloStatus.Active, DateTime.UtcNow);
+
+        await new StoredMembershipTable(_store, new Silo(SiloAddress.New(IPAddress.Loopback, 22222, 9)))
+            .InitializeMembershipTable(tryInitTableVersion: true);
+        await new StoredMembershipTable(_store, new Silo(SiloAddress.New(IPAddress.Loopback, 11111, 2)))
+            .InitializeMembershipTable(tryInitTableVersion: true);
+
+        Assert.Equal([SiloStatus.Dead, SiloStatus.Active], (await _store.ReadAsync()).Silos.Select(row => row.Status));
+    }
+
+    [Fact]
     public async Task Heartbeats_reach_the_table_only_while_a_silo_of_the_last_release_runs()
     {
         var table = new StoredMembershipTable(_store);
@@ -148,4 +163,15 @@ public sealed class ZnodeSiloTableTests : IClassFixture<OneServer>
             new SiloRow { Address = $"127.0.0.1:11111@{table.Version}", Name = name, Status = SiloStatus.Active });
         return true;
     };
+
+    private sealed record Silo(SiloAddress SiloAddress) : ILocalSiloDetails
+    {
+        public string Name => "silo";
+
+        public string ClusterId => "cluster";
+
+        public string DnsHostName => "localhost";
+
+        public SiloAddress GatewayAddress => SiloAddress;
+    }
 }

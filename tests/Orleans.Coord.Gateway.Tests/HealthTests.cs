@@ -19,6 +19,11 @@ public sealed class HealthTests
     [InlineData("coord_member_linked_2=0 coord_member_voter_2=0", "member_down", 1, 200, 200)]
     [InlineData("coord_member_synced_2=0 coord_member_voter_2=1", "member_down", 2, 200, 200)]
     [InlineData("coord_member_linked_2=1 coord_member_synced_2=0", "member_behind", 1, 200, 200)]
+    [InlineData("coord_namespace_state_a=0 coord_namespace_state_b=1 coord_namespaces_awaited=0", null, 0, 200, 200)]
+    [InlineData("coord_namespace_state_a=2", "namespace_degraded", 2, 200, 200)]
+    [InlineData("coord_namespace_state_a=3 coord_namespace_state_b.0=3", "namespace_down", 2, 200, 200)]
+    [InlineData("coord_namespace_state_a=4", "namespaces_unknown", 2, 200, 200)]
+    [InlineData("coord_namespaces_awaited=1", "namespaces_starting", 1, 503, 503)]
     [InlineData("coord_disk_hung=1", "disk_hung", 2, 200, 200)]
     [InlineData(
         "coord_member_linked_2=1 coord_member_synced_2=0 coord_member_disk_hung_2=1", "disk_hung", 2, 200, 200)]

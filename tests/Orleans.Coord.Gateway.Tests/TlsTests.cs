@@ -58,6 +58,52 @@ public sealed class TlsTests : IDisposable
         Assert.Equal([("x509", "CN=bob,OU=teams,O=Example\\, Inc.,C=DE")], connection.TransportIdentities);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Only_the_holder_of_the_key_logs_in_with_it(bool needsCertificates)
+    {
+        var key = new EnsembleCertificate(RandomNumberGenerator.GetBytes(EnsembleCertificate.KeyBytes));
+        var other = new EnsembleCertificate(RandomNumberGenerator.GetBytes(EnsembleCertificate.KeyBytes));
+        await using GatewayFixture gateway = await GatewayFixture.StartAsync(
+            new GatewayOptions { Key = key, Tls = needsCertificates ? Options with { Only = true } : null });
+
+        await Assert.ThrowsAnyAsync<Exception>(() => LogInAsync(other.Certificate));
+        await Assert.ThrowsAnyAsync<Exception>(() => LogInAsync(null));
+        await Eventually.TrueAsync(() => gateway.Log.Has(121, "has another one"), "the log says why");
+        Assert.Empty(gateway.Frontend.Connections);
+
+        await LogInAsync(key.Certificate);
+        Assert.Equal(EnsembleLogin.Identities, Assert.Single(gateway.Frontend.Connections).TransportIdentities);
+
+        async Task LogInAsync(X509Certificate2? shown)
+        {
+            SslClientAuthenticationOptions login = EnsembleLogin.AsClient(key);
+            login.LocalCertificateSelectionCallback = (_, _, _, _, _) => shown!;
+            using var socket = new TcpClient();
+            await socket.ConnectAsync(gateway.Server.EndPoint);
+            await using var client = new SslStream(socket.GetStream());
+            await client.AuthenticateAsClientAsync(login);
+            await ShakeHandsAsync(client);
+        }
+    }
+
+    [Fact]
+    public async Task A_key_gives_other_clients_no_TLS_on_the_plain_port()
+    {
+        var key = new EnsembleCertificate(new byte[EnsembleCertificate.KeyBytes]);
+        await using GatewayFixture gateway =
+            await GatewayFixture.StartAsync(new GatewayOptions { Key = key, Tls = Options });
+        using X509Certificate2 certificate = Certificates.Issue(_authority, "CN=bob");
+
+        await Assert.ThrowsAnyAsync<Exception>(() => DialAsync(gateway.Server.EndPoint, certificate));
+
+        await Eventually.TrueAsync(() => gateway.Log.Has(120, "ClientTls:Port"), "the log says where TLS is");
+        await gateway.AssertHealthyAsync();
+        await using SslStream client = await DialAsync(gateway.Server.TlsEndPoint!, certificate);
+        await ShakeHandsAsync(client);
+    }
+
     [Fact]
     public async Task A_request_may_come_in_thousands_of_small_records()
     {

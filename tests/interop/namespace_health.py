@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """What operators see of namespaces, and what keeps them from harming one, on the machines of `own_cluster.py`.
 
-The tests share four silos of `coord up --cluster`, and run in their order: the last ones take silos away.
+The tests share four silos of `coord up --cluster`, or of an application. They run in their order, because the last one
+takes silos away.
 """
 
 import base64
@@ -50,13 +51,20 @@ class Client(zkwire.Client):
 class Grid:
     """Three voters and an observer. A silo's id is its machine's number."""
 
-    def __init__(self, site):
-        self.site, self.silos = site, site.machines[:4]
+    def __init__(self, site, is_application):
+        self.site, self.silos, self._is_application = site, site.machines[:4], is_application
         for machine in self.silos[:3]:
-            machine.up("--cluster", LIST, "--key", site.key, **SETTINGS)
+            self.start(machine)
         for machine in self.silos[:3]:
             machine.await_ready()
-        self.silos[3].up("--join", "a.example", "--key", site.key, **SETTINGS).await_ready()
+        self.start(self.silos[3], joins=True).await_ready()
+
+    def start(self, machine, joins=False):
+        if not self._is_application:
+            line = ("--join", "a.example") if joins else ("--cluster", LIST)
+            return machine.up(*line, "--key", self.site.key, **SETTINGS)
+        settings = [f"--Coord:{name}={value}" for name, value in {**SETTINGS, "MemoryBytes": 4 << 30}.items()]
+        return own_cluster.Application(self.site).found(machine, "--join", joins, *settings)
 
     def coord(self, *words, at="a.example:2181", codes=(0,)):
         return finish(PROGRAM, *words, "--servers", at, "--key", self.site.key, "--timeout", "60s", codes=codes)
@@ -83,9 +91,9 @@ class Grid:
 
 
 @contextlib.contextmanager
-def four_silos():
+def four_silos(is_application):
     with own_cluster.Site() as site:
-        yield Grid(site)
+        yield Grid(site, is_application)
 
 
 def probe(machine, path):
@@ -312,15 +320,17 @@ def test_removal(grid):
     # A lost machine is replaced although no silo has room yet, and the new one gets its member at once.
     c.wipe()
     suite.eventually(lambda: grid.show("kept")["state"] == "degraded", "the loss to show", DEADLINE)
-    e = grid.site.machines[4].up("--join", "a.example", "--key", grid.site.key, **SETTINGS)
-    e.await_line("joins its cluster as member 5")
+    grid.start(grid.site.machines[4], joins=True)
+    grid.site.await_config("server.5")
     grid.coord("member", "replace", 3, 5, "--wait", "4m")
     suite.eventually(lambda: grid.show("kept")["state"] == "healthy", "the member to be rebuilt", DEADLINE)
     assert "precious" in grid.coord("get", "/data", "--namespace", "kept", at="e.example:2181")
 
 
 if __name__ == "__main__":
-    options = suite.arguments(__doc__.splitlines()[0]).parse_args()
+    parser = suite.arguments(__doc__.splitlines()[0])
+    parser.add_argument("--application", action="store_true", help="the silos of an application, with UseCoordCluster")
+    options = parser.parse_args()
     report = suite.Report("namespace-health")
     if options.server == "coord":
         own_cluster.contain()
@@ -328,5 +338,5 @@ if __name__ == "__main__":
         report.add("SKIP", "the health of namespaces", "needs our own silos, and the right to make namespaces")
         print(suite.summary(0, 0, 1))
         sys.exit(0)
-    suite.run_with(four_silos(), report, options.match, suite.tests_of(sys.modules[__name__]))
+    suite.run_with(four_silos(options.application), report, options.match, suite.tests_of(sys.modules[__name__]))
     sys.exit(report.finish())

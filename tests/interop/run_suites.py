@@ -102,6 +102,7 @@ SUITES = {
     "kazoo-namespace": ("kazoo_suite.py", "cluster", 30, "--namespace"),
     "namespace-clusters": ("namespace_clusters.py", "cluster", 20),
     "namespace-health": ("namespace_health.py", "cluster", 30),
+    "namespace-health-application": ("namespace_health.py", "cluster", 30, "--application"),
 }
 assert {part for _, part, *_ in SUITES.values()} == set(PARTS), "each suite needs one of PARTS, and each part a suite"
 # Clients against three silos of an Orleans cluster.
@@ -125,7 +126,7 @@ LONG_ONLY = {"duties", "released-programs", "portable",
              "dashboard", "operating", "recovery", "backup", "chaos", "diskless", "dotnet-orleans", "kazoo-orleans",
              "clouds", "secured", "clickhouse", "surroundings",
              "zkcli-orleans", "cclient-orleans", "disks", "mistakes", "conformance-orleans", "fulltrees",
-             "namespace-health",
+             "namespace-health", "namespace-health-application",
              "own-cluster", "namespaces", "namespace-operations", "kazoo-namespace", "chaos-proxies",
              "namespace-clusters"}
 LONG_ONLY |= TRIALS | {"power-cut", "application-backup"}

@@ -195,8 +195,8 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway, Func<IName
 
             return null;
         }
-        catch (Exception exception) when (isHandshake && exception is AuthenticationException or IOException or SocketException
-            or OperationCanceledException or ObjectDisposedException or CryptographicException)
+        catch (Exception exception) when (isHandshake && exception is AuthenticationException or IOException
+            or SocketException or OperationCanceledException or ObjectDisposedException or CryptographicException)
         {
             gateway.Counters.AddFailedHandshake();
             if (!admission.Eviction.IsCancellationRequested)

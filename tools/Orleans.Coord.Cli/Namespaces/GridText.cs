@@ -140,7 +140,9 @@ internal sealed class GridText(CommandContext context, Catalog catalog, GridStat
         status.IsOld ? "unknown" : status.Find(space, member) is { } report ? Word(report.State) : "absent";
 
     private string StateOf(int silo) =>
-        status.IsOld ? "unknown" : status.Find(silo) is null ? "absent" : catalog.Drained.Contains(silo) ? "drained" : "up";
+        status.IsOld ? "unknown"
+        : status.Find(silo) is null ? "absent"
+        : catalog.Drained.Contains(silo) ? "drained" : "up";
 
     private IEnumerable<int> SiloIds() => status.Silos.Select(static silo => silo.Id)
         .Union(catalog.Namespaces.SelectMany(static space => space.Members).Select(static member => member.Silo))

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Orleans.Coord.Clustering;
+using Orleans.Coord.Jute;
 using Orleans.LeaseProviders;
 
 namespace Orleans.Hosting;
@@ -38,7 +39,8 @@ public static class CoordRecipeExtensions
     {
         ArgumentNullException.ThrowIfNull(silo);
         silo.Services.AddSingleton<ILeaseProvider>(static provider => new ZnodeLeaseProvider(
-            provider.GetApplicationSource(nameof(UseCoordLeaseProvider)),
+            // Streams stop if their leases cannot be renewed, so these pass a full tree.
+            provider.GetApplicationSource(nameof(UseCoordLeaseProvider)).UsingReserve(ReserveLevel.Directory),
             $"{provider.GetServiceRoot()}/leases",
             provider.GetRequiredService<ILocalSiloDetails>().SiloAddress.ToParsableString()));
         return silo;

@@ -52,7 +52,7 @@ internal sealed class ZnodeGrainStorage(
         string path = PathOf(grainId, stateName);
         CoordClient client = await clients.GetAsync().ConfigureAwait(false);
         Stat? written = grainState.ETag is { } etag
-            ? await ReplaceAsync(client, path, data, etag).ConfigureAwait(false)
+            ? await OverwriteAsync(client, path, data, etag).ConfigureAwait(false)
             : await CreateAsync(client, path, data).ConfigureAwait(false);
         grainState.ETag = EtagOf(written ?? throw await ConflictAsync(client, path, grainState.ETag)
             .ConfigureAwait(false));
@@ -84,6 +84,26 @@ internal sealed class ZnodeGrainStorage(
         grainState.State = activators.GetActivator<T>().Create();
         grainState.ETag = null;
         grainState.RecordExists = false;
+    }
+
+    // A full tree refuses only more state. So a grain can go on with a state that does not grow, or make it smaller.
+    private static async Task<Stat?> OverwriteAsync(
+        CoordClient client, string path, ReadOnlyMemory<byte> data, string etag)
+    {
+        try
+        {
+            return await ReplaceAsync(client, path, data, etag).ConfigureAwait(false);
+        }
+        catch (CoordException e) when (e.Code == CoordErrorCode.SystemError)
+        {
+            if (await client.ExistsAsync(path).ConfigureAwait(false) is not { } old || data.Length > old.DataLength)
+            {
+                throw;
+            }
+
+            return await ReplaceAsync(client.UsingReserve(ReserveLevel.Directory), path, data, etag)
+                .ConfigureAwait(false);
+        }
     }
 
     // Null if another activation has written since.

@@ -13,6 +13,12 @@ public class CoordException : Exception
     private const string CodeKey = "Coord.Code";
     private const string PathKey = "Coord.Path";
 
+    // The protocol has no code of its own for this, and no text beside a code.
+    private protected const string WhySystemError =
+        "the servers refuse writes. Most likely the tree has reached Coord:MaxTreeBytes, or their disks are nearly "
+        + "full; `coord status` and their logs say which. Delete znodes (a grain's state with ClearStateAsync), or give "
+        + "the servers more memory (Coord:MemoryBytes) or disk space";
+
     /// <summary>Creates an exception. Meant for tests of programs that use the client.</summary>
     /// <param name="code">Why the operation failed.</param>
     /// <param name="path">The operation's path; null for none.</param>
@@ -48,6 +54,7 @@ public class CoordException : Exception
             CoordErrorCode.BadVersion => "somebody else has changed the znode since that version",
             CoordErrorCode.NotEmpty => "the znode has children",
             CoordErrorCode.NoAuth => "its access control list does not permit this to the session's identities",
+            CoordErrorCode.SystemError => WhySystemError,
             CoordErrorCode.Unimplemented when path is not null =>
                 "the server does not support this. Znodes with a time to live need its setting "
                 + "Coord:ExtendedTypes=true (ZooKeeper: extendedTypesEnabled)",
@@ -149,7 +156,7 @@ public sealed class TransactionFailedException : CoordException
     /// <param name="failedIndex">The position of that operation, from 0; −1 if it is not known.</param>
     public TransactionFailedException(CoordErrorCode code, string? path, int failedIndex)
         : base(code, path, failedIndex < 0
-            ? $"The transaction was refused: {code}"
+            ? $"The transaction was refused: {code}{(code == CoordErrorCode.SystemError ? $": {WhySystemError}" : "")}"
             : $"The transaction was refused: {code} at {path} (operation {failedIndex})")
     {
         Data[FailedIndexKey] = failedIndex;

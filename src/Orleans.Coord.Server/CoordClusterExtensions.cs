@@ -15,6 +15,25 @@ namespace Orleans.Hosting;
 public static class CoordClusterExtensions
 {
     /// <summary>
+    /// For development: a cluster of this one silo, on the loopback. Its data are in the folder <c>coord-data</c> of
+    /// the current directory, which the log names. It does not start if Orleans' ports are open to a network.
+    /// </summary>
+    /// <param name="silo">The silo under construction.</param>
+    /// <exception cref="CoordServerException">The folder cannot be written.</exception>
+    public static ISiloBuilder UseCoordCluster(this ISiloBuilder silo)
+    {
+        ArgumentNullException.ThrowIfNull(silo);
+        if (TestClusterMark.IsIn(silo.Services))
+        {
+            return silo;
+        }
+
+        var alone = new DevelopmentSilo();
+        StartStep.Add(silo, ServiceLifecycleStage.First, alone.StartAsync);
+        return silo.UseCoordCluster(alone.Configure);
+    }
+
+    /// <summary>
     /// <see cref="UseCoordCluster(ISiloBuilder, Action{CoordClusterOptions})"/> with the options that every silo needs.
     /// </summary>
     /// <param name="silo">The silo under construction.</param>
@@ -32,7 +51,8 @@ public static class CoordClusterExtensions
     /// </summary>
     /// <remarks>
     /// The cluster id and the service id are <c>coord</c>, Orleans' address follows from the members, and a silo is
-    /// declared dead after about eight seconds. Whatever the application configures itself stays.
+    /// declared dead after about eight seconds. Whatever the application configures itself stays, also its own grain
+    /// storage, reminders and grain directory.
     /// </remarks>
     /// <param name="silo">The silo under construction.</param>
     /// <param name="configure">Sets the members, the key and, on a member, the data directory.</param>
@@ -40,12 +60,14 @@ public static class CoordClusterExtensions
     public static ISiloBuilder UseCoordCluster(this ISiloBuilder silo, Action<CoordClusterOptions> configure)
     {
         ArgumentNullException.ThrowIfNull(silo);
-        WithOptions(configure, (options, given) =>
+        WithOptions(silo.Services, configure, (options, given) =>
         {
             (CoordSettings settings, RootGroupClustering clustering) = options.Folder is null
                 ? AddFurtherSilo(silo, given)
                 : AddMember(silo, options, given);
-            clustering.AddProviders(silo);
+            clustering.AddProviders(silo, options.Providers);
+            StartStep.Add(
+                silo, ServiceLifecycleStage.First, static (all, _) => TestClusterMark.RefuseUnmarkedAsync(all));
             AddDefaults(silo.Services, settings);
             OrleansDefaults.AddMembershipTimings(silo.Services);
             OrleansDefaults.AddKeepAlive(silo.Services);
@@ -78,7 +100,7 @@ public static class CoordClusterExtensions
     public static IClientBuilder UseCoordCluster(this IClientBuilder client, Action<CoordClusterOptions> configure)
     {
         ArgumentNullException.ThrowIfNull(client);
-        WithOptions(configure, (_, settings) =>
+        WithOptions(client.Services, configure, (_, settings) =>
         {
             OfMembers(settings).AddGateways(client);
             AddDefaults(client.Services, settings);
@@ -122,9 +144,15 @@ public static class CoordClusterExtensions
     }
 
     private static void WithOptions(
-        Action<CoordClusterOptions> configure, Action<CoordClusterOptions, CoordSettings> use)
+        IServiceCollection services, Action<CoordClusterOptions> configure,
+        Action<CoordClusterOptions, CoordSettings> use)
     {
         ArgumentNullException.ThrowIfNull(configure);
+        if (TestClusterMark.IsIn(services))
+        {
+            return;
+        }
+
         var options = new CoordClusterOptions();
         configure(options);
         try

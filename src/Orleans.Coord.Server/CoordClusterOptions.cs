@@ -40,6 +40,12 @@ public sealed class CoordClusterOptions
     public int? ClientPort { get; set; }
 
     /// <summary>
+    /// Which of Orleans' providers the cluster supplies, the same on all silos. By default all. A provider that the
+    /// application adds itself wins in any case: before or after this call, in code or in its configuration.
+    /// </summary>
+    public CoordClusterProviders Providers { get; set; } = CoordClusterProviders.All;
+
+    /// <summary>
     /// All other settings of a member, by the names in <c>docs/SETTINGS.md</c>, for instance <c>["AdminPort"]</c>. They
     /// override the properties.
     /// </summary>
@@ -58,7 +64,9 @@ public sealed class CoordClusterOptions
     {
         if (string.IsNullOrWhiteSpace(Members))
         {
-            throw new StartupException("CoordClusterOptions.Members is empty. Write a.example,b.example,c.example.");
+            throw new StartupException(
+                "CoordClusterOptions.Members is empty. Write a.example,b.example,c.example. For one silo on a "
+                + "developer's machine, call UseCoordCluster() without arguments.");
         }
 
         CoordSiloOptions.RefuseSettingsWithoutEffect(Settings, HasGateway);

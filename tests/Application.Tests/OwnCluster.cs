@@ -50,8 +50,17 @@ internal sealed class OwnCluster : IAsyncDisposable
     public async Task<IHost> StartAsync(Action<ISiloBuilder> configure, params string[] arguments)
     {
         IHost silo = Build(configure, arguments);
-        await silo.StartAsync().Soon();
-        return silo;
+        try
+        {
+            await silo.StartAsync().Soon();
+            return silo;
+        }
+        catch
+        {
+            _silos.Remove(silo);
+            await ((IAsyncDisposable)silo).DisposeAsync();
+            throw;
+        }
     }
 
     public async Task StopAsync(IHost silo)

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Coord.Client;
 using Orleans.Coord.Grains;
@@ -39,6 +40,9 @@ internal sealed partial class RootGroupClustering(
             return new RootGroupTable(stored, cancelled => UntilServedAsync(provider, cancelled), StoppingOf(provider))
             {
                 Self = provider.GetRequiredService<ILocalSiloDetails>().SiloAddress,
+                StaleVotes = new(
+                    provider.GetRequiredService<IOptions<ClusterMembershipOptions>>().Value.ProbeTimeout,
+                    TimeProvider.System),
             };
         });
         var tls = new OrleansTls(ports.Certificates);
@@ -48,11 +52,13 @@ internal sealed partial class RootGroupClustering(
     /// <summary>
     /// Gives a silo reminders, a grain directory and grain storage, which only holders of the key see.
     /// </summary>
-    public void AddProviders(ISiloBuilder silo)
+    public void AddProviders(ISiloBuilder silo, CoordClusterProviders wanted)
     {
-        Action<CoordClientOptions> hidden = options => Configure(options, Permissions.None);
-        silo.UseCoordReminderService(hidden).UseCoordGrainDirectoryAsDefault(hidden)
-            .AddCoordGrainStorageAsDefault(hidden);
+        var providers = new DefaultProviders(options => Configure(options, Permissions.None));
+        providers.AddTo(silo, wanted);
+        StartStep.Add(
+            silo, ServiceLifecycleStage.ApplicationServices,
+            (services, logger) => providers.WarnOfUnusedDataAsync(services, Root, logger));
     }
 
     /// <summary>Lets an Orleans client find the silos, and connect to them with TLS.</summary>
@@ -101,10 +107,16 @@ internal sealed partial class RootGroupClustering(
             }
 
             string reasons = _own is null ? MemberPorts.TroublesOf(answers) : "its own member has no quorum";
-            if (reasons != told)
+            if (reasons != told && _own is null && answers.All(static one => one.Member is null))
             {
-                Waits(logger, told = reasons);
+                NoMember(logger, reasons);
             }
+            else if (reasons != told)
+            {
+                Waits(logger, reasons);
+            }
+
+            told = reasons;
         }
     }
 
@@ -126,6 +138,13 @@ internal sealed partial class RootGroupClustering(
         "This silo waits for a majority of the cluster's members ({Reasons}). Start them, or "
         + "check the network to them")]
     private static partial void Waits(ILogger logger, string reasons);
+
+    [LoggerMessage(
+        1163, LogLevel.Warning,
+        "This silo cannot start yet: it has no data directory, so it is no member, and no member answers ({Reasons}). "
+        + "If it is meant to be one, set CoordClusterOptions.DataDirectory. Otherwise start the members, or check the "
+        + "network to them")]
+    private static partial void NoMember(ILogger logger, string reasons);
 
     private sealed class Gateways(IGatewayListProvider stored, Func<Task<MemberAnswer[]>> ask) : IGatewayListProvider
     {

@@ -23,7 +23,7 @@ internal sealed class RootGroupTable(
     public required SiloAddress Self { get; init; }
 
     /// <summary>Learns of outages, and holds back the votes that have waited for their end.</summary>
-    public StaleVotes StaleVotes { get; init; } = new(TimeSpan.FromSeconds(2), TimeProvider.System);
+    public required StaleVotes StaleVotes { get; init; }
 
     public async Task InitializeMembershipTable(bool tryInitTableVersion)
     {

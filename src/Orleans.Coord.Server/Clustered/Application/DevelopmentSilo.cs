@@ -1,0 +1,87 @@
+using System.Net;
+using System.Text;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using Orleans.Coord.Tcp;
+
+namespace Orleans.Coord.Server.Clustered;
+
+/// <summary>
+/// A cluster of one silo on the loopback. It is an ordinary member with a key that it makes itself, so that an
+/// application meets the same code on a developer's machine as in production.
+/// </summary>
+internal sealed partial class DevelopmentSilo
+{
+    private readonly string _folder = Path.GetFullPath("coord-data");
+
+    // The usual port lets other programs find it. Nothing depends on it, so a second application takes another.
+    private readonly string _address = ClusterEntry.Format(
+        "127.0.0.1",
+        FreePorts.IsFree(ClusterList.DefaultPort, IPAddress.Loopback) ? ClusterList.DefaultPort : FreePorts.Find());
+
+    private string KeyFile => Path.Combine(_folder, "ensemble.key");
+
+    /// <exception cref="CoordServerException">The folder cannot be written.</exception>
+    public void Configure(CoordClusterOptions options)
+    {
+        try
+        {
+            CreateFolder();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new CoordServerException(
+                $"UseCoordCluster() keeps its data in {_folder}, but cannot write there: {e.Message} Start the "
+                + "application in another directory, or give UseCoordCluster members, a key and a data directory.", e);
+        }
+
+        (options.Members, options.KeyFile, options.DataDirectory) = (_address, KeyFile, Path.Combine(_folder, "data"));
+    }
+
+    /// <summary>Names the folder, before anything listens.</summary>
+    /// <exception cref="CoordServerException">The application has opened Orleans' ports to a network.</exception>
+    public Task StartAsync(IServiceProvider services, ILogger logger)
+    {
+        EndpointOptions own = services.GetRequiredService<IOptions<EndpointOptions>>().Value;
+        IPAddress?[] addresses =
+            [own.AdvertisedIPAddress, own.SiloListeningEndpoint?.Address, own.GatewayListeningEndpoint?.Address];
+        if (Array.Find(addresses, static one => one is not null && !IPAddress.IsLoopback(one)) is { } open)
+        {
+            throw new CoordServerException(
+                "UseCoordCluster() without arguments runs one silo on the loopback, but Orleans' EndpointOptions name "
+                + $"{open}. For a network, create a key with `coord key new ensemble.key`, and call "
+                + "UseCoordCluster(members, keyFile, dataDirectory).");
+        }
+
+        Runs(logger, _folder, _address, KeyFile);
+        return Task.CompletedTask;
+    }
+
+    private void CreateFolder()
+    {
+        if (new FileInfo(KeyFile) is { Exists: true, Length: > 0 })
+        {
+            return;
+        }
+
+        Directory.CreateDirectory(_folder);
+        // The folder usually lies in a project's sources.
+        File.WriteAllText(Path.Combine(_folder, ".gitignore"), "*\n");
+        var onlyOwner = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write };
+        if (!OperatingSystem.IsWindows())
+        {
+            onlyOwner.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+        }
+
+        using var file = new FileStream(KeyFile, onlyOwner);
+        file.Write(Encoding.ASCII.GetBytes(EnsembleKey.NewText() + "\n"));
+    }
+
+    [LoggerMessage(
+        1162, LogLevel.Information,
+        "This silo is a cluster of one, for development. Its data are in {Folder}; delete that folder to begin anew. "
+        + "Orleans clients on this machine connect to {Address} with the key {KeyFile}")]
+    private static partial void Runs(ILogger logger, string folder, string address, string keyFile);
+}

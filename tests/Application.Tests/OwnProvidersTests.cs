@@ -1,0 +1,92 @@
+using Microsoft.Extensions.Hosting;
+using Orleans.Coord.Server;
+using Orleans.GrainDirectory;
+using Orleans.Runtime.Hosting;
+using Orleans.Storage;
+
+namespace Application.Tests;
+
+/// <summary><c>UseCoordCluster</c> beside the providers that an application has chosen.</summary>
+public sealed class OwnProvidersTests
+{
+    [Theory]
+    [InlineData("before")]
+    [InlineData("after")]
+    public async Task What_the_application_adds_wins(string when)
+    {
+        await using var cluster = new OwnCluster();
+        var own = new OwnDirectory();
+        Action<ISiloBuilder> ours = silo => silo.UseCoordCluster(cluster.Member);
+        Action<ISiloBuilder> theirs = silo => silo.AddMemoryGrainStorageAsDefault().UseInMemoryReminderService()
+            .AddGrainDirectory(GrainDirectoryAttribute.DEFAULT_GRAIN_DIRECTORY, (_, _) => own);
+        IServiceProvider services = cluster.Build(when == "before" ? theirs + ours : ours + theirs).Services;
+
+        Assert.IsType<MemoryGrainStorage>(services.GetService<IGrainStorage>());
+        Assert.Equal("InMemoryReminderTable", services.GetService<IReminderTable>()?.GetType().Name);
+        Assert.Same(own, DirectoryOf(services));
+        Assert.Single(services.GetServices<ILifecycleParticipant<ISiloLifecycle>>(), own.Equals);
+    }
+
+    [Fact]
+    public async Task What_the_configuration_names_wins()
+    {
+        await using var cluster = new OwnCluster();
+        IHost silo = cluster.Build(
+            silo => silo.UseCoordCluster(cluster.Member), "--Orleans:GrainStorage:Default:ProviderType=Memory");
+        Assert.IsType<MemoryGrainStorage>(silo.Services.GetService<IGrainStorage>());
+        Assert.NotNull(silo.Services.GetService<IReminderTable>());
+    }
+
+    [Fact]
+    public async Task A_start_warns_of_states_and_reminders_that_are_no_longer_used()
+    {
+        await using var cluster = new OwnCluster();
+        IHost first = await cluster.StartAsync(silo => silo.UseCoordCluster(cluster.Member));
+        await PurseOf(first).AddAsync(5);
+        await first.Services.GetRequiredService<IReminderTable>().UpsertRow(new ReminderEntry
+        {
+            GrainId = PurseOf(first).GetGrainId(),
+            ReminderName = "pay",
+            StartAt = DateTime.UtcNow.AddDays(1),
+            Period = TimeSpan.FromDays(1),
+        });
+        await cluster.StopAsync(first);
+        Assert.Equal(0, cluster.Log.Count(1160));
+
+        IHost second = await cluster.StartAsync(silo => silo.AddMemoryGrainStorageAsDefault().UseCoordCluster(options =>
+        {
+            cluster.Member(options);
+            options.Providers = CoordClusterProviders.None;
+        }));
+        Assert.Null(second.Services.GetService<IReminderTable>() ?? (object?)DirectoryOf(second.Services));
+        Assert.Equal(1, await PurseOf(second).AddAsync(1));
+        Assert.True(cluster.Log.Has(1160, "1 grain states in /zookeeper/orleans/coord/storage/Default"));
+        Assert.True(cluster.Log.Has(1160, "1 reminders in /zookeeper/orleans/coord/reminders"));
+        await cluster.StopAsync(second);
+
+        IHost third = await cluster.StartAsync(silo => silo.UseCoordCluster(cluster.Member));
+        Assert.Equal(6, await PurseOf(third).AddAsync(1));
+        Assert.Equal(2, cluster.Log.Count(1160));
+    }
+
+    private static IGrainDirectory? DirectoryOf(IServiceProvider services) =>
+        services.GetKeyedService<IGrainDirectory>(GrainDirectoryAttribute.DEFAULT_GRAIN_DIRECTORY);
+
+    private static IPurseGrain PurseOf(IHost silo) =>
+        silo.Services.GetRequiredService<IGrainFactory>().GetGrain<IPurseGrain>("ann");
+
+    private sealed class OwnDirectory : IGrainDirectory, ILifecycleParticipant<ISiloLifecycle>
+    {
+        public Task<GrainAddress?> Register(GrainAddress address) => Task.FromResult<GrainAddress?>(address);
+
+        public Task Unregister(GrainAddress address) => Task.CompletedTask;
+
+        public Task<GrainAddress?> Lookup(GrainId grainId) => Task.FromResult<GrainAddress?>(null);
+
+        public Task UnregisterSilos(List<SiloAddress> siloAddresses) => Task.CompletedTask;
+
+        public void Participate(ISiloLifecycle observer)
+        {
+        }
+    }
+}

@@ -45,6 +45,7 @@ SUITES = {
     "import": ("importing.py", "operations", 40),
     "kill9": ("kill9", "faults", 40),
     "samples": ("samples.py", "clients", 20),
+    "votes": ("votes.py", "cluster", 60),
     "duties": ("duties.py", "cluster", 60),
     "membership": ("membership.py", "operations", 20),
     "ensemble": ("ensemble.py", "faults", 20),
@@ -121,7 +122,7 @@ ALONE = MEASURING | {"released-programs", "packages", "shipping", "portable", "p
 TRIALS = {"chaos-coord", "chaos-app", "soak"}
 ALONE |= TRIALS
 # Only with `--long`, or when named.
-LONG_ONLY = {"duties", "released-programs", "portable",
+LONG_ONLY = {"votes", "duties", "released-programs", "portable",
              "others", "applications", "upgrade", "shipping", "kubernetes", "production", "site", "packages", "samples",
              "dashboard", "operating", "recovery", "backup", "chaos", "diskless", "dotnet-orleans", "kazoo-orleans",
              "clouds", "secured", "clickhouse", "surroundings",

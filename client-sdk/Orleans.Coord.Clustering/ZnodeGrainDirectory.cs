@@ -21,10 +21,16 @@ internal sealed partial class ZnodeGrainDirectory(CoordDataSource clients, strin
 
     /// <exception cref="CoordException">The ensemble refuses it.</exception>
     /// <exception cref="TimeoutException">The ensemble cannot be reached.</exception>
-    public Task<GrainAddress?> Register(GrainAddress address, GrainAddress? previousAddress) =>
-        _sessions.RepeatAsync<GrainAddress?>(async (client, cancellationToken) =>
+    public Task<GrainAddress?> Register(GrainAddress address, GrainAddress? previousAddress)
+    {
+        // Orleans has just looked the grain up. If it has found nothing, the first attempt need not read again.
+        bool mustRead = previousAddress is not null;
+        return _sessions.RepeatAsync<GrainAddress?>(async (client, cancellationToken) =>
         {
-            Stored? stored = await ReadAsync(client, address.GrainId, cancellationToken).ConfigureAwait(false);
+            Stored? stored = mustRead
+                ? await ReadAsync(client, address.GrainId, cancellationToken).ConfigureAwait(false)
+                : null;
+            mustRead = true;
             if (stored is { } other && other.Address.ActivationId != previousAddress?.ActivationId)
             {
                 // It is this call's own entry if an earlier attempt succeeded without an answer.
@@ -40,6 +46,7 @@ internal sealed partial class ZnodeGrainDirectory(CoordDataSource clients, strin
                 .ConfigureAwait(false);
             return (done, address);
         });
+    }
 
     /// <exception cref="CoordException">The ensemble refuses it.</exception>
     /// <exception cref="TimeoutException">The ensemble cannot be reached.</exception>

@@ -6,7 +6,6 @@ an image. All silos are killed at once, and start again from copies of the image
 not written out. What a drive would lose from its own cache is not modelled; the simulator's disk does that.
 """
 
-import base64
 import contextlib
 import os
 import random
@@ -15,7 +14,6 @@ import shutil
 import signal
 import subprocess
 import sys
-import tempfile
 import threading
 import time
 import unittest
@@ -30,9 +28,8 @@ PROGRAM = servers.REPOSITORY / "silo-host/bin/Release/net10.0/Orleans.Coord.Silo
 Writer = runpy.run_path(str(Path(__file__).with_name("kill9")))["Writer"]
 IMAGE_BYTES = 512 << 20
 # Small files, so that cuts also meet new segments and snapshots.
-SETTINGS = [servers.LONG_SESSIONS, servers.PATIENT_ELECTIONS, f"Coord:SegmentBytes={1 << 20}",
-            f"Coord:SnapshotLogBytes={1 << 20}", f"Coord:DiskReserveBytes={16 << 20}",
-            f"Coord:NamespaceMemoryBytes={1 << 30}"]
+SETTINGS = [servers.LONG_SESSIONS, f"Coord:SegmentBytes={1 << 20}", f"Coord:SnapshotLogBytes={1 << 20}",
+            f"Coord:DiskReserveBytes={16 << 20}", f"Coord:NamespaceMemoryBytes={1 << 30}"]
 # The planted bug: each fdatasync reports success, and does nothing.
 WITHOUT_SYNC = ["strace", "--follow-forks", "--seccomp-bpf", "--quiet=all", "--output", os.devnull,
                 "--trace=fdatasync", "--inject=fdatasync:retval=0"]
@@ -104,24 +101,18 @@ class Cluster:
 
     def __init__(self, ends, count, seed):
         self._choose = random.Random(seed)
-        self.silos, self._disks = [], []
-        addresses = [f"{servers.HOST}:{servers.free_port()}" for _ in range(count)]
-        key = ends.enter_context(tempfile.NamedTemporaryFile(prefix="interop-", buffering=0))
-        key.write(base64.b64encode(os.urandom(32)))
-        for address in addresses:
-            silo = servers.Server("coord", [*SETTINGS, f"Coord:Cluster={','.join(addresses)}",
-                                            f"Coord:MemberAddress={address}", f"Coord:EnsembleKeyFile={key.name}"])
+        self.silos, self._disks = servers.silos(count, SETTINGS), []
+        for silo in self.silos:
             ends.callback(silo.destroy)
             disk = Disk(silo.folder)
             ends.callback(disk.unmount)
             ends.callback(lambda silo=silo: silo.running and silo.kill())
             silo.data = disk.place / "data"
-            self.silos.append(silo)
             self._disks.append(disk)
         self.start()
         port = servers.free_port(count)
         run("dotnet", PROGRAM, "namespace", "create", "orders", "--members", count, "--port", port, "--servers",
-            self.silos[0].address, "--key", key.name, "--timeout", "60s")
+            self.silos[0].address, "--key", self.silos[0].key, "--timeout", "60s")
         self._ports = [self.silos[0].port, port, self.silos[-1].port, port + count - 1]
         self.writers = [(LargeWriter if number < 2 else Writer)(port, number, seed)
                         for number, port in enumerate(self._ports)]

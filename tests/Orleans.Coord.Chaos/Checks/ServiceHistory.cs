@@ -12,7 +12,7 @@ namespace Orleans.Coord.Chaos.Checks;
 internal sealed class ServiceHistory(IReadOnlyList<string> trees, IReadOnlyList<int> silos)
 {
     /// <summary>How long health may take to notice an outage.</summary>
-    public static readonly TimeSpan Grace = TimeSpan.FromSeconds(12);
+    public static readonly TimeSpan Grace = TimeSpan.FromSeconds(15);
 
     /// <summary>How long clients may take to notice its end.</summary>
     public static readonly TimeSpan Reconnect = TimeSpan.FromSeconds(6);

@@ -14,6 +14,7 @@ public static class CoordGrainServiceCollectionExtensions
     /// <summary>
     /// Adds a <see cref="CoordDataSource"/> whose sessions run through the Orleans client or silo of these services.
     /// Inject it, and take the current client from it for each piece of work. The first use begins a session.
+    /// You can also inject <see cref="CoordNamespaces"/>.
     /// </summary>
     /// <param name="services">The services of an Orleans client or silo.</param>
     /// <param name="configure">Sets options. Options that name servers have no effect.</param>
@@ -32,6 +33,7 @@ public static class CoordGrainServiceCollectionExtensions
             return new CoordDataSource(
                 GrainConnection.Through(provider.GetRequiredService<IGrainFactory>(), options, provider));
         });
+        services.AddCoordNamespaces();
         CoordGrainClientExtensions.AddClientSource(services);
         return services;
     }

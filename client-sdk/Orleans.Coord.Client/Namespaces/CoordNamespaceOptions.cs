@@ -3,8 +3,11 @@ namespace Orleans.Coord.Client;
 /// <summary>What a new namespace is made with. See <see cref="CoordNamespaces"/>.</summary>
 public sealed class CoordNamespaceOptions
 {
-    /// <summary>How many silos have its data: 1, 3, 5 or 7. So many silos must be running. Default 3.</summary>
-    public int Members { get; set; } = 3;
+    /// <summary>
+    /// How many silos have its data: 1, 3, 5 or 7. So many silos must be running. Null, the default, means 3, or 1 in
+    /// the development silo of <c>UseCoordCluster()</c>.
+    /// </summary>
+    public int? Members { get; set; }
 
     /// <summary>The memory that each member plans with, in bytes. At least 4 MiB. Default 8 MiB.</summary>
     public long MemoryBytes { get; set; } = 8 << 20;

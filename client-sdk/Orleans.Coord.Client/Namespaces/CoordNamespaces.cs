@@ -22,6 +22,7 @@ public sealed class CoordNamespaces : IAsyncDisposable, IDisposable
     private readonly Dictionary<string, CoordDataSource> _sources = [];
     private readonly CoordClientOptions _options;
     private readonly CoordClientOptions _catalog;
+    private readonly int _members;
 
     // The planner takes one request at a time. A caller's time limit begins when it is its turn.
     [SuppressMessage("Usage", "CA2213", Justification = "It has no wait handle, so it holds no resource.")]
@@ -45,6 +46,7 @@ public sealed class CoordNamespaces : IAsyncDisposable, IDisposable
         options.Validate();
         _options = options.Clone();
         _catalog = NamespaceDirectory.OfDefaultTree(options);
+        _members = access?.Members ?? 3;
         if (access is not null)
         {
             (_catalog.GrainCallback, _catalog.ConnectCallback) = (null, null);
@@ -169,7 +171,7 @@ public sealed class CoordNamespaces : IAsyncDisposable, IDisposable
     /// <summary>Like <see cref="DisposeAsync"/>, but blocks the thread. Use it only where you cannot await.</summary>
     public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
 
-    private static byte[] Request(string action, string name, CoordNamespaceOptions? options)
+    private byte[] Request(string action, string name, CoordNamespaceOptions? options)
     {
         var bytes = new ArrayBufferWriter<byte>();
         using (var json = new Utf8JsonWriter(bytes))
@@ -179,7 +181,7 @@ public sealed class CoordNamespaces : IAsyncDisposable, IDisposable
             json.WriteString("name", name);
             if (options is not null)
             {
-                json.WriteNumber("members", options.Members);
+                json.WriteNumber("members", options.Members ?? _members);
                 json.WriteNumber("port", options.Port ?? 0);
                 json.WriteNumber("memoryBytes", options.MemoryBytes);
                 json.WriteNumber("rate", options.RequestsPerSecond);
@@ -270,4 +272,5 @@ public sealed class CoordNamespaces : IAsyncDisposable, IDisposable
 
 /// <summary>A service of silos and clients that may change namespaces without a credential.</summary>
 /// <param name="Configure">Makes a client connect to the default tree with that right.</param>
-internal sealed record CatalogAccess(Action<CoordClientOptions> Configure);
+/// <param name="Members">The members of a new namespace, if that is not the usual number.</param>
+internal sealed record CatalogAccess(Action<CoordClientOptions> Configure, int? Members = null);

@@ -29,6 +29,9 @@ internal sealed partial class RootGroupClustering(
     // Set when Orleans asks for its membership table, which is before any provider connects.
     private volatile LocalReplicas? _own;
 
+    // Holders of the key may change namespaces.
+    private CatalogAccess Access => new(options => Configure(options, Permissions.Read, root: ""));
+
     /// <summary>Gives a silo its membership, and TLS at its two ports.</summary>
     public void AddMembership(ISiloBuilder silo)
     {
@@ -56,6 +59,8 @@ internal sealed partial class RootGroupClustering(
     {
         var providers = new DefaultProviders(options => Configure(options, Permissions.None));
         providers.AddTo(silo, wanted);
+        silo.Services.AddSingleton(
+            all => all.GetService<DevelopmentSilo>() is null ? Access : Access with { Members = 1 });
         StartStep.Add(
             silo, ServiceLifecycleStage.ApplicationServices,
             (services, logger) => providers.WarnOfUnusedDataAsync(services, Root, logger));
@@ -67,6 +72,7 @@ internal sealed partial class RootGroupClustering(
         client.UseCoordClustering(options => Configure(options, Permissions.Read));
         Decorate<IGatewayListProvider>(
             client.Services, (provider, stored) => new Gateways(stored, () => RequireKeyAsync(StoppingOf(provider))));
+        client.Services.AddSingleton(Access);
         client.Configure<ClientConnectionOptions>(
             options => options.ConfigureConnection(new OrleansTls(ports.Certificates).Dial));
     }
@@ -83,9 +89,9 @@ internal sealed partial class RootGroupClustering(
     private static CancellationToken StoppingOf(IServiceProvider provider) =>
         provider.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
 
-    private void Configure(CoordClientOptions options, Permissions ofOthers)
+    private void Configure(CoordClientOptions options, Permissions ofOthers, string root = Root)
     {
-        ports.Configure(options, members.Select(static member => member.Address), Root);
+        ports.Configure(options, members.Select(static member => member.Address), root);
         options.ShuffleServers = !prefersFirst;
         options.OwnServerCallback = server =>
             _own is { } own && server.Port == members[0].Port && server.Host == members[0].Host

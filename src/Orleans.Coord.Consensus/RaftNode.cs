@@ -111,6 +111,18 @@ public sealed class RaftNode
     /// <param name="ticks">The interval. It is kept between 1 and <see cref="RaftOptions.HeartbeatTicks"/>.</param>
     public void BeatEvery(int ticks) => _core.HeartbeatTicks = Math.Clamp(ticks, 1, _core.Options.HeartbeatTicks);
 
+    /// <summary>
+    /// If this member leads, sends heartbeats now, unless it has since the last tick. The next ones are due an interval
+    /// later. So a host can make the heartbeats of many groups coincide. Call it after <see cref="Tick"/>.
+    /// </summary>
+    internal void Beat()
+    {
+        if (_core.Leads)
+        {
+            _leadership.Beat();
+        }
+    }
+
     /// <summary>Reports time that has passed. Only time in which this member could receive messages counts.</summary>
     /// <param name="ticks">How many ticks have passed.</param>
     public void Tick(int ticks = 1)

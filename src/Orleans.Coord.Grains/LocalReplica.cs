@@ -28,6 +28,9 @@ public sealed record LocalReplica(
     /// <summary>Whether it has admitted a member before. Only then may that member name other founders.</summary>
     public Func<ReplicaId, bool> HasMet { get; init; } = static _ => false;
 
+    /// <summary>Whether <see cref="Admit"/> has welcomed this run of a member's data. It never waits.</summary>
+    internal Func<ReplicaId, ulong, bool> HasAdmitted { get; init; } = static (_, _) => false;
+
     /// <summary>Cancelled if it fails or stops before Orleans does. That ends the grains' connections.</summary>
     public CancellationToken Failed { get; init; }
 

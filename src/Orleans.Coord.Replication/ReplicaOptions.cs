@@ -119,6 +119,9 @@ public sealed record ReplicaOptions
     /// </summary>
     public long LowDiskLogBytes { get; init; } = 16 << 20;
 
+    /// <summary>The most memory for the change history, if that is less than its usual limits.</summary>
+    internal long HistoryBytes { get; init; } = long.MaxValue;
+
     /// <summary>A reply whose body would have more bytes is refused.</summary>
     public int MaxReplyBytes { get; init; } = 64 << 20;
 

@@ -198,7 +198,7 @@ public sealed partial class CoordStateMachine
     /// </summary>
     public void LimitEntries(EntryLimits limits) => _limits = limits;
 
-    /// <summary>Gives the history other limits, and starts it again. For tests only.</summary>
+    /// <summary>Gives the history other limits, and starts it again.</summary>
     internal void LimitHistory(ChangeLimits limits) =>
         _core.History = new ChangeHistory(LastApplied, limits) { Faults = Faults };
 

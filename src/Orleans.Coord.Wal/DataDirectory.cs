@@ -79,7 +79,7 @@ public sealed class DataDirectory : IDisposable
             Faults = options.Faults,
             NoConfigurationAfter = recovery.NoConfigurationAfter,
         };
-        _threads = options.OwnThreads ? new BackgroundThreads(_queue, _backgroundWork) : null;
+        _threads = options.OwnThreads ? new(this, _queue, _backgroundWork, options.ParksThreads) : null;
     }
 
     /// <summary>The path of the directory.</summary>
@@ -162,7 +162,7 @@ public sealed class DataDirectory : IDisposable
     {
         Invariant.Check(_observer is null);
         _observer = observer;
-        _threads?.Start(this);
+        _threads?.Start();
     }
 
     /// <summary>
@@ -176,7 +176,7 @@ public sealed class DataDirectory : IDisposable
     /// <param name="writeFirst">
     /// Whether the caller first writes a few batches. It then waits for the disk, and delivers the completions.
     /// </param>
-    public void ReturnWriter(bool writeFirst) => _threads!.ReturnWriter(this, writeFirst);
+    public void ReturnWriter(bool writeFirst) => _threads!.ReturnWriter(writeFirst);
 
     /// <summary>
     /// For a directory without its own threads: does one step of the writer and one of the background work. Returns
@@ -226,6 +226,12 @@ public sealed class DataDirectory : IDisposable
     /// <inheritdoc cref="SnapshotStore.IsChecking"/>
     internal bool IsChecking => _snapshots.IsChecking;
 
+    /// <inheritdoc cref="BackgroundThreads.IsParked"/>
+    internal bool IsParked => _threads?.IsParked == true;
+
+    /// <inheritdoc cref="FileWatch.IsRepairing"/>
+    internal bool IsRepairing => _watch?.IsRepairing == true;
+
     internal WriterStep RunWriterOnce() => _writer.WriteOnce(Observer);
 
     /// <summary>The background had nothing to do for a second. The log may have grown meanwhile.</summary>
@@ -272,6 +278,7 @@ public sealed class DataDirectory : IDisposable
         if (!_disposed)
         {
             _backgroundWork.Set();
+            _threads?.WakeBackground();
         }
     }
 }

@@ -12,7 +12,10 @@ internal sealed class FileWatch(
 {
     // The newest snapshot that was lost.
     private LogIndex _lost;
-    private bool _isRepairing;
+    private volatile bool _isRepairing;
+
+    /// <summary>Whether a lost file is not replaced yet. Any thread may ask.</summary>
+    internal bool IsRepairing => _isRepairing;
 
     /// <summary>Reads a few sectors of each file, by its name, and reports what is gone.</summary>
     /// <exception cref="DiskException">The whole directory is gone, or the disk fails.</exception>

@@ -114,6 +114,9 @@ public sealed class PeerRegistry
         }
     }
 
+    /// <summary>Whether <see cref="Save"/> has something to write.</summary>
+    internal bool IsChanged => Volatile.Read(ref _changed);
+
     /// <summary>Remembers durably that another member has refused this one as an old copy, or welcomed it.</summary>
     /// <exception cref="StorageException">It cannot be written. <see cref="RefusedBy"/> has changed anyway.</exception>
     public void NoteAnswer(ReplicaId member, bool isRefused)

@@ -42,6 +42,15 @@ public sealed record WalOptions
     /// <summary>Measures the log's syncs; null if nobody needs that.</summary>
     public ISyncMeter? SyncMeter { get; init; }
 
+    /// <summary>Whether its two threads end while they have nothing to do.</summary>
+    internal bool ParksThreads { get; init; }
+
+    /// <summary>
+    /// Size of the very first segment, if it is to be smaller than <see cref="QuickSegmentBytes"/>. Each next one is
+    /// four times as large, and there is no spare segment before they have reached that size.
+    /// </summary>
+    internal long? FirstSegmentBytes { get; init; }
+
     /// <summary>Returns the incarnation of a new directory. The simulator derives it from its seed.</summary>
     internal Func<ulong> DrawIncarnation { get; init; } = Manifest.DrawIncarnation;
 

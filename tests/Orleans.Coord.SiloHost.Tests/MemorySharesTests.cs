@@ -4,7 +4,7 @@ namespace Orleans.Coord.SiloHost.Tests;
 
 public sealed class MemorySharesTests
 {
-    // The least that a namespace may ask for.
+    // What a namespace gets by default.
     private const long Member = 384L << 20;
 
     [Theory]
@@ -40,11 +40,20 @@ public sealed class MemorySharesTests
     [Theory]
     [InlineData(1536)]
     [InlineData(6144)]
-    public void The_budgets_of_the_smallest_member_fit_and_are_the_same_on_any_silo(long mebibytes)
+    public void The_budgets_of_a_usual_member_fit_and_are_the_same_on_any_silo(long mebibytes)
     {
         (string What, long Bytes)[] parts = MemoryPlan.Parts(Silo(mebibytes).ForNamespace(2200, Member));
         Assert.Equal(MemoryPlan.Parts(Silo(Member >> 20)), parts);
         Assert.True(parts.Sum(part => part.Bytes) <= Member);
+    }
+
+    [Fact]
+    public void A_silo_of_two_gibibytes_has_room_for_a_hundred_small_members()
+    {
+        CoordSettings silo = Silo(2048);
+        Assert.True(new MemoryShares(silo).Offer(treeBytes: 0, memberBytes: 0) >= 100 * (4L << 20));
+        CoordSettings small = silo.ForNamespace(0, 4 << 20);
+        Assert.Equal(((4L << 20) / 3, 102), (small.UsableTreeBytes, small.MaxConnections));
     }
 
     private static CoordSettings Silo(long mebibytes, long treeMebibytes = 0)

@@ -33,11 +33,11 @@ DEADLINE = own_cluster.DEADLINE
 class Client(own_cluster.Client):
     """A session at any port of a machine."""
 
-    def __init__(self, machine, port, deadline=2):
+    def __init__(self, machine, port, deadline=2, **session):
         self.socket = socket.create_connection((machine.address, port), timeout=deadline)
         self._received, self._at = bytearray(), 0
         self.last_zxid, self.events, self.encoded_xid = 0, [], 0
-        self.send_bytes(zkwire.connect_request())
+        self.send_bytes(zkwire.connect_request(**session))
         self.accept(self.receive_frame())
 
 

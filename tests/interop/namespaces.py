@@ -283,7 +283,7 @@ def test_refusals(cluster):
             ({"port": taken}, "in use, or not allowed, on silo 4"),
             ({"members": 7}, "Too few silos"),
             ({"memoryBytes": 4 << 30}, "Too little memory"),
-            ({"memoryBytes": 128 << 20}, "at least 384 MiB"),
+            ({"memoryBytes": 3 << 20}, "at least 4 MiB"),
             ({"rate": -1}, "A rate is a number"),
             ({"action": "Move", "silo": 1}, "There is no namespace x"),
             ({"action": "Explode"}, "cannot be read"),

@@ -36,6 +36,10 @@ public static class MessageCodec
         PackedAppend = 14,
     }
 
+    /// <summary>Whether the bytes of a message are those of a heartbeat, or of the answer to one.</summary>
+    internal static bool IsHeartbeat(ReadOnlySpan<byte> message) =>
+        message is [_, (byte)Kind.Heartbeat or (byte)Kind.HeartbeatResponse, ..];
+
     /// <summary>Appends the message's bytes to <paramref name="output"/>.</summary>
     /// <param name="message">The message.</param>
     /// <param name="output">Where to append.</param>

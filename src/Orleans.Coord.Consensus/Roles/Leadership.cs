@@ -86,6 +86,15 @@ internal sealed class Leadership(
         replicator.Replicate();
     }
 
+    /// <inheritdoc cref="RaftNode.Beat"/>
+    public void Beat()
+    {
+        if (_sinceHeartbeat > 0)
+        {
+            BroadcastHeartbeat();
+        }
+    }
+
     /// <summary>See <see cref="RaftNode.TransferLeadership"/>.</summary>
     public bool TransferTo(ReplicaId target)
     {

@@ -39,6 +39,9 @@ public sealed class GrainPeerTransport(ReplicaId self, ILoggerFactory loggers) :
     /// </summary>
     internal Func<ReplicaId, long?>? KeyOf { get; init; }
 
+    /// <summary>For a namespace, the links that carry its heartbeats. Null for the root group.</summary>
+    internal HeartbeatLinks? Heartbeats { get; init; }
+
     /// <summary>Starts linking. Anything sent before is dropped.</summary>
     /// <param name="silo">The services of this member's silo, which has joined its cluster.</param>
     /// <param name="data">This member's data.</param>
@@ -50,7 +53,10 @@ public sealed class GrainPeerTransport(ReplicaId self, ILoggerFactory loggers) :
         _connections = silo.GetRequiredService<SiloConnections>();
         _connections.Gone += SiloEnded;
         _connect = peer => new PeerLink(
-            (self, data, Founders), peer, grains, silos, KeyOf ?? silos.KeyOf, observer, Dropped, _logger);
+            (self, data, Founders), peer, grains, silos, KeyOf ?? silos.KeyOf, observer, Dropped, _logger)
+        {
+            Heartbeats = Heartbeats,
+        };
     }
 
     /// <summary>Whether the group has removed a member. Nothing is sent to it or taken from it.</summary>

@@ -23,6 +23,9 @@ internal sealed class PeerLink(
     : IThreadPoolWorkItem
 {
     private const int KeptBufferBytes = 256 << 10;
+
+    // With more, a turn tells of so many sessions that other groups' heartbeats would wait.
+    private const int MostSharedBytes = 512;
     private static readonly TimeSpan _retryDelay = TimeSpan.FromMilliseconds(50);
 
     private readonly Lock _lock = new();
@@ -35,7 +38,17 @@ internal sealed class PeerLink(
     private bool _stopped;
     private bool _broken;
     private string? _refusal;
+    private bool _isTurnMoreThanHeartbeats;
+
+    // Whether the peer has taken this member's last call, so that it knows this member's data.
+    private volatile bool _isAdmitted;
+
+    // What the shared link carries, or has returned.
+    private byte[]? _shared;
     private TaskCompletionSource _gone = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>Carries the turns that send only heartbeats; null if this link carries all.</summary>
+    public HeartbeatLinks? Heartbeats { get; init; }
 
     /// <summary>Queues an envelope during the turn. Drops it if the queue is full.</summary>
     public void Send(ReadOnlySpan<byte> envelope)
@@ -43,6 +56,7 @@ internal sealed class PeerLink(
         if (_turn.Length + envelope.Length <= CoordLimits.MaxGrainQueueBytes)
         {
             _turn.WriteBuffer(envelope);
+            _isTurnMoreThanHeartbeats |= !HeartbeatEnvelopes.Include(envelope);
             return;
         }
 
@@ -57,6 +71,8 @@ internal sealed class PeerLink(
             return;
         }
 
+        bool isSmall = !_isTurnMoreThanHeartbeats && _turn.Length <= MostSharedBytes;
+        _isTurnMoreThanHeartbeats = false;
         lock (_lock)
         {
             bool fits = _pending.Length + _turn.Length <= CoordLimits.MaxGrainQueueBytes;
@@ -78,9 +94,40 @@ internal sealed class PeerLink(
             _sending = true;
         }
 
-        // A grain call is too expensive for the replica's turn. It must not run in a grain's turn either, if this is a
-        // grain's thread.
-        ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: true);
+        if (isSmall && _isAdmitted && keyOf(peer) is { } key && Heartbeats?.To(key) is { } link)
+        {
+            if ((_shared = TakeQueued()) is { } batch)
+            {
+                link.Send(this, key, self.Id, self.Data.Run, batch);
+            }
+
+            return;
+        }
+
+        SendSoon();
+    }
+
+    /// <summary>The shared link has made the call with this link's heartbeats.</summary>
+    /// <param name="failure">Why they are lost; null if they have arrived at the peer's silo.</param>
+    /// <param name="isReturned">Whether they must go to the peer's own grain instead.</param>
+    public void SharedCallEnded(Exception? failure, bool isReturned)
+    {
+        _shared = isReturned ? _shared : null;
+        if (failure is not null)
+        {
+            Down(failure);
+        }
+
+        lock (_lock)
+        {
+            _sending = _shared is not null || _pending.Length > 0;
+            if (!_sending)
+            {
+                return;
+            }
+        }
+
+        SendSoon();
     }
 
     /// <summary>Drops what is queued, now and later.</summary>
@@ -105,9 +152,13 @@ internal sealed class PeerLink(
 
     void IThreadPoolWorkItem.Execute() => _ = SendQueuedAsync();
 
+    // A grain call is too expensive for the replica's turn. It must not run in a grain's turn either, if this is a
+    // grain's thread.
+    private void SendSoon() => ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: true);
+
     private async Task SendQueuedAsync()
     {
-        while (TakeQueued() is { } batch)
+        while ((Interlocked.Exchange(ref _shared, null) ?? TakeQueued()) is { } batch)
         {
             Task gone = Volatile.Read(ref _gone).Task;
             try
@@ -195,6 +246,7 @@ internal sealed class PeerLink(
 
     private void Up()
     {
+        _isAdmitted = true;
         if (_broken)
         {
             _broken = false;
@@ -204,6 +256,7 @@ internal sealed class PeerLink(
 
     private void Down(Exception exception)
     {
+        _isAdmitted = false;
         lock (_lock)
         {
             _pending.Clear();

@@ -139,7 +139,8 @@ internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas
         return member;
     }
 
-    private static void Deliver(LocalReplica local, ReplicaId sender, byte[] envelopes)
+    /// <summary>Posts the envelopes of an admitted sender.</summary>
+    internal static void Deliver(LocalReplica local, ReplicaId sender, ReadOnlyMemory<byte> envelopes)
     {
         ReadOnlyMemory<byte> rest = envelopes;
         while (!rest.IsEmpty)

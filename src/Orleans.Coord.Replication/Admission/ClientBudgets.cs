@@ -5,12 +5,27 @@ namespace Orleans.Coord.Replication;
 #pragma warning disable RS0030
 
 /// <summary>Bytes that all clients of a member hold together. Any thread may use it.</summary>
-internal sealed class ByteBudget(long limit)
+/// <param name="size">The size of the budget; 0 for no limit.</param>
+/// <param name="lender">
+/// For a member of a namespace, the silo's budget. It lends at most half, to all members together. So the default
+/// tree always has the other half, and a namespace has what the others leave, up to its own size.
+/// </param>
+internal sealed class ByteBudget(long size, ByteBudget? lender = null)
 {
-    private long _bytes;
+    // A member has this much whatever the others hold, so that their clients cannot stop its entries.
+    private const long LeastBytes = 256 << 10;
 
-    /// <summary>The size of the budget.</summary>
-    public long Limit { get; } = limit > 0 ? limit : long.MaxValue;
+    private readonly Lock _lock = new();
+    private readonly long _size = size > 0 ? size : long.MaxValue;
+    private long _bytes;
+    private long _lent;
+    private long _borrowed;
+    private bool _isRepaid;
+
+    /// <summary>What may be held at present.</summary>
+    public long Limit => lender is null
+        ? Math.Max(_size / 2, _size - Volatile.Read(ref _lent))
+        : Math.Min(_size, Math.Max(LeastBytes, lender.Unlent + Bytes));
 
     /// <summary>What is held.</summary>
     public long Bytes => Volatile.Read(ref _bytes);
@@ -18,8 +33,37 @@ internal sealed class ByteBudget(long limit)
     /// <summary>Whether half of it is held. A connection then gets only what its account has for free.</summary>
     public bool IsShort => Bytes >= Limit / 2;
 
+    private long Unlent => Math.Min(_size / 2, _size - Bytes) - Volatile.Read(ref _lent);
+
     /// <summary>Takes bytes, or gives them back.</summary>
-    public void Add(long bytes) => Invariant.Check(bytes == 0 || Interlocked.Add(ref _bytes, bytes) >= 0);
+    public void Add(long bytes)
+    {
+        if (bytes == 0)
+        {
+            return;
+        }
+
+        Invariant.Check(Interlocked.Add(ref _bytes, bytes) >= 0);
+        if (lender is not null)
+        {
+            Borrow(bytes, isLast: false);
+        }
+    }
+
+    /// <summary>The member has stopped. Its lender gets back what its unfinished replies may still hold.</summary>
+    public void Repay() => Borrow(0, isLast: true);
+
+    private void Borrow(long bytes, bool isLast)
+    {
+        lock (_lock)
+        {
+            if (lender is not null && !_isRepaid)
+            {
+                Interlocked.Add(ref lender._lent, isLast ? -_borrowed : bytes);
+                (_borrowed, _isRepaid) = (_borrowed + bytes, isLast);
+            }
+        }
+    }
 }
 
 /// <summary>
@@ -30,7 +74,8 @@ internal sealed class ByteBudget(long limit)
 /// <param name="requestBytes">The size of the budget for requests.</param>
 /// <param name="replyBytes">The size of the budget for replies; 0 for no limit.</param>
 /// <param name="maxRequests">The number of requests at which their budget counts as short; 0 for no limit.</param>
-internal sealed class ClientBudgets(long requestBytes, long replyBytes, int maxRequests = 0)
+/// <param name="silo">For a member of a namespace, the budgets from which it borrows.</param>
+internal sealed class ClientBudgets(long requestBytes, long replyBytes, int maxRequests = 0, ClientBudgets? silo = null)
 {
     private readonly Lock _lock = new();
     private readonly LinkedList<ClientAccount> _accounts = [];
@@ -43,10 +88,10 @@ internal sealed class ClientBudgets(long requestBytes, long replyBytes, int maxR
     private long _closedForRequests;
 
     /// <summary>The budget for requests.</summary>
-    public ByteBudget Requests { get; } = new(requestBytes);
+    public ByteBudget Requests { get; } = new(requestBytes, silo?.Requests);
 
     /// <summary>The budget for replies and events.</summary>
-    public ByteBudget Replies { get; } = new(replyBytes);
+    public ByteBudget Replies { get; } = new(replyBytes, silo?.Replies);
 
     /// <summary>See <see cref="CoordLimits.MaxStallMs"/>. Tests set less.</summary>
     public int PatienceMs { get; init; } = CoordLimits.MaxStallMs;

@@ -8,8 +8,11 @@ namespace Orleans.Coord.Replication.Grid;
 internal sealed class CatalogEditor(
     Catalog catalog, GridStatus status, IReadOnlyDictionary<int, int> busyPorts, Func<long> newId)
 {
-    /// <summary>The least memory of a member. With less, its budgets would not fit together.</summary>
-    public const long LeastMemoryBytes = 384L << 20;
+    /// <summary>The least memory of a member.</summary>
+    public const long LeastMemoryBytes = 4L << 20;
+
+    /// <summary>The most namespaces. The planner reads and compares all of them twice a second.</summary>
+    public const int MostNamespaces = 1000;
 
     /// <summary>The catalog and the status must each fit into one znode.</summary>
     public const int MostMembers = 3000;
@@ -88,6 +91,10 @@ internal sealed class CatalogEditor(
             && name.All(static c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c is '-' or '_'),
             $"'{name}' cannot be a name. Use 1 to {LongestName} of the characters a-z, 0-9, - and _.");
         Require(catalog.Named(name).Length == 0, $"The name {name} is in use.");
+        Require(
+            count > MostStripes || catalog.Namespaces.Length + count <= MostNamespaces,
+            $"A cluster has at most {MostNamespaces} namespaces, counting each stripe, and this one has "
+            + $"{catalog.Namespaces.Length}. Delete some, or let tenants share one.");
         RequireRoom(request, count);
         RequirePorts(request);
         Catalog next = catalog;
@@ -154,7 +161,7 @@ internal sealed class CatalogEditor(
         Require(count is >= 1 and <= MostStripes, $"A pool has 1 to {MostStripes} stripes, not {count}.");
         Require(
             request.MemoryBytes >= LeastMemoryBytes,
-            $"A member needs at least {LeastMemoryBytes >> 20} MiB of memory, or its budgets do not fit.");
+            $"A member needs at least {LeastMemoryBytes >> 20} MiB of memory.");
         Require(
             catalog.Namespaces.Sum(static space => space.Size) + (count * request.Members) <= MostMembers,
             $"The catalog has room for {MostMembers} members of all namespaces together, which is {MostMembers / 3} "

@@ -20,7 +20,7 @@ internal sealed record GridRequest(
     int Rate = 0, Seed? Seed = null, bool IsConfirmed = false)
 {
     /// <summary>The usual memory of a member.</summary>
-    public const long DefaultMemoryBytes = CatalogEditor.LeastMemoryBytes;
+    public const long DefaultMemoryBytes = 384L << 20;
 }
 
 /// <summary>The kinds of <see cref="GridRequest"/>.</summary>

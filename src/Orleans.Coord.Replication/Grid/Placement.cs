@@ -3,6 +3,9 @@ namespace Orleans.Coord.Replication.Grid;
 /// <summary>Chooses the silo for a new member.</summary>
 internal static class Placement
 {
+    /// <summary>The most members on one silo. Each takes descriptors and processor time, even while idle.</summary>
+    public const int MostOnSilo = 500;
+
     /// <summary>
     /// The best silo for a new member: one in the zone with the fewest of the namespace's members, and among those the
     /// one with the fewest members of all namespaces. Null if no silo can take it.
@@ -36,6 +39,11 @@ internal static class Placement
         if (space.Members.Any(own => own.Silo == silo.Id && own != wiped && own.Role != MemberRole.Leaving))
         {
             return $"silo {silo.Id} has a member of {space.Name} already";
+        }
+
+        if (CountOn(catalog, silo.Id) >= MostOnSilo && wiped?.Silo != silo.Id)
+        {
+            return $"silo {silo.Id} has {MostOnSilo} members, which is the most";
         }
 
         long used = catalog.Namespaces.Sum(other => other.MemoryBytes * other.Members.Count(m => m.Silo == silo.Id));

@@ -14,6 +14,12 @@ internal static class TreeLoader
             machine.LimitEntries(limits);
         }
 
+        if (options.HistoryBytes < ChangeLimits.Default.MaxBytes)
+        {
+            int bytes = (int)options.HistoryBytes;
+            machine.LimitHistory(new() { MaxBytes = bytes, MaxListBytes = bytes });
+        }
+
         machine.Watches.Limits = options.Watches;
         machine.ReadRules =
             new() { ExistsNeedsRead = options.Authentication.ExistsNeedsRead, HasTtl = options.ExtendedTypes };

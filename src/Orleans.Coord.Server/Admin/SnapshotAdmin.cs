@@ -89,7 +89,7 @@ internal sealed class SnapshotAdmin(
 
     private async Task<RestoreResult?> CheckAsync(string copy)
     {
-        long free = TreeMemory.RestoreLimitFor(settings.Memory) - await pump.AskAsync(HeldBytes);
+        long free = settings.RestoreBytes - await pump.AskAsync(HeldBytes);
         CoordStateMachine? machine;
         try
         {

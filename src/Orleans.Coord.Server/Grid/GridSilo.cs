@@ -5,11 +5,13 @@ using Microsoft.Extensions.Logging;
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Grains;
 using Orleans.Coord.Grains.Grid;
+using Orleans.Coord.Grains.Links;
 using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Replication.Grid;
 using Orleans.Coord.Server.Composition;
 using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Server.Sockets;
 
 namespace Orleans.Coord.Server.Grid;
 
@@ -26,18 +28,19 @@ internal sealed class GridSilo(
     CoordSettings settings, ReplicaHost replica, IServiceProvider services, ILoggerFactory loggers)
     : IGridSilo
 {
-    private const int PeriodMs = 500;
-
     private static readonly TimeSpan _rootStart = TimeSpan.FromSeconds(10);
 
     private readonly ILogger _logger = loggers.CreateLogger(GridLog.Category);
     private readonly MemoryShares _memory = new(settings);
+    private readonly GridPace _pace = new();
+    private readonly SharedByMembers _shared = services.GetRequiredService<SharedByMembers>();
     private readonly ConcurrentDictionary<long, LocalSpace> _spaces = new();
     private readonly ConcurrentDictionary<string, LocalSpace> _named = new();
 
     // Each namespace is tended by a task of its own, so a slow recovery or a hanging disk holds up no other.
     private readonly Dictionary<long, Task> _tending = [];
     private Catalog? _sweptFor;
+    private (Catalog? Catalog, long AtMs) _followed;
     private volatile bool _hasReadCatalog;
 
     private NamespaceAdmin Admin => field ??= new(settings, _named);
@@ -50,6 +53,12 @@ internal sealed class GridSilo(
             var silo = provider.GetRequiredService<SiloOrleans>();
             return new GridSilo(silo.Description.Settings, silo.Replica!, provider, loggersOf(provider));
         });
+        services.AddSingleton(static provider => ActivatorUtilities.CreateInstance<HeartbeatLinks>(
+            provider, provider.GetRequiredService<SiloOrleans>().Description.Settings.ReplicaId,
+            (Action<Action>)Round.Run));
+        services.AddSingleton(static provider => new SharedByMembers(
+            new ClockThread(provider.GetRequiredService<HeartbeatLinks>().Together),
+            new SocketPoller(new SharedRounds()), provider.GetRequiredService<SiloOrleans>().Replica!.Pump.Budgets));
         services.AddSingleton<NamespaceCallers>();
         services.AddSingleton<IGridSilo>(static provider => provider.GetRequiredService<GridSilo>());
     }
@@ -76,7 +85,7 @@ internal sealed class GridSilo(
             [.. new[] { settings.ClientPort, settings.ClientTls.Port }.Where(static port => port > 0)],
             settings.PortOffset, [.. spaces.SelectMany(static pair => pair.Value.Reports)],
             [.. spaces.Where(static pair => pair.Value.IsListening).Select(static pair => pair.Value.Port)],
-            PlannerLoop.TrustsLocalUser(settings)));
+            PlannerLoop.TrustsLocalUser(settings), LocalSpace.OpensPorts(services)));
     }
 
     public bool IsPortFree(int port) =>
@@ -114,6 +123,7 @@ internal sealed class GridSilo(
         // Until it serves, it has the catalog of its last snapshot. That is safe, but would start former members.
         await Task.WhenAny(replica.Pump.Serving, Task.Delay(_rootStart, stop));
         (replica.Namespaces, replica.NamespaceFigures) = (Admin, Admin.Figures);
+        replica.Pump.AfterTurn = _pace.AfterTurn;
         var root = new RootTree(replica, settings);
         var planner = new PlannerLoop(
             settings, root, services.GetRequiredService<IGrainFactory>(), services.GetRequiredService<ReplicaSilos>(),
@@ -123,25 +133,18 @@ internal sealed class GridSilo(
 
         replica.NamespaceFigures = static () => [];
         replica.Namespaces = null;
+        replica.Pump.AfterTurn = null;
         await Task.WhenAll(_tending.Values).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await Task.WhenAll(_spaces.Values.Select(static space => Task.Run(() => space.DisposeAsync().AsTask())));
-    }
-
-    // Both loops sleep until the same moment, so that an idle silo wakes once for them.
-    private async Task PauseAsync(CancellationToken stop)
-    {
-        int periodMs = _hasReadCatalog && _spaces.IsEmpty ? 2 * PeriodMs : PeriodMs;
-        // A timer that fires a little early must not cause a second round.
-        const int LeastMs = 20;
-        await Task.Delay(LeastMs + periodMs - (int)((Environment.TickCount64 + LeastMs) % periodMs), stop)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _shared.Sockets.Dispose();
     }
 
     private async Task RepeatAsync(Func<CancellationToken, Task> round, CancellationToken stop)
     {
         string? told = null;
-        for (; !stop.IsCancellationRequested; await PauseAsync(stop))
+        while (!stop.IsCancellationRequested)
         {
+            Task changed = _pace.Changed;
             try
             {
                 await round(stop);
@@ -157,6 +160,8 @@ internal sealed class GridSilo(
                     GridLog.Failed(_logger, isExpected ? e.Message : e.ToString());
                 }
             }
+
+            await _pace.PauseAsync(changed, isIdle: _hasReadCatalog && _spaces.IsEmpty, stop);
         }
     }
 
@@ -164,10 +169,15 @@ internal sealed class GridSilo(
     {
         (Catalog catalog, _) = await root.ReadCatalogAsync(cancelled);
         await _memory.ShareAsync(catalog, replica, cancelled);
+        // A hurried round leaves the namespaces alone whose members serve.
+        bool isHurried = ReferenceEquals(catalog, _followed.Catalog)
+            && Environment.TickCount64 - _followed.AtMs < GridPace.PeriodMs * 3 / 4;
+        _followed = isHurried ? _followed : (catalog, Environment.TickCount64);
         List<Task> ended = [];
         foreach (long id in _spaces.Keys.Union(catalog.Namespaces.Select(static space => space.Id)))
         {
-            if (_tending.GetValueOrDefault(id) is { IsCompleted: false })
+            if (_tending.GetValueOrDefault(id) is { IsCompleted: false }
+                || (isHurried && _spaces.GetValueOrDefault(id)?.Reports.All(Serves) == true))
             {
                 continue;
             }
@@ -179,7 +189,7 @@ internal sealed class GridSilo(
 
             if (catalog.Find(id) is { } space)
             {
-                LocalSpace local = _spaces.GetOrAdd(id, _ => new LocalSpace(settings, space, services, loggers));
+                LocalSpace local = _spaces.GetValueOrDefault(id) ?? Begin(space);
                 _named[space.Name] = local;
                 _tending[id] = Task.Run(() => local.TendAsync(space, cancelled), CancellationToken.None);
             }
@@ -193,6 +203,15 @@ internal sealed class GridSilo(
         Sweep(catalog);
         Admin.Follow(catalog);
         await Task.WhenAll(ended);
+    }
+
+    private static bool Serves(MemberStatus member) =>
+        member.State is MemberCondition.Follower or MemberCondition.Leader;
+
+    private LocalSpace Begin(Space space)
+    {
+        _pace.Hurry();
+        return _spaces[space.Id] = new LocalSpace(settings, space, services, loggers);
     }
 
     private async Task EndAsync(long id)

@@ -106,7 +106,7 @@ internal sealed class LocalMember(CoordSettings silo, int id, IServiceProvider s
         string folder = Path.Combine(ParentFolder(silo), string.Create(CultureInfo.InvariantCulture, $"{name}-{id}"));
         if (step == MemberStep.Prepare)
         {
-            _keeper.Prepared(await OnOwnThread(() => Prepare(folder, disk)));
+            _keeper.Prepared(await OnOwnThread(() => Prepare(folder, disk, space)));
             return;
         }
 
@@ -123,8 +123,10 @@ internal sealed class LocalMember(CoordSettings silo, int id, IServiceProvider s
             Backup = silo.Backup with { To = PlaceForBackups(name) },
         };
         var host = new MemberHost(space, member, _keeper, services, loggers);
-        RunningSilo running = await OnOwnThread(() => RunningSilo.Open(
-            settings, host, loggers, new ReplicaStorage(disk, folder), services.GetRequiredService<SiloEnvironment>()));
+        var shared = services.GetRequiredService<SharedByMembers>();
+        SiloEnvironment environment = services.GetRequiredService<SiloEnvironment>() with { Shared = shared };
+        RunningSilo running = await OnOwnThread(
+            () => RunningSilo.Open(settings, host, loggers, new ReplicaStorage(disk, folder), environment));
         (_host, _running) = (host, running);
         _keeper.Started();
         await host.StartAsync(running.Replica);
@@ -145,12 +147,12 @@ internal sealed class LocalMember(CoordSettings silo, int id, IServiceProvider s
         return place;
     }
 
-    private string Prepare(string folder, NativeDisk disk)
+    private string Prepare(string folder, NativeDisk disk, Space space)
     {
         // Each level is made by itself, so that its entry is synced.
         disk.CreateDirectory(ParentFolder(silo));
         using DataDirectory directory = DataDirectory.Open(
-            folder, new WalOptions { SegmentBytes = silo.SegmentBytes, ReserveBytes = silo.DiskReserveBytes }, disk);
+            folder, ReplicaHost.WalOptionsOf(silo.ForNamespace(space.Port, space.MemoryBytes)), disk);
         return MemberHost.IncarnationOf(directory);
     }
 

@@ -80,6 +80,7 @@ internal sealed class MemberHost(
                 && silos.Find(new ReplicaId((byte)silo)) is not null
                     ? GridKeys.Of(space.Id, silo, peer.Value)
                     : null,
+            Heartbeats = services.GetRequiredService<HeartbeatLinks>(),
         };
         _admission = new PeerAdmission(memory, _links);
         return _links;

@@ -3,6 +3,10 @@ namespace Orleans.Coord.Server;
 // What a silo does for namespaces.
 internal sealed partial record CoordSettings
 {
+    // A namespace may have one connection for so much of its memory, and this many sessions for each connection.
+    private const long BytesPerConnection = 40 << 10;
+    private const int SessionsPerConnection = 6;
+
     [Setting(
         "The name of the silo's rack or availability zone. The members of a namespace go to different zones",
         Host = Hosts.Orleans)]
@@ -26,6 +30,12 @@ internal sealed partial record CoordSettings
         Min = 1000, Max = int.MaxValue, Unit = "ms", Host = Hosts.Orleans)]
     public int HealAfterMs { get; init; } = 300_000;
 
+    /// <summary>Whether these are the settings of a member of a namespace, from <see cref="ForNamespace"/>.</summary>
+    internal bool IsOfNamespace { get; init; }
+
+    /// <summary>The bytes for the old and the new state together, during a restore.</summary>
+    internal long RestoreBytes => IsOfNamespace ? 2 * UsableTreeBytes : TreeMemory.RestoreLimitFor(Memory);
+
     internal long OfferedMemoryBytes => NamespaceMemoryBytes > 0 ? NamespaceMemoryBytes : Memory.Bytes / 2;
 
     internal int PortOffset => NamespacePortOffset >= 0 ? NamespacePortOffset
@@ -43,7 +53,7 @@ internal sealed partial record CoordSettings
     {
         CoordSettings copy = this with
         {
-            ClientPort = port + PortOffset,
+            ClientPort = port == 0 ? 0 : port + PortOffset,
             // A namespace has one port, which takes TLS too.
             ClientTls = ClientTls with { Port = 0, OnClientPort = ClientTls.IsOn && !ClientTls.Only },
             AdminPort = 0,
@@ -54,8 +64,22 @@ internal sealed partial record CoordSettings
             AuditLog = Path.GetFileName(AuditLog),
             MemoryBytes = memoryBytes,
             MaxTreeBytes = 0,
+            IsOfNamespace = true,
+            // Namespaces refuse writes before the default tree does, which the silos need in order to start.
+            DiskReserveBytes = 2 * DiskReserveBytes,
         };
         MemoryDefaults.Apply(copy, static _ => false);
-        return copy;
+        // Those defaults stop shrinking at what a whole silo needs. The budgets for requests and replies may stay, as
+        // caps: their memory is the silo's.
+        long connections = memoryBytes / BytesPerConnection;
+        return copy with
+        {
+            MaxTreeBytes = Math.Max(copy.UsableTreeBytes, copy.Memory.Bytes / 3),
+            MaxConnections = (int)Math.Min(copy.MaxConnections, connections),
+            MaxSessions = (int)Math.Min(copy.MaxSessions, SessionsPerConnection * connections),
+            MaxWatchBytes = Math.Min(copy.MaxWatchBytes, memoryBytes / 4),
+            SegmentBytes = Math.Min(SegmentBytes, Math.Max(1, memoryBytes >> 22) << 20),
+            SnapshotLogBytes = Math.Min(SnapshotLogBytes, 2 * memoryBytes),
+        };
     }
 }

@@ -20,8 +20,17 @@ internal static partial class MemoryPlan
     private const long EventBytes = 256;
 
     /// <summary>The budgets for requests and for replies, which sockets and grains share.</summary>
-    public static ClientBudgets Budgets(CoordSettings settings) =>
-        new(settings.MaxLargeRequestsBytes, settings.MaxUnsentBytes, settings.MaxOutstandingRequests);
+    /// <param name="settings">The settings of a silo, or of a namespace.</param>
+    /// <param name="silo">For a namespace, the budgets from which it borrows.</param>
+    public static ClientBudgets Budgets(CoordSettings settings, ClientBudgets? silo = null) =>
+        new(settings.MaxLargeRequestsBytes, settings.MaxUnsentBytes, settings.MaxOutstandingRequests, silo);
+
+    /// <summary>See <see cref="ReplicaOptions.LowDiskLogBytes"/>. Many namespaces may share one low disk.</summary>
+    public static long LowDiskLogBytes(CoordSettings settings) => Math.Max(
+        settings.IsOfNamespace
+            ? Math.Min(settings.DiskReserveBytes / 8, settings.Memory.Bytes / 24)
+            : settings.DiskReserveBytes / 4,
+        settings.MaxFrameBytes);
 
     /// <summary>See <see cref="ReplicaOptions.SnapshotMemoryBytes"/>. A snapshot may take an eighth more.</summary>
     public static long SnapshotBytes(CoordSettings settings) =>
@@ -44,7 +53,8 @@ internal static partial class MemoryPlan
         {
             MaxUnsyncedBytes = settings.Memory.Fit(full.MaxUnsyncedBytes, leastUnsynced),
             MaxUnappliedBytes = settings.Memory.Fit(full.MaxUnappliedBytes, full.MaxInflightBytes),
-            MaxWindowBytes = settings.Memory.Fit(full.MaxWindowBytes, 2 * CoordLimits.MaxLeadBytes),
+            MaxWindowBytes = Math.Min(
+                settings.Memory.Fit(full.MaxWindowBytes, 2 * CoordLimits.MaxLeadBytes), settings.Memory.Bytes / 8),
         };
     }
 

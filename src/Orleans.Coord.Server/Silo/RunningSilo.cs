@@ -72,8 +72,12 @@ internal sealed class RunningSilo : IAsyncDisposable
         IBackupStore? backups = settings.Backup.To.Length > 0 && storage.Disk is NativeDisk
             ? environment.OpenBackups(settings.Backup)
             : null;
-        MemoryDefaults.Log(settings, loggers.CreateLogger("Orleans.Coord.Silo"));
-        ReplicaHost replica = ReplicaHost.Open(settings, storage, loggers, environment.Time);
+        if (!settings.IsOfNamespace)
+        {
+            MemoryDefaults.Log(settings, loggers.CreateLogger("Orleans.Coord.Silo"));
+        }
+
+        var replica = ReplicaHost.Open(settings, storage, loggers, environment.Time, shared: environment.Shared);
         if (folder is not null)
         {
             // The pid file needs this folder, even if the data are elsewhere.
@@ -88,7 +92,7 @@ internal sealed class RunningSilo : IAsyncDisposable
             bool isFirstRun = !FirstVoters.IsSettled(storage.Path, storage.Disk)
                 || replica.Directory.Log.LastIndex.Value == 0;
             IReadOnlyList<ReplicaId> voters = FirstVoters.Settle(storage.Path, storage.Disk, host.Voters);
-            memory = new PeerMemory(storage);
+            memory = new PeerMemory(storage, parks: settings.IsOfNamespace);
             // It takes snapshots for operators and backups. They are files, so they need a disk.
             SnapshotAdmin? snapshots = storage.Disk is NativeDisk
                 ? new(replica.Pump, replica.Directory, storage.Disk, settings, replica.PeerSettings)

@@ -17,6 +17,9 @@ internal sealed record SiloEnvironment
     /// <summary>Whether the address for clients was chosen. If not, it follows from <c>Coord:Cluster</c>.</summary>
     public bool HasClientAddress { get; init; }
 
+    /// <summary>For a member of a namespace, what it shares with the others; null for the root group.</summary>
+    public SharedByMembers? Shared { get; init; }
+
     /// <summary>Opens the place for backups that the settings name.</summary>
     public Func<BackupSettings, IBackupStore> OpenBackups { get; init; } = static settings =>
         settings.To.Contains("://", StringComparison.Ordinal)

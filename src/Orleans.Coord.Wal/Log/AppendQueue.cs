@@ -20,6 +20,7 @@ internal sealed class AppendQueue : IDisposable
     private List<Entry> _waiting = [];
     private List<Entry> _inHand = [];
     private (LogIndex Index, Term Term)? _reset;
+    private volatile ParkedThread? _parked;
     private volatile bool _writerSleeps;
     private volatile bool _isMuted;
     private volatile bool _closed;
@@ -160,6 +161,21 @@ internal sealed class AppendQueue : IDisposable
         _writerSleeps = false;
     }
 
+    /// <summary>Lets the writer's thread end. The next append starts it again. Returns false if work waits.</summary>
+    internal bool TryPark(ParkedThread writer)
+    {
+        lock (_gate)
+        {
+            if (_marks.Count > 0)
+            {
+                return false;
+            }
+
+            _parked = writer;
+            return _writerSleeps = true;
+        }
+    }
+
     /// <summary>Keeps appends from waking the writer. Returns false unless it sleeps for lack of work.</summary>
     internal bool TryMute() => _isMuted = _writerSleeps;
 
@@ -260,6 +276,7 @@ internal sealed class AppendQueue : IDisposable
         {
             _writerSleeps = false;
             _wake.Set();
+            _parked?.Wake();
         }
     }
 }

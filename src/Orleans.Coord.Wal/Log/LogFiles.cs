@@ -27,7 +27,7 @@ internal sealed class LogFiles(
 
     private Segment StartOnce(int batchBytes, long firstSequence, LogIndex previousIndex, HardState hardState)
     {
-        (IDiskFile file, string temporary, long former) = factory.Take(Sector.Bytes + (long)batchBytes);
+        (IDiskFile file, string temporary, long former) = factory.Take(Sector.Bytes + (long)batchBytes, _number);
         try
         {
             if (former != 0 && _manifest.Format < Manifest.OverwritingFormat)
@@ -108,7 +108,7 @@ internal sealed class LogFiles(
     /// <summary>Asks for the next segment in time, once this one is half full.</summary>
     internal void Used(Segment segment)
     {
-        if (!segment.SpareWanted && segment.End > segment.Header.Capacity / 2)
+        if (!segment.SpareWanted && segment.End > segment.Header.Capacity / 2 && !factory.IsStillSmall(segment))
         {
             segment.SpareWanted = true;
             factory.WantSpare();

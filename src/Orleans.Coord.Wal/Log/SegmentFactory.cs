@@ -9,6 +9,7 @@ namespace Orleans.Coord.Wal;
 internal sealed class SegmentFactory(string directory, WalOptions options, IDisk disk, OldFiles old, SpaceMonitor space)
 {
     private const int ChunkBytes = 1 << 20;
+    private const int MostGrowths = 8;
     private const string SpareName = "spare" + FileNames.Temporary;
     private const string QuickName = "segment" + FileNames.Temporary;
     private static readonly byte[] Zeros = new byte[ChunkBytes];
@@ -19,6 +20,12 @@ internal sealed class SegmentFactory(string directory, WalOptions options, IDisk
     private long _former;
     private long _preparedBytes;
     private bool _wanted;
+
+    private long QuickBytes => Math.Min(options.QuickSegmentBytes, options.SegmentBytes);
+
+    /// <summary>Whether a log that has begun small should go on without a spare after this segment.</summary>
+    internal bool IsStillSmall(Segment segment) =>
+        options.FirstSegmentBytes is not null && segment.Header.Capacity < QuickBytes;
 
     /// <summary>Asks for the next full-sized segment.</summary>
     internal void WantSpare()
@@ -45,7 +52,7 @@ internal sealed class SegmentFactory(string directory, WalOptions options, IDisk
     /// An empty segment with room for a batch: the prepared one, or a small one made now. Its zeros become durable no
     /// later than the header, which the caller writes and syncs. <c>Former</c> is for this header.
     /// </summary>
-    internal (IDiskFile File, string Path, long Former) Take(long neededBytes)
+    internal (IDiskFile File, string Path, long Former) Take(long neededBytes, long segmentsBefore)
     {
         lock (_gate)
         {
@@ -58,7 +65,8 @@ internal sealed class SegmentFactory(string directory, WalOptions options, IDisk
         }
 
         string path = PathOf(QuickName);
-        long wanted = Math.Max(neededBytes, Math.Min(options.QuickSegmentBytes, options.SegmentBytes));
+        long grown = (options.FirstSegmentBytes ?? QuickBytes) << (2 * (int)Math.Min(segmentsBefore, MostGrowths));
+        long wanted = Math.Max(neededBytes, Math.Min(grown, QuickBytes));
         long bytes = (wanted + Sector.Bytes - 1) / Sector.Bytes * Sector.Bytes;
         disk.Delete(path);
         IDiskFile file = disk.Create(path);

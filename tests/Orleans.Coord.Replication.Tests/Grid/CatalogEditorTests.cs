@@ -41,7 +41,26 @@ public sealed class CatalogEditorTests
         var cluster = new TestCluster("", "", "") { SiloBytes = TestCluster.Share * 3 / 2 };
         cluster.Create("a");
         Assert.Contains("silo 1 has 192 MiB free", cluster.Refusal(_create), StringComparison.Ordinal);
-        Assert.Contains("least 384 MiB", cluster.Refusal(_create with { MemoryBytes = 1 }), StringComparison.Ordinal);
+        Assert.Contains("least 4 MiB", cluster.Refusal(_create with { MemoryBytes = 1 }), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(1, 500, "silo 1 has 500 members, which is the most")]
+    [InlineData(3, 1000, "at most 1000 namespaces, counting each stripe, and this one has 1000")]
+    public void The_number_of_namespaces_has_limits_with_clear_refusals(int silos, int most, string refusal)
+    {
+        var cluster = TestCluster.Of(silos);
+        cluster.Catalog = Catalog.Empty with
+        {
+            Namespaces =
+            [
+                .. Enumerable.Range(1, most - 1).Select(i => new Space(
+                    $"n{i}", -i, 10_000 + i, 4 << 20, 1, 2, [new SpaceMember(1, 1 + (i % silos), MemberRole.Voter)])),
+            ],
+        };
+        var small = new GridRequest(GridAction.Create, "last", Members: 1, MemoryBytes: 4 << 20);
+        cluster.Ask(small);
+        Assert.Contains(refusal, cluster.Refusal(small with { Name = "more" }), StringComparison.Ordinal);
     }
 
     [Fact]

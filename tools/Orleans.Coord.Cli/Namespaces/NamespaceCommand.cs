@@ -64,7 +64,7 @@ internal sealed class NamespaceCreateCommand : CliCommand
 
     private readonly Option<string?> _memory = new("--memory")
     {
-        Description = "The memory of each member, such as 512M or 2G (default and least 384M)", HelpName = "SIZE",
+        Description = "The memory of each member, such as 512M or 2G (default 384M, least 4M)", HelpName = "SIZE",
     };
 
     private readonly Option<int?> _rate = new("--rate")

@@ -29,11 +29,14 @@ internal sealed class PeerAdmission(PeerMemory memory, GrainPeerTransport links)
 
     /// <summary>The replica as its grain sees it, with this object as its judge.</summary>
     public LocalReplica Guard(ReplicaId id, ReplicaPump pump) =>
-        new(id, pump, pump, Admit) { Founders = links.Founders, HasMet = memory.Knows };
+        new(id, pump, pump, Admit) { Founders = links.Founders, HasMet = memory.Knows, HasAdmitted = HasAdmitted };
 
     /// <summary>Whether to take envelopes from a member.</summary>
     public bool Admit(ReplicaId peer, PeerIdentity shown) => !links.IsRefused(peer)
         && ((_welcome.TryGetValue(peer, out PeerIdentity known) && known == shown) || Judge(peer, shown));
+
+    private bool HasAdmitted(ReplicaId peer, ulong run) =>
+        !links.IsRefused(peer) && _welcome.TryGetValue(peer, out PeerIdentity known) && known.Run == run;
 
     private bool Judge(ReplicaId peer, PeerIdentity shown)
     {

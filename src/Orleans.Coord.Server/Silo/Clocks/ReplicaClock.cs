@@ -8,6 +8,9 @@ internal abstract class ReplicaClock : IDisposable
     /// <summary>The most ticks that the replica may sleep.</summary>
     public abstract int LongestSleep { get; }
 
+    /// <summary>The number of the last counted tick. It is the same for the clocks of one thread.</summary>
+    public virtual long Ticks => 0;
+
     /// <summary>The present time of the wall clock and of the monotonic clock.</summary>
     public abstract TurnTime Now();
 

@@ -5,34 +5,34 @@ namespace Orleans.Coord.Server.Silo;
 /// <summary>
 /// Counts a replica's time in ticks, and wakes it when the next one is due. An idle replica sleeps. Time beyond the
 /// planned sleep is not counted, because this process did not run then. So when another process takes the processor,
-/// the other members do not look silent. It has its own thread, which also runs the replica's turn. Waking the thread
-/// pool each time would be most of the cost of an idle member.
+/// the other members do not look silent. The clocks of one thread tick at the same moments.
 /// </summary>
 internal sealed class TickClock : ReplicaClock
 {
-    private readonly Lock _gate = new();
-    private readonly AutoResetEvent _changed = new(false);
-    private readonly Thread _thread;
+    private readonly ClockThread _thread;
     private readonly Action _wake;
     private readonly int _tickMs;
     private long _countedMs;
     private long _plannedMs;
-    private long _wakesAtMs = long.MaxValue;
-    private bool _stopped;
+    private long _dueMs = long.MaxValue;
     private long _skewMs;
 
     /// <summary>Starts to count. Only the replica's turns use it, except for <see cref="Dispose"/>.</summary>
     /// <param name="wake">Gives the replica a turn.</param>
-    /// <param name="nowMs">The monotonic time.</param>
     /// <param name="tickMs">The length of a tick, in milliseconds.</param>
     /// <param name="longestSleep">The most ticks that the replica may sleep.</param>
-    public TickClock(Action wake, long nowMs, int tickMs, int longestSleep)
+    /// <param name="thread">Wakes it.</param>
+    public TickClock(Action wake, int tickMs, int longestSleep, ClockThread thread)
     {
-        _wake = wake;
-        (_countedMs, _plannedMs, _tickMs, LongestSleep) = (nowMs, nowMs, tickMs, longestSleep);
-        _thread = new Thread(Run) { IsBackground = true, Name = "coord clock" };
-        _thread.Start();
+        (_wake, _tickMs, LongestSleep, _thread) = (wake, tickMs, longestSleep, thread);
+        _countedMs = _plannedMs = WholeTicks(Now().MonotonicMs);
+        thread.Add(this);
     }
+
+    /// <summary>When the replica wants its next turn, by the system's clock. Any thread may ask.</summary>
+    public long DueMs => Volatile.Read(ref _dueMs);
+
+    public override long Ticks => (_countedMs + _thread.PhaseMs) / _tickMs;
 
     public override int LongestSleep { get; }
 
@@ -59,62 +59,32 @@ internal sealed class TickClock : ReplicaClock
     {
         int ticks = (int)((Math.Min(nowMs, _plannedMs) - _countedMs) / _tickMs);
         bool isLate = nowMs >= _plannedMs + _tickMs;
-        _countedMs = isLate ? nowMs : _countedMs + ((long)ticks * _tickMs);
+        _countedMs = isLate ? WholeTicks(nowMs) : _countedMs + ((long)ticks * _tickMs);
         return ticks;
     }
 
     public override void Sleep(int ticks)
     {
         _plannedMs = _countedMs + ((long)ticks * _tickMs);
-        // Waking too early only plans again. That costs less than moving the wake-up in every turn.
-        if (_plannedMs >= Volatile.Read(ref _wakesAtMs))
+        long dueMs = _plannedMs - Volatile.Read(ref _skewMs);
+        if (dueMs != DueMs)
         {
-            return;
-        }
-
-        lock (_gate)
-        {
-            _wakesAtMs = _plannedMs;
-        }
-
-        if (Thread.CurrentThread != _thread)
-        {
-            _changed.Set();
+            Interlocked.Exchange(ref _dueMs, dueMs);
+            _thread.Planned(dueMs);
         }
     }
 
-    public override void Dispose()
+    /// <summary>Gives the replica a turn if it is due. That turn plans the next one.</summary>
+    public void WakeIfDue(long nowMs)
     {
-        _stopped = true;
-        _changed.Set();
-        if (Thread.CurrentThread != _thread)
+        if (DueMs is var dueMs && dueMs <= nowMs
+            && Interlocked.CompareExchange(ref _dueMs, long.MaxValue, dueMs) == dueMs)
         {
-            _thread.Join();
-        }
-
-        _changed.Dispose();
-    }
-
-    private void Run()
-    {
-        while (!Volatile.Read(ref _stopped))
-        {
-            long waitMs;
-            lock (_gate)
-            {
-                waitMs = _wakesAtMs == long.MaxValue ? Timeout.Infinite
-                    : Math.Max(0, _wakesAtMs - Now().MonotonicMs);
-                _wakesAtMs = waitMs == 0 ? long.MaxValue : _wakesAtMs;
-            }
-
-            if (waitMs == 0)
-            {
-                _wake();
-            }
-            else
-            {
-                _changed.WaitOne((int)Math.Min(waitMs, int.MaxValue));
-            }
+            _wake();
         }
     }
+
+    public override void Dispose() => _thread.Remove(this);
+
+    private long WholeTicks(long ms) => ms - ((ms + _thread.PhaseMs) % _tickMs);
 }

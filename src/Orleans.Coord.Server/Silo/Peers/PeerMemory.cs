@@ -23,7 +23,7 @@ internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IThreadPoolWorkIt
     private readonly ITimer _saver;
 
     // A silo may have more members than the thread pool has threads, and grain calls must not wait for their syncs.
-    private readonly StandbyThread _writer = new("coord peers");
+    private readonly StandbyThread _writer;
 
     // Reports that are not saved yet. Only one save runs at a time, because a disk that hangs would block them all.
     private int _unsaved;
@@ -33,9 +33,12 @@ internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IThreadPoolWorkIt
     private IReadOnlyDictionary<ReplicaId, IPEndPoint>? _savedAddresses;
 
     /// <summary>Reads what the disk has.</summary>
+    /// <param name="storage">The member's data.</param>
+    /// <param name="parks">Whether its thread ends while it is idle.</param>
     /// <exception cref="StorageException">It cannot be read.</exception>
-    public PeerMemory(ReplicaStorage storage)
+    public PeerMemory(ReplicaStorage storage, bool parks = false)
     {
+        _writer = new StandbyThread("coord peers", parks);
         _saveEvery = TimeSpan.FromSeconds(storage.Disk is RecordDisk ? 10 : 1);
         _storage = storage;
         _registry = new PeerRegistry(storage.Path, storage.Disk);
@@ -75,7 +78,10 @@ internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IThreadPoolWorkIt
     public void Committed(ReplicaId member, long index)
     {
         _registry.Committed(member, index);
-        SaveSoon();
+        if (_registry.IsChanged)
+        {
+            SaveSoon();
+        }
     }
 
     /// <inheritdoc cref="PeerRegistry.Find"/>

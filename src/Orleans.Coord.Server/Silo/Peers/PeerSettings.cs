@@ -78,9 +78,9 @@ internal sealed class PeerSettings(CoordSettings own, ILogger logger)
     public ReplicaId[] TooSmallFor(long treeBytes, QuorumConfig group) =>
         [.. _heard.Keys.Where(id => group.Contains(id) && _heard[id].TreeBytes < treeBytes).OrderBy(id => id.Value)];
 
-    /// <summary>The least <see cref="TreeMemory.RestoreLimitFor"/> of all members, as far as it is known.</summary>
+    /// <summary>The least <see cref="CoordSettings.RestoreBytes"/> of all members, as far as it is known.</summary>
     public long RestoreBytes(QuorumConfig group) => _heard.Where(one => group.Contains(one.Key))
-        .Select(static one => one.Value.RestoreBytes).Append(TreeMemory.RestoreLimitFor(own.Memory)).Min();
+        .Select(static one => one.Value.RestoreBytes).Append(own.RestoreBytes).Min();
 
     private static (string Name, byte[] Hash) Hashed(string name, string? value) =>
         (name, SHA256.HashData(Encoding.UTF8.GetBytes(value ?? ""))[..HashBytes]);
@@ -92,7 +92,7 @@ internal sealed class PeerSettings(CoordSettings own, ILogger logger)
         writer.WriteLong(own.UsableTreeBytes);
         writer.WriteInt(own.HeartbeatIntervalMs);
         writer.WriteRaw([.. _shared.SelectMany(static one => one.Hash)]);
-        writer.WriteLong(TreeMemory.RestoreLimitFor(own.Memory));
+        writer.WriteLong(own.RestoreBytes);
         return writer.Written.ToArray();
     }
 

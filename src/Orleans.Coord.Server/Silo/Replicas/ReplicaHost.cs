@@ -35,6 +35,9 @@ internal sealed class ReplicaHost : IAsyncDisposable
     private const int LongestSleepAlone = 25;
     private const int SecretBytes = 32;
 
+    // Many namespaces never write more than this.
+    private const int FirstSegmentBytes = 64 << 10;
+
     // A database takes long for a megabyte. Small writes pass what is larger than this.
     private const int StoredEntryBytes = 320 << 10;
     private static readonly TimeSpan _handOver = TimeSpan.FromSeconds(1);
@@ -43,15 +46,16 @@ internal sealed class ReplicaHost : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly RequestWitness _witness;
     private readonly MemberNotes _notes;
+    private readonly SharedByMembers? _shared;
     private ReplicaClock? _clock;
     private Task<CoordStateMachine?>? _tree;
     private long _openTicks;
 
     private ReplicaHost(
         CoordSettings settings, DataDirectory directory, SiloMeters meters, ILoggerFactory loggers, TimeProvider time,
-        AuditLog? audit)
+        AuditLog? audit, SharedByMembers? shared)
     {
-        (_settings, _time) = (settings, time);
+        (_settings, _time, _shared) = (settings, time, shared);
         Loggers = loggers;
         Directory = directory;
         Meters = meters;
@@ -65,12 +69,13 @@ internal sealed class ReplicaHost : IAsyncDisposable
         PeerSettings = new PeerSettings(settings, loggers.CreateLogger("Orleans.Coord.Replica"));
         _notes = new MemberNotes(Elections, _witness, PeerSettings);
         Pump = new ReplicaPump(
-            loggers.CreateLogger("Orleans.Coord.Storage"), directory, meters, Watch, Elections, _witness, _notes)
+            loggers.CreateLogger("Orleans.Coord.Storage"), directory, meters, Watch, Elections, _witness, _notes,
+            beatTicks: shared is null ? 0 : RaftOptionsOf(settings).HeartbeatTicks)
         {
-            Budgets = MemoryPlan.Budgets(settings),
+            Budgets = MemoryPlan.Budgets(settings, shared?.Budgets),
             PeerQueueBytes = MemoryPlan.PeerQueueBytes(settings),
         };
-        Sockets = new SocketPoller(Pump);
+        Sockets = shared?.Sockets ?? new SocketPoller(Pump);
     }
 
     /// <summary>Its data, which this process owns.</summary>
@@ -126,7 +131,7 @@ internal sealed class ReplicaHost : IAsyncDisposable
     /// <exception cref="StartupException">The audit log cannot be written.</exception>
     public static ReplicaHost Open(
         CoordSettings settings, ReplicaStorage storage, ILoggerFactory loggers, TimeProvider? time = null,
-        bool isStandIn = false)
+        bool isStandIn = false, SharedByMembers? shared = null)
     {
         var meters = new SiloMeters();
         long begun = Stopwatch.GetTimestamp();
@@ -136,7 +141,7 @@ internal sealed class ReplicaHost : IAsyncDisposable
         {
             // A stand-in has no clients, and the silo that runs it has an audit log of its own.
             AuditLog? audit = isStandIn ? null : AuditLog.Open(settings, loggers);
-            return new ReplicaHost(settings, directory, meters, loggers, time ?? TimeProvider.System, audit)
+            return new ReplicaHost(settings, directory, meters, loggers, time ?? TimeProvider.System, audit, shared)
             {
                 _tree = ReadTree(directory),
                 _openTicks = Stopwatch.GetTimestamp() - begun,
@@ -163,7 +168,7 @@ internal sealed class ReplicaHost : IAsyncDisposable
         int sleepMs = Math.Min(options.LateTickMs / 2, options.MinSessionTimeoutMs / 3);
         int longestSleep = Math.Clamp(sleepMs / options.TickMs, 1, links is null ? LongestSleepAlone : LongestSleep);
         _clock = _time == TimeProvider.System
-            ? new TickClock(Pump.Wake, ReplicaPump.Now().MonotonicMs, options.TickMs, longestSleep)
+            ? new TickClock(Pump.Wake, options.TickMs, longestSleep, _shared?.Clock ?? new ClockThread())
             : new SteppedClock(_time, () => Pump.AskAsync(static _ => true), options.TickMs);
         long begun = Stopwatch.GetTimestamp();
 
@@ -236,7 +241,13 @@ internal sealed class ReplicaHost : IAsyncDisposable
     {
         await (Archiver?.DisposeAsync() ?? default);
         Pump.Stop();
-        Sockets.Dispose();
+        Pump.Budgets.Requests.Repay();
+        Pump.Budgets.Replies.Repay();
+        if (_shared is null)
+        {
+            Sockets.Dispose();
+        }
+
         _clock?.Dispose();
         Directory.Dispose();
         await (Audit?.DisposeAsync() ?? default);
@@ -267,7 +278,8 @@ internal sealed class ReplicaHost : IAsyncDisposable
         EnforceQuota = settings.EnforceQuota,
         ContainerCheckMs = settings.ContainerCheckMs,
         SnapshotLogBytes = settings.SnapshotLogBytes,
-        LowDiskLogBytes = Math.Max(settings.DiskReserveBytes / 4, settings.MaxFrameBytes),
+        LowDiskLogBytes = MemoryPlan.LowDiskLogBytes(settings),
+        HistoryBytes = settings.IsOfNamespace ? settings.Memory.Bytes / 8 : long.MaxValue,
         MaxReplyBytes = settings.MaxReplyBytes,
         MaxEntryBytes = settings.IsInGrainStorage ? StoredEntryBytes : ReplicaOptions.DefaultMaxEntryBytes,
         LargeBuffers = LargeBuffers.Shared,
@@ -307,8 +319,11 @@ internal sealed class ReplicaHost : IAsyncDisposable
         ConfirmReadsByWrite = settings.IsInGrainStorage,
     };
 
-    private static WalOptions WalOptionsOf(CoordSettings settings) => new()
+    /// <summary>The options of a data directory, from the settings.</summary>
+    public static WalOptions WalOptionsOf(CoordSettings settings) => new()
     {
+        ParksThreads = settings.IsOfNamespace,
+        FirstSegmentBytes = settings.IsOfNamespace ? FirstSegmentBytes : null,
         SegmentBytes = settings.SegmentBytes,
         ReserveBytes = settings.DiskReserveBytes,
         AcceptTailLoss = settings.AcceptTailLoss,

@@ -25,10 +25,14 @@ namespace Orleans.Coord.Server.Silo;
 /// <param name="elections">Measures elections, from messages and after each turn.</param>
 /// <param name="witness">Sees every answered request.</param>
 /// <param name="notes">Sends the news of those two to the other members.</param>
+/// <param name="beatTicks">
+/// For a member of a namespace, the ticks between two heartbeats. All that lead on one silo send theirs at the same
+/// moments, so that they share a call. 0 for the root group.
+/// </param>
 [SuppressMessage("Design", "CA1001", Justification = "The token source has no timer, so it holds no resource.")]
 internal sealed partial class ReplicaPump(
     ILogger logger, DataDirectory directory, SiloMeters meters, GroupWatch watch, ElectionWatch elections,
-    RequestWitness witness, MemberNotes notes)
+    RequestWitness witness, MemberNotes notes, int beatTicks = 0)
     : IBudgetedFrontend, IPeerObserver, ILogStoreObserver, IRoundObserver, IThreadPoolWorkItem
 {
     // Every client waits while a turn runs, so turns above this are counted.
@@ -39,13 +43,6 @@ internal sealed partial class ReplicaPump(
     private const int TurnsPerLoan = 16;
     private const int LoanMs = 5;
 
-    // A round with more bytes has a longer turn. The log's own thread can then begin to write during that turn.
-    private const int SmallRoundBytes = 1024;
-
-    // The mailbox for which this thread reads sockets right now, and the bytes that it has posted in this round.
-    [ThreadStatic]
-    private static (ReplicaPump? Pump, long Bytes) _round;
-
     private readonly Lock _gate = new();
     private readonly TaskCompletionSource<Exception> _failure = NewSource<Exception>();
     private readonly TaskCompletionSource _removed = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -55,7 +52,8 @@ internal sealed partial class ReplicaPump(
     private List<Letter> _inbox = [];
     private List<Letter> _reading = [];
     private readonly TurnOutputs _outputs = new();
-    private readonly StandbyThread _standby = new("coord replica");
+    private readonly StandbyThread _standby = new("coord replica", parks: beatTicks > 0);
+    private Predicate<ReplicaPump>? _isThis;
     private Replica? _replica;
     private volatile QuorumConfig? _quorum;
     private volatile byte _featureLevel;
@@ -69,6 +67,9 @@ internal sealed partial class ReplicaPump(
 
     /// <summary>What the replica's connections hold.</summary>
     public ClientBudgets Budgets { get; init; } = new(requestBytes: 0, replyBytes: 0);
+
+    /// <summary>Looks at the replica at the end of each turn.</summary>
+    public Action<Replica>? AfterTurn { get; set; }
 
     /// <summary>The bytes of messages from other members that may wait.</summary>
     public long PeerQueueBytes { init => _peers.MaxBytes = value; }
@@ -299,50 +300,57 @@ internal sealed partial class ReplicaPump(
 
     void IThreadPoolWorkItem.Execute() => Run();
 
-    void IRoundObserver.BeginRound() => _round = (this, 0);
+    void IRoundObserver.BeginRound() => Round.Begin();
 
-    void IRoundObserver.EndRound(bool isFull)
+    // Its poller may have sockets of namespaces too. Only one log can be borrowed at a time, so a thread still polls.
+    void IRoundObserver.EndRound(bool isFull) => Round.End(isFull, _isThis ??= pump => pump == this);
+
+    /// <summary>Runs the turns for the letters of a <see cref="Round"/>.</summary>
+    /// <param name="endOfLoan">After this time, only the first turn runs on this thread.</param>
+    /// <param name="writes">Whether this thread may also write the log, and so wait for the disk.</param>
+    public void RunPosted(long endOfLoan, bool writes)
     {
-        bool isSmall = _round.Bytes <= SmallRoundBytes;
-        _round = default;
-        lock (_gate)
+        if (!TryTakePosted())
         {
-            if (_busy || _frozen || _stopped || _inbox.Count == 0)
+            return;
+        }
+
+        if (writes && directory.TryBorrowWriter())
+        {
+            bool goOn = RunTurn(endOfLoan);
+            directory.ReturnWriter(writeFirst: !goOn);
+            if (!goOn)
             {
                 return;
             }
-
-            _busy = true;
         }
 
-        if (isFull)
+        Run(endOfLoan);
+    }
+
+    /// <summary>Leaves those turns to the replica's own thread.</summary>
+    public void RunPostedAside()
+    {
+        if (TryTakePosted())
         {
-            // Thousands of sockets may wait, unseen by the replica's scheduler. So this thread only reads.
             _standby.Post(this);
         }
-        else if (isSmall && directory.TryBorrowWriter())
+    }
+
+    /// <summary>The time until which a thread that begins to run turns now may go on.</summary>
+    public static long EndOfLoan() => Stopwatch.GetTimestamp() + (LoanMs * Stopwatch.Frequency / 1000);
+
+    private bool TryTakePosted()
+    {
+        lock (_gate)
         {
-            bool goOn = RunTurn(EndOfLoan());
-            directory.ReturnWriter(writeFirst: !goOn);
-            if (goOn)
-            {
-                Run();
-            }
-        }
-        else
-        {
-            Run();
+            return !_busy && !_frozen && !_stopped && _inbox.Count > 0 && (_busy = true);
         }
     }
 
     private void Post(in Letter letter, bool hasMore = false)
     {
-        if (_round.Pump == this)
-        {
-            _round.Bytes += letter.Bytes.Length;
-            hasMore = true;
-        }
-
+        hasMore |= Round.TryDefer(this, letter.Bytes.Length);
         lock (_gate)
         {
             if (_stopped)
@@ -365,15 +373,14 @@ internal sealed partial class ReplicaPump(
         Run();
     }
 
-    private void Run()
+    private void Run() => Run(EndOfLoan());
+
+    private void Run(long end)
     {
-        long end = EndOfLoan();
         for (int turns = 1; RunTurn(turns < TurnsPerLoan ? end : 0); turns++)
         {
         }
     }
-
-    private static long EndOfLoan() => Stopwatch.GetTimestamp() + (LoanMs * Stopwatch.Frequency / 1000);
 
     // Only the thread that set _busy may call this. Returns whether it must run another turn.
     private bool RunTurn(long endOfLoan)
@@ -441,12 +448,16 @@ internal sealed partial class ReplicaPump(
             if (_clock.Take(now.MonotonicMs) is var ticks and > 0)
             {
                 _replica.Tick(ticks);
+                if (beatTicks > 0 && _clock.Ticks % beatTicks < ticks)
+                {
+                    _replica.Raft.Beat();
+                }
             }
 
             _replica.EndTurn();
             _quorum = _replica.Raft.Configuration;
             _featureLevel = _replica.Machine.FeatureLevel;
-            _clock.Sleep(_replica.TicksUntilDue(_clock.LongestSleep));
+            _clock.Sleep(_replica.TicksUntilDue(LongestSleep()));
             _reading.Clear();
             if (!serves && (_replica.CanServe || _replica.IsReadOnly))
             {
@@ -466,6 +477,7 @@ internal sealed partial class ReplicaPump(
             watch.AfterTurn(_replica, begun);
             meters.Service.AfterTurn(_replica, begun);
             notes.AfterTurn(_replica, begun);
+            AfterTurn?.Invoke(_replica);
             if (serves)
             {
                 NoteTurn(begun);
@@ -482,6 +494,10 @@ internal sealed partial class ReplicaPump(
             return false;
         }
     }
+
+    private int LongestSleep() => beatTicks > 0 && _replica!.Raft.Role == RaftRole.Leader && !_replica.IsAlone
+        ? Math.Min(_clock!.LongestSleep, beatTicks - (int)(_clock.Ticks % beatTicks))
+        : _clock!.LongestSleep;
 
     private void NoteTurn(long begun)
     {

@@ -1,28 +1,60 @@
+using Orleans.Coord.Wal;
+
 namespace Orleans.Coord.Server.Silo;
 
 /// <summary>
-/// Runs one kind of work that must not wait in the thread pool, where thousands of grain calls may come first. The
-/// thread stays while it is idle, because .NET cannot start one in a process that has no descriptor left.
+/// Runs one kind of work that must not wait in the thread pool, where thousands of grain calls may come first.
 /// </summary>
-/// <param name="name">The thread's name.</param>
-internal sealed class StandbyThread(string name)
+internal sealed class StandbyThread
 {
-    // Null ends the thread.
-    private readonly Queue<IThreadPoolWorkItem?> _work = [];
+    private readonly Queue<IThreadPoolWorkItem> _work = [];
+    private readonly ParkedThread _thread;
+    private readonly bool _parks;
+    private bool _isStopped;
 
-    /// <summary>Starts the thread.</summary>
-    public void Start() => new Thread(Run) { IsBackground = true, Name = name }.UnsafeStart();
+    /// <param name="name">The thread's name.</param>
+    /// <param name="parks">
+    /// Whether the thread ends while it is idle. Those of the root group stay, because .NET cannot start one in a
+    /// process that has no descriptor left.
+    /// </param>
+    public StandbyThread(string name, bool parks = false) => (_thread, _parks) = (new(name, Run), parks);
+
+    /// <summary>Starts the thread, unless it waits for work.</summary>
+    public void Start()
+    {
+        if (!_parks)
+        {
+            _thread.Wake();
+        }
+    }
 
     /// <summary>Ends the thread after the work that it has.</summary>
-    public void Stop() => Post(null);
-
-    /// <summary>Runs the work after all that came before it.</summary>
-    public void Post(IThreadPoolWorkItem? work)
+    public void Stop()
     {
         lock (_work)
         {
+            _isStopped = true;
+            Monitor.Pulse(_work);
+        }
+    }
+
+    /// <summary>Runs the work after all that came before it.</summary>
+    public void Post(IThreadPoolWorkItem work)
+    {
+        lock (_work)
+        {
+            if (_isStopped)
+            {
+                return;
+            }
+
             _work.Enqueue(work);
             Monitor.Pulse(_work);
+        }
+
+        if (_parks)
+        {
+            _thread.Wake();
         }
     }
 
@@ -38,12 +70,15 @@ internal sealed class StandbyThread(string name)
     {
         lock (_work)
         {
-            while (_work.Count == 0)
+            while (_work.Count == 0 && !_isStopped)
             {
-                Monitor.Wait(_work);
+                if (!Monitor.Wait(_work, _parks ? ParkedThread.IdleMs : Timeout.Infinite))
+                {
+                    break;
+                }
             }
 
-            return _work.Dequeue();
+            return _work.TryDequeue(out IThreadPoolWorkItem? work) ? work : null;
         }
     }
 }

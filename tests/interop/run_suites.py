@@ -102,6 +102,8 @@ SUITES = {
     "namespace-operations": ("namespace_operations.py", "cluster", 40),
     "kazoo-namespace": ("kazoo_suite.py", "cluster", 30, "--namespace"),
     "namespace-clusters": ("namespace_clusters.py", "cluster", 20),
+    "lockouts": ("lockouts.py", "cluster", 40),
+    "many-namespaces": ("many_namespaces.py", "cluster", 20),
     "namespace-health": ("namespace_health.py", "cluster", 30),
     "namespace-health-application": ("namespace_health.py", "cluster", 30, "--application"),
 }
@@ -129,11 +131,12 @@ LONG_ONLY = {"votes", "duties", "released-programs", "portable",
              "zkcli-orleans", "cclient-orleans", "disks", "mistakes", "conformance-orleans", "fulltrees",
              "namespace-health", "namespace-health-application",
              "own-cluster", "namespaces", "namespace-operations", "kazoo-namespace", "chaos-proxies",
-             "namespace-clusters"}
+             "namespace-clusters", "lockouts", "many-namespaces"}
 LONG_ONLY |= TRIALS | {"power-cut", "application-backup"}
 # What `--long` adds.
 LONGER = {
     "kill9": ["--rounds", "100"],
+    "lockouts": ["--rounds", "30"],
     "malformed": ["--connections", "5000"],
     "hostile": ["--long"],
     "admission": ["--long"],
@@ -165,6 +168,8 @@ KAZOO = ("zookeeper", "python3-kazoo")
 NEEDS = {
     "namespaces.py": ("python3-kazoo", "openssl"),
     "namespace_clusters.py": ("python3-kazoo",),
+    "lockouts.py": ("iproute2", "nftables"),
+    "many_namespaces.py": ("iproute2",),
     "namespace_operations.py": (*KAZOO, "prometheus", "chromium"),
     "kazoo_suite.py": ("python3-kazoo", "python3-pytest", "python3-mock", "python3-objgraph"),
     "secured.py": ("zookeeper", "python3-kazoo", "python3-pytest", "python3-mock", "python3-objgraph", "krb5-kdc",

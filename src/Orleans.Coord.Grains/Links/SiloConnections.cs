@@ -75,6 +75,10 @@ internal sealed class SiloConnections
             ]);
     }
 
+    // Before and after that, a silo cannot activate the grain that pings.
+    private static bool IsActive(IServiceProvider services) =>
+        services.GetRequiredService<ISiloStatusOracle>().CurrentStatus == SiloStatus.Active;
+
     // Counts steps and not time, because no bytes arrive while this process itself is frozen.
     private static async Task SuperviseAsync(
         ConnectionContext connection, HeardTransport transport, IServiceProvider services, CancellationToken ended)
@@ -86,7 +90,7 @@ internal sealed class SiloConnections
             long reads = transport.Reads;
             (heard, silence) = (reads, reads == heard ? silence + _step : default);
             // Orleans does not use a connection before the other side has introduced itself.
-            if (heard == 0 || silence < _quiet)
+            if (heard == 0 || silence < _quiet || !IsActive(services))
             {
                 continue;
             }

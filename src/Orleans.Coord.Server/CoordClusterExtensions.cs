@@ -1,4 +1,3 @@
-using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 using Orleans.Coord;
@@ -71,12 +70,7 @@ public static class CoordClusterExtensions
             AddDefaults(silo.Services, settings);
             OrleansDefaults.AddMembershipTimings(silo.Services);
             OrleansDefaults.AddKeepAlive(silo.Services);
-            OrleansDefaults.Add<EndpointOptions>(silo.Services, endpoints =>
-            {
-                endpoints.AdvertisedIPAddress = IPAddress.Parse(settings.SiloAddress);
-                endpoints.SiloPort = settings.SiloPort == 0 ? FreePorts.Find() : settings.SiloPort;
-                endpoints.GatewayPort = settings.GrainClientPort == 0 ? FreePorts.Find() : settings.GrainClientPort;
-            });
+            OrleansDefaults.AddEndpoints(silo.Services, settings);
         });
         return silo;
     }

@@ -50,7 +50,7 @@ public sealed class CoordClusterOptions
     /// override the properties.
     /// </summary>
     public IDictionary<string, string?> Settings { get; } =
-        new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
+        new Dictionary<string, string?>(SaslUserNames.Comparer);
 
     /// <inheritdoc cref="CoordServerOptions.Folder"/>
     internal string? Folder => CoordServerOptions.FolderOf(Settings, DataDirectory);

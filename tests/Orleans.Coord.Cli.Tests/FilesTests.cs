@@ -109,6 +109,9 @@ public sealed class FilesTests : IAsyncLifetime
         await RunAsync(ExitCode.Ok, "load", "-", "/copy");
 
         await RunAsync(ExitCode.Ok, "diff", "/a", "/copy", "--acl");
+        Assert.Matches(
+            "The second subtree, at .*, cannot be read. There is no znode /gone",
+            await RunAsync(ExitCode.Failed, "diff", "/a", "/gone"));
     }
 
     [Fact]

@@ -86,6 +86,8 @@ public sealed class IdentitySettingsTests : IDisposable
 
         AssertRefused("bob and Bob", () => SettingsLoader.Load(_file, [new("Coord:Sasl:Users:bob", "3")]));
         AssertRefused("Kafka and kafka", () => Bind(("Sasl:Users:kafka", "1"), ("sasl:users:Kafka", "2")));
+        var options = new CoordServerOptions { Settings = { ["Sasl:Users:kafka"] = "1", ["Sasl:Users:Kafka"] = "2" } };
+        AssertRefused("Kafka and kafka", () => SettingsLoader.Bind(options.Settings));
 
         static void AssertRefused(string users, Action start) => Assert.StartsWith(
             $"The SASL users {users} differ", Assert.Throws<StartupException>(start).Message, StringComparison.Ordinal);

@@ -16,7 +16,7 @@ import sites
 import suite
 
 PROGRAM = servers.REPOSITORY / "silo-host/bin/Release/net10.0/Orleans.Coord.SiloHost.dll"
-ORLEANS_CLIENT = servers.program_of("samples/OwnCluster")
+APPLICATION = servers.program_of("samples/OwnCluster")
 ROOM = [f"--set=Coord:NamespaceMemoryBytes={1 << 30}"]
 IN_SHOP = ("--namespace", "shop")
 
@@ -161,11 +161,12 @@ def test_authority_expires(site):
     assert "authority for members has expired" in site.coord("doctor", codes=(1,))
 
 
-def test_floating_addresses(site):
-    """members that are reached at addresses which they do not have join Orleans, and carry a namespace"""
-    def floating(host):
-        return f"10.9.1.{host.number}"
+def floating(host):
+    return f"10.9.1.{host.number}"
 
+
+def float_addresses(site):
+    """Each host is reached only at an address that the switch translates, as in a cloud."""
     inward = ", ".join(f"{floating(host)} : {host.address}" for host in site.everyone)
     outward = ", ".join(f"{host.address} : {floating(host)}" for host in site.everyone)
     site.network.run("nft", f"""table ip floating {{
@@ -177,6 +178,11 @@ def test_floating_addresses(site):
             type filter hook output priority 0; ip daddr 10.9.0.0/24 ip daddr != {host.address} drop;
         }}; }}""")
     site.name(lambda host: [floating(host)])
+
+
+def test_floating_addresses(site):
+    """members that are reached at addresses which they do not have join Orleans, and carry a namespace"""
+    float_addresses(site)
     site.start(lambda host: ["--address", host.name, *ROOM])
     make_shop(site)
     site.coord("status")
@@ -187,6 +193,18 @@ def test_floating_addresses(site):
     b.down()
     site.up(b, "--address", b.name, f"--set=Coord:SiloAddress={floating(b)}", *ROOM)
     site.wait_until_well()
+
+
+def test_floating_application(site):
+    """an application's own silos work behind floating addresses too"""
+    float_addresses(site)
+    servers.build(APPLICATION)
+    cluster = ("--members", "a,b,c", "--key", site.key)
+    for host in site.hosts:
+        host.launch("dotnet", APPLICATION, "silo", *cluster, "--data", host.data, "--address", host.name,
+                    f"--{servers.PATIENT_ELECTIONS}")
+    site.wait(lambda: all("ready" in host.said().split() for host in site.hosts), "all silos have started")
+    site.wait(lambda: "count " in site.desk.run("dotnet", APPLICATION, "count", *cluster, codes=None), "a grain call")
 
 
 def test_dropped_ipv6(site):
@@ -260,8 +278,8 @@ def test_new_key(site):
     assert "7" in site.coord("get", "/stock", *IN_SHOP)
     assert site.can("namespace", "rate", "shop", "0", "--key", site.key)
     assert not site.can("namespace", "rate", "shop", "0", "--key", old)
-    servers.build(ORLEANS_CLIENT)
-    client = ("dotnet", ORLEANS_CLIENT, "znodes", "--members", "a,b,c", "--key")
+    servers.build(APPLICATION)
+    client = ("dotnet", APPLICATION, "znodes", "--members", "a,b,c", "--key")
     site.wait(lambda: "version " in site.desk.run(*client, site.key, codes=None), "an Orleans client's call")
     assert "key is not that of" in site.desk.run(*client, old, codes=None)
 

@@ -65,7 +65,7 @@ public sealed class EnvelopeFuzzTests
         sent.Add(Made(EnvelopeKind.Piece, 1, Offset + PieceSender.PieceBytes, Offset + PieceSender.PieceBytes + 4, 7));
         sent.AddRange([Made(EnvelopeKind.PieceAck, 1, Offset), Made(EnvelopeKind.Note, 1)]);
         sent.AddRange([Made(EnvelopeKind.Ended, 0, 1000, 1 << 24, 1), [.. Made(EnvelopeKind.Disk), 1]]);
-        sent.AddRange([Made(EnvelopeKind.Needed), Made(EnvelopeKind.Applied, 0, 5)]);
+        sent.AddRange([Made(EnvelopeKind.Needed), Made(EnvelopeKind.Applied, 0, 5), Made(EnvelopeKind.DiskHung)]);
         sent.AddRange([[.. Made(EnvelopeKind.VouchRequest), 2], [.. Made(EnvelopeKind.Vouch), 4]]);
         sent.Add(Made(EnvelopeKind.Applied, -1, -5));
         Corpus.Update(sent.DistinctBy(static bytes => (bytes[0], bytes.Length))

@@ -40,10 +40,11 @@ public sealed class DisconnectGraceTests : IDisposable
     [InlineData("199ms", typeof(ArgumentOutOfRangeException))]
     [InlineData("-00:00:01", typeof(ArgumentOutOfRangeException))]
     [InlineData("10s", typeof(ArgumentOutOfRangeException))]
-    public void One_that_cannot_be_read_or_is_not_safe_is_refused_by_name(string text, Type error) => Assert.Contains(
-        "DisconnectGrace",
-        Assert.Throws(error, new CoordClientOptions { ConnectionString = "a;DisconnectGrace=" + text }.Validate).Message,
-        StringComparison.Ordinal);
+    public void One_that_cannot_be_read_or_is_not_safe_is_refused_by_name(string text, Type error)
+    {
+        var options = new CoordClientOptions { ConnectionString = "a;DisconnectGrace=" + text };
+        Assert.Contains("DisconnectGrace", Assert.Throws(error, options.Validate).Message, StringComparison.Ordinal);
+    }
 
     [Fact]
     public async Task The_session_is_lost_half_a_grace_after_a_break()

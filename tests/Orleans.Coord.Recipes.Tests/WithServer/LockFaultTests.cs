@@ -6,6 +6,20 @@ public sealed class LockFaultTests : RecipeTest
     private const string Path = "/locks/a";
 
     [ServerFact]
+    public async Task A_lock_on_a_new_name_is_taken_without_waiting_for_any_answer()
+    {
+        using var proxy = new FaultProxy(Server);
+        CoordClient client = await NewClientAsync(proxy);
+        await client.EnsurePathAsync(Root + "/orders");
+        proxy.StallAnswers();
+        Task<CoordHandle> acquiring = new CoordLock(client, Root + "/orders/4711").AcquireAsync();
+        await ChildrenAsync(Root + "/orders/4711", 1);
+        proxy.Resume();
+        await using CoordHandle held = await acquiring.Soon();
+        Assert.True(held.IsHeld);
+    }
+
+    [ServerFact]
     public Task Cancelled_while_the_create_is_under_way_leaves_no_node() =>
         CancelDuringCreateAsync(static proxy => proxy.Resume());
 

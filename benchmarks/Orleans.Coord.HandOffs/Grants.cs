@@ -6,20 +6,20 @@ using Orleans.Coord.Recipes;
 namespace Orleans.Coord.HandOffs;
 
 /// <summary>When the lock was granted, each time; the holder notes it, so there is one writer at a time.</summary>
-/// <param name="handOffs">How many there are to be, besides those that warm up.</param>
-internal sealed class Grants(int handOffs)
+/// <param name="time">How long to measure. Half as much time comes before it, in which .NET optimises the code.</param>
+internal sealed class Grants(TimeSpan time)
 {
     private const string Path = "/hand-offs";
     private static readonly TimeSpan TellEvery = TimeSpan.FromSeconds(30);
 
-    private readonly int _warmUp = Math.Min(1_000, handOffs / 10);
-    private readonly long[] _times = new long[Math.Min(1_000, handOffs / 10) + handOffs + 1];
+    private readonly long _began = Stopwatch.GetTimestamp();
+    private readonly List<long> _times = [];
     private long _newest;
     private int _count;
 
     public int Count => Volatile.Read(ref _count);
 
-    /// <summary>Takes and gives back the lock until there were enough grants, to all contenders together.</summary>
+    /// <summary>Takes and gives back the lock until the time is over.</summary>
     public async Task ContendAsync(CoordClient client, CoordLockOptions options)
     {
         var mutex = new CoordLock(client, Path, options);
@@ -51,7 +51,7 @@ internal sealed class Grants(int handOffs)
             if (Stopwatch.GetElapsedTime(told) > TellEvery)
             {
                 told = Stopwatch.GetTimestamp();
-                await Console.Error.WriteLineAsync($"  {now:N0} of {_times.Length:N0}").ConfigureAwait(false);
+                await Console.Error.WriteLineAsync($"  {now:N0} hand-offs").ConfigureAwait(false);
             }
         }
     }
@@ -67,13 +67,13 @@ internal sealed class Grants(int handOffs)
 
     public string ToJson()
     {
-        long[] times = _times[_warmUp..];
+        long[] times = [.. _times.Where(at => Stopwatch.GetElapsedTime(_began, at) > time / 2)];
         double[] us = [.. times.Zip(times.Skip(1), static (a, b) => Stopwatch.GetElapsedTime(a, b).TotalMicroseconds)];
         double seconds = us.Sum() / 1e6;
         Array.Sort(us);
         return JsonSerializer.Serialize(new
         {
-            handOffs = us.Length,
+            allHandOffs = _times.Count,
             perSecond = us.Length / seconds,
             p50Us = us[us.Length / 2],
             p99Us = us[(int)(us.Length * 0.99)],
@@ -89,12 +89,12 @@ internal sealed class Grants(int handOffs)
         }
 
         _newest = token;
-        if (_count == _times.Length)
+        if (Stopwatch.GetElapsedTime(_began) > time * 1.5)
         {
             return false;
         }
 
-        _times[_count] = Stopwatch.GetTimestamp();
+        _times.Add(Stopwatch.GetTimestamp());
         Volatile.Write(ref _count, _count + 1);
         return true;
     }

@@ -9,7 +9,7 @@ using Orleans.Coord.Recipes;
 if (args.Length is not (5 or 6))
 {
     Console.Error.WriteLine(
-        "usage: Orleans.Coord.HandOffs HOST:PORT,... CONTENDERS HAND-OFFS STALL-SECONDS SESSIONS [background]");
+        "usage: Orleans.Coord.HandOffs HOST:PORT,... CONTENDERS SECONDS STALL-SECONDS SESSIONS [background]");
     return 2;
 }
 
@@ -26,7 +26,7 @@ CoordClient[] clients = await Task.WhenAll(Enumerable.Range(0, numbers[3]).Selec
         SessionTimeout = TimeSpan.FromSeconds(30),
     });
 }));
-var grants = new Grants(numbers[1]);
+var grants = new Grants(TimeSpan.FromSeconds(numbers[1]));
 Task stalled = grants.WatchAsync(TimeSpan.FromSeconds(numbers[2]));
 var options = new CoordLockOptions { ReleaseInBackground = args.Length == 6 };
 Task contending = Task.WhenAll(Enumerable.Range(0, numbers[0]).Select(

@@ -1,8 +1,9 @@
-"""Other servers beside ZooKeeper and ours: etcd, and a group of DotNext's Raft."""
+"""Other servers beside ZooKeeper and ours: PostgreSQL, etcd, and a group of DotNext's Raft."""
 
 import base64
 import json
 import os
+import shutil
 import socket
 import struct
 import subprocess
@@ -33,6 +34,37 @@ class Other(servers.Server):
     def answers(self):
         with socket.socket() as client:
             return client.connect_ex(("127.0.0.1", self.port)) == 0
+
+
+class Postgres(Other):
+    name = "postgres"
+
+    def __init__(self, directory):
+        super().__init__(directory)
+        self.bin = sorted(Path("/usr/lib/postgresql").glob("*/bin"))[-1]
+        # PostgreSQL refuses to run as root.
+        self.user = ["runuser", "-u", "postgres", "--"] if os.geteuid() == 0 else []
+        if self.user:
+            os.chmod(directory, 0o755)
+            shutil.chown(self.data, "postgres")
+        subprocess.run(
+            [*self.user, str(self.bin / "initdb"), "-D", str(self.data), "-A", "trust", "-U", "postgres"],
+            cwd="/", check=True, stdout=subprocess.DEVNULL)
+
+    def command(self):
+        return [*self.user, str(self.bin / "postgres"), "-D", str(self.data), "-p", str(self.port),
+                "-h", "127.0.0.1", "-k", ""]
+
+    def pid(self):
+        return int((self.data / "postmaster.pid").read_text().split()[0])
+
+    def cpu_seconds(self):
+        """With the children that have ended: there is one for each connection."""
+        fields = Path(f"/proc/{self.pid()}/stat").read_text().rpartition(")")[2].split()
+        return sum(map(int, fields[11:15])) / os.sysconf("SC_CLK_TCK")
+
+    def address(self):
+        return f"Host=127.0.0.1;Port={self.port};Username=postgres;Database=postgres"
 
 
 class Etcd(Other):

@@ -95,6 +95,8 @@ SUITES = {
     "site": ("docs_site.py", "packages", 30),
     "fulltrees": ("fulltrees.py", "memory", 40),
     "disks": ("disks.py", "faults", 20),
+    "holders": ("holders.py", "faults", 40),
+    "lease-model": ("lease_model.py", "faults", 10),
     "surroundings": ("surroundings.py", "faults", 30),
     "mistakes": ("mistakes.py", "operations", 20),
     "own-cluster": ("own_cluster.py", "cluster", 60),
@@ -119,12 +121,12 @@ SHORTCUTS = {"DOTNET_TieredPGO", "DOTNET_EnableWriteXorExecute"}
 # With `--long` these have the machine to themselves. They measure, they count elections, or they build and so change
 # the others' programs.
 ALONE = MEASURING | {"released-programs", "packages", "shipping", "portable", "production", "kubernetes", "site",
-                     "namespaces", "applications"}
+                     "namespaces", "applications", "holders"}
 # These judge how long a recovery takes, or how resources grow.
 TRIALS = {"chaos-coord", "chaos-app", "soak"}
 ALONE |= TRIALS
 # Only with `--long`, or when named.
-LONG_ONLY = {"votes", "duties", "released-programs", "portable",
+LONG_ONLY = {"holders", "lease-model", "votes", "duties", "released-programs", "portable",
              "others", "applications", "upgrade", "shipping", "kubernetes", "production", "site", "packages", "samples",
              "dashboard", "operating", "recovery", "backup", "chaos", "diskless", "dotnet-orleans", "kazoo-orleans",
              "clouds", "secured", "clickhouse", "surroundings",
@@ -189,6 +191,7 @@ NEEDS = {
     "applications.py": ("python3-kazoo", "gcc"),
     "others.py": ("libcurator-recipes-java", "default-jdk-headless"),
     "disks.py": ("strace",),
+    "lease_model.py": ("spin", "gcc", "libc6-dev"),
     "chaos.py": ("iproute2", "e2fsprogs", "nftables", "strace", "python3-kazoo"),
     "power_cut.py": ("e2fsprogs", "strace"),
     "kubernetes.py": ("buildah", "containerd"),

@@ -9,23 +9,24 @@ namespace Application.Tests;
 /// <summary>One developer on one machine. These tests change the current directory, so they run alone.</summary>
 [Collection(nameof(FirstStepsTests))]
 [CollectionDefinition(nameof(FirstStepsTests), DisableParallelization = true)]
-public sealed class FirstStepsTests : IAsyncLifetime
+public sealed class FirstStepsTests : IAsyncLifetime, IAsyncDisposable
 {
     private readonly string _before = Environment.CurrentDirectory;
-    private OwnCluster _cluster = null!;
+    private readonly OwnCluster _cluster = new();
 
     public Task InitializeAsync()
     {
-        _cluster = new OwnCluster();
         Environment.CurrentDirectory = _cluster.Folder;
         return Task.CompletedTask;
     }
 
-    public async Task DisposeAsync()
+    public ValueTask DisposeAsync()
     {
         Environment.CurrentDirectory = _before;
-        await _cluster.DisposeAsync();
+        return _cluster.DisposeAsync();
     }
+
+    Task IAsyncLifetime.DisposeAsync() => DisposeAsync().AsTask();
 
     [Fact]
     public async Task One_silo_needs_no_arguments_and_keeps_its_data_even_if_its_port_is_taken_later()

@@ -112,7 +112,8 @@ public static class CoordClusteringExtensions
     {
         services.AddEnsembleSession(typeof(ZnodeSiloTable), configure);
         services.AddSingleton<ISiloTableStore>(provider => new ZnodeSiloTable(
-            provider.GetRequiredKeyedService<CoordDataSource>(typeof(ZnodeSiloTable)).UsingReserve(ReserveLevel.Cluster),
+            provider.GetRequiredKeyedService<CoordDataSource>(typeof(ZnodeSiloTable))
+                .UsingReserve(ReserveLevel.Cluster),
             $"{provider.GetClusterRoot()}/silos",
             PresentPath(provider),
             provider.GetRequiredService<ILogger<ZnodeSiloTable>>()));

@@ -5,7 +5,7 @@ namespace Orleans.Coord.Grains.Clustering;
 /// <summary>The table as stored, in JSON. Every change raises the version, except signs of life.</summary>
 internal sealed class SiloTable
 {
-    /// <summary>How many rows of ended silos stay when another silo joins. Orleans itself keeps 25 in the end.</summary>
+    /// <summary>How many rows of ended silos stay when another silo joins. Orleans keeps 25 in the end.</summary>
     public const int MaxDefunctRows = 100;
 
     // Twice as long as Orleans tries to join.

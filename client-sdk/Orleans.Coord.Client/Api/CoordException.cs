@@ -16,8 +16,8 @@ public class CoordException : Exception
     // The protocol has no code of its own for this, and no text beside a code.
     private protected const string WhySystemError =
         "the servers refuse writes. Most likely the tree has reached Coord:MaxTreeBytes, or their disks are nearly "
-        + "full; `coord status` and their logs say which. Delete znodes (a grain's state with ClearStateAsync), or give "
-        + "the servers more memory (Coord:MemoryBytes) or disk space";
+        + "full; `coord status` and their logs say which. Delete znodes (a grain's state with ClearStateAsync), or "
+        + "give the servers more memory (Coord:MemoryBytes) or disk space";
 
     /// <summary>Creates an exception. Meant for tests of programs that use the client.</summary>
     /// <param name="code">Why the operation failed.</param>

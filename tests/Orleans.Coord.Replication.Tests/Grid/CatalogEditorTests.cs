@@ -36,6 +36,32 @@ public sealed class CatalogEditorTests
     }
 
     [Fact]
+    public void A_namespace_needs_no_port_and_can_get_one_once()
+    {
+        var cluster = new TestCluster("", "", "") { SiloBytes = 9 * TestCluster.Share };
+        GridRequest portless = _create with { Port = Space.NoPort };
+        GridRequest add = new(GridAction.Port, "b");
+        Assert.Contains("Silo 1 runs 0.2.0", cluster.Refusal(portless), StringComparison.Ordinal);
+        Catalog catalog = Apply(Catalog.Empty, portless with { Name = "gone" });
+        catalog = Apply(Apply(catalog, new(GridAction.Delete, "gone")), portless with { Stripes = 2 });
+        catalog = Apply(catalog, portless with { Name = "c" });
+        Assert.Contains("No silo has a ClientPort", Refusal(add, opensPorts: false), StringComparison.Ordinal);
+        Assert.Contains("has no port", Refusal(add with { Port = Space.NoPort }), StringComparison.Ordinal);
+
+        catalog = Apply(catalog, add);
+        Assert.Equal([2200, 2210, Space.NoPort], catalog.Namespaces.Select(space => space.Port));
+        Assert.Contains("keeps its port, 2200", Refusal(add with { Port = 3000 }), StringComparison.Ordinal);
+        Assert.Contains("2210 is in use", Refusal(add with { Name = "c", Port = 2210 }), StringComparison.Ordinal);
+
+        string Refusal(GridRequest request, bool opensPorts = true) =>
+            Assert.Throws<GridRefusedException>(() => Apply(catalog, request, opensPorts)).Message;
+
+        Catalog Apply(Catalog to, GridRequest request, bool opensPorts = true) => new CatalogEditor(
+            to, new([.. cluster.Status.Silos.Select(silo => silo with { OpensPorts = opensPorts })]),
+            cluster.BusyPorts, Random.Shared.NextInt64).Apply(request);
+    }
+
+    [Fact]
     public void No_silo_gets_more_than_it_offers()
     {
         var cluster = new TestCluster("", "", "") { SiloBytes = TestCluster.Share * 3 / 2 };

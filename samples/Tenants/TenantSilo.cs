@@ -24,10 +24,10 @@ internal static class TenantSilo
             // Namespaces get only what the application gives them. By default, each takes 8 MiB of it.
             cluster.Settings["NamespaceMemoryBytes"] = $"{256 << 20}";
 
-            // Optional: for several silos on one machine, for the command `coord`, and --Coord:SETTING VALUE.
+            // Optional: for several silos on one machine, for the command `coord`, and --set:SETTING VALUE.
             cluster.Address = given["address"];
             cluster.ClientPort = given.GetValue<int?>("port");
-            foreach ((string name, string? value) in given.GetSection("Coord").AsEnumerable(makePathsRelative: true))
+            foreach ((string name, string? value) in given.GetSection("set").AsEnumerable(makePathsRelative: true))
             {
                 cluster.Settings[name] = value;
             }

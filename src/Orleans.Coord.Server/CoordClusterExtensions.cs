@@ -28,6 +28,7 @@ public static class CoordClusterExtensions
         }
 
         var alone = new DevelopmentSilo();
+        silo.Services.AddSingleton(alone);
         StartStep.Add(silo, ServiceLifecycleStage.First, alone.StartAsync);
         return silo.UseCoordCluster(alone.Configure);
     }

@@ -1,0 +1,349 @@
+#!/usr/bin/python3
+"""Namespaces without ports: on `coord up --cluster` and on the silos of samples/Tenants, also beside faults."""
+
+import contextlib
+import itertools
+import os
+import re
+import select
+import signal
+import socket
+import struct
+import subprocess
+import sys
+import threading
+from pathlib import Path
+from unittest import mock
+
+import namespaces
+import servers
+import suite
+import zkwire
+
+SAMPLE = servers.program_of("samples/Tenants")
+CHOSEN, UNKNOWN, POOL, OTHER = range(4)
+MEMORY = [f"Coord:MemoryBytes={2 << 30}", f"Coord:NamespaceMemoryBytes={1 << 30}"]
+
+
+class Application(servers.Server):
+    """A silo of samples/Tenants. It has no temporary folder."""
+
+    has_data = True
+
+    @property
+    def pid(self):
+        return self._process.pid
+
+    def launch(self):
+        given = self._coord_command()
+        settings = dict(text.split("=", 1) for flag, text in zip(given, given[1:]) if flag == "--set")
+        own = ["--members", settings.pop("Coord:Cluster"), "--key", self.key]
+        if self.has_data:
+            own += ["--data", self.data, "--port", self.port, "--address", settings.pop("Coord:MemberAddress"),
+                    *(f"--{name.replace('Coord:', 'set:')}={value}" for name, value in settings.items())]
+        with open(self.log, "ab") as log:
+            self._process = subprocess.Popen(
+                ["dotnet", SAMPLE, "silo", *map(str, own)], cwd=self.folder, stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE, stderr=log, text=True,
+                env=os.environ | {"TMPDIR": "/nonexistent", "Logging__LogLevel__Orleans.Coord": "Information"})
+
+    def _serves(self):
+        return self._line() == "ready"
+
+    def _line(self):
+        assert select.select([self._process.stdout], [], [], servers.START_DEADLINE)[0], self.log_tail()
+        return self._process.stdout.readline().strip()
+
+    def say(self, command):
+        print(command, file=self._process.stdin, flush=True)
+        return self._line()
+
+    def must(self, command, answer):
+        """Repeats a command until it gets this kind of answer. Beside a fault, a first attempt may fail."""
+        said = []
+        try:
+            suite.eventually(lambda: said.append(self.say(command)) or not said[-1].startswith("failed"), command)
+        finally:
+            assert said[-1].startswith(answer), f"{command}: {said}\n{self.log_tail()}"
+        return said[-1]
+
+
+def application_silos(*arguments, program_silos=servers.silos, **settings):
+    """What `servers.silos` makes, but of the sample."""
+    with mock.patch.object(servers, "Server", Application):
+        return program_silos(*arguments, **settings)
+
+
+class Named(zkwire.Client):
+    """A session with a namespace, through the port of the default tree."""
+
+    def __init__(self, port, name, session=(0, bytes(16)), last_zxid=0):
+        zkwire.Connection.__init__(self, port, deadline=10)
+        self.last_zxid, self.events, self.encoded_xid = last_zxid, [], 0
+        if choose(self, name) != CHOSEN:
+            raise zkwire.Disconnected(f"the silo does not know {name}")
+        self.send_bytes(zkwire.connect_request(session=session, last_zxid=last_zxid))
+        self.accept(self.receive_frame())
+
+
+def choose(connection, name, known=0):
+    connection.send_bytes(b"nmsp" + zkwire.frame(struct.pack(">q", known) + zkwire.text(name)))
+    return struct.unpack(">i", connection.receive_frame())[0]
+
+
+class Cluster(namespaces.Cluster):
+    """Four silos, so that one has no member of a namespace, and the default tree can lose its quorum before it does."""
+
+    def __init__(self, make_silos):
+        super().__init__(0)
+        self.silos = dict(enumerate(make_silos(4, [servers.LONG_SESSIONS, *MEMORY]), 1))
+        self.frozen = set()
+
+    @property
+    def living(self):
+        return [number for number in super().living if number not in self.frozen]
+
+    def client(self, name, silo=None, **options):
+        found, silos = [], itertools.cycle([silo] if silo else self.living)
+        self.wait(lambda: found.append(Named(self.silos[next(silos)].port, name, **options)) or True, "a session")
+        return found[0]
+
+    def leader(self, name):
+        space = next(space["id"] for space in self.read("grid")["namespaces"] if space["name"] == name)
+        return next((silo["id"] for silo in self.read("grid-status")["silos"] for member in silo["members"]
+                     if (member["space"], member["state"]) == (space, "Leader")), None)
+
+    @contextlib.contextmanager
+    def killed(self, *numbers):
+        for number in numbers:
+            self.silos[number].kill()
+        try:
+            yield
+        finally:
+            self.start(*numbers)
+
+    @contextlib.contextmanager
+    def freezing(self, number):
+        self.frozen.add(number)
+        os.kill(self.silos[number].pid, signal.SIGSTOP)
+        try:
+            yield
+        finally:
+            os.kill(self.silos[number].pid, signal.SIGCONT)
+            if isinstance(self.silos[number], Application):
+                # Orleans ends an application whose silo it has declared dead. The program rejoins by itself.
+                self.silos[number].kill()
+                self.start(number)
+            self.frozen.clear()
+
+
+class Writer(namespaces.Writer):
+    """Continues its session at any silo."""
+
+    def resume(self):
+        self.client.abort()
+        self.client = self.cluster.client(self.name, session=self.client.session, last_zxid=self.client.last_zxid)
+
+    def goes_on(self):
+        before = len(self.acknowledged)
+        self.cluster.wait(lambda: self.write() or len(self.acknowledged) > before, "a write")
+
+
+@contextlib.contextmanager
+def balancer(ports):
+    """One address that passes each connection to the next of the ports."""
+    def copy(source, target):
+        with contextlib.suppress(OSError):
+            while chunk := source.recv(65536):
+                target.sendall(chunk)
+            target.shutdown(socket.SHUT_WR)
+
+    def accept():
+        with contextlib.suppress(OSError):
+            for port in itertools.cycle(ports):
+                near, far = listener.accept()[0], socket.create_connection((servers.HOST, port))
+                for ends in ((near, far), (far, near)):
+                    threading.Thread(target=copy, args=ends, daemon=True).start()
+
+    with socket.create_server((servers.HOST, 0)) as listener:
+        threading.Thread(target=accept, daemon=True).start()
+        yield f"{servers.HOST}:{listener.getsockname()[1]}"
+        listener.shutdown(socket.SHUT_RDWR)
+
+
+def sockets_of(silo):
+    """The silo's TCP sockets, each as its own address, the other end and the state."""
+    inodes = set()
+    for descriptor in Path(f"/proc/{silo.pid}/fd").iterdir():
+        with contextlib.suppress(OSError):
+            inodes.update(re.findall(r"socket:\[(\d+)", os.readlink(descriptor)))
+    rows = [line.split() for table in ("tcp", "tcp6") if (file := Path(f"/proc/{silo.pid}/net/{table}")).exists()
+            for line in file.read_text().splitlines()[1:]]
+    return {(row[1][-13:], row[2][-13:], row[3]) for row in rows if row[9] in inodes}
+
+
+def listeners(cluster):
+    return {own for silo in cluster.silos.values() for own, _, state in sockets_of(silo) if state == "0A"}
+
+
+def test_no_port(cluster):
+    """a namespace without a port is reached at every silo and behind a balancer, and no silo dials itself"""
+    before = listeners(cluster)
+    said = cluster.coord("namespace", "create", "acme", "--port", "none")
+    assert "no port" in said and "coord namespace port acme" in said, said
+    assert listeners(cluster) == before
+    clients = [cluster.client("acme", number) for number in cluster.silos]
+    for number, client in enumerate(clients):
+        client.must(zkwire.create(f"/n{number}", bytes(900_000)))
+        assert len(zkwire.read_data(client.must(zkwire.get(f"/n{number}")))[0]) == 900_000
+    for silo in cluster.silos.values():
+        sockets = sockets_of(silo)
+        assert not [own for own, other, state in sockets if (other, own, state) in sockets]
+    for client in clients:
+        client.close()
+
+    with balancer([silo.port for silo in cluster.silos.values()]) as address:
+        for _ in cluster.silos:
+            listing = subprocess.run(["./coord", "ls", "/", "--namespace", "acme", "--servers", address, "--timeout",
+                                      "60s"], cwd=servers.REPOSITORY, capture_output=True, text=True)
+            assert "n3" in listing.stdout, listing.stderr
+    assert "n3" not in cluster.coord("ls", "/")
+    assert "leader" in cluster.coord("status", "--namespace", "acme")
+
+
+def test_wrong_names(cluster):
+    """a misspelt name makes no namespace, and a client of a deleted one does not get its successor"""
+    port = cluster.silos[1].port
+    assert "There is no namespace acm" in cluster.coord("ls", "/", "--namespace", "acm", code=1)
+    assert choose(zkwire.Connection(port), "acm") == UNKNOWN
+    cluster.coord("namespace", "create", "locks", "--port", "none", "--stripes", 1, "--members", 1)
+    cluster.wait(lambda: choose(zkwire.Connection(port), "locks") == POOL, "the silo knows the pool")
+    old = cluster.read("grid")["namespaces"][-1]["id"]
+    assert choose(zkwire.Connection(port), "locks.0", old) == CHOSEN
+    cluster.coord("namespace", "delete", "locks", "--yes")
+    cluster.coord("namespace", "create", "locks", "--port", "none", "--stripes", 1, "--members", 1)
+    cluster.wait(lambda: choose(zkwire.Connection(port), "locks.0", old) == OTHER, "the silo knows the new pool")
+    cluster.coord("namespace", "delete", "locks", "--yes")
+    assert [space["name"] for space in cluster.read("grid")["namespaces"]] == ["acme"]
+    assert "none" in cluster.coord("namespace", "create", "x", "--port", "nothing", code=2)
+
+
+def test_port_later(cluster):
+    """a port is added while sessions go on, and a ZooKeeper client then connects to every silo"""
+    client = cluster.client("acme", cluster.homes("acme")[0])
+    port = servers.free_port(len(cluster.silos))
+    assert str(port) in cluster.coord("namespace", "port", "acme", port)
+    for offset in range(len(cluster.silos)):
+        with contextlib.closing(namespaces.connect(lambda: [port + offset])) as stock:
+            stock.must(zkwire.exists("/n0"))
+    client.close()
+    assert "keeps its port" in cluster.coord("namespace", "port", "acme", port + 20, code=1)
+    cluster.coord("namespace", "delete", "acme", "--yes")
+
+
+def test_faults(cluster):
+    """a session without a port survives a killed silo, a frozen one, and a default tree without a quorum"""
+    cluster.coord("namespace", "create", "shop", "--port", "none")
+    homes, stranger = cluster.homes("shop"), cluster.stranger("shop")
+    writer = Writer(cluster, "shop", "/written")
+    for number, fault in enumerate((cluster.killed, cluster.freezing)):
+        cluster.wait(lambda: cluster.is_whole() and cluster.leader("shop"), "all members serve")
+        with fault(cluster.leader("shop")):
+            writer.goes_on()
+            cluster.coord("create", f"/fault{number}", "--namespace", "shop", silos=[stranger])
+
+    cluster.wait(cluster.is_whole, "all members serve")
+    with cluster.killed(stranger, homes[0]):
+        cluster.wait(lambda: not re.search("Mode: (leader|follower)", servers.four_letter_word(
+            cluster.silos[homes[1]].port, "srvr")), "the default tree has no quorum")
+        writer.resume()
+        writer.goes_on()
+        cluster.coord("create", "/without-quorum", "--namespace", "shop")
+    writer.check()
+    cluster.coord("namespace", "delete", "shop", "--yes")
+
+
+def test_service(cluster):
+    """CoordNamespaces makes, lists and deletes tenants, also on a silo without data, which carries none"""
+    first, second, further = cluster.silos[1], cluster.silos[2], cluster.further
+    assert "no namespace globex" in first.say("bill globex").replace("knows no", "no")
+    assert "cannot be a name" in first.say("add Globex")
+    made = further.must("add globex", "on silos")
+    assert made == first.say("add globex") and len(cluster.homes("globex")) == 3
+    silos = [*cluster.silos.values(), further]
+    assert [silo.must("bill globex", "invoice") for silo in silos] == [f"invoice {n + 1}" for n in range(len(silos))]
+    assert second.say("list") == "tenants globex"
+    assert cluster.read("grid")["namespaces"][0]["port"] == 0
+    assert [silo["id"] for silo in cluster.read("grid-status")["silos"]] == list(cluster.silos)
+
+    assert (first.say("remove globex"), second.say("remove globex")) == ("removed", "no such tenant")
+    assert second.say("add globex").startswith("on silos")
+    assert second.must("bill globex", "invoice") == "invoice 1"
+
+
+def test_locks(cluster):
+    """a tenant's lock is kept while a silo is killed or frozen, and while the default tree has no quorum"""
+    cluster.silos[1].must("add initech", "on silos")
+    homes, stranger = cluster.homes("initech"), cluster.stranger("initech")
+    numbers = itertools.count(1)
+
+    def keeps_lock(holder, fault, others):
+        holder.must("lock initech", "token")
+        with fault:
+            writer = Writer(cluster, "initech", f"/beside{next(numbers)}")
+            writer.check()
+            assert holder.say("unlock initech") == "unlocked"
+            invoices = [int(silo.must("bill initech", "invoice").split()[1]) for silo in (holder, *others)]
+            assert invoices == sorted(set(invoices)), invoices
+
+    for fault in (cluster.killed, cluster.freezing):
+        cluster.wait(lambda: cluster.is_whole() and cluster.leader("initech"), "all members serve")
+        leader = cluster.leader("initech")
+        keeps_lock(cluster.silos[min(set(homes) - {leader})], fault(leader), [cluster.silos[stranger], cluster.further])
+    cluster.wait(cluster.is_whole, "all members serve")
+    keeps_lock(cluster.silos[homes[1]], cluster.killed(stranger, homes[0]), [cluster.silos[homes[2]], cluster.further])
+
+
+def test_sample():
+    """the sample's three silos bill two tenants, and go on without the first silo"""
+    done = subprocess.run(["dotnet", SAMPLE], capture_output=True, text=True, timeout=servers.START_DEADLINE)
+    assert done.returncode == 0 and done.stdout.splitlines() == [
+        "acme, on silos 1,2,3: invoices 1,2,3", "globex, on silos 1,2,3: invoices 1,2,3", "the first silo has stopped",
+        "acme: invoice 4", "globex: invoice 4"], done.stdout + done.stderr[-3000:]
+
+
+@contextlib.contextmanager
+def applications():
+    with Cluster(application_silos) as cluster:
+        cluster.further = Application("coord", cluster.silos[1]._extra)
+        cluster.further.has_data, cluster.further.key = False, cluster.silos[1].key
+        with cluster.further:
+            yield cluster
+
+
+def main():
+    parser = suite.arguments(__doc__)
+    parser.add_argument("--applications", action="store_true", help="on the silos of samples/Tenants")
+    parser.add_argument("--namespaces", action="store_true", help="run the suite `namespaces` on those silos")
+    options = parser.parse_args()
+    report = suite.Report("tenants")
+    if options.server != "coord":
+        print(suite.summary(0, 0, 1))
+        sys.exit(0)
+    common = [test_no_port, test_wrong_names, test_port_later, test_faults]
+    if options.applications or options.namespaces:
+        servers.build(SAMPLE)
+    if options.namespaces:
+        servers.silos = application_silos
+        sys.argv.remove("--namespaces")
+        namespaces.main()
+    elif options.applications:
+        suite.run_tests(report, options.match, [test_sample])
+        suite.run_with(applications(), report, options.match, [*common, test_service, test_locks])
+    else:
+        suite.run_with(Cluster(servers.silos), report, options.match, common)
+    sys.exit(report.finish())
+
+
+if __name__ == "__main__":
+    main()

@@ -106,6 +106,9 @@ SUITES = {
     "namespace-clusters": ("namespace_clusters.py", "cluster", 20),
     "lockouts": ("lockouts.py", "cluster", 40),
     "many-namespaces": ("many_namespaces.py", "cluster", 20),
+    "tenants": ("tenants.py", "cluster", 20),
+    "tenants-applications": ("tenants.py", "cluster", 30, "--applications"),
+    "namespaces-applications": ("tenants.py", "cluster", 40, "--namespaces"),
     "namespace-health": ("namespace_health.py", "cluster", 30),
     "namespace-health-application": ("namespace_health.py", "cluster", 30, "--application"),
 }
@@ -121,7 +124,7 @@ SHORTCUTS = {"DOTNET_TieredPGO", "DOTNET_EnableWriteXorExecute"}
 # With `--long` these have the machine to themselves. They measure, they count elections, or they build and so change
 # the others' programs.
 ALONE = MEASURING | {"released-programs", "packages", "shipping", "portable", "production", "kubernetes", "site",
-                     "namespaces", "applications", "holders"}
+                     "namespaces", "applications", "holders", "namespaces-applications"}
 # These judge how long a recovery takes, or how resources grow.
 TRIALS = {"chaos-coord", "chaos-app", "soak"}
 ALONE |= TRIALS
@@ -131,7 +134,8 @@ LONG_ONLY = {"holders", "lease-model", "votes", "duties", "released-programs", "
              "dashboard", "operating", "recovery", "backup", "chaos", "diskless", "dotnet-orleans", "kazoo-orleans",
              "clouds", "secured", "clickhouse", "surroundings",
              "zkcli-orleans", "cclient-orleans", "disks", "mistakes", "conformance-orleans", "fulltrees",
-             "namespace-health", "namespace-health-application",
+             "namespace-health", "tenants", "tenants-applications", "namespaces-applications",
+             "namespace-health-application",
              "own-cluster", "namespaces", "namespace-operations", "kazoo-namespace", "chaos-proxies",
              "namespace-clusters", "lockouts", "many-namespaces"}
 LONG_ONLY |= TRIALS | {"power-cut", "application-backup"}

@@ -40,10 +40,10 @@ public sealed class DependencyRuleTests
         ["DistributedLock"] = ["Client", "Recipes"],
         ["RateLimiting"] = ["Primitives", "Client", "Recipes"],
         ["ServiceDiscovery"] = ["Client", "Recipes"],
-        ["Clustering"] = ["Primitives", "Client", "Recipes", "Membership"],
+        ["Clustering"] = ["Primitives", "Jute", "Client", "Recipes", "Membership"],
         ["Client.Grains"] = ["Primitives", "Jute", "Client", "Grains.Abstractions", "Membership"],
         ["Recipes"] = ["Primitives", "Jute", "Client"],
-        ["Client.Hosting"] = ["Primitives", "Client", "Recipes"],
+        ["Client.Hosting"] = ["Primitives", "Jute", "Client", "Recipes"],
         ["OpenTelemetry"] = ["Client"],
         ["Cli"] = ["Primitives", "Jute", "Tree", "Replication", "Wal", "Diagnostics", "Client", "Recipes"],
     };

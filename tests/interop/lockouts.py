@@ -26,7 +26,7 @@ from own_cluster import AWAY, LIST, Site
 SILO_PORT = 11111
 SYSTEM_ERROR = -1
 DUTIES = servers.program_of("samples/ClusterDuties")
-# Less than the quarter of an hour after which the kernel gives a connection up.
+# It must be less than the quarter of an hour after which the kernel gives a connection up.
 DEADLINE = own_cluster.DEADLINE
 
 
@@ -57,7 +57,7 @@ def await_all(machines, ports, request=zkwire.put("/", b"")):
 
 
 def inside(machine, *command, text=None):
-    return subprocess.run([*machine._inside, *command], input=text, text=True, check=True, stdout=subprocess.PIPE).stdout
+    return subprocess.check_output([*machine._inside, *command], input=text, text=True)
 
 
 def connections(machine, other):
@@ -80,8 +80,8 @@ def firewall(machine, verdict, others):
 
 
 def namespace(site, *words):
-    return own_cluster.finish(own_cluster.PROGRAM, "namespace", *words, "--servers", "a.example:2181", "--key", site.key,
-                              "--timeout", "60s")
+    return own_cluster.finish(own_cluster.PROGRAM, "namespace", *words, "--servers", "a.example:2181", "--key",
+                              site.key, "--timeout", "60s")
 
 
 def start_grid(site, count, **settings):

@@ -21,7 +21,7 @@ internal sealed class ClockThread
         (_thread, _together, _wakeDue) = (new("coord clock", Run), together ?? (static wake => wake()), WakeDue);
 
     /// <summary>Where its ticks lie. Silos on one machine must differ, or their elections would tie.</summary>
-    public int PhaseMs { get; } = Random.Shared.Next(1000);
+    public int PhaseMs { get; init; } = Random.Shared.Next(1000);
 
     private static long NowMs => ReplicaPump.Now().MonotonicMs;
 

@@ -19,13 +19,14 @@ internal sealed class TickClock : ReplicaClock
 
     /// <summary>Starts to count. Only the replica's turns use it, except for <see cref="Dispose"/>.</summary>
     /// <param name="wake">Gives the replica a turn.</param>
+    /// <param name="nowMs">The monotonic time.</param>
     /// <param name="tickMs">The length of a tick, in milliseconds.</param>
     /// <param name="longestSleep">The most ticks that the replica may sleep.</param>
     /// <param name="thread">Wakes it.</param>
-    public TickClock(Action wake, int tickMs, int longestSleep, ClockThread thread)
+    public TickClock(Action wake, long nowMs, int tickMs, int longestSleep, ClockThread thread)
     {
         (_wake, _tickMs, LongestSleep, _thread) = (wake, tickMs, longestSleep, thread);
-        _countedMs = _plannedMs = WholeTicks(Now().MonotonicMs);
+        _countedMs = _plannedMs = WholeTicks(nowMs);
         thread.Add(this);
     }
 

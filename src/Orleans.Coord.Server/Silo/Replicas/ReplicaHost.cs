@@ -168,7 +168,8 @@ internal sealed class ReplicaHost : IAsyncDisposable
         int sleepMs = Math.Min(options.LateTickMs / 2, options.MinSessionTimeoutMs / 3);
         int longestSleep = Math.Clamp(sleepMs / options.TickMs, 1, links is null ? LongestSleepAlone : LongestSleep);
         _clock = _time == TimeProvider.System
-            ? new TickClock(Pump.Wake, options.TickMs, longestSleep, _shared?.Clock ?? new ClockThread())
+            ? new TickClock(
+                Pump.Wake, ReplicaPump.Now().MonotonicMs, options.TickMs, longestSleep, _shared?.Clock ?? new())
             : new SteppedClock(_time, () => Pump.AskAsync(static _ => true), options.TickMs);
         long begun = Stopwatch.GetTimestamp();
 

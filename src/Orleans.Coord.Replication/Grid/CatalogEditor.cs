@@ -228,6 +228,11 @@ internal sealed class CatalogEditor(
 
     private Catalog Found(Catalog next, Space space)
     {
+        int open = status.Silos.Count(silo => Placement.CountOn(next, silo.Id) < Placement.MostOnSilo);
+        Require(
+            open >= space.Size,
+            $"A silo has at most {Placement.MostOnSilo} members. {space.Name} needs {space.Size} silos with fewer, and "
+            + $"there are {open}. Add silos, or delete namespaces.");
         for (int id = 1; id <= space.Size; id++)
         {
             SiloReport silo = Placement.Choose(next, status, space, replaced: null)

@@ -71,7 +71,7 @@ public sealed class CatalogEditorTests
     }
 
     [Theory]
-    [InlineData(1, 500, "silo 1 has 500 members, which is the most")]
+    [InlineData(1, 500, "A silo has at most 500 members")]
     [InlineData(3, 1000, "at most 1000 namespaces, counting each stripe, and this one has 1000")]
     public void The_number_of_namespaces_has_limits_with_clear_refusals(int silos, int most, string refusal)
     {

@@ -41,6 +41,8 @@ public static class CoordClusteringExtensions
         {
             configure(provider, options);
             options.SessionTimeout = _presence;
+            // The connection string may be the application's, with a grace that suits its longer sessions.
+            options.DisconnectGrace = options.DisconnectGrace < _presence ? options.DisconnectGrace : TimeSpan.Zero;
         });
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider => new SiloPresence(
             provider.GetRequiredKeyedService<CoordDataSource>(typeof(SiloPresence)).UsingReserve(ReserveLevel.Cluster),

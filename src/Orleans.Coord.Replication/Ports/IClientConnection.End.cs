@@ -2,7 +2,7 @@ namespace Orleans.Coord.Replication;
 
 public partial interface IClientConnection
 {
-    /// <summary>Whether <see cref="IsClosedByClient"/> can become true. If not, a disconnect grace is refused.</summary>
+    /// <summary>Whether <see cref="IsClosedByClient"/> can become true. If not, a grace is refused.</summary>
     internal bool SeesClientClose => false;
 
     /// <summary>

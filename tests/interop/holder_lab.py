@@ -78,6 +78,13 @@ class Process:
         self.process.send_signal(signal.SIGTERM)
         assert self.process.wait(zkwire.DEADLINE) == 0, self.tail()
 
+    def local_ports(self) -> set[int]:
+        """Those of its TCP sockets."""
+        own = {os.path.realpath(one).rpartition("/")[2] for one in Path(f"/proc/{self.process.pid}/fd").iterdir()}
+        rows = [row.split() for name in ("tcp", "tcp6") if (table := Path("/proc/net") / name).exists()
+                for row in table.read_text().splitlines()[1:]]
+        return {int(row[1].partition(":")[2], 16) for row in rows if f"socket:[{row[9]}]" in own}
+
     def says(self, text: str) -> bool:
         return any(text in line for line in list(self.lines))
 
@@ -223,8 +230,9 @@ class Applications(Silos):
 class Link:
     """A connection through the proxy. An end that is None is closed."""
 
-    def __init__(self, client: socket.socket, server: socket.socket) -> None:
+    def __init__(self, client: socket.socket, server: socket.socket, client_port: int) -> None:
         self.ends: dict[str, socket.socket | None] = {"client": client, "server": server}
+        self.client_port = client_port
         self.welcome = b""
 
     @property
@@ -275,13 +283,13 @@ class Proxy(contextlib.AbstractContextManager["Proxy"]):
                     self._accept()
 
     def _accept(self) -> None:
-        client = self._listener.accept()[0]
+        client, (_, client_port) = self._listener.accept()
         try:
             server = socket.create_connection(("127.0.0.1", self._targets[len(self.links) % len(self._targets)]))
         except OSError:
             client.close()
             return
-        self.links.append(Link(client, server))
+        self.links.append(Link(client, server, client_port))
         for side, end in (("client", client), ("server", server)):
             end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             self._selector.register(end, selectors.EVENT_READ, (self.links[-1], side))

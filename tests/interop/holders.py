@@ -242,10 +242,10 @@ def test_upgrade():
                 hand_over(first, second, cluster.ports[:3], "upgraded")
 
 
-def singleton_on(cluster, wanted):
+def singleton_on(cluster, wanted, silos=4):
     """Stops silos until one of the wanted ones has the singleton, and all run. Returns that one."""
     while True:
-        cluster.start(0, 1, 2, 3)
+        cluster.start(*range(silos))
         number = cluster.next_to("beat", "singleton", time.monotonic())[0]
         if number in wanted:
             # The others need a moment to reach a new silo, and to hear of its sessions.
@@ -253,6 +253,8 @@ def singleton_on(cluster, wanted):
             silo.wait(lambda: len(silo.said("beat", "singleton", since)) > 20, "the singleton to work")
             return number
         cluster.silos[number].stop()
+        # It stays away until another silo has the singleton, or it could get it back.
+        cluster.next_to("beat", "singleton", time.monotonic())
 
 
 def test_silo_killed(cluster):
@@ -284,35 +286,41 @@ def test_silo_frozen(cluster):
 
 
 @contextlib.contextmanager
-def behind_proxy(cluster):
-    """The further silo, with the singleton, behind a proxy."""
-    if 3 in cluster.silos and cluster.silos[3].runs:
-        cluster.silos[3].stop()
-    cluster.ports[3], cluster.listen_ports[3] = servers.free_port(), servers.free_port()
-    with lab.Proxy([cluster.listen_ports[3]], cluster.ports[3]) as proxy:
-        yield proxy, cluster.silos[singleton_on(cluster, {3})]
-        cluster.silos[3].kill()
-    cluster.ports[3] = cluster.listen_ports[3]
+def behind_proxies():
+    """Three members, each behind a proxy. Yields them, the silo with the singleton, and a way to cut it off."""
+    with lab.Applications() as cluster:
+        cluster.listen_ports = [servers.free_port() for _ in cluster.ports]
+        proxies = [cluster.enter_context(lab.Proxy([cluster.listen_ports[n]], cluster.ports[n])) for n in range(3)]
+        number = singleton_on(cluster, {0, 1, 2}, silos=3)
+        silo = cluster.silos[number]
+
+        def end_links(*sides, reset):
+            """Ends its proxy, and those sides of its connections that are `own`, or of the `other` silos."""
+            ports = silo.local_ports()
+            proxies[number].refuse()
+            for proxy in proxies:
+                own, other = ("server", "client") if proxy is proxies[number] else ("client", "server")
+                links = [link for link in proxy.links if proxy is proxies[number] or link.client_port in ports]
+                proxy.end(links, *({"own": own, "other": other}[side] for side in sides), reset=reset)
+        yield cluster, silo, end_links
 
 
-def test_firewall(cluster):
-    """silos: a firewall that resets and refuses all connections is not taken for the end of its process"""
-    with behind_proxy(cluster) as (proxy, silo):
-        told, cut = cluster.count(ENDED), time.monotonic()
-        proxy.refuse()
-        proxy.end(proxy.links, "client")
-        suite.eventually(lambda: len(silo.said("beat", "singleton", cut)) > 30 or not silo.runs, "it works on")
-        assert cluster.count(ENDED) == told and not any(one.said("held", after=cut) for one in cluster.silos.values())
-
-
-def test_proxy_ends(cluster):
-    """silos: if a proxy in front of a living one ends, its singleton knows of its loss before the next begins"""
-    with behind_proxy(cluster) as (proxy, silo):
+def test_firewall():
+    """silos: a firewall that resets and refuses all connections is not taken for the end of a process"""
+    with behind_proxies() as (cluster, silo, end_links):
         cut = time.monotonic()
-        proxy.refuse()
-        proxy.end(proxy.links, "client", "server", reset=False)
+        end_links("other", reset=True)
+        suite.eventually(lambda: len(silo.said("beat", "singleton", cut)) > 30 or not silo.runs, "it to work on")
+        assert not cluster.count(ENDED) and not any(one.said("held", after=cut) for one in cluster.silos.values())
+
+
+def test_proxy_ends():
+    """silos: if a proxy around a living one ends, its singleton knows of its loss before the next begins"""
+    with behind_proxies() as (cluster, silo, end_links):
+        cut = time.monotonic()
+        end_links("own", "other", reset=False)
         granted = cluster.next_to("held", "singleton", cut)[1]
-        assert silo.said("lost", "singleton", cut)[0].time < granted.time
+        assert cluster.count(ENDED) and silo.said("lost", "singleton", cut)[0].time < granted.time, cluster.tails()
 
 
 @contextlib.contextmanager
@@ -334,8 +342,8 @@ def main():
     suite.run_with(started(lab.Programs()), report, options.match, [
         test_kills, test_one_side, test_both_sides, test_namespaces, test_grains, test_living, test_members_fail])
     suite.run_tests(report, options.match, [test_upgrade])
-    suite.run_with(started(lab.Applications()), report, options.match,
-                   [test_silo_killed, test_silo_frozen, test_firewall, test_proxy_ends])
+    suite.run_with(started(lab.Applications()), report, options.match, [test_silo_killed, test_silo_frozen])
+    suite.run_tests(report, options.match, [test_firewall, test_proxy_ends])
     return report.finish()
 
 

@@ -68,9 +68,10 @@ internal static partial class SiloLog
 
     [LoggerMessage(
         320, LogLevel.Information,
-        "Sessions that have expired: {Count}. Their clients were silent for longer than their time-outs, or an "
-        + "operator ended them, or they made room for new ones (Coord:MaxSessions). Their ephemeral znodes were "
-        + "deleted. If many expire at once, the network was interrupted or the clients were paused")]
+        "Sessions that have expired: {Count}. Their clients were silent for longer than their time-outs, or gone "
+        + "for longer than their disconnect graces, or an operator or a silo ended them, or they made room for new "
+        + "ones (Coord:MaxSessions). Their ephemeral znodes were deleted. If many expire at once, the network was "
+        + "interrupted or the clients were paused")]
     public static partial void SessionsExpired(ILogger logger, long count);
 
     [LoggerMessage(330, LogLevel.Information, "A snapshot of zxid 0x{Zxid:x} is durable; it took {Milliseconds} ms")]

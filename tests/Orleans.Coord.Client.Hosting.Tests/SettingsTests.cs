@@ -15,9 +15,10 @@ public sealed class SettingsTests
             ("ReconnectDelay", "00:00:00.020"), ("MaxReconnectDelay", "00:00:03"), ("CloseTimeout", "00:00:04"),
             ("ShuffleServers", "false"), ("MaxPendingRequests", "9"), ("MaxRequestBytes", "1000"),
             ("MaxReplyBytes", "2000"), ("WatchBufferCapacity", "5"), ("User", "ann"), ("Password", "secret"),
-            ("Tls", "true"), ("AllowReadOnly", "true"),
+            ("Tls", "true"), ("AllowReadOnly", "true"), ("DisconnectGrace", "00:00:00.5"),
             ("AttemptTimeout", "00:00:02"), ("OperationTimeout", "00:00:08"));
         Assert.Equal((2, 8), (options.AttemptTimeout.TotalSeconds, options.OperationTimeout.TotalSeconds));
+        Assert.Equal(500, options.DisconnectGrace.TotalMilliseconds);
         Assert.NotNull(options.Tls);
         Assert.True(options.AllowReadOnly);
         Assert.Equal("a:1,b:2/root", options.ConnectionString);

@@ -28,6 +28,44 @@ public sealed class CloseTests
         await Eventually.TrueAsync(() => gateway.Frontend.Gone.Count == 1, "the replica is told");
     }
 
+    [Theory]
+    [InlineData("close", true)]
+    [InlineData("reset", true)]
+    [InlineData("reset during a reply", true)]
+    [InlineData("the replica closes", false)]
+    [InlineData("the gateway stops it", false)]
+    public async Task Only_an_end_that_the_client_causes_is_reported_as_its_own(string how, bool isByClient)
+    {
+        await using GatewayFixture gateway = await GatewayFixture.StartAsync();
+        using TestClient client = await gateway.ConnectAsync();
+        IClientConnection connection = Assert.Single(gateway.Frontend.Connections);
+        switch (how)
+        {
+            case "reset":
+                client.Reset();
+                break;
+            case "reset during a reply":
+                gateway.Frontend.Turn(() =>
+                {
+                    connection.Output.WriteBuffer(new byte[8_000_000]);
+                    connection.FlushAfterTurn();
+                });
+                client.Reset();
+                break;
+            case "the replica closes":
+                gateway.Frontend.Turn(() => connection.Close("expired"));
+                await client.ReadToEndAsync();
+                break;
+            case "the gateway stops it":
+                ((ClientConnection)connection).Stop();
+                break;
+        }
+
+        client.Dispose();
+        await Eventually.TrueAsync(() => gateway.Frontend.Gone.Count == 1, "the replica is told");
+        Assert.Equal(isByClient, connection.IsClosedByClient);
+    }
+
     [Fact]
     public async Task Closing_without_output_just_closes()
     {

@@ -96,6 +96,9 @@ internal sealed class TestClient : IDisposable
         return all.ToArray();
     }
 
+    /// <summary>Ends the connection as the system does for a killed process that has unread input.</summary>
+    public void Reset() => _socket.Close(timeout: 0);
+
     public void Dispose() => _socket.Dispose();
 
     private async Task<byte[]?> ReadExactlyAsync(int count)

@@ -56,6 +56,11 @@ public sealed class TlsTests : IDisposable
         Assert.True(reply.Length > 300_000);
         Assert.True(gateway.Frontend.Connections.TryPeek(out IClientConnection? connection));
         Assert.Equal([("x509", "CN=bob,OU=teams,O=Example\\, Inc.,C=DE")], connection.TransportIdentities);
+
+        // Without TLS's own goodbye, as when a process is killed.
+        await client.DisposeAsync();
+        await Eventually.TrueAsync(() => gateway.Frontend.Gone.Count == 1, "the replica is told");
+        Assert.True(connection.IsClosedByClient);
     }
 
     [Theory]

@@ -17,9 +17,9 @@ public interface IAlarm : IGrainWithStringKey
     Task SetAsync();
 }
 
-public interface IVisitor : IGrainWithGuidKey
+public interface IVisitor : IGrainWithIntegerKey
 {
-    Task VisitAsync();
+    Task VisitAsync(bool storesState);
 }
 
 [GenerateSerializer]
@@ -70,11 +70,14 @@ public sealed class Alarm : Grain, IAlarm, IRemindable
 /// <summary>Comes and goes, and should leave nothing behind.</summary>
 public sealed class Visitor([PersistentState("visit")] IPersistentState<Progress> stored) : Grain, IVisitor
 {
-    public async Task VisitAsync()
+    public async Task VisitAsync(bool storesState)
     {
         DeactivateOnIdle();
-        await stored.WriteStateAsync();
-        await stored.ClearStateAsync();
+        if (storesState)
+        {
+            await stored.WriteStateAsync();
+            await stored.ClearStateAsync();
+        }
     }
 }
 

@@ -61,7 +61,9 @@ if (given.GetValue<bool>("soak"))
 {
     _ = RepeatAsync(async begun =>
     {
-        await grains.GetGrain<IVisitor>(Guid.NewGuid()).VisitAsync();
+        // A cleared state keeps its znode on purpose (docs/ORLEANS.md). So only a fixed set of grains has states.
+        await grains.GetGrain<IVisitor>(Random.Shared.Next(200)).VisitAsync(storesState: true);
+        await grains.GetGrain<IVisitor>(Random.Shared.NextInt64()).VisitAsync(storesState: false);
         Facts.Print("visitor", begun, "-");
     });
 }

@@ -29,6 +29,9 @@ internal sealed partial class RootGroupClustering(
     // Set when Orleans asks for its membership table, which is before any provider connects.
     private volatile LocalReplicas? _own;
 
+    // That of the present Orleans silo. The program makes another one when it rejoins its cluster.
+    private volatile Lifelines? _lifelines;
+
     // Holders of the key may change namespaces.
     private CatalogAccess Access => new(options => Configure(options, Permissions.Read, root: ""));
 
@@ -50,6 +53,7 @@ internal sealed partial class RootGroupClustering(
         });
         var tls = new OrleansTls(ports.Certificates);
         silo.Configure<SiloConnectionOptions>(tls.ProtectSilos).Configure<SiloConnectionOptions>(tls.ProtectGateway);
+        AddLifelines(silo);
     }
 
     /// <summary>
@@ -98,6 +102,18 @@ internal sealed partial class RootGroupClustering(
                 ? new OwnReplicaTransport(own)
                 : null;
         options.DefaultAcl = [new Acl(ofOthers, "world", "anyone")];
+        options.Owner = _lifelines;
+    }
+
+    // After TLS, so that only holders of the key can end sessions.
+    private void AddLifelines(ISiloBuilder silo)
+    {
+        Lifelines own = _lifelines = new Lifelines(ports.Certificates);
+        var watcher = new LifelineWatcher(options => Configure(options, Permissions.None));
+        silo.Configure<SiloConnectionOptions>(options => options.ConfigureSiloInboundConnection(watcher.Accept));
+        silo.Services.AddSingleton<ISessionOwner>(own);
+        silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
+            provider => new Lifelines.Stage(own, provider));
     }
 
     private async Task UntilServedAsync(IServiceProvider provider, CancellationToken cancelled)

@@ -65,10 +65,12 @@ class Host:
         return f"\n{metric}\n" in self.get("/metrics")
 
     def up(self, *options, before=()):
-        """Starts the silo, and does not wait for it."""
+        self.launch(*before, *self._program, "up", *options)
+
+    def launch(self, *command):
+        """Starts the host's silo, and does not wait for it."""
         with open(self.log, "a") as log:
-            self.silo = subprocess.Popen(self._command([*before, *self._program, "up", *options]),
-                                         stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            self.silo = subprocess.Popen(self._command(command), stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def said(self):
         return self.log.read_text() if self.log.exists() else ""

@@ -229,29 +229,15 @@ def test_dropped_ipv6(site):
     site.wait(lambda: site.desk.has("coord_orleans_joined 1"), "a further silo joins")
 
 
-def probe(site, *ports):
+def test_probes(site):
+    """a load balancer's probes of the ports for members and for Orleans leave no trace in the log"""
+    site.start()
     a = site.hosts[0]
-    site.desk.run(sys.executable, "-c", PROBES, *ports)
+    site.desk.run(sys.executable, "-c", PROBES, 2181, 2888, 11111, 30000)
     # A stop writes all that waits for the log.
     a.down()
     said = a.said().partition("[408]")[0]
     assert not re.search(r"Exception|Orleans\.(Networking|Connections)|\[221\]", said), said
-
-
-def test_probes(site):
-    """a load balancer's probes of the ports for members and for Orleans leave no trace in the log"""
-    site.start()
-    probe(site, 2181, 2888, 11111, 30000)
-
-
-def test_probes_without_tls(site):
-    """the same for a silo whose ports for Orleans have no TLS"""
-    a = site.hosts[0]
-    a.up("--address", "*", *(f"--set=Coord:{setting}" for setting in (
-        f"SiloAddress={a.address}", "SiloPort=11111", "GrainClientPort=30000", "TrustNetwork=true",
-        f"AdminPort={sites.ADMIN_PORT}")))
-    site.wait(lambda: a.has("coord_orleans_joined 1"), "the silo is in Orleans")
-    probe(site, 11111, 30000)
 
 
 def test_new_key(site):

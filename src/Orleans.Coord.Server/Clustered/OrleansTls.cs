@@ -42,11 +42,9 @@ internal sealed class OrleansTls(PeerCertificates certificates, string serverNam
     /// <summary>Protects a connection that a silo or an Orleans client opens to a silo.</summary>
     public void Dial(IConnectionBuilder connection) => connection.UseClientTls(Options(RefuseSilo));
 
-    /// <summary>
-    /// Closes a connection that sends nothing, without a word. Load balancers probe a port in that way, and so do other
-    /// silos. Orleans would log a stack trace for each.
-    /// </summary>
-    public static void IgnoreProbes(IConnectionBuilder port) => port.Use(static next => async connection =>
+    // Closes a connection that sends nothing, without a word. Load balancers probe a port in that way, and so do other
+    // silos. Orleans' TLS would log a stack trace for each.
+    private static void IgnoreProbes(IConnectionBuilder port) => port.Use(static next => async connection =>
     {
         if (await FirstByte.PeekAsync(connection.Transport.Input) is not null)
         {

@@ -315,12 +315,6 @@ internal sealed partial class OwnOrleans : SiloOrleans
         {
             var legacy = new LegacyLinks(key, () => Replica?.Pump.FeatureLevel ?? 0);
             new OrleansTls(key.Certificates).ProtectSilos(connections, legacy, _logger);
-            connections.ConfigureGatewayInboundConnection(OrleansTls.IgnoreProbes);
-        }
-        else
-        {
-            connections.ConfigureSiloInboundConnection(OrleansTls.IgnoreProbes);
-            connections.ConfigureGatewayInboundConnection(OrleansTls.IgnoreProbes);
         }
     }
 

@@ -12,8 +12,8 @@ FROM mcr.microsoft.com/dotnet/sdk:10.0 AS kerberos
 
 # No shell and no package manager; it runs as an ordinary user.
 FROM mcr.microsoft.com/dotnet/aspnet:10.0-noble-chiseled
-COPY --from=kerberos /usr/lib/*/libgssapi_krb5.so.2 /usr/lib/*/libkrb5.so.3 /usr/lib/*/libk5crypto.so.3 \
-    /usr/lib/*/libkrb5support.so.0 /usr/lib/*/libcom_err.so.2 /usr/lib/*/libkeyutils.so.1 /usr/lib/
+COPY --from=kerberos /usr/lib/*/libgssapi_krb5.so.2* /usr/lib/*/libkrb5.so.3* /usr/lib/*/libk5crypto.so.3* \
+    /usr/lib/*/libkrb5support.so.0* /usr/lib/*/libcom_err.so.2* /usr/lib/*/libkeyutils.so.1* /usr/lib/
 COPY --from=build /app /app
 COPY --from=build --chown=$APP_UID:$APP_UID /data /data
 # No files for debuggers: the root file system may be read-only.

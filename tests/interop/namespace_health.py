@@ -326,6 +326,13 @@ def test_removal(grid):
     suite.eventually(lambda: grid.show("kept")["state"] == "healthy", "the member to be rebuilt", DEADLINE)
     assert "precious" in grid.coord("get", "/data", "--namespace", "kept", at="e.example:2181")
 
+    if (silo := grid.create("doomed", "--members", 1)["members"][0]["silo"]) != 5:
+        grid.coord("namespace", "move", "doomed", silo, 5)
+    grid.site.machines[4].wipe()
+    suite.eventually(lambda: grid.show("doomed")["state"] == "no leader", "the loss to show", DEADLINE)
+    assert "without a leader: doomed" in grid.coord("member", "remove", 5, codes=(1,))
+    assert "doomed on silo 5 are given up" in grid.coord("member", "remove", 5, "--force")
+
 
 if __name__ == "__main__":
     parser = suite.arguments(__doc__.splitlines()[0])

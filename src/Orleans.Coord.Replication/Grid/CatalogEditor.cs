@@ -250,7 +250,9 @@ internal sealed class CatalogEditor(
     {
         // Where ports of deleted namespaces are not recorded, each namespace so far may have had one of the first.
         int[] former = catalog.FormerPorts ?? [];
-        int skipped = former.Length < catalog.Deleted.Length ? catalog.Deleted.Length + catalog.Namespaces.Length : 0;
+        int unrecorded = catalog.Deleted.Length - former.Length;
+        int skipped = unrecorded <= 0 ? 0 : unrecorded
+            + former.Concat(catalog.Namespaces.Select(static space => space.Port)).Count(static p => p != Space.NoPort);
         for (int port = FirstPort + (skipped * PortStep); port <= ushort.MaxValue; port += PortStep)
         {
             if (!WasUsed(former, port, LargestOffset) && RefusePort(next, port) is null)

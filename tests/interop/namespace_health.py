@@ -26,8 +26,10 @@ import suite
 import zkwire
 from own_cluster import DEADLINE, LIST, PROGRAM, finish
 
-AUTH, RECONFIG = 100, 16
+AUTH, RECONFIG, END_SESSION = 100, 16, 1006
 AUTH_FAILED, NO_QUORUM = -115, -13
+# Where a stat has the session of an ephemeral znode.
+OWNER_AT = 44
 SUPER = "super:" + base64.b64encode(hashlib.sha1(b"super:secret").digest()).decode()
 SETTINGS = {"AdminPort": 8080, "ReconfigEnabled": "true", "SuperDigest": SUPER}
 
@@ -182,17 +184,20 @@ def test_ports(grid):
                              stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     with shell:
         try:
-            print("create /owner first", file=shell.stdin, flush=True)
+            print("create /owner first --ephemeral", file=shell.stdin, flush=True)
             suite.eventually(lambda: "first" in grid.coord("get", "/owner", "--namespace", "old", codes=None),
                              "the shell's write", DEADLINE)
+            # A script stops at a command that loses its session, so the shell must know of the loss before.
+            with contextlib.closing(Client(grid.silos[0].address, port)) as client:
+                assert client.log_in("digest", b"super:secret") == zkwire.OK
+                client.must((END_SESSION, client.must(zkwire.exists("/owner"))[OWNER_AT:OWNER_AT + 8]))
             grid.delete("old")
             assert grid.create("next", "--members", 1)["port"] != port
             said = grid.coord("namespace", "create", "old", "--members", 1, "--port", port, codes=(2,))
             assert f"Port {port} belonged to a deleted namespace" in said and "--yes" in said, said
             grid.create("old", "--members", 1, "--port", port, "--yes")
             grid.coord("create", "/owner", "second", "--namespace", "old")
-            # The first command may only learn that its session is lost.
-            said = shell.communicate("set /owner first\n" * 3, timeout=DEADLINE)[0]
+            said = shell.communicate("set /owner first\n", timeout=DEADLINE)[0]
         finally:
             shell.kill()
     assert "now means another one" in said, said

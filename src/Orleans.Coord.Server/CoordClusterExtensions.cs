@@ -30,6 +30,8 @@ public static class CoordClusterExtensions
         var alone = new DevelopmentSilo();
         silo.Services.AddSingleton(alone);
         StartStep.Add(silo, ServiceLifecycleStage.First, alone.StartAsync);
+        StartStep.Add(
+            silo, ServiceLifecycleStage.RuntimeInitialize, static (all, _) => DevelopmentSilo.EndFormerSiloAsync(all));
         return silo.UseCoordCluster(alone.Configure);
     }
 

@@ -48,6 +48,28 @@ public sealed class FirstStepsTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_start_does_not_wait_for_the_silo_that_a_debugger_has_killed()
+    {
+        IHost first = await _cluster.StartAsync(static silo => silo.UseCoordCluster());
+        IMembershipTable table = first.Services.GetRequiredService<IMembershipTable>();
+        var killed = new MembershipEntry
+        {
+            SiloAddress = SiloAddress.New(IPAddress.Loopback, OwnCluster.FreePort(), 1),
+            HostName = Dns.GetHostName(),
+            Status = SiloStatus.Active,
+        };
+        await Eventually.TrueAsync(
+            async () => await table.InsertRowAsync(killed, (await table.ReadAllAsync()).Version.Next()), "its row");
+        await _cluster.StopAsync(first);
+
+        int before = _cluster.Log.Lines.Count;
+        await _cluster.StartAsync(static silo => silo.UseCoordCluster());
+        Assert.DoesNotContain(
+            _cluster.Log.Lines.Skip(before),
+            static line => line.Text.StartsWith("Declared dead", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task Without_a_key_it_does_not_listen_on_a_network()
     {
         Exception refusal = await Assert.ThrowsAsync<CoordServerException>(() => _cluster.StartAsync(static silo => silo

@@ -60,6 +60,12 @@ internal sealed partial class DevelopmentSilo
         return Task.CompletedTask;
     }
 
+    /// <summary>
+    /// A debugger kills its program. Orleans would call that silo for seconds, and log each failure with its stack.
+    /// </summary>
+    public static Task EndFormerSiloAsync(IServiceProvider services) => EndedSilos.DeclareDeadAsync(
+        services.GetRequiredService<PatientMembership>().Stored, IPAddress.Loopback, CancellationToken.None);
+
     private void CreateFolder()
     {
         if (new FileInfo(KeyFile) is { Exists: true, Length: > 0 })

@@ -206,7 +206,9 @@ def is_whole(cluster):
 def test_members_fail(cluster):
     """living holders keep their locks: the kill, stop and freeze of a leader and of a follower"""
     namespace_ports(cluster)
-    with living(cluster, "rough") as all_write:
+    command = ["dotnet", lab.HOLDER, "grains", cluster.members, cluster.key, f"unused{patient()}", 20_000, "rough"]
+    with living(cluster, "rough") as all_write, lab.Process(*command) as over_grains:
+        over_grains.wait(lambda: over_grains.said("held"), "the holder over grains")
         for fault, is_leader in [(fault, is_leader) for fault in ("kill", "stop", "freeze") for is_leader in (1, 0)]:
             number = cluster.leader() if is_leader else (cluster.leader() + 1) % 3
             silo = cluster.silos[number]
@@ -218,6 +220,7 @@ def test_members_fail(cluster):
             silo.process.send_signal(signal.SIGCONT)
             cluster.start(number)
             suite.eventually(lambda: is_whole(cluster), "all members to serve again")
+            assert not over_grains.said("lost"), f"{fault}\n{over_grains.tail()}"
 
 
 def test_upgrade():
@@ -272,6 +275,18 @@ def test_silo_killed(cluster):
     killed = cluster.silos[runner].kill()
     seconds.append(cluster.next_to("beat", "job", killed + 0.1)[1].time - killed)
     return "member {:.1f} s, further silo {:.1f} s, job {:.1f} s".format(*seconds)
+
+
+def test_other_killed(cluster):
+    """silos: a singleton keeps its lock while the others are killed or stopped in turn"""
+    number = singleton_on(cluster, {0, 1, 2, 3})
+    silo, since = cluster.silos[number], time.monotonic()
+    for other, fault in zip(sorted(set(cluster.silos) - {number}), ("kill", "stop", "kill")):
+        told = cluster.count(ENDED)
+        getattr(cluster.silos[other], fault)()
+        assert singleton_on(cluster, {0, 1, 2, 3}) == number
+        assert fault == "kill" or cluster.count(ENDED) == told
+    assert not silo.said("lost", after=since), silo.tail()
 
 
 def test_silo_frozen(cluster):
@@ -342,7 +357,8 @@ def main():
     suite.run_with(started(lab.Programs()), report, options.match, [
         test_kills, test_one_side, test_both_sides, test_namespaces, test_grains, test_living, test_members_fail])
     suite.run_tests(report, options.match, [test_upgrade])
-    suite.run_with(started(lab.Applications()), report, options.match, [test_silo_killed, test_silo_frozen])
+    suite.run_with(started(lab.Applications()), report, options.match,
+                   [test_silo_killed, test_other_killed, test_silo_frozen])
     suite.run_tests(report, options.match, [test_firewall, test_proxy_ends])
     return report.finish()
 

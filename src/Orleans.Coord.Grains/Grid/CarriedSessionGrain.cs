@@ -40,8 +40,8 @@ internal interface ICarriedSessionGrain : IGrainWithIntegerKey
 }
 
 /// <summary>
-/// Holds two pipes to the member's gateway. So a carried client meets the same limits, and gets the same answers, as one
-/// that connects there itself.
+/// Holds two pipes to the member's gateway. So a carried client meets the same limits, and gets the same answers, as
+/// one that connects there itself.
 /// </summary>
 [Reentrant]
 [PinnedPlacement]

@@ -5,7 +5,6 @@ using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Coord.Grains;
 using Orleans.Coord.Server.Figures;
-using Orleans.Coord.Server.Silo;
 
 namespace Orleans.Coord.Server.Composition;
 

@@ -66,7 +66,7 @@ internal sealed class SiloComposition : ISiloHost
     /// <param name="wanted">What the silo is to be.</param>
     /// <param name="loggers">For all its parts.</param>
     /// <param name="application">The application's Orleans, if the silo is in one.</param>
-    /// <param name="cancelled">Ends the waiting for a database or for other silos, also after this has returned.</param>
+    /// <param name="cancelled">Ends the waiting for a database or for other silos, now and later.</param>
     /// <exception cref="StartupException">A setting, a port or the data cannot be used.</exception>
     public static async Task<SiloComposition> OpenAsync(
         SiloDescription wanted, ILoggerFactory loggers, SiloOrleans? application = null,

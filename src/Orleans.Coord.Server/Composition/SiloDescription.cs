@@ -50,7 +50,7 @@ internal sealed partial record SiloDescription
     /// <summary>Finds this silo's id and the members; null if the settings name them.</summary>
     public ClusterBootstrap? Bootstrap { get; private init; }
 
-    /// <summary>The members and their addresses; null for a silo that is alone, or finds them through Orleans.</summary>
+    /// <summary>The members and their addresses; null if the silo is alone, or asks Orleans for them.</summary>
     public Members? Members { get; private init; }
 
     /// <summary>The database of <c>Coord:Database</c>; null for none.</summary>

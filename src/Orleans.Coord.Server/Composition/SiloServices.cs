@@ -10,7 +10,7 @@ namespace Orleans.Coord.Server.Composition;
 /// <summary>What a silo with a replica adds to Orleans, be it its own or an application's.</summary>
 internal static class SiloServices
 {
-    /// <summary>Adds the grains, the grid, and the membership in the tree. They need a <see cref="SiloOrleans"/>.</summary>
+    /// <summary>Adds the grains, the grid and the membership. They need a <see cref="SiloOrleans"/>.</summary>
     /// <param name="silo">The silo under construction.</param>
     /// <param name="description">What the silo is; its id need not be settled.</param>
     /// <param name="replicas">Where the grains find the replica.</param>

@@ -2,7 +2,6 @@ using System.Net;
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Jute;
-using Orleans.Coord.Replication;
 using Orleans.Coord.Replication.Grid;
 using Orleans.Coord.Server.Silo;
 using Orleans.Coord.Tree;

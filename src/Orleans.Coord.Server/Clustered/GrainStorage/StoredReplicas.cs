@@ -4,7 +4,6 @@ using Orleans.Coord.Grains.Links;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Server.Composition;
 using Orleans.Coord.Server.Silo;
-using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Server.Clustered;
 

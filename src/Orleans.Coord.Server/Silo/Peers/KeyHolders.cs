@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Net.Security;
 using System.Text;
@@ -16,10 +17,11 @@ namespace Orleans.Coord.Server.Silo;
 /// <param name="name">The name of the group.</param>
 /// <param name="replica">This member.</param>
 /// <param name="memory">What it remembers about the others' data.</param>
+[SuppressMessage("Design", "CA1001", Justification = "The gateway stops with the links that use it.")]
 internal sealed class KeyHolders(CoordSettings settings, string name, ReplicaHost replica, PeerMemory memory)
 {
     /// <summary>Asks for a session in ZooKeeper's protocol.</summary>
-    public const string SessionName = "session." + EnsembleCertificate.HostName;
+    public const string SessionName = EnsembleLogin.ServerName;
 
     /// <summary>Asks for a <see cref="MemberDescription"/>.</summary>
     public const string DescribeName = "describe." + EnsembleCertificate.HostName;
@@ -28,7 +30,7 @@ internal sealed class KeyHolders(CoordSettings settings, string name, ReplicaHos
     private GatewayServer? _gateway;
 
     /// <summary>What the key proves.</summary>
-    public static IReadOnlyList<(string Scheme, string Id)> Identities { get; } = [("super", ""), ("ensemble", "key")];
+    public static IReadOnlyList<(string Scheme, string Id)> Identities => EnsembleLogin.Identities;
 
     /// <summary>Serves a connection until it ends. Returns null at once if it is a member's link.</summary>
     public Task? TryServe(SslStream stream, IPEndPoint remote, CancellationToken stopping) =>

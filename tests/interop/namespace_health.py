@@ -268,7 +268,7 @@ def test_rollout(grid):
 
 
 def test_all_killed(grid):
-    """After a kill of all silos, namespaces return with the default tree."""
+    """After a kill of all silos, namespaces return by themselves. The note says how long after the default tree."""
     port = grid.create_on("killed", 1, 2, 3)["port"]
     for machine in grid.silos:
         machine.kill()

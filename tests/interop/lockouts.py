@@ -60,23 +60,32 @@ def inside(machine, *command, text=None):
     return subprocess.check_output([*machine._inside, *command], input=text, text=True)
 
 
-def connections(machine, other):
+def connections(machine, other, least_segments=0):
     """Those at Orleans' port for silos, as this machine's kernel has them: its own port, and the other's."""
-    listed = inside(machine, "ss", "--tcp", "--numeric", "--no-header", "state", "established", "dst", other.address)
-    ports = [tuple(int(end.rpartition(":")[2]) for end in line.split()[2:4]) for line in listed.splitlines()]
-    return {pair for pair in ports if SILO_PORT in pair}
+    listed = inside(machine, "ss", "--tcp", "--info", "--oneline", "--numeric", "--no-header", "state", "established",
+                    "dst", other.address)
+    found = set()
+    for line in listed.splitlines():
+        ports = tuple(int(end.rpartition(":")[2]) for end in line.split()[2:4])
+        segments = min(int((re.findall(rf"data_segs_{way}:(\d+)", line) or [0])[0]) for way in ("in", "out"))
+        if SILO_PORT in ports and segments >= least_segments:
+            found.add(ports)
+    return found
+
+
+def with_calls(machine, other):
+    """Those that Orleans uses. Lifelines go to the same port, but one side sends nothing after the handshake."""
+    return connections(machine, other, least_segments=15)
 
 
 def firewall(machine, verdict, others):
     """Applies a verdict to all packets that arrive on the present connections with the others. New ones pass."""
     if not shutil.which("nft"):
         raise unittest.SkipTest("needs nftables")
-    found = {other: connections(machine, other) for other in others}
     rules = [f"ip saddr {other.address} tcp sport {theirs} tcp dport {own} {verdict}"
-             for other in others for own, theirs in found[other]]
+             for other in others for own, theirs in connections(machine, other)]
     inside(machine, "nft", "--file", "-", text="\n".join([
         "flush ruleset", "table ip test {", "chain arriving {", "type filter hook input priority 0", *rules, "}", "}"]))
-    return found
 
 
 def namespace(site, *words):
@@ -107,8 +116,10 @@ def leads(machine, port):
 
 def forget(one, other):
     """The network loses the connections between two machines, as a firewall does. Waits until both have closed them."""
-    suite.eventually(lambda: connections(one, other), "a connection", DEADLINE)
-    lost = firewall(one, "drop", [other])[other], firewall(other, "drop", [one])[one]
+    suite.eventually(lambda: with_calls(one, other) and with_calls(other, one), "a connection", DEADLINE)
+    lost = with_calls(one, other), with_calls(other, one)
+    firewall(one, "drop", [other])
+    firewall(other, "drop", [one])
     suite.eventually(lambda: not lost[0] & connections(one, other) and not lost[1] & connections(other, one),
                      "both silos to close the dead connection", DEADLINE)
 
@@ -140,7 +151,7 @@ def test_dead_connection_of_application(_):
             machine.await_ready()
         for one, other in ((a, b), (c, further)):
             forget(one, other)
-            suite.eventually(lambda: connections(one, other), "a new connection", DEADLINE)
+            suite.eventually(lambda: with_calls(one, other), "a new connection", DEADLINE)
         application.call()
         assert all(machine.runs for machine in (a, b, c, further))
 
@@ -149,6 +160,18 @@ def freeze(silo, seconds):
     silo.process.send_signal(signal.SIGSTOP)
     time.sleep(seconds)
     silo.process.send_signal(signal.SIGCONT)
+
+
+def is_calm(silos):
+    """Whether the same connections are open at many looks in a row. A check of a silo's port lasts a second."""
+    def look():
+        return [connections(silos[i], silos[i - 1]) for i in range(3)]
+    first, end = look(), time.monotonic() + 3
+    while time.monotonic() < end:
+        if look() != first:
+            return False
+        time.sleep(0.2)
+    return True
 
 
 def test_frozen(options):
@@ -166,9 +189,7 @@ def test_frozen(options):
                 freeze(frozen, draw.choice([2.9, 3.1, 3.5, 5, 10.5]))
             waits.append(await_all(silos, ports))
             print(f"      round {number + 1}: {waits[-1]:.1f} s", flush=True)
-        # Each silo of a pair may have dialled.
-        suite.eventually(lambda: all(len(connections(silos[i], silos[i - 1])) <= 2 for i in range(3)),
-                         "the silos to stop opening connections", DEADLINE)
+        suite.eventually(lambda: is_calm(silos), "the silos to stop opening connections", DEADLINE)
         return f"seed {options.seed}, {options.rounds} rounds, back after at most {max(waits):.1f} s"
 
 

@@ -11,12 +11,14 @@ using Orleans.Coord.Client.Hosting;
 namespace Orleans.Coord.Server.Tests;
 
 /// <summary>Jobs in real hosts, by a clock that the test moves.</summary>
-public sealed class JobTests : WithOneServer
+public sealed class JobTests : WithOneServer, IDisposable
 {
     private const string Path = "/scheduled-jobs/Report";
     private readonly FakeTimeProvider _clock = new(At("2030-03-29 12:00"));
     private readonly Journal _journal = new();
     private readonly TestLog _log = new();
+
+    public void Dispose() => _log.Dispose();
 
     [Theory]
     // 02:30 does not exist in Berlin on 31 March, and exists twice on 27 October.

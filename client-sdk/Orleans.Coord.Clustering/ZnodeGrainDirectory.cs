@@ -8,7 +8,7 @@ namespace Orleans.Coord.Clustering;
 /// <summary>
 /// A grain directory in znodes. Each active grain has one, which says where it is. A caller creates, replaces and
 /// deletes it only in the state that it last saw, and reads it linearizably. So two activations are never registered at
-/// the same time, and an old answer never hides the current one. The same transactions also keep a list for each silo,
+/// the same time, and an old entry never hides the current one. The same transactions also keep a list for each silo,
 /// so that a dead silo's entries are found without reading all grains.
 /// </summary>
 /// <param name="clients">Sessions with the ensemble. Nothing here depends on a single session.</param>
@@ -58,10 +58,19 @@ internal sealed partial class ZnodeGrainDirectory(CoordDataSource clients, strin
         return (done, default(GrainAddress));
     });
 
+    /// <summary>
+    /// Never returns an old entry, but may miss one that is very new. The leader is not asked whether a grain has
+    /// none: Orleans then registers an activation, and that finds the entry.
+    /// </summary>
     /// <exception cref="CoordException">The ensemble refuses it.</exception>
     /// <exception cref="TimeoutException">The ensemble cannot be reached.</exception>
     public Task<GrainAddress?> Lookup(GrainId grainId) => _sessions.RepeatAsync(async (client, cancellationToken) =>
-        (true, (await ReadAsync(client, grainId, cancellationToken).ConfigureAwait(false))?.Address));
+    {
+        Stored? stored = await client.ExistsAsync(PathOf(grainId), cancellationToken).ConfigureAwait(false) is null
+            ? null
+            : await ReadAsync(client, grainId, cancellationToken).ConfigureAwait(false);
+        return (true, stored?.Address);
+    });
 
     private Task<bool> TryRemoveAsync(CoordClient client, Stored stored, CancellationToken cancellationToken) =>
         TryCommitAsync(

@@ -37,6 +37,7 @@ PARTS = {
 # start: the longest first, so that none is left alone in the end.
 SUITES = {
     "kazoo": ("kazoo_suite.py", "clients", 20),
+    "clusters": ("clusters.py", "cluster", 20),
     "hostile": ("hostile.py", "hostile", 40),
     "hostile-peers": ("hostile_peers.py", "hostile", 25),
     "admission": ("admission.py", "memory", 20),
@@ -166,6 +167,7 @@ LONGER = {
     "import": ["--long"],
     "postgres": ["--long"],
     "admin": ["--long"],
+    "compatibility": ["--long"],
     "cli-tool": ["--long"],
     "clouds": ["--long"],
 }
@@ -173,6 +175,8 @@ LONGER = {
 KAZOO = ("zookeeper", "python3-kazoo")
 NEEDS = {
     "namespaces.py": ("python3-kazoo", "openssl"),
+    "clusters.py": ("python3-kazoo",),
+    "upgrading.py": ("python3-kazoo",),
     "namespace_clusters.py": ("python3-kazoo",),
     "lockouts.py": ("iproute2", "nftables"),
     "many_namespaces.py": ("iproute2",),

@@ -509,6 +509,8 @@ def attack_kept_results(group):
 
 def attack_watches(group):
     """watches are limited for each session, and go with its connection"""
+    # The silos watch each other's presence.
+    own = sum(group.figure("watch_count", number) for number in range(len(group.members)))
     clients = []
     for number in range(5):
         client = as_sdk(group.client(number))
@@ -521,7 +523,7 @@ def attack_watches(group):
     for client in clients[1:]:
         client.abort()
     for number in range(len(group.members)):
-        suite.eventually(lambda: group.figure("watch_count", number) == 0, "the watches to be gone")
+        suite.eventually(lambda: group.figure("watch_count", number) <= own, "the watches to be gone")
 
 
 @suite.long_only

@@ -119,7 +119,11 @@ def test_ensemble():
         checks = set(re.findall(r'^coord_health{check="(\w+)"}', texts[0], re.M))
         alerted = {check for some in re.findall(r'check=~?"([\w|]+)"', rules) for check in some.split("|")}
         # A fault stays a warning until the silo restarts, so its alert looks at the counters.
-        assert checks - {"faults"} == alerted, checks ^ alerted
+        # Other alerts use metrics that name the disk or the namespace. A silo that starts is no problem.
+        others = {"disk_hung": "coord_disk_hung", "namespace_down": "coord_namespace_",
+                  "namespace_degraded": "coord_namespace_"}
+        assert all(metric in rules for metric in others.values())
+        assert checks - {"faults", "namespaces_starting", *others} == alerted, checks ^ alerted
         for panel in BOARD["panels"]:
             for target in panel["targets"]:
                 expression = target["expr"].replace("$__rate_interval", "1m").replace("$job", "coord")

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """A rolling upgrade from the release before: two versions in one ensemble, under load, and the way back."""
 
 import base64

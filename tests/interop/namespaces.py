@@ -433,8 +433,8 @@ def test_orderly_stop(cluster):
 def test_kill_one(cluster):
     """after kill -9 of a silo for good, every namespace is back at three members by itself"""
     with writing(cluster, "/killed-one"):
-        assert any(2 in cluster.homes(name) for name in NAMES)
-        cluster.silos[2].kill()
+        # A silo that was slow to restart may have lost all its members to the others.
+        cluster.silos[max(cluster.homes("a"))].kill()
         cluster.wait(cluster.is_whole, "all namespaces have three members")
 
 

@@ -15,7 +15,7 @@ internal sealed class PinnedPlacement : PlacementStrategy;
 internal sealed class PinnedPlacementAttribute() : PlacementAttribute(new PinnedPlacement());
 
 /// <summary>Finds the silo that runs a replica.</summary>
-internal sealed class PinnedPlacementDirector(ReplicaSilos silos) : IPlacementDirector
+internal sealed class PinnedPlacementDirector(ReplicaSilos silos, LocalReplicas own) : IPlacementDirector
 {
     public Task<SiloAddress> OnAddActivation(
         PlacementStrategy strategy, PlacementTarget target, IPlacementContext context)
@@ -30,8 +30,10 @@ internal sealed class PinnedPlacementDirector(ReplicaSilos silos) : IPlacementDi
             throw new ArgumentException($"{target.GrainIdentity} is not a replica: ids are 1 to 255.");
         }
 
-        return silos.Find(member) is { } silo
-            ? Task.FromResult(silo)
+        // A silo that stops asks where to pass its last calls on. If they stay, Orleans rejects them. An exception
+        // would be tried again, with a stack trace in the log each time.
+        return silos.Find(member) is { } silo ? Task.FromResult(silo)
+            : member == own.OwnId && context.LocalSiloStatus.IsTerminating() ? Task.FromResult(context.LocalSilo)
             : throw new SiloUnavailableException($"No active silo runs replica {replica}.");
     }
 }

@@ -251,8 +251,8 @@ def test_full_tree_of_application(_):
         def all_say(*patterns):
             said = "".join(silo.log.read_text() for silo in silos)
             return all(len(re.findall(pattern, said, re.MULTILINE)) >= count for pattern, count in patterns)
-        # The singleton's work begins, and fails: its state is no need of the cluster.
-        suite.eventually(lambda: all_say(("^the silo runs", 3), (r"^tick \d+", 2), (r"Counter\[642\]", 1)),
+        # The singleton's state does not grow, so it counts on. The job's own writes are refused.
+        suite.eventually(lambda: all_say(("^the silo runs", 3), (r"^tick \d+", 2), (r"^count \d+", 2)),
                          "the silos, the job and the singleton to run", DEADLINE)
 
 

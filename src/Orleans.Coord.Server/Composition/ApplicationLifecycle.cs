@@ -122,7 +122,7 @@ internal sealed partial class ApplicationLifecycle : ILifecycleParticipant<ISilo
             OwnPorts(_logger, own.SiloPort, own.GatewayPort);
         }
 
-        if (Description.Settings.IsGrouped && Description.Storage?.Disk is MemoryDisk)
+        if (Description.Settings.IsGrouped && Description.IsInMemory)
         {
             OnlyInMemory(_logger);
         }

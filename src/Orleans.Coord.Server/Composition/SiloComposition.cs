@@ -132,7 +132,7 @@ internal sealed class SiloComposition : ISiloHost
     private async Task OpenRootAsync(ILoggerFactory loggers, ILogger log, CancellationToken cancelled)
     {
         CoordSettings settings = Description.Settings;
-        bool isInMemory = Description.Storage?.Disk is MemoryDisk;
+        bool isInMemory = Description.IsInMemory;
         SiloLog.Starts(log, Description.Title, isInMemory ? "memory" : Path.GetFullPath(settings.DataDirectory));
         StartWarnings.OfSettings(log, Description);
         if (Description.Database is { } database)

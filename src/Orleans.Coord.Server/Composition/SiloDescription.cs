@@ -65,6 +65,18 @@ internal sealed partial record SiloDescription
     /// <summary>Whether Orleans keeps its membership in the tree, so that it starts after the replica.</summary>
     public bool OrleansNeedsTree => Bootstrap is not null;
 
+    /// <summary>Whether we supply Orleans' table of silos. With <c>AddCoord</c> it is the application's.</summary>
+    public bool HasOwnTable => Owner == OrleansOwner.Silo || OrleansNeedsTree;
+
+    /// <summary>
+    /// Whether the Orleans silo is named after its replica. Voters find each other by these names, and so do older
+    /// silos of the program. Otherwise an application's silo keeps the name that it has.
+    /// </summary>
+    public bool NamesSilo => Owner == OrleansOwner.Silo || !OrleansNeedsTree;
+
+    /// <summary>Whether the data end with the process.</summary>
+    public bool IsInMemory => Storage?.Disk is MemoryDisk;
+
     /// <summary>Where the replicas may run.</summary>
     public ReplicaHomes Homes => Storage is null ? ReplicaHomes.AnySilo : ReplicaHomes.OwnSilo;
 

@@ -20,9 +20,7 @@ internal static class SiloServices
         Func<IServiceProvider, ILoggerFactory> loggersOf)
     {
         silo.AddGrainsOnly(replicas, description.Homes);
-        // Voters find each other by their silos' names, and so do older silos of the program. Otherwise an
-        // application's silo keeps the name that it has.
-        if (description.Owner == OrleansOwner.Silo || !description.OrleansNeedsTree)
+        if (description.NamesSilo)
         {
             silo.NameAfter(replicas);
         }
@@ -33,8 +31,7 @@ internal static class SiloServices
             WhileActive(silo, static (services, stop) => MemberIds.LearnAsync(services, stop));
         }
 
-        // With AddCoord, the table is the application's.
-        if (description.Owner == OrleansOwner.Silo || description.OrleansNeedsTree)
+        if (description.HasOwnTable)
         {
             PatientMembership.Use(silo.Services, loggersOf);
         }
@@ -46,7 +43,7 @@ internal static class SiloServices
             GridSilo.AddTo(silo.Services, loggersOf);
             WhileActive(silo, static (services, stop) => services.GetRequiredService<GridSilo>().RunAsync(stop));
         }
-        else if (description.Owner == OrleansOwner.Application)
+        else if (description.IsInMemory)
         {
             WhileActive(silo, static (services, stop) =>
                 GridRefusals.RunAsync(services.GetRequiredService<SiloOrleans>(), stop));

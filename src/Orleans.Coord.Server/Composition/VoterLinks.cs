@@ -35,7 +35,7 @@ internal partial class VoterLinks(SiloDescription description, ILoggerFactory lo
         }
 
         // The addresses of the last run are of use only with the same table, and an application's is not known.
-        if (description.Owner == OrleansOwner.Silo)
+        if (description.HasOwnTable)
         {
             string table = description.Database?.Name ?? Settings.ClusterFolder;
             memory.KeepAddresses($"{Settings.SiloAddress} {Settings.ClusterId} {table}");

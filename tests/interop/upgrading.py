@@ -183,7 +183,7 @@ def test_namespaces():
     for silo in cluster.silos.values():
         silo.program = old
     with cluster:
-        # Only the old command line can be sure to talk to the old silos as their users did.
+        # The namespaces are made as users of that release made them, with its command line.
         for name in "ab":
             cluster.ports[name] = servers.free_port(3)
             subprocess.run([*old, "namespace", "create", name, "--port", str(cluster.ports[name]), "--timeout", "180s",

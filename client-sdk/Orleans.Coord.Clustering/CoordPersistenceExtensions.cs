@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
 using Orleans.Coord.Client;
 using Orleans.Coord.Clustering;
 using Orleans.Providers;
@@ -46,7 +47,8 @@ public static class CoordPersistenceExtensions
     /// <summary>
     /// Keeps small states of grains in an ensemble, below <c>/orleans/SERVICE/storage/NAME</c>: settings, owners,
     /// positions. Every member holds all of them in memory, and each may have up to a megabyte. Reads see every write
-    /// that was acknowledged before. A cleared state leaves a znode of a few bytes behind.
+    /// that was acknowledged before. A cleared state leaves a small znode behind, unless you set
+    /// <see cref="CoordGrainStorageOptions.DeleteStateOnClear"/>.
     /// </summary>
     /// <param name="silo">The silo under construction.</param>
     /// <param name="name">The storage's name, which the attributes of states contain. It may have any
@@ -69,7 +71,8 @@ public static class CoordPersistenceExtensions
             $"{provider.GetServiceRoot()}/storage/{Uri.EscapeDataString(key)}",
             provider.GetKeyedService<IGrainStorageSerializer>(key)
                 ?? provider.GetRequiredService<IGrainStorageSerializer>(),
-            provider.GetRequiredService<IActivatorProvider>()));
+            provider.GetRequiredService<IActivatorProvider>(),
+            provider.GetRequiredService<IOptions<CoordGrainStorageOptions>>().Value.DeleteStateOnClear));
         return silo;
     }
 }

@@ -7,16 +7,22 @@ using Orleans.Storage;
 namespace Orleans.Coord.Clustering;
 
 /// <summary>
-/// Stores small states of grains, each in one znode, as the serializer writes them. The etag is the znode's version.
-/// Clearing a state leaves a mark in its znode, so that its version continues. So an activation can never mistake a
-/// newer state for the one that it has read.
+/// Stores small states of grains, each in one znode, as the serializer writes them. An activation must never mistake a
+/// newer state for the one that it has read, but a znode that is made anew begins with version 0 again. So by default
+/// the etag is the version, and clearing a state leaves a mark in its znode. If cleared states are deleted, the etag is
+/// the zxid of the last write, and the version of the znode's folder counts the deletions in it.
 /// </summary>
 /// <param name="clients">Sessions with the ensemble. Nothing here depends on a single session.</param>
 /// <param name="root">The parent of its znodes.</param>
 /// <param name="serializer">Turns states into bytes.</param>
 /// <param name="activators">Create the states of grains that have none.</param>
+/// <param name="deletes">See <see cref="CoordGrainStorageOptions.DeleteStateOnClear"/>.</param>
 internal sealed class ZnodeGrainStorage(
-    CoordDataSource clients, string root, IGrainStorageSerializer serializer, IActivatorProvider activators)
+    CoordDataSource clients,
+    string root,
+    IGrainStorageSerializer serializer,
+    IActivatorProvider activators,
+    bool deletes)
     : IGrainStorage
 {
     private readonly PatientSessions _sessions = new(clients, $"The grain storage in {root}");
@@ -66,10 +72,10 @@ internal sealed class ZnodeGrainStorage(
     public async Task ClearStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState)
     {
         string path = PathOf(grainId, stateName);
-        // The mark replaces a state, so this must pass when states have filled the tree.
+        // This makes room, so it must pass when states have filled the tree.
         CoordClient client = (await clients.GetAsync().ConfigureAwait(false)).UsingReserve(ReserveLevel.Cluster);
         bool done = grainState.ETag is { } etag
-            ? await ReplaceAsync(client, path, Cleared.ToArray(), etag).ConfigureAwait(false) is not null
+            ? await RemoveAsync(client, path, etag).ConfigureAwait(false)
             : await ReadAsync(client, path, default).ConfigureAwait(false) is not { } stored || IsCleared(stored);
         if (!done)
         {
@@ -87,8 +93,7 @@ internal sealed class ZnodeGrainStorage(
     }
 
     // A full tree refuses only more state. So a grain can go on with a state that does not grow, or make it smaller.
-    private static async Task<Stat?> OverwriteAsync(
-        CoordClient client, string path, ReadOnlyMemory<byte> data, string etag)
+    private async Task<Stat?> OverwriteAsync(CoordClient client, string path, ReadOnlyMemory<byte> data, string etag)
     {
         try
         {
@@ -107,21 +112,67 @@ internal sealed class ZnodeGrainStorage(
     }
 
     // Null if another activation has written since.
-    private static async Task<Stat?> ReplaceAsync(
-        CoordClient client, string path, ReadOnlyMemory<byte> data, string etag)
+    private async Task<Stat?> ReplaceAsync(CoordClient client, string path, ReadOnlyMemory<byte> data, string etag)
     {
+        if (deletes)
+        {
+            return await ChangeAsync(client, path, etag, (with, version) => with.Set(path, data, version))
+                .ConfigureAwait(false) is SetResult set ? set.Stat : null;
+        }
+
         int version = int.Parse(etag, CultureInfo.InvariantCulture);
         CoordResult<Stat> written = await client.TrySetAsync(path, data, version).ConfigureAwait(false);
         return written.Succeeded ? written.Value : null;
     }
 
+    // False if another activation has written since.
+    private async Task<bool> RemoveAsync(CoordClient client, string path, string etag) => deletes
+        ? await ChangeAsync(
+            client, path, etag, (with, version) => with.Set(FolderOf(path), default).Delete(path, version))
+            .ConfigureAwait(false) is not null
+        : await ReplaceAsync(client, path, Cleared.ToArray(), etag).ConfigureAwait(false) is not null;
+
+    // Changes a znode that may be deleted and made anew, or returns null if it no longer has the etag. Servers compare
+    // only versions. So we compare the etag, and the server checks that the folder has seen no deletion since.
+    private async Task<TransactionResult?> ChangeAsync(
+        CoordClient client, string path, string etag, Func<CoordTransaction, int, CoordTransaction> change)
+    {
+        for (bool isSynced = false; ; isSynced = true)
+        {
+            // A session's requests keep their order, so the folder is read first.
+            Stat?[] stats = await Task.WhenAll(client.ExistsAsync(FolderOf(path)), client.ExistsAsync(path))
+                .ConfigureAwait(false);
+            if (stats is [{ } folder, { } stored] && EtagOf(stored) == etag)
+            {
+                try
+                {
+                    CoordTransaction guarded = client.CreateTransaction().Check(FolderOf(path), folder.Version);
+                    return (await change(guarded, stored.Version).CommitAsync().ConfigureAwait(false))[^1];
+                }
+                catch (CoordException e) when (e.Code is CoordErrorCode.BadVersion or CoordErrorCode.NoNode)
+                {
+                    // Perhaps only another state of the folder was deleted.
+                }
+            }
+            else if (isSynced)
+            {
+                return null;
+            }
+            else
+            {
+                // The etag may be from an earlier session, whose server was ahead of this one.
+                await client.SyncAsync(path).ConfigureAwait(false);
+            }
+        }
+    }
+
     // Null if there already is a state.
-    private static async Task<Stat?> CreateAsync(CoordClient client, string path, ReadOnlyMemory<byte> data)
+    private async Task<Stat?> CreateAsync(CoordClient client, string path, ReadOnlyMemory<byte> data)
     {
         CoordResult<CreatedZnode> made = await client.TryCreateAsync(path, data).ConfigureAwait(false);
         if (made.Code == CoordErrorCode.NoNode)
         {
-            await client.EnsurePathAsync(path[..path.LastIndexOf('/')]).ConfigureAwait(false);
+            await client.EnsurePathAsync(FolderOf(path)).ConfigureAwait(false);
             made = await client.TryCreateAsync(path, data).ConfigureAwait(false);
         }
 
@@ -139,7 +190,7 @@ internal sealed class ZnodeGrainStorage(
     private static Task<ZnodeData?> ReadAsync(CoordClient client, string path, CancellationToken cancellationToken) =>
         client.TryGetAsync(path, ReadMode.Linearizable, cancellationToken);
 
-    private static async Task<InconsistentStateException> ConflictAsync(CoordClient client, string path, string? etag)
+    private async Task<InconsistentStateException> ConflictAsync(CoordClient client, string path, string? etag)
     {
         Stat? stored = await client.ExistsAsync(path).ConfigureAwait(false);
         return new InconsistentStateException(
@@ -150,7 +201,9 @@ internal sealed class ZnodeGrainStorage(
 
     private static bool IsCleared(ZnodeData stored) => stored.Data.Span.SequenceEqual(Cleared);
 
-    private static string EtagOf(Stat stat) => stat.Version.ToString(CultureInfo.InvariantCulture);
+    private static string FolderOf(string path) => path[..path.LastIndexOf('/')];
+
+    private string EtagOf(Stat stat) => (deletes ? stat.Mzxid : stat.Version).ToString(CultureInfo.InvariantCulture);
 
     private string PathOf(GrainId grain, string state) =>
         $"{root}/{GrainNames.BucketOf(grain)}/{GrainNames.NameOf(grain, state)}";

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Hosting;
 using Orleans.Coord.Client.Hosting;
+using Orleans.Coord.Clustering;
 using Orleans.LeaseProviders;
 
 namespace Application.Tests;
@@ -41,8 +42,10 @@ public sealed class FullTreeTests
 {
     private const int Blob = 200_000;
 
-    [Fact]
-    public async Task Only_writes_of_more_state_fail_and_clearing_states_cures_that()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Only_writes_of_more_state_fail_and_clearing_states_cures_that(bool deletes)
     {
         await using var cluster = new OwnCluster();
         var job = new CountingJob();
@@ -84,6 +87,7 @@ public sealed class FullTreeTests
                 options.DataDirectory = isMember ? options.DataDirectory : null;
                 options.Settings["MaxTreeBytes"] = "2000000";
             });
+            silo.Configure<CoordGrainStorageOptions>(storage => storage.DeleteStateOnClear = deletes);
             silo.AddCoordSingleton<FeedGrain>().UseCoordLeaseProvider();
             silo.Services.AddSingleton<FeedRuns>().AddSingleton(job).AddCoordJob<CountingJob>("* * * * * *");
         });

@@ -1,3 +1,4 @@
+using Orleans.Coord.Clustering;
 using Orleans.Storage;
 
 namespace Application.Tests;
@@ -54,8 +55,77 @@ public sealed class PurseGrain([PersistentState("purse")] IPersistentState<Purse
     }
 }
 
+public sealed class GrainStorageTests(TwoSilos silos) : GrainStorageContract(silos), IClassFixture<TwoSilos>;
+
+public sealed class DeletingSilos : TwoSilos
+{
+    protected override void Configure(ISiloBuilder silo) =>
+        silo.Configure<CoordGrainStorageOptions>(static options => options.DeleteStateOnClear = true);
+}
+
+public sealed class DeletingGrainStorageTests : GrainStorageContract, IClassFixture<DeletingSilos>
+{
+    private readonly DeletingSilos _silos;
+
+    public DeletingGrainStorageTests(DeletingSilos silos)
+        : base(silos) => _silos = silos;
+
+    [Fact]
+    public async Task States_that_come_and_go_leave_no_znode()
+    {
+        int before = await CountStatesAsync();
+
+        // So many at once that deletions in one folder meet.
+        await Task.WhenAll(Enumerable.Range(0, 1000).Select(async key =>
+        {
+            IPurseGrain grain = _silos.Cluster.Client.GetGrain<IPurseGrain>($"visitor-{key}");
+            await grain.AddAsync(1);
+            Assert.Equal(3, await grain.AddAsync(2));
+            await grain.EmptyAsync();
+        }));
+
+        Assert.Equal(before, await CountStatesAsync());
+    }
+
+    // The stale write has compared the etag already when the state is made anew, with the same version.
+    [Fact]
+    public async Task A_write_is_refused_if_its_state_is_deleted_and_made_anew_meanwhile()
+    {
+        var storage = _silos.Cluster.Silos[0].ServiceProvider.GetRequiredKeyedService<IGrainStorage>("Default");
+        await using CoordClient other = await CoordClient.ConnectAsync(_silos.Server.ConnectionString);
+        for (int round = 0; round < 200; round++)
+        {
+            GrainId grain = GrainId.Create("race", $"{round}");
+            GrainState<Purse> stale = new() { State = new() { Owner = "stale" } };
+            await storage.WriteStateAsync("purse", grain, stale);
+            string folder = $"{await RootAsync(other)}/{(byte)grain.GetUniformHashCode():x2}";
+            string path = $"{folder}/race%2F{round},purse";
+
+            Task write = storage.WriteStateAsync("purse", grain, stale);
+            await other.CreateTransaction().Set(folder, default).Delete(path).Create(path, "new"u8.ToArray())
+                .CommitAsync();
+
+            Assert.True(await Record.ExceptionAsync(() => write) is null or InconsistentStateException);
+            Assert.Equal("new"u8.ToArray(), (await other.GetAsync(path)).Data.ToArray());
+        }
+    }
+
+    private static async Task<string> RootAsync(CoordClient client) =>
+        $"/orleans/{(await client.GetChildrenAsync("/orleans")).Names.Single()}/storage/Default";
+
+    private async Task<int> CountStatesAsync()
+    {
+        await _silos.Cluster.Client.GetGrain<IPurseGrain>("resident").AddAsync(1);
+        await using CoordClient client = await CoordClient.ConnectAsync(_silos.Server.ConnectionString);
+        string root = await RootAsync(client);
+        Stat?[] folders = await Task.WhenAll(
+            (await client.GetChildrenAsync(root)).Names.Select(name => client.ExistsAsync($"{root}/{name}")));
+        return folders.Sum(folder => folder!.Value.NumChildren);
+    }
+}
+
 /// <summary>What Orleans asks of a grain storage.</summary>
-public sealed class GrainStorageTests(TwoSilos silos) : IClassFixture<TwoSilos>
+public abstract class GrainStorageContract(TwoSilos silos)
 {
     private const string Name = "purse";
     private readonly IGrainStorage _storage =

@@ -19,7 +19,7 @@ public interface IAlarm : IGrainWithStringKey
 
 public interface IVisitor : IGrainWithIntegerKey
 {
-    Task VisitAsync(bool storesState);
+    Task VisitAsync();
 }
 
 [GenerateSerializer]
@@ -70,14 +70,11 @@ public sealed class Alarm : Grain, IAlarm, IRemindable
 /// <summary>Comes and goes, and should leave nothing behind.</summary>
 public sealed class Visitor([PersistentState("visit")] IPersistentState<Progress> stored) : Grain, IVisitor
 {
-    public async Task VisitAsync(bool storesState)
+    public async Task VisitAsync()
     {
         DeactivateOnIdle();
-        if (storesState)
-        {
-            await stored.WriteStateAsync();
-            await stored.ClearStateAsync();
-        }
+        await stored.WriteStateAsync();
+        await stored.ClearStateAsync();
     }
 }
 

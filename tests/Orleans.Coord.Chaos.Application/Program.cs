@@ -7,6 +7,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Client.Hosting;
+using Orleans.Coord.Clustering;
 
 HostApplicationBuilder builder = Host.CreateApplicationBuilder(args);
 ConfigurationManager given = builder.Configuration;
@@ -30,6 +31,7 @@ builder.UseOrleans(silo => silo
         reminders.MinimumReminderPeriod = TimeSpan.FromSeconds(1);
         reminders.RefreshReminderListPeriod = TimeSpan.FromSeconds(10);
     })
+    .Configure<CoordGrainStorageOptions>(storage => storage.DeleteStateOnClear = given.GetValue<bool>("soak"))
     .AddCoordSingleton<Importer>());
 builder.Services.AddCoordJob<Tick>("* * * * * *");
 
@@ -61,9 +63,7 @@ if (given.GetValue<bool>("soak"))
 {
     _ = RepeatAsync(async begun =>
     {
-        // A cleared state keeps its znode on purpose (docs/ORLEANS.md). So only a fixed set of grains has states.
-        await grains.GetGrain<IVisitor>(Random.Shared.Next(200)).VisitAsync(storesState: true);
-        await grains.GetGrain<IVisitor>(Random.Shared.NextInt64()).VisitAsync(storesState: false);
+        await grains.GetGrain<IVisitor>(Random.Shared.NextInt64()).VisitAsync();
         Facts.Print("visitor", begun, "-");
     });
 }

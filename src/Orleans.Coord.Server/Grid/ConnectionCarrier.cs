@@ -45,23 +45,32 @@ internal sealed class ConnectionCarrier(Func<Space> current, int ownSilo, IGrain
             return;
         }
 
+        await PassAsync(wire, grain, buffer, count, ending);
+    }
+
+    /// <summary>Passes bytes both ways, beginning with those in the buffer, until it ends or is cancelled.</summary>
+    internal static async Task PassAsync(
+        ClientWire wire, ICarriedSessionGrain grain, byte[] buffer, int count, CancellationTokenSource ending)
+    {
         ending.CancelAfter(Timeout.InfiniteTimeSpan);
-        Task up = UntilBrokenAsync(PassRequestsAsync(wire, grain, buffer, count), ending);
+        Task up = UntilBrokenAsync(PassRequestsAsync(wire, grain, buffer, count, ending.Token), ending);
         await UntilBrokenAsync(PassRepliesAsync(wire, grain, ending.Token), ending);
         ending.CancelAfter(_closing);
         await up;
         await CloseAsync(grain);
     }
 
-    private static async Task PassRequestsAsync(ClientWire wire, ICarriedSessionGrain grain, byte[] buffer, int count)
+    // A call that was lost with a connection between the silos fails only after 30 s. A stop must not wait for that.
+    private static async Task PassRequestsAsync(
+        ClientWire wire, ICarriedSessionGrain grain, byte[] buffer, int count, CancellationToken ending)
     {
         for (; count > 0; count = await ReceiveAsync(wire, buffer))
         {
-            await grain.SendAsync(buffer[..count]);
+            await grain.SendAsync(buffer[..count]).WaitAsync(ending);
             buffer = count == IdleBytes && buffer.Length == IdleBytes ? new byte[BusyBytes] : buffer;
         }
 
-        await grain.SendAsync([]);
+        await grain.SendAsync([]).WaitAsync(ending);
     }
 
     // The member must hear of a reset as of any other close by the client, because it may start a disconnect grace.

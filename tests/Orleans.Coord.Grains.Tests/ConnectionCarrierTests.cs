@@ -1,0 +1,58 @@
+using Orleans.Coord.Gateway;
+using Orleans.Coord.Grains.Grid;
+using Orleans.Coord.Server.Grid;
+
+namespace Orleans.Coord.Grains.Tests;
+
+public sealed class ConnectionCarrierTests
+{
+    [Theory]
+    [InlineData(0)]
+    [InlineData(4)]
+    public async Task A_stop_does_not_wait_for_calls_that_were_lost(int bytesRead)
+    {
+        using var wire = new ClosedWire();
+        using var ending = new CancellationTokenSource();
+        var grain = new SilentGrain();
+        Task passing = ConnectionCarrier.PassAsync(wire, grain, new byte[16], bytesRead, ending);
+
+        await ending.CancelAsync();
+
+        await passing.WaitAsync(Eventually.Patience);
+        Assert.True(grain.IsClosed);
+    }
+
+    private sealed class SilentGrain : ICarriedSessionGrain
+    {
+        public bool IsClosed { get; private set; }
+
+        public Task<bool> OpenAsync(long space, string client, string[] identities) => Task.FromResult(true);
+
+        public Task SendAsync(byte[] bytes) => new TaskCompletionSource().Task;
+
+        public Task<byte[]?> ReceiveAsync() => new TaskCompletionSource<byte[]?>().Task;
+
+        public Task CloseAsync() => Task.FromResult(IsClosed = true);
+    }
+
+    private sealed class ClosedWire : ClientWire
+    {
+        public override long Delivered => 0;
+
+        public override ValueTask<int> ReceiveAsync(Memory<byte> room) => ValueTask.FromResult(0);
+
+        public override ValueTask SendAsync(ReadOnlyMemory<byte> bytes) => ValueTask.CompletedTask;
+
+        public override void EndSending()
+        {
+        }
+
+        public override void Abort()
+        {
+        }
+
+        public override void Dispose()
+        {
+        }
+    }
+}

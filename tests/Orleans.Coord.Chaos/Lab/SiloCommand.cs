@@ -54,6 +54,9 @@ internal static class SiloCommand
             [
                 options.Application, $"members={founders}", $"key={KeyFile(options)}", $"silo={member.Id}",
                 $"first={member.Starts == 0}", $"soak={options.IsSoak}",
+
+                // The host would otherwise watch its folder for new settings, and so see each write of each silo.
+                "hostBuilder:reloadConfigOnChange=false",
                 .. member.HasData ? [$"data={data}", $"join={joins}", .. settings.Select(one => $"set:{one}")]
                     : Array.Empty<string>(),
             ],

@@ -53,6 +53,10 @@ SUITES = {
     "dotnet-orleans": ("dotnet_client.py", "clients", 20, "--orleans"),
     "chaos": ("chaos.py", "faults", 90),
     "chaos-proxies": ("chaos.py", "faults", 20, "--links", "proxies"),
+    # The faults that only Orleans meets, on the shape that has all the load.
+    "chaos-minute": ("chaos.py", "faults", 30, "--shape", "application", "--members", "4", "--namespaces", "1",
+                     "--seed", "5", "--seconds", "60", "--recovery", "180", "--faults",
+                     "dark-connection,reset-connection,freeze-while-connecting,full-tree,kill-leader,move,drain"),
     "chaos-coord": ("chaos.py", "chaos-coord", 60, "--shape", "program"),
     "chaos-app": ("chaos.py", "chaos-app", 60, "--shape", "application"),
     "soak": ("chaos.py", "soak", 90, "--shape", "application", "--members", "4", "--soak"),
@@ -129,6 +133,8 @@ ALONE = MEASURING | {"released-programs", "packages", "shipping", "portable", "p
 # These judge how long a recovery takes, or how resources grow.
 TRIALS = {"chaos-coord", "chaos-app", "soak"}
 ALONE |= TRIALS
+# Also without `--long`: beside other suites, its silos would spend the minute on their starts.
+ALWAYS_ALONE = {"chaos-minute"}
 # Only with `--long`, or when named.
 LONG_ONLY = {"holders", "lease-model", "votes", "duties", "released-programs", "portable",
              "others", "applications", "upgrade", "shipping", "kubernetes", "production", "site", "packages", "samples",
@@ -300,7 +306,7 @@ def _signal(process, how):
 
 def run_all(commands, long):
     """The counts of all suites, and how long each one took."""
-    alone = [command for command in commands if long and command[0] in ALONE]
+    alone = [command for command in commands if command[0] in ALWAYS_ALONE or long and command[0] in ALONE]
     together = [command for command in commands if command not in alone]
     if long:
         together.sort(key=lambda command: -command[1])

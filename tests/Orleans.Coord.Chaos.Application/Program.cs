@@ -66,6 +66,15 @@ if (given.GetValue<bool>("soak"))
         await grains.GetGrain<IVisitor>(Random.Shared.NextInt64()).VisitAsync();
         Facts.Print("visitor", begun, "-");
     });
+
+    // .NET lets old garbage lie for longer than a quarter of the soak, and it would look like a leak.
+    _ = Task.Run(async () =>
+    {
+        for (; ; await Task.Delay(TimeSpan.FromSeconds(30), stopping))
+        {
+            GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+        }
+    });
 }
 
 await host.WaitForShutdownAsync();

@@ -23,9 +23,11 @@ internal sealed class Grid(Options options, Ensemble ensemble, Run run)
     /// <exception cref="LivenessException">A cluster without faults does not make a namespace.</exception>
     public void CreateAll()
     {
+        // The history of changes grows to an eighth of this. In a soak, it must be full in the first half.
+        string memory = options.IsSoak ? " --memory 8M" : "";
         foreach (string name in options.Namespaces)
         {
-            if (Command($"namespace create {name} --port {PortOf(name)} --wait 3m") is { } failure)
+            if (Command($"namespace create {name} --port {PortOf(name)}{memory} --wait 3m") is { } failure)
             {
                 throw new LivenessException(failure);
             }

@@ -20,9 +20,10 @@ internal static class SiloCommand
         bool joins = member.Id > Founders;
         List<string> settings =
         [
-            // Small files, so that segments roll and snapshots are taken and sent within a short run.
-            "SegmentBytes=8388608", "SnapshotLogBytes=4194304", "DiskReserveBytes=33554432", "TickTimeMs=1000",
-            "FourLetterWords=srvr,mntr",
+            // Small files, so that segments roll and snapshots are taken and sent within a short run. In a soak, even
+            // the log of a quiet namespace must reach its full size in the first half.
+            $"SegmentBytes={(options.IsSoak ? 1 : 8) << 20}", $"SnapshotLogBytes={(options.IsSoak ? 1 : 8) << 19}",
+            "DiskReserveBytes=33554432", "TickTimeMs=1000", "FourLetterWords=srvr,mntr",
         ];
         if (options.IsCluster)
         {

@@ -62,7 +62,7 @@ internal sealed class SoakLoad(Run run, Ensemble ensemble, TimeSpan interval) : 
             (Add("threads", 6), _ => Directory.GetDirectories($"/proc/{member.ProcessId}/task").Length),
             (Add("descriptors", 10), metrics => Metric(metrics, "open_file_descriptor_count")),
             (Add("znodes", 30), metrics => Metric(metrics, "znode_count")),
-            (Add("disk in MiB", 16), _ => member.Disk.UsedBytes / MiB),
+            (Add("disk in MiB", 4), _ => member.Disk.UsedBytes / MiB),
         ];
         using var timer = new PeriodicTimer(interval);
         while (await timer.WaitForNextTickAsync() && !run.Stop.IsCancellationRequested)

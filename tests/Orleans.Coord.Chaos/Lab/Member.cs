@@ -20,6 +20,7 @@ internal sealed class Member(int id, Options options, Network network, MemberDis
     private readonly Lock _logGate = new();
     private Process? _process;
     private bool _isToldToEnd;
+    private volatile bool _isDeclaredDead;
 
     /// <summary>The application says that something was acknowledged to it.</summary>
     public event Action<Fact>? Stated;
@@ -63,11 +64,13 @@ internal sealed class Member(int id, Options options, Network network, MemberDis
 
             if (_process is { } ended && !_isToldToEnd)
             {
+                // This also waits for its last lines.
+                ended.WaitForExit();
                 OwnEnds++;
                 Keep($"--- ended by itself with code {ended.ExitCode}");
 
                 // Orleans ends an application's silo that it has declared dead. Our program joins again instead.
-                Complaint ??= options.Shape == Shape.Application
+                Complaint ??= options.Shape == Shape.Application && _isDeclaredDead
                     ? null
                     : $"member {Id} ended by itself with code {ended.ExitCode}";
             }
@@ -75,6 +78,7 @@ internal sealed class Member(int id, Options options, Network network, MemberDis
             Process process = new() { StartInfo = SiloCommand.Of(this, options, network) };
             process.OutputDataReceived += (_, line) => Keep(line.Data);
             process.ErrorDataReceived += (_, line) => Keep(line.Data);
+            _isDeclaredDead = false;
             Keep("--- start");
             process.Start();
             process.BeginOutputReadLine();
@@ -183,6 +187,7 @@ internal sealed class Member(int id, Options options, Network network, MemberDis
 
         lock (_logGate)
         {
+            _isDeclaredDead |= line?.Contains("I have been told I am dead", StringComparison.Ordinal) == true;
             File.AppendAllText(
                 Log, string.Create(CultureInfo.InvariantCulture, $"{DateTime.UtcNow:HH:mm:ss.fff} {line}\n"));
         }

@@ -125,19 +125,18 @@ class Cluster:
             silo.wait_ready()
 
     def reattach(self):
-        for writer, port in zip(self.writers, self._ports):
-            self._connect(port).close()
-            writer.reattach()
+        for writer in self.writers:
+            self._patiently(writer.reattach)
 
     def cut_power_under_load(self):
-        before = [writer.acknowledged for writer in self.writers]
+        before = {writer: writer.acknowledged for writer in self.writers}
         # Sometimes one writer is alone, so that its batches are small.
         active = self._choose.choice([self.writers, self.writers, self.writers[2:3]])
         threads = [threading.Thread(target=writer.write_until_disconnected, daemon=True) for writer in active]
         for thread in threads:
             thread.start()
-        suite.eventually(lambda: all(writer.acknowledged > count or writer.failure or writer not in active
-                                     for writer, count in zip(self.writers, before)), "writes are acknowledged")
+        suite.eventually(lambda: all(writer.acknowledged > before[writer] or not thread.is_alive()
+                                     for writer, thread in zip(active, threads)), "writes are acknowledged")
         time.sleep(self._choose.uniform(0, 1))
         for pid in [silo.pid for silo in self.silos]:
             os.kill(pid, signal.SIGKILL)
@@ -155,29 +154,40 @@ class Cluster:
         except RuntimeError as refusal:
             raise Lost(refusal) from None
         for writer, port in zip(self.writers, self._ports):
-            # A silo that has lost writes would only refuse the old session. A new one shows which writes they are.
-            own, writer.client = writer.client, self._connect(port)
-            try:
-                writer.verify_new_leaves()
-            except AssertionError as loss:
-                raise Lost(loss) from None
-            writer.client.close()
-            writer.client = own
-            writer.reattach()
+            self._patiently(self._verify, writer, port, writer.verify_new_leaves)
+        self.reattach()
 
-    def _connect(self, port):
-        found = []
+    def verify_all(self):
+        for writer, port in zip(self.writers, self._ports):
+            self._patiently(self._verify, writer, port, lambda writer=writer: writer.verify(writer.leaves))
 
-        def accepts():
-            with contextlib.suppress(OSError, zkwire.Disconnected):
-                found.append(zkwire.Client(port))
-            return found
-
+    @staticmethod
+    def _verify(writer, port, check):
+        # A silo that has lost writes would only refuse the old session. A new one shows which writes they are.
+        own, writer.client = writer.client, zkwire.Client(port)
         try:
-            suite.eventually(accepts, f"port {port} accepts a session")
-        except AssertionError as failure:
-            raise AssertionError("\n".join([str(failure), *(silo.log_tail() for silo in self.silos)])) from None
-        return found[0]
+            check()
+            writer.client.close()
+        except AssertionError as loss:
+            raise Lost(loss) from None
+        finally:
+            writer.client.abort()
+            writer.client = own
+
+    def _patiently(self, step, *given):
+        """Repeats a step while connections fail, as any client would.
+
+        A namespace's port opens late, and its silo closes the connections that it has carried once its own member
+        takes over.
+        """
+        end = time.monotonic() + zkwire.DEADLINE
+        while True:
+            try:
+                return step(*given)
+            except (OSError, zkwire.Disconnected) as failure:
+                if time.monotonic() > end:
+                    raise AssertionError("\n".join([repr(failure), *(silo.log_tail() for silo in self.silos)]))
+                time.sleep(0.1)
 
 
 @contextlib.contextmanager
@@ -193,8 +203,7 @@ def survive(count, rounds, seed):
         for _ in range(rounds):
             cluster.cut_power_under_load()
             cluster.restart_and_verify()
-        for writer in cluster.writers:
-            writer.verify(writer.leaves)
+        cluster.verify_all()
         return f"{rounds} cuts, {sum(writer.acknowledged for writer in cluster.writers)} writes"
 
 

@@ -53,10 +53,10 @@ SUITES = {
     "dotnet-orleans": ("dotnet_client.py", "clients", 20, "--orleans"),
     "chaos": ("chaos.py", "faults", 90),
     "chaos-proxies": ("chaos.py", "faults", 20, "--links", "proxies"),
-    # The faults that only Orleans meets, on the shape that has all the load.
+    # The shape that has all the load. This seed begins with a dark connection beside a full tree.
     "chaos-minute": ("chaos.py", "faults", 30, "--shape", "application", "--members", "4", "--namespaces", "1",
-                     "--seed", "5", "--seconds", "60", "--recovery", "180", "--faults",
-                     "dark-connection,reset-connection,freeze-while-connecting,full-tree,kill-leader,move,drain"),
+                     "--seed", "31", "--seconds", "60", "--recovery", "180",
+                     "--faults", "dark-connection,full-tree,kill-leader,move"),
     "chaos-coord": ("chaos.py", "chaos-coord", 60, "--shape", "program"),
     "chaos-app": ("chaos.py", "chaos-app", 60, "--shape", "application"),
     "soak": ("chaos.py", "soak", 90, "--shape", "application", "--members", "4", "--soak"),

@@ -63,9 +63,9 @@ internal sealed class GridWatch
                 "coord_namespace_state", FigureKind.Gauge, "0 healthy, 1 moving, 2 degraded, 3 no leader, 4 unknown.",
                 (int)status.StateOf(space)) { Label = ("name", space.Name) }),
             .. catalog.Namespaces.SelectMany(static space => space.Members)
-                .Where(static member => member.Role == MemberRole.Voter).CountBy(static member => member.Silo)
+                .Where(static member => member.Role == MemberRole.Voter).GroupBy(static member => member.Silo)
                 .Select(static silo => new Figure(
-                    "coord_member_namespaces", FigureKind.Gauge, "Voters of namespaces on a silo.", silo.Value)
+                    "coord_member_namespaces", FigureKind.Gauge, "Voters of namespaces on a silo.", silo.Count())
                 {
                     Label = ("member", silo.Key.ToString(CultureInfo.InvariantCulture)),
                 }),

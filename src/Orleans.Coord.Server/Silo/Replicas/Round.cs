@@ -84,18 +84,19 @@ internal static class Round
 /// <summary>The rounds of a poller that serves several replicas. Only one of its threads may wait for a disk.</summary>
 internal sealed class SharedRounds : IRoundObserver
 {
-    private readonly Lock _blocking = new();
+    // A monitor, because .NET 8 has no Lock.
+    private readonly object _blocking = new();
 
-    private Predicate<ReplicaPump> TryBlock => field ??= _ => _blocking.TryEnter();
+    private Predicate<ReplicaPump> TryBlock => field ??= _ => Monitor.TryEnter(_blocking);
 
     public void BeginRound() => Round.Begin();
 
     public void EndRound(bool isFull)
     {
         Round.End(isFull, TryBlock);
-        if (_blocking.IsHeldByCurrentThread)
+        if (Monitor.IsEntered(_blocking))
         {
-            _blocking.Exit();
+            Monitor.Exit(_blocking);
         }
     }
 }

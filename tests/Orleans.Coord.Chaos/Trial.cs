@@ -194,7 +194,7 @@ internal sealed class Trial
         }
 
         _ = SuperviseAsync();
-        _grid.CreateAll();
+        _grid.CreateAll(_deadline);
         foreach ((Run run, (ILoad Load, int)[] loads) in _trees)
         {
             await using CoordClient client = run.Client();

@@ -12,6 +12,7 @@ import struct
 import subprocess
 import sys
 import threading
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from unittest import mock
 
@@ -94,9 +95,9 @@ def choose(connection, name, known=0):
 class Cluster(namespaces.Cluster):
     """Four silos, so that one has no member of a namespace, and the default tree can lose its quorum before it does."""
 
-    def __init__(self, make_silos):
+    def __init__(self, make_silos, count=4):
         super().__init__(0)
-        self.silos = dict(enumerate(make_silos(4, [servers.LONG_SESSIONS, *MEMORY]), 1))
+        self.silos = dict(enumerate(make_silos(count, [servers.LONG_SESSIONS, *MEMORY]), 1))
         self.frozen = set()
 
     @property
@@ -304,6 +305,36 @@ def test_locks(cluster):
     keeps_lock(cluster.silos[homes[1]], cluster.killed(stranger, homes[0]), [cluster.silos[homes[2]], cluster.further])
 
 
+def test_starting_silos(make_silos):
+    """a new namespace waits for silos that are starting, and the refusal names a silo that stays away"""
+    cluster = Cluster(make_silos, count=3)
+    try:
+        for silo in cluster.silos.values():
+            silo.launch()
+        # The default tree serves before the silos have joined Orleans.
+        assert (refusal := cluster.ask(action="Create", name="first", port=0)) is None, refusal
+        for silo in cluster.silos.values():
+            silo.wait_ready()
+
+        cluster.silos[3].stop()
+        with ThreadPoolExecutor() as pool:
+            answer = pool.submit(cluster.ask, action="Create", name="second", port=0)
+            with contextlib.closing(namespaces.connect(lambda: [cluster.silos[1].port])) as client:
+                cluster.wait(lambda: answer.done() or client.call(
+                    zkwire.exists("/zookeeper/grid-request")).error == zkwire.OK, "the request is made")
+            cluster.start(3)
+            assert answer.result() is None, answer.result()
+        assert cluster.homes("first") == cluster.homes("second") == [1, 2, 3]
+
+        cluster.silos[3].stop()
+        said = cluster.coord("namespace", "create", "third", "--port", "none", code=1)
+        assert "Too few silos" in said and "Silo 3 is down" in said, said
+        said = cluster.coord("drain", 3, code=1)
+        assert "No silo can take" in said and "is down" not in said, said
+    finally:
+        cluster.__exit__()
+
+
 def test_sample():
     """the sample's three silos bill two tenants, and go on without the first silo"""
     done = subprocess.run(["dotnet", SAMPLE], capture_output=True, text=True, timeout=servers.START_DEADLINE)
@@ -339,8 +370,10 @@ def main():
         namespaces.main()
     elif options.applications:
         suite.run_tests(report, options.match, [test_sample])
+        suite.run_tests(report, options.match, [test_starting_silos], application_silos)
         suite.run_with(applications(), report, options.match, [*common, test_service, test_locks])
     else:
+        suite.run_tests(report, options.match, [test_starting_silos], servers.silos)
         suite.run_with(Cluster(servers.silos), report, options.match, common)
     sys.exit(report.finish())
 

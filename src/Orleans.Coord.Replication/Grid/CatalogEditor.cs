@@ -77,6 +77,16 @@ internal sealed class CatalogEditor(
         }
     }
 
+    private static void RequireSilos(bool holds, string refusal)
+    {
+        if (!holds)
+        {
+            throw LackOfSilos(refusal);
+        }
+    }
+
+    private static GridRefusedException LackOfSilos(string refusal) => new(refusal) { LacksSilos = true };
+
     private static int? RateOf(GridRequest request)
     {
         Require(request.Rate >= 0, $"A rate is a number of requests in a second, or 0 for none, not {request.Rate}.");
@@ -138,7 +148,7 @@ internal sealed class CatalogEditor(
             return;
         }
 
-        Require(
+        RequireSilos(
             !status.Silos.All(static silo => silo.OpensPorts == false),
             "No silo has a ClientPort, so none opens a port for a namespace. Make it without one.");
         if (!request.IsConfirmed && WarnOfPort(catalog, status, request) is { } warning)
@@ -167,7 +177,7 @@ internal sealed class CatalogEditor(
             $"The catalog has room for {MostMembers} members of all namespaces together, which is {MostMembers / 3} "
             + "namespaces of three members. Delete some, or use a second cluster.");
         int usable = status.Silos.Count(silo => !catalog.Drained.Contains(silo.Id));
-        Require(
+        RequireSilos(
             usable >= request.Members,
             $"Too few silos: {request.Members} members need one each, and the cluster has {usable} that can take "
             + "members. Start more silos, or ask for fewer members.");
@@ -183,7 +193,7 @@ internal sealed class CatalogEditor(
             ? Create(request with { Stripes = null }).Find(request.Name)!
             : Refound(rest, old, request);
         SiloReport silo = status.Find(seed.Silo)
-            ?? throw new GridRefusedException($"Silo {seed.Silo} is not in this cluster, or does not answer.");
+            ?? throw LackOfSilos($"Silo {seed.Silo} is not in this cluster, or does not answer.");
         string? refusal = Placement.Refuse(rest, status, planned with { Members = [] }, replaced: null, silo);
         Require(refusal is null, $"The silo that receives the tree gets the first member, but {refusal}.");
         if (seed.Incarnation is null)
@@ -229,14 +239,14 @@ internal sealed class CatalogEditor(
     private Catalog Found(Catalog next, Space space)
     {
         int open = status.Silos.Count(silo => Placement.CountOn(next, silo.Id) < Placement.MostOnSilo);
-        Require(
+        RequireSilos(
             open >= space.Size,
             $"A silo has at most {Placement.MostOnSilo} members. {space.Name} needs {space.Size} silos with fewer, and "
             + $"there are {open}. Add silos, or delete namespaces.");
         for (int id = 1; id <= space.Size; id++)
         {
             SiloReport silo = Placement.Choose(next, status, space, replaced: null)
-                ?? throw new GridRefusedException(
+                ?? throw LackOfSilos(
                     $"Too little memory: {space.Name} needs {space.MemoryBytes >> 20} MiB on each of {space.Size} "
                     + $"silos, but {Placement.Explain(next, status, space with { Members = [] }, null)}. Ask for less "
                     + "memory, add silos, or raise their Coord:MemoryBytes or Coord:NamespaceMemoryBytes.");
@@ -347,8 +357,8 @@ internal sealed class CatalogEditor(
             space.NextMember <= byte.MaxValue,
             $"{space.Name} has used all {byte.MaxValue} member ids. Copy its znodes to a new namespace.");
         SiloReport silo = to is { } id
-            ? status.Find(id) ?? throw new GridRefusedException($"Silo {id} does not exist, or does not answer.")
-            : Placement.Choose(next, status, space, member) ?? throw new GridRefusedException(
+            ? status.Find(id) ?? throw LackOfSilos($"Silo {id} does not exist, or does not answer.")
+            : Placement.Choose(next, status, space, member) ?? throw LackOfSilos(
                 $"No silo can take the member of {space.Name}: {Placement.Explain(next, status, space, member)}.");
         string? refusal = Placement.Refuse(next, status, space, member, silo);
         Require(refusal is null, $"The member of {space.Name} cannot move: {refusal}.");

@@ -62,4 +62,8 @@ internal enum GridAction
 internal sealed record GridAnswer(long Request, string? Refusal = null);
 
 /// <summary>A request cannot be granted. The message tells the operator why.</summary>
-internal sealed class GridRefusedException(string message) : Exception(message);
+internal sealed class GridRefusedException(string message) : Exception(message)
+{
+    /// <summary>Whether the request might be granted if more silos had reported.</summary>
+    public bool LacksSilos { get; init; }
+}

@@ -17,7 +17,13 @@ internal sealed class PlannerLoop(
     // Other programs may use many of the usual ports, but a search must end.
     private const int MostProbeRounds = 50;
 
+    // How long a request waits for silos that it needs. The SDK and the command give up after 30 s by default.
+    private const int AwaitSilosMs = 20_000;
+
     private readonly PlannerTimers _timers = new(settings.HealAfterMs);
+
+    // The last request that had to wait for silos, and when it began to.
+    private (long Request, long SinceMs) _waiting;
 
     // Whether the last round could not store its reports.
     private bool _areUnstored;
@@ -157,7 +163,14 @@ internal sealed class PlannerLoop(
         }
         catch (GridRefusedException e)
         {
-            changes = [(request, GridZnodes.Write(answer with { Refusal = e.Message }))];
+            // The default tree serves some seconds before its silos have joined Orleans, and only then do they report.
+            int[] absent = e.LacksSilos ? await FindAbsentAsync(request, catalog, status, cancelled) : [];
+            if (absent.Length > 0 && MayWait(answer.Request))
+            {
+                return;
+            }
+
+            changes = [(request, GridZnodes.Write(answer with { Refusal = e.Message + NameAbsent(absent) }))];
         }
 
         // The operator may have given up meanwhile.
@@ -168,6 +181,29 @@ internal sealed class PlannerLoop(
             GridLog.Granted(logger, text);
         }
     }
+
+    // The silos that might make room by reporting. One that is being emptied cannot.
+    private async Task<int[]> FindAbsentAsync(
+        RootZnode request, Catalog catalog, GridStatus status, CancellationToken cancelled)
+    {
+        int[] emptied = [.. catalog.Drained, GridZnodes.Read<GridRequest>(request.Data).Silo];
+        int[] listed = await root.ListedSilosAsync(cancelled);
+        return [.. listed.Except(emptied).Where(id => status.Find(id) is null).Order()];
+    }
+
+    private bool MayWait(long request)
+    {
+        long now = Environment.TickCount64;
+        _waiting = _waiting.Request == request ? _waiting : (request, now);
+        return now - _waiting.SinceMs < AwaitSilosMs;
+    }
+
+    private static string NameAbsent(int[] absent) => absent switch
+    {
+        [] => "",
+        [int one] => $" Silo {one} is down or outside the Orleans cluster; see `coord status`.",
+        _ => $" Silos {string.Join(", ", absent)} are down or outside the Orleans cluster; see `coord status`.",
+    };
 
     /// <summary>Whether only programs of this machine reach a silo, and it has no logins to tell them apart.</summary>
     public static bool TrustsLocalUser(CoordSettings settings) =>

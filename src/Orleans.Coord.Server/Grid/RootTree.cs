@@ -26,6 +26,13 @@ internal sealed class RootTree(ReplicaHost root, CoordSettings settings)
     public Task<bool> LeadsAsync(CancellationToken cancelled) => root
         .LookAsync(static replica => replica.CanServe && replica.Raft.Role == RaftRole.Leader).WaitAsync(cancelled);
 
+    /// <summary>The silos that are members of the root group, whether they run or not.</summary>
+    public Task<int[]> ListedSilosAsync(CancellationToken cancelled) => root.LookAsync(static replica =>
+    {
+        ReplicaId[] listed = [.. replica.Raft.Configuration.Voters, .. replica.Raft.Configuration.Learners];
+        return listed.Select(static id => (int)id.Value).ToArray();
+    }).WaitAsync(cancelled);
+
     /// <summary>The silos that have left the root group for ever.</summary>
     public Task<int[]> RemovedSilosAsync(CancellationToken cancelled) => root
         .LookAsync(static replica => replica.Machine.Ensemble.Removed.Select(static gone => (int)gone.Id).ToArray())

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text.Json.Nodes;
 using Orleans.Coord.Chaos.Load;
 using Orleans.Coord.Client;
@@ -21,13 +22,23 @@ internal sealed class Grid(Options options, Ensemble ensemble, Run run)
         string.Join(',', ensemble.WithData.Select(member => AddressOf(tree, member)));
 
     /// <exception cref="LivenessException">A cluster without faults does not make a namespace.</exception>
-    public void CreateAll()
+    public void CreateAll(TimeSpan patience)
     {
         // The history of changes grows to an eighth of this. In a soak, it must be full in the first half.
         string memory = options.IsSoak ? " --memory 8M" : "";
         foreach (string name in options.Namespaces)
         {
-            if (Command($"namespace create {name} --port {PortOf(name)}{memory} --wait 3m") is { } failure)
+            // A busy machine may start the silos more slowly than the planner waits for them, and 0.2.0 does not wait.
+            string? failure;
+            long begun = Run.Now;
+            do
+            {
+                failure = Command($"namespace create {name} --port {PortOf(name)}{memory} --wait 3m");
+            }
+            while (failure?.Contains("Too few silos", StringComparison.Ordinal) == true
+                && Stopwatch.GetElapsedTime(begun) < patience);
+
+            if (failure is not null)
             {
                 throw new LivenessException(failure);
             }

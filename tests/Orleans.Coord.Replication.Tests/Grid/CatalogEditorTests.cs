@@ -36,6 +36,32 @@ public sealed class CatalogEditorTests
     }
 
     [Fact]
+    public void Only_a_refusal_that_further_reports_can_lift_is_worth_waiting_for()
+    {
+        var cluster = new TestCluster("", "", "", "") { SiloBytes = TestCluster.Share };
+        cluster.Create("a");
+        cluster.Absent.Add(4);
+        GridRequest[] needSilo4 =
+        [
+            _create with { Members = 1 }, new(GridAction.Move, "a", Silo: 2), new(GridAction.Move, "a", Silo: 2, To: 4),
+            new(GridAction.Drain, Silo: 2),
+        ];
+        Assert.All(needSilo4, request => Assert.True(LacksSilos(request)));
+        Assert.False(LacksSilos(_create with { Name = "a" }));
+        Assert.False(LacksSilos(_create with { Port = 2200 }));
+        Assert.False(LacksSilos(new(GridAction.Move, "a", Silo: 2, To: 3)));
+
+        cluster.Absent.UnionWith([1, 2, 3]);
+        Assert.True(LacksSilos(_create));
+        cluster.Absent.Clear();
+        Assert.All(needSilo4, request => new CatalogEditor(cluster.Catalog, cluster.Status, cluster.BusyPorts, () => 9)
+            .Apply(request));
+
+        bool LacksSilos(GridRequest request) =>
+            Assert.Throws<GridRefusedException>(() => cluster.Ask(request)).LacksSilos;
+    }
+
+    [Fact]
     public void A_namespace_needs_no_port_and_can_get_one_once()
     {
         var cluster = new TestCluster("", "", "") { SiloBytes = 9 * TestCluster.Share };

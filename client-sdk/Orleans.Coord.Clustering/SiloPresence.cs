@@ -128,15 +128,16 @@ internal sealed partial class SiloPresence(
         bool[] gone = await Task.WhenAll(missing.Select(IsGoneAsync)).ConfigureAwait(false);
         string[] dead = [.. missing.Where((_, index) => gone[index])];
         if (dead.Length > 0 && await store.ChangeAsync(
-            newest => newest.DeclareDead(row => dead.Contains(row.Address))).ConfigureAwait(false))
+            newest => (table = newest).DeclareDead(row => dead.Contains(row.Address))).ConfigureAwait(false))
         {
             LogDead(string.Join(", ", dead));
         }
 
         if (missing.Length > 0)
         {
-            // Another silo may have written the table, and Orleans itself would read it only later.
-            await membership.Refresh(default, _stop.Token).ConfigureAwait(false);
+            // This silo or another one may have written the table, and Orleans itself would read it only later. Without
+            // the version, Orleans would be content with a read that began before that write.
+            await membership.Refresh(new MembershipVersion(table.Version), _stop.Token).ConfigureAwait(false);
         }
     }
 

@@ -5,12 +5,13 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 using Orleans.Coord.Client;
+using Orleans.Coord.Grains.Clustering;
 using Orleans.Coord.Server;
 
 namespace Orleans.Coord.Clustering.Tests;
 
 /// <summary>
-/// A silo and rows of others in its table, whose sessions end. Orleans' own probes come too late to matter here.
+/// A silo and rows of others in its table, whose sessions end. Orleans' own probes and reads come too late to matter.
 /// </summary>
 public sealed class SiloPresenceTests(OneServer coord) : IClassFixture<OneServer>
 {
@@ -52,6 +53,28 @@ public sealed class SiloPresenceTests(OneServer coord) : IClassFixture<OneServer
         }
 
         using IHost silo = await StartSiloAsync();
+        await WaitUntilDeadAsync(silo, killed);
+        await silo.StopAsync();
+    }
+
+    [Fact]
+    public async Task A_read_of_the_table_that_is_under_way_does_not_hide_a_death()
+    {
+        using Socket dead = TakePort();
+        SiloAddress killed = SiloAddress.New((IPEndPoint)dead.LocalEndPoint!, 1);
+        using var log = new TestLog();
+        using IHost silo = await StartSiloAsync(log);
+        await using CoordClient session = await AppearAsync(silo, killed);
+        var store = (HeldStore)silo.Services.GetRequiredService<ISiloTableStore>();
+        var release = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        store.Hold = release.Task;
+        Task read = silo.Services.GetRequiredService<IClusterMembershipService>().Refresh().AsTask();
+        await Eventually.TrueAsync(() => store.IsHolding, "Orleans has read the old table");
+
+        await coord.Server.ExpireSessionAsync(session);
+        await Eventually.TrueAsync(() => log.Has(1, "Declared dead"), "the table has the death");
+        release.SetResult();
+        await read;
         await WaitUntilDeadAsync(silo, killed);
         await silo.StopAsync();
     }
@@ -133,13 +156,17 @@ public sealed class SiloPresenceTests(OneServer coord) : IClassFixture<OneServer
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { DisableDefaults = true });
         builder.UseOrleans(silo => silo
             .Configure<ClusterOptions>(options => (options.ClusterId, options.ServiceId) = (_cluster, _cluster))
-            .Configure<ClusterMembershipOptions>(options => options.ProbeTimeout = TimeSpan.FromMinutes(10))
+            .Configure<ClusterMembershipOptions>(options =>
+                (options.ProbeTimeout, options.TableRefreshTimeout) = (TimeSpan.FromMinutes(10), TimeSpan.FromDays(1)))
             .Configure<EndpointOptions>(options =>
             {
                 options.AdvertisedIPAddress = IPAddress.Loopback;
                 (options.SiloPort, options.GatewayPort) = (FreePorts.Find(), 0);
             })
             .UseCoordClustering(options => options.ConnectionString = coord.ConnectionString));
+        ServiceDescriptor real = builder.Services.Last(one => one.ServiceType == typeof(ISiloTableStore));
+        builder.Services.AddSingleton<ISiloTableStore>(
+            services => new HeldStore((ISiloTableStore)real.ImplementationFactory!(services)));
         if (log is not null)
         {
             builder.Services.AddSingleton<ILoggerFactory>(log);
@@ -156,5 +183,28 @@ public sealed class SiloPresenceTests(OneServer coord) : IClassFixture<OneServer
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         return socket;
+    }
+
+    // Can hold up Orleans' reads after they have got the table, because they ask for the heartbeats next.
+    private sealed class HeldStore(ISiloTableStore real) : ISiloTableStore
+    {
+        public Task Hold { get; set; } = Task.CompletedTask;
+
+        public bool IsHolding { get; private set; }
+
+        public Task InitializeAsync() => real.InitializeAsync();
+
+        public Task<SiloTable> ReadAsync() => real.ReadAsync();
+
+        public Task<bool> ChangeAsync(Func<SiloTable, bool> change) => real.ChangeAsync(change);
+
+        public Task<bool> TryWriteHeartbeatAsync(string silo, DateTime time) => real.TryWriteHeartbeatAsync(silo, time);
+
+        public async Task ReadHeartbeatsAsync(SiloTable table)
+        {
+            IsHolding = !Hold.IsCompleted;
+            await Hold;
+            await real.ReadHeartbeatsAsync(table);
+        }
     }
 }

@@ -58,7 +58,8 @@ public sealed class BackupTests : IDisposable
         byte[] bytes = await File.ReadAllBytesAsync(file);
         ArchiveLine fromTheFirst = ArchiveLine.Of(
             [line.Snapshots[0].Name, .. line.Pieces.Select(one => one.Name)])[0];
-        bytes[bytes.Length / 2] ^= 1;
+        // One flipped bit may do no harm: gzip can then refer to another place with the same bytes.
+        bytes.AsSpan(bytes.Length / 2, 16).Clear();
         await File.WriteAllBytesAsync(file, bytes);
         StartupException damaged = await Assert.ThrowsAsync<StartupException>(
             () => ReadAsync(fromTheFirst, RestorePoint.Newest));

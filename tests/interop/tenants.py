@@ -306,8 +306,19 @@ def test_locks(cluster):
 
 
 def test_starting_silos(make_silos):
-    """a new namespace waits for silos that are starting, and the refusal names a silo that stays away"""
+    """a request waits for silos that are starting, and the refusal names a silo that stays away"""
     cluster = Cluster(make_silos, count=3)
+
+    def ask_before_start(**request):
+        cluster.silos[3].stop()
+        with ThreadPoolExecutor() as pool:
+            answer = pool.submit(cluster.ask, **request)
+            with contextlib.closing(namespaces.connect(lambda: [cluster.silos[1].port])) as client:
+                cluster.wait(lambda: answer.done() or client.call(
+                    zkwire.exists("/zookeeper/grid-request")).error == zkwire.OK, "the request is made")
+            cluster.start(3)
+            assert answer.result() is None, answer.result()
+
     try:
         for silo in cluster.silos.values():
             silo.launch()
@@ -316,14 +327,7 @@ def test_starting_silos(make_silos):
         for silo in cluster.silos.values():
             silo.wait_ready()
 
-        cluster.silos[3].stop()
-        with ThreadPoolExecutor() as pool:
-            answer = pool.submit(cluster.ask, action="Create", name="second", port=0)
-            with contextlib.closing(namespaces.connect(lambda: [cluster.silos[1].port])) as client:
-                cluster.wait(lambda: answer.done() or client.call(
-                    zkwire.exists("/zookeeper/grid-request")).error == zkwire.OK, "the request is made")
-            cluster.start(3)
-            assert answer.result() is None, answer.result()
+        ask_before_start(action="Create", name="second", port=0)
         assert cluster.homes("first") == cluster.homes("second") == [1, 2, 3]
 
         cluster.silos[3].stop()
@@ -331,6 +335,11 @@ def test_starting_silos(make_silos):
         assert "Too few silos" in said and "Silo 3 is down" in said, said
         said = cluster.coord("drain", 3, code=1)
         assert "No silo can take" in said and "is down" not in said, said
+
+        cluster.start(3)
+        for name in ("first", "second"):
+            cluster.coord("namespace", "delete", name, "--yes")
+        ask_before_start(action="Drain", silo=3)
     finally:
         cluster.__exit__()
 

@@ -332,7 +332,7 @@ internal sealed class CatalogEditor(
 
     private Catalog Drain(int silo, bool isConfirmed)
     {
-        Require(
+        RequireSilos(
             status.Find(silo) is not null || Placement.CountOn(catalog, silo) > 0,
             $"There is no silo {silo}. `coord namespace list` shows the silos.");
         Catalog drained = catalog with { Drained = [.. catalog.Drained.Union([silo]).Order()] };

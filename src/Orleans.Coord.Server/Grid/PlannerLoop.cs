@@ -182,11 +182,13 @@ internal sealed class PlannerLoop(
         }
     }
 
-    // The silos that might make room by reporting. One that is being emptied cannot.
+    // The silos whose reports might lift a refusal. One whose members are to leave it makes no room for them.
     private async Task<int[]> FindAbsentAsync(
         RootZnode request, Catalog catalog, GridStatus status, CancellationToken cancelled)
     {
-        int[] emptied = [.. catalog.Drained, GridZnodes.Read<GridRequest>(request.Data).Silo];
+        int source = GridZnodes.Read<GridRequest>(request.Data).Silo;
+        bool hasMembers = Replication.Grid.Placement.CountOn(catalog, source) > 0;
+        int[] emptied = hasMembers ? [.. catalog.Drained, source] : catalog.Drained;
         int[] listed = await root.ListedSilosAsync(cancelled);
         return [.. listed.Except(emptied).Where(id => status.Find(id) is null).Order()];
     }

@@ -11,6 +11,7 @@ internal sealed class ClusterFaults(Options options, Ensemble ensemble, Grid gri
     private const string Filler = "/chaos/filler";
 
     private int? _drained;
+    private bool _hasDrainFailed;
     private int _tenants;
 
     public IEnumerable<Fault> OfSilos =>
@@ -59,7 +60,9 @@ internal sealed class ClusterFaults(Options options, Ensemble ensemble, Grid gri
             }
         }
 
-        if (_drained is { } silo && grid.Command($"drain {silo} --undo") is { } failure)
+        // Beside another fault, the cluster may rightly have refused the drain.
+        if (_drained is { } silo && grid.Command($"drain {silo} --undo") is { } failure
+            && !(_hasDrainFailed && failure.Contains("is not drained", StringComparison.Ordinal)))
         {
             throw new LivenessException(failure);
         }
@@ -170,7 +173,9 @@ internal sealed class ClusterFaults(Options options, Ensemble ensemble, Grid gri
     private string Drain(Dice dice)
     {
         (_drained, NeedsCleanUp) = (dice.Pick(ensemble.WithData).Id, true);
-        return grid.Command($"drain {_drained} --wait 20s") ?? $"silo {_drained}";
+        string? failure = grid.Command($"drain {_drained} --wait 20s");
+        _hasDrainFailed = failure is not null;
+        return failure ?? $"silo {_drained}";
     }
 
     private async Task<string> HealAsync(Dice dice)

@@ -44,7 +44,7 @@ public sealed class CatalogEditorTests
         GridRequest[] needSilo4 =
         [
             _create with { Members = 1 }, new(GridAction.Move, "a", Silo: 2), new(GridAction.Move, "a", Silo: 2, To: 4),
-            new(GridAction.Drain, Silo: 2),
+            new(GridAction.Drain, Silo: 2), new(GridAction.Drain, Silo: 4),
         ];
         Assert.All(needSilo4, request => Assert.True(LacksSilos(request)));
         Assert.False(LacksSilos(_create with { Name = "a" }));

@@ -36,7 +36,7 @@ SETTINGS = [f"Coord:SuperDigest={make_digest_acl_credential(*SUPER.split(':'))}"
             "Coord:FourLetterWords=*", servers.WITHOUT_ORLEANS]
 YEAR_MS = 365 * 86_400_000
 # The newest release. Its PublicAPI files list all that was released.
-API_RELEASE = "3a75d849"
+API_RELEASE = "33a93c1b"
 # Namespaces keep their ports, so those of the records are reached with an offset.
 NAMESPACE_PORT = 9000
 

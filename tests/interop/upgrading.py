@@ -20,7 +20,7 @@ import suite
 import zkwire
 
 # What users of the main branch had before this version. Another one: COORD_PREVIOUS=COMMIT.
-PREVIOUS = os.environ.get("COORD_PREVIOUS", "3a75d849")
+PREVIOUS = os.environ.get("COORD_PREVIOUS", "33a93c1b")
 # The last one of an older feature level, whose Orleans silos were linked in another way.
 OLD = "11e2f10"
 # The last one whose members protect their links with a cipher of their own, if they share a key.

@@ -20,25 +20,69 @@ internal static class SettingsPage
 
         `./coord settings` generates this page from the declarations in `src/Orleans.Coord.Server/Settings`.
 
-        | Setting | Default | Takes | Meaning |
-        |---|---|---|---|
-
         """;
+
+    private const string Members = "Members and the cluster";
+    private const string Retired = "Retired";
+
+    // In the order of the page, each with the beginnings of its settings' names. The first match counts, and a setting
+    // without one is listed with the members.
+    private static readonly (string Title, string[] Names)[] _groups =
+    [
+        ("The usual ones", [
+            "DataDirectory", "ClientPort", "ClientAddress", "EnsembleKeyFile", "MemberAddress", "AdminPort",
+            "Dashboard", "Backup:To", "MemoryBytes"]),
+        (Members, []),
+        ("Sessions and znodes", [
+            "TickTimeMs", "MinSession", "MaxSessionTimeoutMs", "ReadOnlyMode", "LocalSessions", "ExtendedTypes",
+            "EnforceQuota", "ContainerCheckMs"]),
+        ("Disk and backups", ["SegmentBytes", "SnapshotLogBytes", "DiskReserveBytes", "AcceptTailLoss", "Backup:"]),
+        ("Namespaces", ["Zone", "Namespace", "HealAfterMs"]),
+        ("Monitoring and the admin port", ["Admin", "AuditLog", "SlowRequestMs", "OtlpEndpoint", "FourLetterWords"]),
+        ("Logins and TLS for clients", [
+            "SuperDigest", "DigestAlgorithm", "ExistsNeedsRead", "RootAdmins", "ClientTls:", "Sasl:", "Kerberos:",
+            "RequireAuth", "AuthProviders"]),
+        ("Limits", ["Max"]),
+    ];
 
     /// <summary>The page's text.</summary>
     public static string Text()
     {
         var page = new StringBuilder(Head);
         var defaults = new CoordSettings();
-        foreach (Setting setting in Setting.All)
+        ILookup<string, Setting> groups = Setting.All.ToLookup(GroupOf);
+        foreach (string title in _groups.Select(group => group.Title).Append(Retired))
         {
-            string name = setting.Property.PropertyType == typeof(Dictionary<string, string>)
-                ? setting.Path + ":NAME" : setting.Path;
-            string[] cells = [$"`{name}`", Default(setting, defaults), Takes(setting), Meaning(setting.Declared)];
-            page.Append("| ").AppendJoin(" | ", cells).Append(" |\n");
+            page.Append("\n## ").Append(title).Append("\n\n");
+            page.Append("| Setting | Default | Takes | Meaning |\n|---|---|---|---|\n");
+            foreach (Setting setting in groups[title])
+            {
+                string name = setting.Property.PropertyType == typeof(Dictionary<string, string>)
+                    ? setting.Path + ":NAME" : setting.Path;
+                string[] cells = [$"`{name}`", Default(setting, defaults), Takes(setting), Meaning(setting)];
+                page.Append("| ").AppendJoin(" | ", cells).Append(" |\n");
+            }
         }
 
         return page.ToString();
+    }
+
+    private static string GroupOf(Setting setting)
+    {
+        if (setting.Declared.Retired)
+        {
+            return Retired;
+        }
+
+        // Other names begin with this one.
+        if (setting.Path == nameof(CoordSettings.Cluster))
+        {
+            return _groups[0].Title;
+        }
+
+        return Array.Find(
+            _groups, group => group.Names.Any(name => setting.Path.StartsWith(name, StringComparison.Ordinal))).Title
+            ?? Members;
     }
 
     private static string Default(Setting setting, CoordSettings defaults) => setting.In(defaults) switch
@@ -67,8 +111,9 @@ internal static class SettingsPage
             : $"{declared.Min} to {declared.Max}{unit}";
     }
 
-    private static string Meaning(SettingAttribute declared)
+    private static string Meaning(Setting setting)
     {
+        SettingAttribute declared = setting.Declared;
         string meaning = declared.Meaning.Replace("|", "\\|", StringComparison.Ordinal) + ".";
         if (declared.Retired)
         {
@@ -80,6 +125,7 @@ internal static class SettingsPage
             meaning += $" ZooKeeper: `{name}`.";
         }
 
-        return declared.Host is { } host ? meaning + $" Only with `--host {host}`." : meaning;
+        string orCluster = setting.Path == nameof(CoordSettings.EnsembleName) ? ", or with `Cluster`" : "";
+        return declared.Host is { } host ? meaning + $" Only with `--host {host}`{orCluster}." : meaning;
     }
 }

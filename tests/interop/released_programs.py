@@ -15,7 +15,7 @@ import servers
 import suite
 import zkwire
 
-FIRST, NEWEST = "11e2f10", "3a75d849"
+FIRST, SECOND, NEWEST = "11e2f10", "3a75d849", "33a93c1b"
 SAMPLES = ("LeaderWorker", "LiveConfiguration", "LockWorkers", "RecipeBook", "WorkQueue")
 
 PROJECT = """<Project Sdk="Microsoft.NET.Sdk{sdk}">
@@ -138,6 +138,7 @@ def main():
     options = suite.arguments(__doc__).parse_args()
     report = suite.Report("released-programs")
     for release, tests in ((FIRST, [test_samples, test_readme, test_orleans_client]),
+                           (SECOND, [test_samples, test_readme, test_orleans_samples]),
                            (NEWEST, [test_samples, test_readme, test_orleans_samples])):
         report.suite = f"programs of {release}"
         suite.run_with(sources_of(release), report, options.match, tests)

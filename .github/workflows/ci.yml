@@ -8,11 +8,25 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-dotnet@v4
+      - uses: actions/checkout@v6
+        with:
+          # The test of the public API reads the last release from the history.
+          fetch-depth: 0
+      - uses: actions/setup-dotnet@v5
         with:
           global-json-file: global.json
       - run: sudo --preserve-env=PATH,DOTNET_ROOT .ci/run
+
+  # The tests build for .NET 10 only, but the packages also target .NET 8 and 9.
+  packages:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-dotnet@v5
+        with:
+          global-json-file: global.json
+      - run: ./coord pack
 
   # What runs without Linux: the core's tests, the portable disk, TLS with a key, and the program as a user starts it.
   portable:
@@ -26,8 +40,8 @@ jobs:
       run:
         shell: pwsh
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-dotnet@v4
+      - uses: actions/checkout@v6
+      - uses: actions/setup-dotnet@v5
         with:
           global-json-file: global.json
       - run: dotnet test tests/Orleans.Coord.Consensus.Tests -c Release

@@ -25,6 +25,11 @@ internal sealed class ServiceManager : IAsyncDisposable
     private Task _watch = Task.CompletedTask;
 
     /// <summary>
+    /// Whether a service manager waits for <see cref="Ready"/>. <see cref="IsService"/> cannot tell before systemd 248.
+    /// </summary>
+    public bool AwaitsReport => _systemd.IsEnabled;
+
+    /// <summary>
     /// Reports to systemd that the silo serves, and from then on that it lives, for as long as <paramref name="probe"/>
     /// answers.
     /// </summary>

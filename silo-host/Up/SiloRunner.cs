@@ -68,7 +68,7 @@ internal static class SiloRunner
         Task<Exception?> end = WaitAsync(silo, cancelled);
         // A rolling restart goes on after this report, so it waits for the namespaces as the readiness probe does. Not
         // with a database: Orleans waits for that, and it may itself wait for this service.
-        if (ServiceManager.IsService && silo.Description.OrleansNeedsTree && silo.Root.Replica.Grid is { } grid)
+        if (manager.AwaitsReport && silo.Description.OrleansNeedsTree && silo.Root.Replica.Grid is { } grid)
         {
             await Task.WhenAny(grid.AwaitStartedAsync(cancelled), end);
         }

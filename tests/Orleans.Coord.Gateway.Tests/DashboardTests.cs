@@ -16,6 +16,7 @@ public sealed class DashboardTests
     {
         await using GatewayFixture gateway = await StartAsync(isOn: false);
         Assert.Equal(HttpStatusCode.NotFound, (await GetAsync(gateway, "/dashboard/")).Status);
+        Assert.Contains("Coord:Dashboard=true", (await GetAsync(gateway, "/dashboard")).Text, StringComparison.Ordinal);
         Assert.Equal(
             HttpStatusCode.NotFound, (await GetAsync(gateway, "/dashboard/api/overview", FakeAuthority.Token)).Status);
     }

@@ -27,7 +27,15 @@ internal sealed class AdminRoutes : IAsyncDisposable
         app.UseRouting().Use(access.CheckAsync).UseEndpoints(routes =>
         {
             map(routes);
-            dashboard?.Map(routes);
+            if (dashboard is not null)
+            {
+                dashboard.Map(routes);
+                return;
+            }
+
+            routes.MapGet("/dashboard/{**rest}", static context => context.WriteTextAsync(
+                "The dashboard of this silo is off. Set Coord:Dashboard=true and restart it, or run `coord dashboard` "
+                + "on your own machine.\n", StatusCodes.Status404NotFound)).WithMetadata(AdminPolicy.Page);
         });
         app.Run(static context => context.WriteTextAsync(
             "There are /commands, /metrics, /livez, /readyz and /healthz.\n", StatusCodes.Status404NotFound));

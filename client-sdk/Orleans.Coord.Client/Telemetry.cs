@@ -6,8 +6,8 @@ using Orleans.Coord.Jute;
 namespace Orleans.Coord.Client;
 
 /// <summary>
-/// Metrics and traces under the name <c>Orleans.Coord</c>, named by OpenTelemetry's stable conventions for remote
-/// procedure calls. Without a listener a request only checks two flags.
+/// Metrics and traces under the name <c>Orleans.Coord</c>, named by OpenTelemetry's conventions for remote procedure
+/// calls. Those may still change, but these names stay. Without a listener a request only checks two flags.
 /// </summary>
 internal static class Telemetry
 {

@@ -21,6 +21,7 @@ internal static class GrainBook
 
     public static async Task ConfigurationAsync(IGrainFactory grains)
     {
+        await grains.GetGrain<IZnodeGrain>("/config").EnsureAsync([]); // the parent must exist
         IZnodeGrain limit = grains.GetGrain<IZnodeGrain>("/config/limit");
         await limit.EnsureAsync("10"u8.ToArray());
         ZnodeValue value = await limit.GetAsync();

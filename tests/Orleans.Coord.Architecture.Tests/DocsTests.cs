@@ -43,6 +43,16 @@ public sealed partial class DocsTests
                 Path.Exists(Path.Combine(Path.GetDirectoryName(link.File)!, link.Value)),
                 $"{Path.GetRelativePath(Repository.Root, link.File)} links to {link.Value}"));
 
+    // The site has only some of the repository's files, and a link to another one fails its build.
+    [Fact]
+    public void Every_link_of_the_site_leads_to_a_page_of_the_site() =>
+        Assert.All(
+            Documents.Where(IsOnSite).SelectMany(f => Link().Matches(Code().Replace(File.ReadAllText(f), ""))
+                .Select(m => (File: f, m.Groups[1].Value))),
+            link => Assert.True(
+                IsOnSite(Path.GetFullPath(link.Value, Path.GetDirectoryName(link.File)!)),
+                $"{Path.GetRelativePath(Repository.Root, link.File)} links to {link.Value}, which the site lacks"));
+
     [Fact]
     public void Every_link_to_a_section_leads_to_one() =>
         Assert.All(
@@ -146,6 +156,16 @@ public sealed partial class DocsTests
         .Select(line => string.Concat(line.TrimStart('#', ' ')
             .Where(c => char.IsLetterOrDigit(c) || c is ' ' or '-' or '_')
             .Select(c => c == ' ' ? '-' : char.ToLowerInvariant(c))));
+
+    // What docs/site/build copies.
+    private static bool IsOnSite(string file) =>
+        Path.GetRelativePath(Repository.Root, file).Split(Path.DirectorySeparatorChar) switch
+        {
+            ["deploy", ..] or ["client-sdk", "README.md"] => true,
+            ["docs" or "benchmarks", .., var name] => Path.GetExtension(name) is ".md" or ".svg",
+            [var name] => name is "CHANGELOG.md" or "CONTRIBUTING.md" or "SECURITY.md" or "LICENSE",
+            _ => false,
+        };
 
     private static bool IsCode(string file) =>
         file.Split('/')[0] is "src" or "silo-host" or "client-sdk";

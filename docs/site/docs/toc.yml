@@ -64,6 +64,10 @@
   items:
     - name: Deployment
       href: DEPLOYMENT.md
+    - name: Sizing
+      href: SIZING.md
+    - name: Something is wrong
+      href: TROUBLESHOOTING.md
     - name: Members
       href: MEMBERSHIP.md
     - name: Monitoring

@@ -8,9 +8,6 @@ internal sealed class SiloTable
     /// <summary>How many rows of ended silos stay when another silo joins. Orleans keeps 25 in the end.</summary>
     public const int MaxDefunctRows = 100;
 
-    // Twice as long as Orleans tries to join.
-    private static readonly TimeSpan _longestJoin = TimeSpan.FromMinutes(10);
-
     /// <summary>Number of changes; also the table's etag.</summary>
     public int Version { get; set; }
 
@@ -50,9 +47,7 @@ internal sealed class SiloTable
     /// </summary>
     public void TrimDefunctRows(DateTime now)
     {
-        HashSet<SiloRow> excess = [.. Silos
-            .Where(row => row.Status == SiloStatus.Dead
-                || (row.Status != SiloStatus.Active && now - row.LastUpdate() > _longestJoin))
+        HashSet<SiloRow> excess = [.. Silos.Where(row => row.HasEnded(now))
             .OrderByDescending(static row => row.LastUpdate()).Skip(MaxDefunctRows)];
         Silos.RemoveAll(excess.Contains);
     }
@@ -82,6 +77,9 @@ internal sealed class SiloTable
 /// <summary>One silo of the table.</summary>
 internal sealed class SiloRow
 {
+    // Twice as long as Orleans tries to join.
+    private static readonly TimeSpan _longestJoin = TimeSpan.FromMinutes(10);
+
     /// <summary>Address and generation, as Orleans writes them.</summary>
     public required string Address { get; init; }
 
@@ -111,6 +109,10 @@ internal sealed class SiloRow
 
     /// <summary>The newest of its start, its last sign of life, and the votes against it.</summary>
     public DateTime LastUpdate() => Suspects.Select(static vote => vote.At).Append(Started).Append(Alive).Max();
+
+    /// <summary>Whether the silo is dead, or has been starting or stopping for longer than any silo does.</summary>
+    public bool HasEnded(DateTime now) =>
+        Status == SiloStatus.Dead || (Status != SiloStatus.Active && now - LastUpdate() > _longestJoin);
 }
 
 /// <summary>One silo's vote against another.</summary>

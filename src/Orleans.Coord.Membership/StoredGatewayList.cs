@@ -12,9 +12,13 @@ internal sealed class StoredGatewayList(ISiloTableStore store) : IGatewayListPro
 
     public Task InitializeGatewayListProvider() => Task.CompletedTask;
 
-    public async Task<IList<Uri>> GetGateways()
+    public Task InitializeGatewayListProviderAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task<IList<Uri>> GetGateways() => GetGatewaysAsync(CancellationToken.None);
+
+    public async Task<IList<Uri>> GetGatewaysAsync(CancellationToken cancellationToken)
     {
-        SiloTable table = await store.ReadAsync();
+        SiloTable table = await store.ReadAsync().WaitAsync(cancellationToken);
         return [.. table.Silos
             .Where(row => row.Status == SiloStatus.Active && row.GatewayPort > 0)
             .Select(row =>

@@ -8,13 +8,14 @@ namespace Orleans.Coord.Grains.Clustering;
 /// </summary>
 /// <param name="store">The table.</param>
 /// <param name="self">The silo that uses it; null for other callers.</param>
-internal sealed class StoredMembershipTable(ISiloTableStore store, ILocalSiloDetails? self = null) : IMembershipTable
+internal sealed class StoredMembershipTable(ISiloTableStore store, ILocalSiloDetails? self = null)
+    : MembershipTableBase
 {
     // If another silo changes the table between this silo's reading and writing, Orleans tries again after two to four
     // seconds. Silos that start together would wait for that, so they read and write one after the other.
     private bool _hasJoined;
 
-    public async Task InitializeMembershipTable(bool tryInitTableVersion)
+    public override async Task InitializeMembershipTable(bool tryInitTableVersion)
     {
         await store.InitializeAsync();
         if (self is not null)
@@ -26,21 +27,21 @@ internal sealed class StoredMembershipTable(ISiloTableStore store, ILocalSiloDet
         }
     }
 
-    public async Task<MembershipTableData> ReadRow(SiloAddress key)
+    public override async Task<MembershipTableData> ReadRow(SiloAddress key)
     {
         SiloTable table = await store.ReadAsync();
         await store.ReadHeartbeatsAsync(table);
         return Find(table, key) is { } row ? new(ToEntry(row), VersionOf(table)) : new(VersionOf(table));
     }
 
-    public async Task<MembershipTableData> ReadAll()
+    public override async Task<MembershipTableData> ReadAll()
     {
         SiloTable table = await (_hasJoined ? store.ReadAsync() : store.ReadToChangeAsync());
         await store.ReadHeartbeatsAsync(table);
         return new MembershipTableData([.. table.Silos.Select(ToEntry)], VersionOf(table));
     }
 
-    public Task<bool> InsertRow(MembershipEntry entry, TableVersion tableVersion) => store.ChangeAsync(table =>
+    public override Task<bool> InsertRow(MembershipEntry entry, TableVersion tableVersion) => store.ChangeAsync(table =>
     {
         if (!IsCurrent(table, tableVersion) || Find(table, entry.SiloAddress) is not null)
         {
@@ -55,7 +56,7 @@ internal sealed class StoredMembershipTable(ISiloTableStore store, ILocalSiloDet
         return true;
     });
 
-    public Task<bool> UpdateRow(MembershipEntry entry, string etag, TableVersion tableVersion) =>
+    public override Task<bool> UpdateRow(MembershipEntry entry, string etag, TableVersion tableVersion) =>
         store.ChangeAsync(table =>
         {
             if (!IsCurrent(table, tableVersion) || Find(table, entry.SiloAddress) is not { } row || EtagOf(row) != etag)
@@ -69,7 +70,7 @@ internal sealed class StoredMembershipTable(ISiloTableStore store, ILocalSiloDet
             return true;
         });
 
-    public async Task UpdateIAmAlive(MembershipEntry entry)
+    public override async Task UpdateIAmAlive(MembershipEntry entry)
     {
         if (await store.TryWriteHeartbeatAsync(entry.SiloAddress.ToParsableString(), entry.IAmAliveTime))
         {
@@ -88,11 +89,17 @@ internal sealed class StoredMembershipTable(ISiloTableStore store, ILocalSiloDet
         });
     }
 
-    public Task CleanupDefunctSiloEntries(DateTimeOffset beforeDate) => store.ChangeAsync(
-        table => table.Silos.RemoveAll(row => row.Status == SiloStatus.Dead && row.LastUpdate() < beforeDate) > 0);
+    public override Task CleanupDefunctSiloEntries(DateTimeOffset beforeDate) => store.ChangeAsync(
+        table => table.Silos.RemoveAll(row => row.HasEnded(DateTime.UtcNow) && row.LastUpdate() < beforeDate) > 0);
 
-    public Task DeleteMembershipTableEntries(string clusterId) => store.ChangeAsync(table =>
+    public override Task DeleteMembershipTableEntries(string clusterId) => store.ChangeAsync(table =>
     {
+        // The store has the table of this silo's cluster only.
+        if (self is not null && clusterId != self.ClusterId)
+        {
+            return false;
+        }
+
         table.Silos.Clear();
         table.Version++;
         return true;

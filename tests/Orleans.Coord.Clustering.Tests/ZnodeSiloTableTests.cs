@@ -141,6 +141,50 @@ public sealed class ZnodeSiloTableTests : IClassFixture<OneServer>
         Assert.Empty((await table.ReadAll()).Members);
     }
 
+    [Fact]
+    public async Task A_clean_up_removes_each_old_row_that_is_not_active_but_no_silo_that_is_joining()
+    {
+        var table = new StoredMembershipTable(_store);
+        foreach (SiloStatus status in Enum.GetValues<SiloStatus>())
+        {
+            await JoinAsync(table, 1 + (int)status, status, DateTime.UtcNow.AddDays(-10));
+        }
+
+        // To keep only 25 dead rows, Orleans names the time of a death, which may be seconds ago.
+        await JoinAsync(table, 100, SiloStatus.Joining, DateTime.UtcNow.AddSeconds(-5));
+        await table.CleanupDefunctSiloEntries(DateTime.UtcNow);
+        Assert.Equal(
+            [1 + (int)SiloStatus.Active, 100],
+            (await table.ReadAll()).Members.Select(static row => row.Item1.SiloAddress.Generation).Order());
+    }
+
+    [Fact]
+    public async Task Deleting_the_rows_of_another_cluster_leaves_this_one_alone()
+    {
+        var table = new StoredMembershipTable(_store, new Silo(SiloAddress.New(IPAddress.Loopback, 22222, 9)));
+        await JoinAsync(table, 1, SiloStatus.Active, DateTime.UtcNow);
+        await table.DeleteMembershipTableEntries("another");
+        Assert.Single((await table.ReadAll()).Members);
+        await table.DeleteMembershipTableEntries("cluster");
+        Assert.Empty((await table.ReadAll()).Members);
+    }
+
+    [Theory]
+    [InlineData(typeof(IMembershipTable))]
+    [InlineData(typeof(Messaging.IGatewayListProvider))]
+    public void No_provider_depends_on_the_methods_that_Orleans_has_marked_obsolete(Type contract)
+    {
+        Type[] providers =
+        [
+            .. new[] { typeof(StoredMembershipTable), typeof(Server.CoordServer) }
+                .SelectMany(static type => type.Assembly.GetTypes()).Where(contract.IsAssignableFrom),
+        ];
+        Assert.NotEmpty(providers);
+        Assert.All(providers, provider => Assert.DoesNotContain(
+            provider.GetInterfaceMap(contract).TargetMethods,
+            method => method.DeclaringType == contract && method.Name.EndsWith("Async", StringComparison.Ordinal)));
+    }
+
     private static async Task<MembershipEntry> JoinAsync(
         StoredMembershipTable table, int generation, SiloStatus status, DateTime start)
     {

@@ -1,6 +1,7 @@
 using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Orleans.Coord.Grains.Clustering;
 using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Server.Composition;
 
@@ -17,7 +18,7 @@ namespace Orleans.Coord.Server.Clustered;
 /// <param name="logger">Learns which silos are slow.</param>
 internal sealed partial class PatientMembership(
     IMembershipTable stored, Func<MembershipEntry, ReplicaId?> memberOf, Func<ReplicaId, bool> isLinkedTo,
-    TimeProvider time, ILogger logger) : IMembershipTable
+    TimeProvider time, ILogger logger) : MembershipTableBase
 {
     // The patience must end, because no silo can join while an active one does not answer Orleans.
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(1);
@@ -63,7 +64,7 @@ internal sealed partial class PatientMembership(
         services.AddSingleton<IMembershipTable>(static provider => provider.GetRequiredService<PatientMembership>());
     }
 
-    public async Task<MembershipTableData> ReadAll()
+    public override async Task<MembershipTableData> ReadAll()
     {
         (SiloAddress? self, int version) = (_self, _version);
         MembershipTableData table = await stored.ReadAllAsync();
@@ -83,28 +84,29 @@ internal sealed partial class PatientMembership(
     }
 
     // A silo changes another one's row only to vote against it, or to declare it dead.
-    public async Task<bool> UpdateRow(MembershipEntry entry, string etag, TableVersion tableVersion) =>
+    public override async Task<bool> UpdateRow(MembershipEntry entry, string etag, TableVersion tableVersion) =>
         !Spares(entry.SiloAddress) && await stored.UpdateRowAsync(entry, etag, tableVersion);
 
-    public Task InitializeMembershipTable(bool tryInitTableVersion) =>
+    public override Task InitializeMembershipTable(bool tryInitTableVersion) =>
         stored.InitializeMembershipTableAsync(tryInitTableVersion);
 
-    public Task<MembershipTableData> ReadRow(SiloAddress key) => stored.ReadRowAsync(key);
+    public override Task<MembershipTableData> ReadRow(SiloAddress key) => stored.ReadRowAsync(key);
 
     // A silo inserts only its own row.
-    public async Task<bool> InsertRow(MembershipEntry entry, TableVersion tableVersion)
+    public override async Task<bool> InsertRow(MembershipEntry entry, TableVersion tableVersion)
     {
         bool isInserted = await stored.InsertRowAsync(entry, tableVersion);
         _self = isInserted ? entry.SiloAddress : _self;
         return isInserted;
     }
 
-    public Task UpdateIAmAlive(MembershipEntry entry) => stored.UpdateIAmAliveAsync(entry);
+    public override Task UpdateIAmAlive(MembershipEntry entry) => stored.UpdateIAmAliveAsync(entry);
 
-    public Task CleanupDefunctSiloEntries(DateTimeOffset beforeDate) =>
+    public override Task CleanupDefunctSiloEntries(DateTimeOffset beforeDate) =>
         stored.CleanupDefunctSiloEntriesAsync(beforeDate);
 
-    public Task DeleteMembershipTableEntries(string clusterId) => stored.DeleteMembershipTableEntriesAsync(clusterId);
+    public override Task DeleteMembershipTableEntries(string clusterId) =>
+        stored.DeleteMembershipTableEntriesAsync(clusterId);
 
     private bool Spares(SiloAddress address)
     {

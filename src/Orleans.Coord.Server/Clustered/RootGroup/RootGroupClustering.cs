@@ -175,9 +175,13 @@ internal sealed partial class RootGroupClustering(
         [Obsolete("Orleans no longer asks.")]
         public bool IsUpdatable => true;
 
-        public async Task InitializeGatewayListProvider()
+        public Task InitializeGatewayListProvider() => InitializeGatewayListProviderAsync(CancellationToken.None);
+
+        public Task<IList<Uri>> GetGateways() => GetGatewaysAsync(CancellationToken.None);
+
+        public async Task InitializeGatewayListProviderAsync(CancellationToken cancellationToken)
         {
-            MemberAnswer[] answers = await ask();
+            MemberAnswer[] answers = await ask().WaitAsync(cancellationToken);
             if (!answers.Any(static one => one.Member?.Config.Length > 0))
             {
                 // Orleans' retry filters know this exception.
@@ -186,11 +190,11 @@ internal sealed partial class RootGroupClustering(
             }
         }
 
-        public async Task<IList<Uri>> GetGateways()
+        public async Task<IList<Uri>> GetGatewaysAsync(CancellationToken cancellationToken)
         {
             try
             {
-                return await stored.GetGatewaysAsync();
+                return await stored.GetGatewaysAsync(cancellationToken);
             }
             catch (CoordException e) when (e.Code == CoordErrorCode.NoNode)
             {

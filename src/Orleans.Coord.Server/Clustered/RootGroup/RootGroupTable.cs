@@ -1,4 +1,5 @@
 using Orleans.Coord.Client;
+using Orleans.Coord.Grains.Clustering;
 
 namespace Orleans.Coord.Server.Clustered;
 
@@ -11,7 +12,8 @@ namespace Orleans.Coord.Server.Clustered;
 /// <param name="untilServed">Waits until the group has a quorum.</param>
 /// <param name="stopping">Cancelled when this silo begins to stop.</param>
 internal sealed class RootGroupTable(
-    IMembershipTable stored, Func<CancellationToken, Task> untilServed, CancellationToken stopping) : IMembershipTable
+    IMembershipTable stored, Func<CancellationToken, Task> untilServed, CancellationToken stopping)
+    : MembershipTableBase
 {
     // Longer than an election, because the leader may be stopping too.
     private static readonly TimeSpan _lastWords = TimeSpan.FromSeconds(3);
@@ -25,7 +27,7 @@ internal sealed class RootGroupTable(
     /// <summary>Learns of outages, and holds back the votes that have waited for their end.</summary>
     public required StaleVotes StaleVotes { get; init; }
 
-    public async Task InitializeMembershipTable(bool tryInitTableVersion)
+    public override async Task InitializeMembershipTable(bool tryInitTableVersion)
     {
         while (true)
         {
@@ -43,20 +45,20 @@ internal sealed class RootGroupTable(
         }
     }
 
-    public Task<MembershipTableData> ReadAll() =>
+    public override Task<MembershipTableData> ReadAll() =>
         UnlessGivenUpAsync(async () => _last = await stored.ReadAllAsync(), () => _last);
 
-    public Task<MembershipTableData> ReadRow(SiloAddress key) => stored.ReadRowAsync(key);
+    public override Task<MembershipTableData> ReadRow(SiloAddress key) => stored.ReadRowAsync(key);
 
-    public Task<bool> InsertRow(MembershipEntry entry, TableVersion tableVersion) =>
+    public override Task<bool> InsertRow(MembershipEntry entry, TableVersion tableVersion) =>
         stored.InsertRowAsync(entry, tableVersion);
 
     // Orleans repeats a failed update for minutes. Only a silo's word that it leaves may go unwritten.
-    public async Task<bool> UpdateRow(MembershipEntry entry, string etag, TableVersion tableVersion) =>
+    public override async Task<bool> UpdateRow(MembershipEntry entry, string etag, TableVersion tableVersion) =>
         !(IsVote(entry) && StaleVotes.Refuses()) && await UnlessGivenUpAsync(
             () => stored.UpdateRowAsync(entry, etag, tableVersion), () => entry.Status.IsTerminating() && IsOwn(entry));
 
-    public Task UpdateIAmAlive(MembershipEntry entry) => UnlessGivenUpAsync(
+    public override Task UpdateIAmAlive(MembershipEntry entry) => UnlessGivenUpAsync(
         async () =>
         {
             await stored.UpdateIAmAliveAsync(entry);
@@ -64,10 +66,11 @@ internal sealed class RootGroupTable(
         },
         static () => true);
 
-    public Task CleanupDefunctSiloEntries(DateTimeOffset beforeDate) =>
+    public override Task CleanupDefunctSiloEntries(DateTimeOffset beforeDate) =>
         stored.CleanupDefunctSiloEntriesAsync(beforeDate);
 
-    public Task DeleteMembershipTableEntries(string clusterId) => stored.DeleteMembershipTableEntriesAsync(clusterId);
+    public override Task DeleteMembershipTableEntries(string clusterId) =>
+        stored.DeleteMembershipTableEntriesAsync(clusterId);
 
     private bool IsOwn(MembershipEntry entry) => entry.SiloAddress.Equals(Self);
 

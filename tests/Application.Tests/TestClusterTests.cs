@@ -51,9 +51,31 @@ public sealed class TestClusterTests
         Assert.Contains("UseCoordTestServer()", refusal.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task The_classic_test_cluster_is_refused_by_name()
+    {
+        await using var own = new OwnCluster();
+        var builder = new TestClusterBuilder(1);
+        builder.Options.ConfigureFileLogging = false;
+        builder.Properties["Folder"] = own.Folder;
+        await using TestCluster cluster = builder.AddSiloBuilderConfigurator<AsInProduction>().Build();
+        Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => cluster.DeployAsync().Soon());
+        Assert.Contains("Use InProcessTestClusterBuilder", refusal.ToString(), StringComparison.Ordinal);
+    }
+
     private void ConfigureAsInProduction(ISiloBuilder silo)
     {
         silo.UseCoordCluster("a.example,b.example,c.example", "ensemble.key", "data").AddCoordSingleton<FeedGrain>();
         silo.Services.AddSingleton(_runs).AddSingleton(_job).AddCoordJob<CountingJob>("* * * * * *");
+    }
+
+    private sealed class AsInProduction : ISiloConfigurator
+    {
+        public void Configure(ISiloBuilder siloBuilder) => siloBuilder.UseCoordCluster(options =>
+        {
+            options.Members = $"127.0.0.1:{OwnCluster.FreePort()}";
+            options.Key = Convert.ToBase64String(System.Security.Cryptography.RandomNumberGenerator.GetBytes(32));
+            options.DataDirectory = siloBuilder.Configuration["Folder"];
+        });
     }
 }

@@ -42,7 +42,7 @@ public static class CoordSiloBuilderExtensions
             return replicas;
         });
         silo.Services.AddSingleton(services => new ReplicaSilos(
-            services.GetRequiredService<IClusterMembershipService>(), homes));
+            services.GetRequiredService<IClusterMembershipService>(), homes) { Own = replicas });
         silo.Services.AddSingleton<CallerSessions>();
         silo.AddIncomingGrainCallFilter<CallGuard>();
         var connections = new SiloConnections();
@@ -55,11 +55,21 @@ public static class CoordSiloBuilderExtensions
         return silo;
     }
 
-    /// <summary>Names the silo after its own replica.</summary>
+    /// <summary>
+    /// Names the silo after its own replica, except beside <c>UseKubernetesHosting</c>, which declares a silo dead
+    /// unless it has its pod's name.
+    /// </summary>
     internal static ISiloBuilder NameAfter(this ISiloBuilder silo, LocalReplicas replicas)
     {
-        silo.Services.PostConfigure<SiloOptions>(
-            options => options.SiloName = ReplicaSilos.NameOf(replicas.OwnId, replicas.LinkPort));
+        silo.Services.PostConfigure<SiloOptions>(options =>
+        {
+            replicas.KeepsSiloName = silo.Services.Any(static service => !service.IsKeyedService
+                && service.ImplementationType?.Namespace == "Orleans.Hosting.Kubernetes");
+            if (!replicas.KeepsSiloName)
+            {
+                options.SiloName = ReplicaSilos.NameOf(replicas.OwnId, replicas.LinkPort);
+            }
+        });
         return silo;
     }
 
@@ -82,6 +92,6 @@ public static class CoordSiloBuilderExtensions
         silo.Configure<DeploymentLoadPublisherOptions>(
             options => options.DeploymentLoadPublisherRefreshTime = TimeSpan.FromMinutes(5));
         return silo.Configure<ConnectionOptions>(MembershipTimings.Set)
-            .Configure<SiloMessagingOptions>(MembershipTimings.Set);
+            .Configure<SiloMessagingOptions>(static options => options.SystemResponseTimeout = TimeSpan.FromSeconds(5));
     }
 }

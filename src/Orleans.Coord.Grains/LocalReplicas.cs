@@ -64,6 +64,9 @@ public sealed partial class LocalReplicas
     /// </summary>
     public int LinkPort { get; set; }
 
+    /// <summary>Whether the silo's name is the application's, and says nothing about replicas.</summary>
+    internal bool KeepsSiloName { get; set; }
+
     /// <summary>The silo's own replica.</summary>
     /// <exception cref="ReplicaRefusedException">It has not started yet.</exception>
     public LocalReplica Own => FindMember?.Invoke() ?? Find(OwnId)

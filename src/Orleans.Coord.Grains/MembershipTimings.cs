@@ -18,6 +18,4 @@ internal static class MembershipTimings
     }
 
     public static void Set(ConnectionOptions options) => options.OpenConnectionTimeout = TimeSpan.FromSeconds(3);
-
-    public static void Set(SiloMessagingOptions options) => options.SystemResponseTimeout = TimeSpan.FromSeconds(5);
 }

@@ -87,7 +87,7 @@ internal sealed partial class SingletonKeeper : ILifecycleParticipant<ISiloLifec
 
     public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(
         nameof(SingletonKeeper),
-        // Stages stop in reverse. In the stage Active, a replica in this silo ends the sessions that run through it.
+        // Stages stop in reverse, so the singletons hand over while all else in this silo still works.
         ServiceLifecycleStage.Active + 1,
         _ =>
         {

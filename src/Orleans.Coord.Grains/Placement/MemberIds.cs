@@ -13,6 +13,11 @@ internal interface IMemberIdGrain : IGrainWithStringKey
     [Alias("GetId")]
     [ResponseTimeout("00:00:03")]
     Task<byte> GetIdAsync();
+
+    /// <summary>The port where the member listens for others; 0 for none. Silos of 0.3.0 lack this call.</summary>
+    [Alias("GetLinkPort")]
+    [ResponseTimeout("00:00:03")]
+    Task<int> GetLinkPortAsync();
 }
 
 /// <summary>Answers for its silo.</summary>
@@ -29,10 +34,12 @@ internal sealed class MemberIdGrain(IGrainContext context, LocalReplicas replica
     public Task Invoke(IIncomingGrainCallContext context) => GridKeys.OnlyFromSilos(context);
 
     public Task<byte> GetIdAsync() => Task.FromResult(replicas.OwnId.Value);
+
+    public Task<int> GetLinkPortAsync() => Task.FromResult(replicas.LinkPort);
 }
 
 /// <summary>
-/// Asks the silos whose names are an application's for their ids. Orleans' metadata of a silo cannot carry the id,
+/// Asks the silos whose names may be an application's for their ids. Orleans' metadata of a silo cannot carry the id,
 /// because it is fixed before a silo that joins has one.
 /// </summary>
 internal static class MemberIds
@@ -41,7 +48,10 @@ internal static class MemberIds
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(250);
 
     /// <summary>Tells <see cref="ReplicaSilos"/> about each such silo, until it is cancelled.</summary>
-    public static async Task LearnAsync(IServiceProvider services, CancellationToken cancelled)
+    /// <param name="services">Those of this silo.</param>
+    /// <param name="withLinks">Whether the members must learn each other's ports in this way too.</param>
+    /// <param name="cancelled">Ends it.</param>
+    public static async Task LearnAsync(IServiceProvider services, bool withLinks, CancellationToken cancelled)
     {
         var membership = services.GetRequiredService<IClusterMembershipService>();
         HashSet<SiloAddress> asked = [];
@@ -54,7 +64,7 @@ internal static class MemberIds
             foreach ((SiloAddress silo, GrainManifest grains) in manifest.Silos)
             {
                 if (grains.Grains.ContainsKey(_type)
-                    && ReplicaSilos.IdOf(now.Members.GetValueOrDefault(silo)?.Name ?? "") is null && asked.Add(silo))
+                    && !ReplicaSilos.HasPort(now.Members.GetValueOrDefault(silo)?.Name ?? "") && asked.Add(silo))
                 {
                     _ = AskAsync(silo);
                 }
@@ -68,11 +78,12 @@ internal static class MemberIds
                 services.GetRequiredService<IGrainFactory>().GetGrain<IMemberIdGrain>(silo.ToParsableString());
             for (; !membership.CurrentSnapshot.GetSiloStatus(silo).IsTerminating(); await Task.Delay(_pause, cancelled))
             {
-                Task<byte> answer = grain.GetIdAsync();
-                await ((Task)answer).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                if (answer.IsCompletedSuccessfully)
+                Task<byte> id = grain.GetIdAsync();
+                Task<int> port = withLinks ? grain.GetLinkPortAsync() : Task.FromResult(0);
+                await Task.WhenAll(id, port).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                if (id.IsCompletedSuccessfully && port.IsCompletedSuccessfully)
                 {
-                    silos.Learn(silo, new ReplicaId(await answer));
+                    silos.Learn(silo, new ReplicaId(await id), await port);
                     return;
                 }
             }

@@ -15,7 +15,13 @@ public sealed class ReplicaSilos(IClusterMembershipService membership, ReplicaHo
     private const char PortMark = ':';
 
     private volatile Snapshot? _active;
-    private ImmutableDictionary<SiloAddress, ReplicaId> _learned = ImmutableDictionary<SiloAddress, ReplicaId>.Empty;
+    private volatile TaskCompletionSource _hasLearned = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    // For each silo that was asked, the name that we would have given it.
+    private ImmutableDictionary<SiloAddress, string> _learned = ImmutableDictionary<SiloAddress, string>.Empty;
+
+    /// <summary>This silo's replicas.</summary>
+    internal LocalReplicas? Own { get; init; }
 
     /// <summary>The name of the silo that has this replica as its own.</summary>
     /// <param name="id">The replica.</param>
@@ -46,8 +52,23 @@ public sealed class ReplicaSilos(IClusterMembershipService membership, ReplicaHo
     public async IAsyncEnumerable<IReadOnlyDictionary<ReplicaId, IPEndPoint>> LinksAsync(
         [EnumeratorCancellation] CancellationToken cancelled)
     {
-        await foreach (ClusterMembershipSnapshot _ in membership.MembershipUpdates.WithCancellation(cancelled))
+        // The cancellation ends it. It could not be disposed while it waits.
+        var updates = membership.MembershipUpdates.GetAsyncEnumerator(cancelled);
+        Task<bool> update = updates.MoveNextAsync().AsTask();
+        Task learning = _hasLearned.Task;
+        while (true)
         {
+            if (await Task.WhenAny(update, learning) == update)
+            {
+                if (!await update)
+                {
+                    yield break;
+                }
+
+                update = updates.MoveNextAsync().AsTask();
+            }
+
+            learning = _hasLearned.Task;
             yield return Active().Where(member => LinkOf(member.Value) is not null)
                 .ToDictionary(member => member.Key, member => LinkOf(member.Value)!);
         }
@@ -94,15 +115,24 @@ public sealed class ReplicaSilos(IClusterMembershipService membership, ReplicaHo
     }
 
     /// <summary>The own replica of a silo; null if it has none, or has not told yet.</summary>
-    internal ReplicaId? IdOf(SiloAddress silo, string name) =>
-        Volatile.Read(ref _learned).TryGetValue(silo, out ReplicaId id) ? id : IdOf(name);
+    internal ReplicaId? IdOf(SiloAddress silo, string name) => IdOf(OurName(silo, name));
+
+    /// <summary>Whether a name has a port. No pod or machine has such a name, so it is one of ours.</summary>
+    internal static bool HasPort(string name) => name.Contains(PortMark, StringComparison.Ordinal);
 
     /// <summary>Notes what a silo has told, and forgets the silos that are dead.</summary>
-    internal void Learn(SiloAddress silo, ReplicaId id) => ImmutableInterlocked.Update(
-        ref _learned,
-        learned => learned
-            .RemoveRange(learned.Keys.Where(old => membership.CurrentSnapshot.GetSiloStatus(old) == SiloStatus.Dead))
-            .SetItem(silo, id));
+    internal void Learn(SiloAddress silo, ReplicaId id, int linkPort = 0)
+    {
+        ClusterMembershipSnapshot now = membership.CurrentSnapshot;
+        ImmutableInterlocked.Update(ref _learned, learned => learned
+            .RemoveRange(learned.Keys.Where(old => now.GetSiloStatus(old) == SiloStatus.Dead))
+            .SetItem(silo, NameOf(id, linkPort)));
+        Interlocked.Exchange(ref _hasLearned, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
+    }
+
+    // Among an application's names, "coord-1" may be the second pod of a StatefulSet, with any id.
+    private string OurName(SiloAddress silo, string name) => Volatile.Read(ref _learned).GetValueOrDefault(silo)
+        ?? (Own is { KeepsSiloName: true } && !HasPort(name) ? "" : name);
 
     // Every silo finds the same answer from the same membership. A silo that comes or goes moves only the replicas that
     // it takes or leaves (rendezvous hashing, Thaler and Ravishankar 1998).
@@ -147,9 +177,9 @@ public sealed class ReplicaSilos(IClusterMembershipService membership, ReplicaHo
         return active;
     }
 
-    private static IPEndPoint? LinkOf(ClusterMember member)
+    private IPEndPoint? LinkOf(ClusterMember member)
     {
-        string[] name = member.Name.Split(PortMark);
+        string[] name = OurName(member.SiloAddress, member.Name).Split(PortMark);
         return name.Length == 2
             && ushort.TryParse(name[1], NumberStyles.None, CultureInfo.InvariantCulture, out ushort port)
                 ? new IPEndPoint(member.SiloAddress.Endpoint.Address, port) : null;

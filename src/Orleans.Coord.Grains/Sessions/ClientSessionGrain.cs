@@ -20,7 +20,8 @@ namespace Orleans.Coord.Grains.Sessions;
 [CollectionAgeLimit(Minutes = 2)]
 internal sealed class ClientSessionGrain(
     IGrainContext context, CallerSessions callers, LocalReplicas replicas, IGrainFactory grains,
-    IClusterMembershipService membership) : IGrainBase, IClientSessionGrain, ICountedGrain, IDisposable
+    IClusterMembershipService membership, ReplicaSilos silos)
+    : IGrainBase, IClientSessionGrain, ICountedGrain, IDisposable
 {
     /// <summary>An application may have a grain class of the same name.</summary>
     public const string TypeName = "coord.clientsession";
@@ -186,7 +187,7 @@ internal sealed class ClientSessionGrain(
         return null;
     }
 
-    // The silos that may have a member, or the given one. An application's silos do not show their members' ids.
+    // The silos that may have a member, or the given one. A silo whose id is not known yet may have any.
     private IEnumerable<SiloAddress> OtherSilos(int? member)
     {
         int[]? homes = _namespace is null
@@ -198,7 +199,8 @@ internal sealed class ClientSessionGrain(
             ];
         return from silo in membership.CurrentSnapshot.Members.Values
                where silo.Status == SiloStatus.Active && !silo.SiloAddress.Equals(GrainContext.Address.SiloAddress)
-               where homes is null || ReplicaSilos.IdOf(silo.Name) is not { } own || homes.Contains(own.Value)
+               where homes is null || silos.IdOf(silo.SiloAddress, silo.Name) is not { } own
+                   || homes.Contains(own.Value)
                select silo.SiloAddress;
     }
 

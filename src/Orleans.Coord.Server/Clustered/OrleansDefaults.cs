@@ -21,7 +21,6 @@ internal static class OrleansDefaults
     {
         Add<ClusterMembershipOptions>(services, static options => MembershipTimings.Set(options, _probe));
         Add<ConnectionOptions>(services, MembershipTimings.Set);
-        Add<SiloMessagingOptions>(services, MembershipTimings.Set);
 
         // Orleans stretches a probe up to four times, unless it has a maximum. Ours would contradict the application's
         // own time-out or minimum, so it applies only if the application has left all three alone.

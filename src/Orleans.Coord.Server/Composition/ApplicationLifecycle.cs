@@ -80,7 +80,11 @@ internal sealed partial class ApplicationLifecycle : ILifecycleParticipant<ISilo
             {
                 _run = isFirst ? _run : RunAsync(_silo!);
                 return Task.CompletedTask;
-            },
+            });
+        // In the stage Active, stream providers release their leases through this silo's sessions. This is the next
+        // stage to stop, and the last before Orleans waits for the grains' running calls.
+        observer.Subscribe(
+            "Orleans.Coord.Sessions", ServiceLifecycleStage.BecomeActive, static _ => Task.CompletedTask,
             _ => isFirst ? _orleans.StopServingAsync() : CloseAsync());
     }
 

@@ -20,6 +20,7 @@ internal static class SiloServices
         Func<IServiceProvider, ILoggerFactory> loggersOf)
     {
         silo.AddGrainsOnly(replicas, description.Homes);
+        replicas.KeepsSiloName = !description.NamesSilo;
         if (description.NamesSilo)
         {
             silo.NameAfter(replicas);
@@ -28,7 +29,12 @@ internal static class SiloServices
         if (description.Bootstrap is { } bootstrap)
         {
             bootstrap.Clustering.AddMembership(silo);
-            WhileActive(silo, static (services, stop) => MemberIds.LearnAsync(services, stop));
+            WhileActive(silo, static (services, stop) => MemberIds.LearnAsync(services, withLinks: false, stop));
+        }
+        else if (description.NamesSilo)
+        {
+            WhileActive(silo, (services, stop) =>
+                replicas.KeepsSiloName ? MemberIds.LearnAsync(services, withLinks: true, stop) : Task.CompletedTask);
         }
 
         if (description.HasOwnTable)

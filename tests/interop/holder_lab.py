@@ -27,6 +27,8 @@ PROGRAM = servers.REPOSITORY / "silo-host/bin/Release/net10.0/Orleans.Coord.Silo
 HOUR_MS = 3_600_000
 # After this time another server is asked, because this one may be frozen.
 ANSWER_SECONDS = 2
+# What a silo says when it ends the sessions of another.
+ENDED = "has ended without a stop"
 
 
 def build() -> None:
@@ -225,6 +227,21 @@ class Applications(Silos):
         except AssertionError as failure:
             raise AssertionError(f"{failure}\n{self.tails()}") from None
         return min(found(), key=lambda one: one[1].time)
+
+
+def singleton_on(cluster: Applications, wanted: set[int], silos: int = 4) -> int:
+    """Stops silos until one of the wanted ones has the singleton, and all run. Returns that one."""
+    while True:
+        cluster.start(*range(silos))
+        number = cluster.next_to("beat", "singleton", time.monotonic())[0]
+        if number in wanted:
+            # The others need a moment to reach a new silo, and to hear of its sessions.
+            since, silo = time.monotonic(), cluster.silos[number]
+            silo.wait(lambda: len(silo.said("beat", "singleton", since)) > 20, "the singleton to work")
+            return number
+        cluster.silos[number].stop()
+        # It stays away until another silo has the singleton, or it could get it back.
+        cluster.next_to("beat", "singleton", time.monotonic())
 
 
 class Link:

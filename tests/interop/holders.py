@@ -18,12 +18,12 @@ import holder_lab as lab
 import servers
 import suite
 import upgrading
+from holder_lab import ENDED, singleton_on
 
 SHORT = ";DisconnectGrace=500ms"
 # The last release without graces.
 WITHOUT_GRACES = "3a75d849"
 LANES, LOCKS = 6, 30
-ENDED = "has ended without a stop"
 options = None
 
 
@@ -243,21 +243,6 @@ def test_upgrade():
                             hand_over(holder, waiter, cluster.ports[:3], "mixed")
             with lab.holder(cluster.connection(), ["upgraded"]) as second:
                 hand_over(first, second, cluster.ports[:3], "upgraded")
-
-
-def singleton_on(cluster, wanted, silos=4):
-    """Stops silos until one of the wanted ones has the singleton, and all run. Returns that one."""
-    while True:
-        cluster.start(*range(silos))
-        number = cluster.next_to("beat", "singleton", time.monotonic())[0]
-        if number in wanted:
-            # The others need a moment to reach a new silo, and to hear of its sessions.
-            since, silo = time.monotonic(), cluster.silos[number]
-            silo.wait(lambda: len(silo.said("beat", "singleton", since)) > 20, "the singleton to work")
-            return number
-        cluster.silos[number].stop()
-        # It stays away until another silo has the singleton, or it could get it back.
-        cluster.next_to("beat", "singleton", time.monotonic())
 
 
 def test_silo_killed(cluster):

@@ -523,7 +523,7 @@ def test_empty_members():
         Cluster(site).found(b).await_refusal("began with the members 1, .*--join")
 
 
-def contain():
+def contain(programs=(PROGRAM, CLI, SAMPLE)):
     """Starts the program again in a network of its own, with a switch and names for the machines."""
     if INSIDE in os.environ:
         run("sh", "-ec", "ip link set lo up; ip link add switch address 02:00:00:00:00:01 type bridge; "
@@ -534,7 +534,7 @@ def contain():
             hosts.flush()
             run("mount", "--bind", hosts.name, "/etc/hosts")
     elif shutil.which("ip") and subprocess.run([*CONTAINED, "true"], stderr=subprocess.DEVNULL).returncode == 0:
-        servers.build(PROGRAM, CLI, SAMPLE)
+        servers.build(*programs)
         os.execvpe(CONTAINED[0], [*CONTAINED, sys.executable, *sys.argv], {**os.environ, INSIDE: "1"})
 
 

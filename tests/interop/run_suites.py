@@ -101,6 +101,7 @@ SUITES = {
     "fulltrees": ("fulltrees.py", "memory", 40),
     "disks": ("disks.py", "faults", 20),
     "holders": ("holders.py", "faults", 40),
+    "liveness": ("liveness.py", "faults", 40),
     "lease-model": ("lease_model.py", "faults", 10),
     "surroundings": ("surroundings.py", "faults", 30),
     "mistakes": ("mistakes.py", "operations", 20),
@@ -129,7 +130,7 @@ SHORTCUTS = {"DOTNET_TieredPGO", "DOTNET_EnableWriteXorExecute"}
 # With `--long` these have the machine to themselves. They measure, they count elections, or they build and so change
 # the others' programs.
 ALONE = MEASURING | {"released-programs", "packages", "shipping", "portable", "production", "kubernetes", "site",
-                     "namespaces", "applications", "holders", "namespaces-applications"}
+                     "namespaces", "applications", "holders", "liveness", "namespaces-applications"}
 # These judge how long a recovery takes, or how resources grow.
 TRIALS = {"chaos-coord", "chaos-app", "soak"}
 ALONE |= TRIALS
@@ -144,7 +145,7 @@ LONG_ONLY = {"holders", "lease-model", "votes", "duties", "released-programs", "
              "namespace-health", "tenants", "tenants-applications", "namespaces-applications",
              "namespace-health-application",
              "own-cluster", "namespaces", "namespace-operations", "kazoo-namespace", "chaos-proxies",
-             "namespace-clusters", "lockouts", "many-namespaces"}
+             "namespace-clusters", "lockouts", "liveness", "many-namespaces"}
 LONG_ONLY |= TRIALS | {"power-cut", "application-backup"}
 # What `--long` adds.
 LONGER = {
@@ -184,6 +185,7 @@ NEEDS = {
     "clusters.py": ("python3-kazoo",),
     "upgrading.py": ("python3-kazoo",),
     "namespace_clusters.py": ("python3-kazoo",),
+    "liveness.py": ("iproute2", "nftables"),
     "lockouts.py": ("iproute2", "nftables"),
     "many_namespaces.py": ("iproute2",),
     "namespace_operations.py": (*KAZOO, "prometheus", "chromium"),

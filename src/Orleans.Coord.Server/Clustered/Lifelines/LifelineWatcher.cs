@@ -43,7 +43,7 @@ internal sealed partial class LifelineWatcher(Action<CoordClientOptions> configu
             ILogger log = port.ApplicationServices.GetRequiredService<ILoggerFactory>()
                 .CreateLogger("Orleans.Coord.Silo");
             // If this fails, the sessions time out.
-            EndIfGoneAsync(IPEndPoint.Parse(silo), sessions, log).Ignore();
+            EndIfGoneAsync(IPEndPoint.Parse(silo), sessions, port.ApplicationServices, log).Ignore();
         }
     });
 
@@ -105,7 +105,7 @@ internal sealed partial class LifelineWatcher(Action<CoordClientOptions> configu
         + "singletons, jobs and locks move now. Its last log, or its machine's, says why it ended")]
     private static partial void LogEnded(ILogger logger, IPEndPoint silo, int count);
 
-    private async Task EndIfGoneAsync(IPEndPoint silo, long[] sessions, ILogger log)
+    private async Task EndIfGoneAsync(IPEndPoint silo, long[] sessions, IServiceProvider services, ILogger log)
     {
         if (!await SiloPort.IsGoneAsync(silo, _margin))
         {
@@ -120,9 +120,13 @@ internal sealed partial class LifelineWatcher(Action<CoordClientOptions> configu
         await client.SyncAsync("/", limit.Token);
         await margin;
 
-        // It may be this silo's own proxy that had ended. The group has just answered, so that one works again. A
-        // container's address may be gone by now, so this asks for no second refusal.
-        if (!await AcceptsAsync(silo))
+        // It may be this silo's own proxy that has ended. The group answers at another port, so only a third silo's
+        // port shows that the way out works. A container's address may be gone by now, so this needs no second refusal.
+        IPEndPoint own = services.GetRequiredService<ILocalSiloDetails>().SiloAddress.Endpoint;
+        IEnumerable<IPEndPoint> others = services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot
+            .Members.Values.Where(static one => one.Status == SiloStatus.Active)
+            .Select(static one => one.SiloAddress.Endpoint).Except([own, silo]).Take(3);
+        if ((await Task.WhenAll(others.Select(AcceptsAsync))).Contains(true) && !await AcceptsAsync(silo))
         {
             LogEnded(log, silo, sessions.Length);
             await Task.WhenAll(sessions.Select(id => EndAsync(client, id, limit.Token)));

@@ -2,8 +2,11 @@ using dotnet_etcd;
 using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
+using Kahuna;
+using Kahuna.Shared.Locks;
 using Medallion.Threading.Postgres;
 using Medallion.Threading.Redis;
+using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Coord.Client;
 using Orleans.Coord.Recipes;
 using StackExchange.Redis;
@@ -17,50 +20,112 @@ internal delegate ValueTask<IAsyncDisposable> Acquire();
 /// <summary>Each library's lock as its documentation uses it, all contenders on one client.</summary>
 internal static class Locks
 {
-    private const string Name = "race";
+    // As long as the SDK's session time-out.
+    private const int LeaseSeconds = 10;
 
-    /// <summary>Connects; what it returns makes a contender.</summary>
-    public static Task<Func<Task<Acquire>>> OpenAsync(string kind, string address) => kind switch
+    /// <summary>Connects; what it returns makes a contender for the lock with a name.</summary>
+    public static Task<Func<string, Task<Acquire>>> OpenAsync(string kind, string address) => kind switch
     {
         "coord" => CoordAsync(address, inBackground: false),
         "coord-background" => CoordAsync(address, inBackground: true),
         "postgres" => Task.FromResult(Postgres(address)),
         "redis" => RedisAsync(address),
         "etcd" => Task.FromResult(Etcd(address)),
+        "kahuna" => KahunaAsync(address),
         _ => throw new ArgumentException($"There is no lock '{kind}'", nameof(kind)),
     };
 
-    private static async Task<Func<Task<Acquire>>> CoordAsync(string address, bool inBackground)
+    private static async Task<Func<string, Task<Acquire>>> CoordAsync(string address, bool inBackground)
     {
         CoordClient client = await CoordClient.ConnectAsync(address).ConfigureAwait(false);
-        var mutex = new CoordLock(client, "/" + Name, new() { ReleaseInBackground = inBackground });
-        return () => Task.FromResult<Acquire>(async () => await mutex.AcquireAsync().ConfigureAwait(false));
+        return name =>
+        {
+            var mutex = new CoordLock(client, "/" + name, new() { ReleaseInBackground = inBackground });
+            return Task.FromResult<Acquire>(async () => await mutex.AcquireAsync().ConfigureAwait(false));
+        };
     }
 
-    private static Func<Task<Acquire>> Postgres(string address)
+    private static Func<string, Task<Acquire>> Postgres(string address) => name =>
     {
-        var mutex = new PostgresDistributedLock(new PostgresAdvisoryLockKey(Name, allowHashing: true), address);
-        return () => Task.FromResult<Acquire>(async () => await mutex.AcquireAsync().ConfigureAwait(false));
-    }
+        var mutex = new PostgresDistributedLock(new PostgresAdvisoryLockKey(name, allowHashing: true), address);
+        return Task.FromResult<Acquire>(async () => await mutex.AcquireAsync().ConfigureAwait(false));
+    };
 
-    private static async Task<Func<Task<Acquire>>> RedisAsync(string address)
+    private static async Task<Func<string, Task<Acquire>>> RedisAsync(string address)
     {
         ConnectionMultiplexer redis = await ConnectionMultiplexer.ConnectAsync(address).ConfigureAwait(false);
-        var mutex = new RedisDistributedLock(Name, redis.GetDatabase());
-        return () => Task.FromResult<Acquire>(async () => await mutex.AcquireAsync().ConfigureAwait(false));
+        return name =>
+        {
+            var mutex = new RedisDistributedLock(name, redis.GetDatabase());
+            return Task.FromResult<Acquire>(async () => await mutex.AcquireAsync().ConfigureAwait(false));
+        };
     }
 
-    private static Func<Task<Acquire>> Etcd(string address)
+    private static Func<string, Task<Acquire>> Etcd(string address)
     {
         var client = new EtcdClient(
             address, configureChannelOptions: static channel => channel.Credentials = ChannelCredentials.Insecure);
-        return async () =>
+        return async name =>
         {
             // The lock's key is made of the lease: each contender has its own.
             LeaseGrantResponse lease =
-                await client.LeaseGrantAsync(new LeaseGrantRequest { TTL = 600 }).ConfigureAwait(false);
-            var request = new LockRequest { Name = ByteString.CopyFromUtf8(Name), Lease = lease.ID };
+                await client.LeaseGrantAsync(new LeaseGrantRequest { TTL = LeaseSeconds }).ConfigureAwait(false);
+            _ = client.LeaseKeepAlive(lease.ID, CancellationToken.None);
+            var request = new LockRequest { Name = ByteString.CopyFromUtf8(name), Lease = lease.ID };
             return async () => new EtcdHandle(client, (await client.LockAsync(request).ConfigureAwait(false)).Key);
+        };
+    }
+
+    // One embedded node, which syncs its log. It has no line of waiters, so contenders ask again every millisecond.
+    private static async Task<Func<string, Task<Acquire>>> KahunaAsync(string folder)
+    {
+        var node = new EmbeddedKahunaNode(
+            new EmbeddedKahunaOptions
+            {
+                Storage = "rocksdb",
+                StoragePath = Directory.CreateDirectory(Path.Combine(folder, "data")).FullName,
+                WalStorage = "rocksdb",
+                WalPath = Directory.CreateDirectory(Path.Combine(folder, "wal")).FullName,
+            },
+            NullLoggerFactory.Instance);
+        await node.StartAsync(CancellationToken.None).ConfigureAwait(false);
+        return async name =>
+        {
+            await node.WaitForLeaderForKeyAsync(name, CancellationToken.None).ConfigureAwait(false);
+            var handle = new KahunaHandle(node.Kahuna, name);
+            return handle.AcquireAsync;
+        };
+    }
+
+    private sealed class KahunaHandle(IKahuna kahuna, string name) : IAsyncDisposable
+    {
+        private readonly byte[] _owner = Guid.NewGuid().ToByteArray();
+
+        public async ValueTask<IAsyncDisposable> AcquireAsync()
+        {
+            while (!IsDone((await kahuna.LocateAndTryLock(
+                name, _owner, LeaseSeconds * 1000, LockDurability.Persistent, default).ConfigureAwait(false)).Item1))
+            {
+                await Task.Delay(1).ConfigureAwait(false);
+            }
+
+            return this;
+        }
+
+        public async ValueTask DisposeAsync()
+        {
+            while (!IsDone(await kahuna.LocateAndTryUnlock(
+                name, _owner, LockDurability.Persistent, default).ConfigureAwait(false)))
+            {
+                await Task.Delay(1).ConfigureAwait(false);
+            }
+        }
+
+        private static bool IsDone(LockResponseType answer) => answer switch
+        {
+            LockResponseType.Locked or LockResponseType.Unlocked => true,
+            LockResponseType.Busy or LockResponseType.MustRetry or LockResponseType.WaitingForReplication => false,
+            _ => throw new InvalidOperationException($"Kahuna answered {answer}"),
         };
     }
 

@@ -63,6 +63,11 @@ internal sealed class GrainConnection : IDisposable
             // connection has closed.
             await grain.SendAsync(0, 0, []).WaitAsync(cancellationToken).ConfigureAwait(false);
         }
+        catch (ReplicaRefusedException e)
+        {
+            grain.CloseAsync().Ignore();
+            throw new CoordException(CoordErrorCode.NoNode, null, e.Message, e);
+        }
         catch
         {
             grain.CloseAsync().Ignore();

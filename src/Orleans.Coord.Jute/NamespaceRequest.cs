@@ -12,8 +12,11 @@ internal enum NamespaceAnswer
     /// <summary>The name is that of a pool.</summary>
     Pool = 2,
 
-    /// <summary>The name means another namespace than the one that the client has used.</summary>
+    /// <summary>The namespace that the client has used was deleted. The name may mean another one.</summary>
     Other = 3,
+
+    /// <summary>This silo knows no namespaces at all: it starts, stops or carries none. 0.3.0 says Unknown.</summary>
+    NoGrid = 4,
 }
 
 /// <summary>

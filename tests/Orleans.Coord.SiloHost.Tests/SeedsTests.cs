@@ -23,13 +23,15 @@ public sealed class SeedsTests : IDisposable
     public void Dispose() => _folder.Delete(recursive: true);
 
     [Theory]
-    [InlineData(0, 500)]
-    [InlineData(900, 900)]
-    public async Task It_begins_an_epoch_above_all_known_zxids(long above, long highest)
+    [InlineData(0)]
+    [InlineData(1L << 60)]
+    public async Task It_begins_above_all_known_zxids_and_those_of_earlier_restores(long above)
     {
+        long before = FirstZxids.At(DateTimeOffset.UtcNow);
         Seed seed = await MakeAsync("a", Snapshot(), above);
 
-        Assert.Equal((4, 1, highest + (1L << 32)), (seed.Silo, seed.Space, seed.Zxid));
+        Assert.Equal((4, 1), (seed.Silo, seed.Space));
+        Assert.InRange(seed.Zxid, Math.Max(before, above + (1L << 32)), long.MaxValue);
         Assert.Equal(["a-1-1"], Folders());
         using DataDirectory data = DataDirectory.Open(
             Path.Combine(Parent, "a-1-1"), new WalOptions { OwnThreads = false }, new NativeDisk());

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 
 namespace Orleans.Coord.Client;
@@ -16,10 +17,11 @@ namespace Orleans.Coord.Client;
 /// </remarks>
 public sealed class CoordNamespaces : IAsyncDisposable, IDisposable
 {
-    private const string NoRight = "Changing namespaces needs";
-
     private readonly Lock _gate = new();
-    private readonly Dictionary<string, CoordDataSource> _sources = [];
+
+    // Callers may pass any name, so a source lives only as long as they, or its session, refer to it.
+    private readonly Dictionary<string, WeakReference<CoordDataSource>> _sources = [];
+    private readonly ConditionalWeakTable<CoordDataSource, string> _owned = [];
     private readonly CoordClientOptions _options;
     private readonly CoordClientOptions _catalog;
     private readonly int _members;
@@ -27,6 +29,11 @@ public sealed class CoordNamespaces : IAsyncDisposable, IDisposable
     // The planner takes one request at a time. A caller's time limit begins when it is its turn.
     [SuppressMessage("Usage", "CA2213", Justification = "It has no wait handle, so it holds no resource.")]
     private readonly SemaphoreSlim _turn = new(1);
+
+    // Each look at the catalog takes a session, and a thread to open it.
+    [SuppressMessage("Usage", "CA2213", Justification = "It has no wait handle, so it holds no resource.")]
+    private readonly SemaphoreSlim _looks = new(8);
+    private int _purgeAt;
     private bool _disposed;
 
     /// <summary>Creates the service. It sends nothing yet. With dependency injection, inject it instead.</summary>
@@ -56,10 +63,14 @@ public sealed class CoordNamespaces : IAsyncDisposable, IDisposable
 
     /// <summary>
     /// The data source of a namespace, on which all recipes work. It connects when it is first used. This never creates
-    /// a namespace: with a misspelt name, the source finds no server, and its exceptions say why.
+    /// a namespace: with a misspelt name, the source's calls fail with <see cref="CoordErrorCode.BadArguments"/>. Once
+    /// its namespace is deleted, they fail with <see cref="CoordErrorCode.AuthFailed"/>, even if the name returns.
     /// </summary>
     /// <param name="name">The namespace.</param>
-    /// <returns>The same source for each call. This service owns it; do not dispose it.</returns>
+    /// <returns>
+    /// The same source for each call, until its session ends. So a new call leads to the namespace that has the name
+    /// now. This service owns the source; do not dispose it.
+    /// </returns>
     /// <exception cref="ObjectDisposedException">This service was disposed.</exception>
     public CoordDataSource GetDataSource(string name)
     {
@@ -67,13 +78,23 @@ public sealed class CoordNamespaces : IAsyncDisposable, IDisposable
         lock (_gate)
         {
             ObjectDisposedException.ThrowIf(_disposed, this);
-            if (!_sources.TryGetValue(name, out CoordDataSource? source) || source.IsDisposed)
+            if (Find(name) is { } known && !MayBeOutdated(known))
             {
-                CoordClientOptions own = _options.Clone();
-                own.Namespace = name;
-                _sources[name] = source = new CoordDataSource(own);
+                return known;
             }
 
+            if (_sources.Count >= _purgeAt)
+            {
+                Array.ForEach([.. _sources.Keys.Where(key => Find(key) is null)], key => _sources.Remove(key));
+                _purgeAt = 2 * _sources.Count;
+            }
+
+            CoordClientOptions own = _options.Clone();
+            own.Namespace = name;
+            var source = new CoordDataSource(own);
+            source.Options.Pin!.Source = source;
+            _sources[name] = new(source);
+            _owned.Add(source, name);
             return source;
         }
     }
@@ -91,6 +112,7 @@ public sealed class CoordNamespaces : IAsyncDisposable, IDisposable
     /// <see cref="CoordErrorCode.NoAuth"/> without the right. <see cref="CoordErrorCode.BadArguments"/> if the cluster
     /// refuses the name or the options, or has no room. The message says why.
     /// </exception>
+    /// <remarks>If a deleted namespace had the name and held locks, this waits until their sessions end.</remarks>
     public async Task<CoordNamespaceInfo> CreateIfAbsentAsync(
         string name, CoordNamespaceOptions options, CancellationToken cancellationToken = default)
     {
@@ -102,9 +124,18 @@ public sealed class CoordNamespaces : IAsyncDisposable, IDisposable
         }
 
         byte[] request = Request("Create", name, options);
-        await ChangeAsync(request, directory => directory.Find(name) is not null, cancellationToken)
-            .ConfigureAwait(false);
-        CoordNamespaceInfo made = await InSessionAsync(AwaitLeaderAsync, cancellationToken).ConfigureAwait(false);
+        CoordNamespaceInfo? made = (await LookAsync(cancellationToken).ConfigureAwait(false)).Find(name);
+        if (made is null)
+        {
+            await ChangeAsync(request, directory => directory.Find(name) is not null, cancellationToken)
+                .ConfigureAwait(false);
+        }
+
+        if (made?.LeaderSilo is null)
+        {
+            made = await InSessionAsync(AwaitLeaderAsync, cancellationToken).ConfigureAwait(false);
+        }
+
         // Somebody else may have deleted an earlier namespace of this name. A source never moves on to another one.
         await DropAsync(name, source => source.Options.Pin?.Id is > 0 and long id && id != made.Identity)
             .ConfigureAwait(false);
@@ -128,7 +159,7 @@ public sealed class CoordNamespaces : IAsyncDisposable, IDisposable
     /// <summary>All namespaces, in the order of their creation.</summary>
     /// <param name="cancellationToken">Stops waiting.</param>
     public async Task<IReadOnlyList<CoordNamespaceInfo>> ListAsync(CancellationToken cancellationToken = default) =>
-        (await InSessionAsync(NamespaceDirectory.ReadAsync, cancellationToken).ConfigureAwait(false)).Namespaces;
+        (await LookAsync(cancellationToken).ConfigureAwait(false)).Namespaces;
 
     /// <summary>Describes a namespace. Returns null if there is none of that name.</summary>
     /// <param name="name">The namespace.</param>
@@ -136,7 +167,7 @@ public sealed class CoordNamespaces : IAsyncDisposable, IDisposable
     public async Task<CoordNamespaceInfo?> DescribeAsync(string name, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
-        return (await InSessionAsync(NamespaceDirectory.ReadAsync, cancellationToken).ConfigureAwait(false)).Find(name);
+        return (await LookAsync(cancellationToken).ConfigureAwait(false)).Find(name);
     }
 
     /// <summary>Deletes a namespace or a pool, with all znodes and sessions. This cannot be undone.</summary>
@@ -161,7 +192,7 @@ public sealed class CoordNamespaces : IAsyncDisposable, IDisposable
         CoordDataSource[] sources;
         lock (_gate)
         {
-            (_disposed, sources) = (true, [.. _sources.Values]);
+            (_disposed, sources) = (true, [.. _owned.Select(static pair => pair.Key)]);
             _sources.Clear();
         }
 
@@ -171,6 +202,13 @@ public sealed class CoordNamespaces : IAsyncDisposable, IDisposable
     /// <summary>Like <see cref="DisposeAsync"/>, but blocks the thread. Use it only where you cannot await.</summary>
     public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
 
+    // A source without a session would not have heard that its namespace was deleted.
+    private static bool MayBeOutdated(CoordDataSource source) => source.IsDisposed || source.Options.Pin!.IsDeleted
+        || (source.Options.Pin.Id != 0 && source.State is SessionState.Expired or SessionState.Closed);
+
+    private CoordDataSource? Find(string name) =>
+        _sources.TryGetValue(name, out var weak) && weak.TryGetTarget(out CoordDataSource? source) ? source : null;
+
     private byte[] Request(string action, string name, CoordNamespaceOptions? options)
     {
         var bytes = new ArrayBufferWriter<byte>();
@@ -179,6 +217,7 @@ public sealed class CoordNamespaces : IAsyncDisposable, IDisposable
             json.WriteStartObject();
             json.WriteString("action", action);
             json.WriteString("name", name);
+            json.WriteBoolean("repeats", true);
             if (options is not null)
             {
                 json.WriteNumber("members", options.Members ?? _members);
@@ -197,34 +236,49 @@ public sealed class CoordNamespaces : IAsyncDisposable, IDisposable
     private async Task<bool> ChangeAsync(
         byte[] request, Func<NamespaceDirectory, bool> isAsWanted, CancellationToken cancellationToken)
     {
-        await _turn.WaitAsync(cancellationToken).ConfigureAwait(false);
-        try
+        bool hasChanged = false;
+        PlannerRefusal? last = await PlannerRequests.RepeatAsync(
+            () => InTurnAsync(_turn, SubmitAsync, cancellationToken), _catalog.OperationTimeout, _catalog.TimeProvider,
+            cancellationToken).ConfigureAwait(false);
+        return last switch
         {
-            return await InSessionAsync(SubmitAsync, cancellationToken).ConfigureAwait(false);
-        }
-        finally
-        {
-            _turn.Release();
-        }
+            null => hasChanged,
+            { Cause: PlannerRefusal.NoRight } => throw new CoordException(
+                CoordErrorCode.NoAuth, null,
+                "Changing namespaces needs the super user's right. Add its credential to CoordClientOptions.Auth."),
+            { Cause: PlannerRefusal.NameHeld } => throw new CoordTimeoutException(null, $"{last.Text} Call again."),
+            _ => throw new CoordException(CoordErrorCode.BadArguments, null, last.Text),
+        };
 
-        async Task<bool> SubmitAsync(CoordClient client, CancellationToken limit)
+        async Task<PlannerRefusal?> SubmitAsync(CoordClient client, CancellationToken limit)
         {
             if (isAsWanted(await NamespaceDirectory.ReadAsync(client, limit).ConfigureAwait(false)))
             {
-                return false;
+                return null;
             }
 
-            if (await PlannerRequests.SubmitAsync(client, request, limit).ConfigureAwait(false) is not { } refusal)
-            {
-                return true;
-            }
+            PlannerRefusal? refusal = await PlannerRequests.SubmitAsync(client, request, limit).ConfigureAwait(false);
+            hasChanged = refusal is null;
+            return hasChanged || isAsWanted(await NamespaceDirectory.ReadAsync(client, limit).ConfigureAwait(false))
+                ? null
+                : refusal;
+        }
+    }
 
-            return isAsWanted(await NamespaceDirectory.ReadAsync(client, limit).ConfigureAwait(false)) ? false
-                : throw (refusal.StartsWith(NoRight, StringComparison.Ordinal)
-                    ? new CoordException(
-                        CoordErrorCode.NoAuth, null,
-                        $"{NoRight} the right of the super user. Add its credential to CoordClientOptions.Auth.")
-                    : new CoordException(CoordErrorCode.BadArguments, null, refusal));
+    private Task<NamespaceDirectory> LookAsync(CancellationToken cancellationToken) =>
+        InTurnAsync(_looks, NamespaceDirectory.ReadAsync, cancellationToken);
+
+    private async Task<T> InTurnAsync<T>(
+        SemaphoreSlim turn, Func<CoordClient, CancellationToken, Task<T>> work, CancellationToken cancellationToken)
+    {
+        await turn.WaitAsync(cancellationToken).ConfigureAwait(false);
+        try
+        {
+            return await InSessionAsync(work, cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            turn.Release();
         }
     }
 
@@ -258,7 +312,7 @@ public sealed class CoordNamespaces : IAsyncDisposable, IDisposable
         CoordDataSource? source;
         lock (_gate)
         {
-            if (!_sources.TryGetValue(name, out source) || !isOutdated(source))
+            if ((source = Find(name)) is null || !isOutdated(source))
             {
                 return default;
             }

@@ -2,6 +2,16 @@ using System.Text.Json;
 
 namespace Orleans.Coord.Client;
 
+/// <summary>Why the planner has not changed the catalog.</summary>
+/// <param name="Text">The reason, for people.</param>
+/// <param name="Cause">One of the constants, or another word if asking again does not help.</param>
+internal sealed record PlannerRefusal(string Text, string? Cause)
+{
+    public const string NoRight = "NoRight";
+    public const string SilosAbsent = "SilosAbsent";
+    public const string NameHeld = "NameHeld";
+}
+
 /// <summary>
 /// Takes a request to the grid's planner. It is an ephemeral znode, whose data the planner replaces with the answer.
 /// There is one at a time.
@@ -13,11 +23,36 @@ internal static class PlannerRequests
     // For a caller without the right to create the other one. Only a cluster on one machine grants such a request.
     private const string LocalPath = "/zookeeper/grid-request";
 
+    private static readonly TimeSpan _awaitSilos = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan _betweenAttempts = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>Submits a request again while it has to wait. In between, the planner is free for others.</summary>
+    /// <param name="submit">One attempt.</param>
+    /// <param name="most">After this time, the last refusal is returned.</param>
+    /// <param name="time">The clock.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    public static async Task<PlannerRefusal?> RepeatAsync(
+        Func<Task<PlannerRefusal?>> submit, TimeSpan most, TimeProvider time, CancellationToken cancellationToken)
+    {
+        PlannerRefusal? refusal = await submit().ConfigureAwait(false);
+        for (long began = time.GetTimestamp(); MayWait(time.GetElapsedTime(began));)
+        {
+            await Task.Delay(_betweenAttempts, time, cancellationToken).ConfigureAwait(false);
+            refusal = await submit().ConfigureAwait(false);
+        }
+
+        return refusal;
+
+        bool MayWait(TimeSpan waited) => (waited < most || most == Timeout.InfiniteTimeSpan)
+            && (refusal?.Cause == PlannerRefusal.NameHeld
+                || (refusal?.Cause == PlannerRefusal.SilosAbsent && waited < _awaitSilos));
+    }
+
     /// <summary>Returns why the planner refuses, or null once the catalog has the change.</summary>
     /// <param name="client">A client of the default tree without a root.</param>
     /// <param name="request">The request, as JSON.</param>
     /// <param name="cancellationToken">Stops waiting. The change may be made all the same.</param>
-    public static async Task<string?> SubmitAsync(
+    public static async Task<PlannerRefusal?> SubmitAsync(
         CoordClient client, byte[] request, CancellationToken cancellationToken)
     {
         for (string path = Path; ;)
@@ -45,7 +80,7 @@ internal static class PlannerRequests
             // The answer may be meant for a caller who has given up.
             if (answer.RootElement.GetProperty("request").GetInt64() == own.Stat.Czxid)
             {
-                return answer.RootElement.TryGetProperty("refusal", out JsonElement why) ? why.GetString() : null;
+                return RefusalIn(answer.RootElement);
             }
         }
     }
@@ -53,6 +88,20 @@ internal static class PlannerRequests
     /// <summary>Waits before the next look at the planner's work.</summary>
     public static Task PauseAsync(CoordClient client, CancellationToken cancellationToken) =>
         Task.Delay(TimeSpan.FromMilliseconds(20), client.Session.Options.TimeProvider, cancellationToken);
+
+    private static PlannerRefusal? RefusalIn(JsonElement answer)
+    {
+        if (!answer.TryGetProperty("refusal", out JsonElement why) || why.GetString() is not { } text)
+        {
+            return null;
+        }
+
+        // A planner of 0.3.0 or before names no cause, and its sentences no longer change.
+        string? old = text.StartsWith("Changing namespaces needs", StringComparison.Ordinal)
+            ? PlannerRefusal.NoRight
+            : null;
+        return new(text, answer.TryGetProperty("cause", out JsonElement cause) ? cause.GetString() : old);
+    }
 
     private static async Task<JsonDocument> AwaitAnswerAsync(
         CoordClient client, string path, CancellationToken cancellationToken)

@@ -15,6 +15,7 @@ internal sealed class Dialer(CoordClientOptions options, ILogger log)
 
     // The last problem logged for each server since the last success. Otherwise an outage would fill the log.
     private readonly ConcurrentDictionary<string, string> _said = new();
+    private readonly NamespaceCheck _check = new(options);
     private volatile ServerList _servers = ServerList.Parse(options.Servers, options.ShuffleServers);
     private volatile string? _trouble;
     private int _failures;
@@ -64,8 +65,11 @@ internal sealed class Dialer(CoordClientOptions options, ILogger log)
     }
 
     /// <summary>Connects to the server, with TLS if the options say so.</summary>
+    /// <exception cref="OtherNamespaceException">The client's namespace was deleted.</exception>
+    /// <exception cref="NoNamespaceException">There is none of its name.</exception>
     public Transport Open(DnsEndPoint server, Attempt attempt)
     {
+        _check.ThrowIfMissing();
         if (options.GrainCallback is { } throughGrains)
         {
             return attempt.Limit(throughGrains(options.Namespace, attempt.Token).GetAwaiter().GetResult());
@@ -116,6 +120,7 @@ internal sealed class Dialer(CoordClientOptions options, ILogger log)
         string reason = attempt.IsOver || error is OperationCanceledException or TimeoutException
             ? $"it did not answer within {options.AttemptTimeout.TotalSeconds:0.###} s"
             : error.Message;
+        _check.NoteFailure(error);
         string name = NameOf(server);
         _trouble = $"no connection to {name}: {reason}";
         bool isNews = !_said.TryGetValue(name, out string? said) || said != reason;

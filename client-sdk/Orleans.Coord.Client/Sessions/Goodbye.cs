@@ -38,6 +38,12 @@ internal sealed class Goodbye(CoordClientOptions options, Dialer dialer, Credent
 
                     return;
                 }
+                catch (OtherNamespaceException)
+                {
+                    // The session has ended with its namespace.
+                    options.Pin!.IsDeleted = true;
+                    return;
+                }
                 catch (Exception e) when (!disposed.IsCancellationRequested)
                 {
                     dialer.NoteFailure(server, attempt, e);

@@ -22,8 +22,8 @@ internal static partial class Log
     public static partial void AuthRefused(ILogger logger, string scheme, CoordErrorCode code);
 
     [LoggerMessage(1100, LogLevel.Error,
-        "This client's namespace was deleted, and its name or port now means another one, called {Name}. The client "
-        + "is closed")]
+        "This client's namespace was deleted, so the client is closed. If there is now a namespace {Name}, it is "
+        + "another one")]
     public static partial void OtherNamespace(ILogger logger, string name);
 
     [LoggerMessage(6, LogLevel.Information, "Session {SessionId:x} closed")]

@@ -38,12 +38,12 @@ internal sealed class NamespaceDirectory
     /// <summary>Reads it in a session of its own.</summary>
     /// <param name="options">Their servers are those of the default tree.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
+    /// <param name="mayBeOld">Whether to read it without the default tree's quorum too. Namespaces work then.</param>
     public static async Task<NamespaceDirectory> ReadAsync(
-        CoordClientOptions options, CancellationToken cancellationToken)
+        CoordClientOptions options, CancellationToken cancellationToken, bool mayBeOld = true)
     {
         CoordClientOptions own = OfDefaultTree(options);
-        // A namespace works while the default tree has no quorum.
-        own.AllowReadOnly = true;
+        own.AllowReadOnly = mayBeOld;
         CoordClient client = await CoordClient.ConnectAsync(own, cancellationToken).ConfigureAwait(false);
         await using (client.ConfigureAwait(false))
         {

@@ -97,9 +97,21 @@ internal sealed partial class Session
         {
             connection = Connect(server, attempt);
         }
+        catch (OtherNamespaceException) when (_welcome is not null)
+        {
+            // To holders and writers this is a lost session like any other. The next one is refused.
+            Options.Pin!.IsDeleted = true;
+            Expire("its namespace was deleted");
+            return null;
+        }
         catch (OtherNamespaceException)
         {
             RefuseNamespace(Options.Namespace!);
+            return null;
+        }
+        catch (NoNamespaceException e)
+        {
+            End(new(SessionState.Closed, e.Message, static (_, _, reason) => new NoNamespaceException(reason)));
             return null;
         }
         catch (Exception e)
@@ -285,10 +297,11 @@ internal sealed partial class Session
     private void RefuseNamespace(string name)
     {
         Log.OtherNamespace(_log, name);
+        Options.Pin!.IsDeleted = true;
         End(new(
             SessionState.Closed,
-            $"This client's namespace was deleted, and its name or port now means another one, called {name}. To use "
-            + "that one, create a new client or data source, or restart the program",
+            "There is no such namespace any more: this client's was deleted. If its name or port now means another "
+            + $"one, called {name}, get a new client or data source for that, or restart the program",
             static (_, _, reason) => new OtherNamespaceException(reason)));
     }
 

@@ -35,9 +35,13 @@ internal static class Handshake
         transport.ReadExactly(answer);
         if (NamespaceRequest.ReadAnswer(answer) is not NamespaceAnswer.Chosen and var refusal)
         {
-            throw refusal == NamespaceAnswer.Other
-                ? new OtherNamespaceException($"{name} now means another namespace")
-                : NamespaceDirectory.Missing(name, isPool: refusal == NamespaceAnswer.Pool);
+            throw refusal switch
+            {
+                NamespaceAnswer.Other => new OtherNamespaceException($"the namespace {name} was deleted"),
+                NamespaceAnswer.NoGrid => new CoordException(
+                    CoordErrorCode.ConnectionLoss, null, $"the silo has no namespace {name}, and no other one yet"),
+                _ => NamespaceDirectory.Missing(name, isPool: refusal == NamespaceAnswer.Pool),
+            };
         }
     }
 

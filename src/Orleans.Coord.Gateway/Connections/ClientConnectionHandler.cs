@@ -106,7 +106,7 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway, Func<IName
         NamespaceRequest request, ClientWire wire, IPEndPoint client, CancellationToken stopping)
     {
         (NamespaceAnswer answer, IConnectionCarrier? target) =
-            namespaces()?.Choose(request) ?? (NamespaceAnswer.Unknown, null);
+            namespaces()?.Choose(request) ?? (NamespaceAnswer.NoGrid, null);
         await using CancellationTokenRegistration stop = stopping.Register(wire.Abort);
         await wire.SendAsync(NamespaceRequest.ToBytes(answer));
         await (target?.CarryAsync(wire, client, static () => { }, stopping) ?? Task.CompletedTask);

@@ -29,7 +29,7 @@ internal sealed class NamespaceCallers(IGridSilo silo, LocalReplicas root, Membe
         }
 
         NamespaceCallers all = grain.ActivationServices.GetService<NamespaceCallers>() ?? throw ZnodeArguments.Refusal(
-            name, "this silo carries no namespaces. Only the program coord does, with the Orleans host and disks");
+            name, "this silo carries no namespaces. That needs a silo with a member and a data directory");
         return all.Find(name) ?? throw ZnodeArguments.Refusal(name, "this silo knows no namespace of that name");
     }
 

@@ -166,7 +166,7 @@ internal static class BackupCommand
             places, line, point, isCheck ? Path.GetTempFileName() : data.Beside(".restore"), cancelled);
         if (!isCheck)
         {
-            long zxid = Math.Max(old.LastApplied, highest) + ImportTarget.ZxidLeap;
+            long zxid = ImportTarget.ZxidAfter(Math.Max(old.LastApplied, highest));
             CoordStateMachine machine = old.At(zxid, old.LastTime, EnsembleConfig.None, old.FeatureLevel);
             data.Write(machine, static text => Console.Error.WriteLine("coord: " + text));
             report += $"; the new ensemble begins at zxid 0x{zxid:x}, above all that clients have seen";

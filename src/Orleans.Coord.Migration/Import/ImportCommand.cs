@@ -193,7 +193,7 @@ internal static class ImportCommand
         CoordStateMachine saved = SavedState.OfSnapshot(file);
         int ephemerals = saved.EphemeralCount;
         int sessions = saved.Sessions.Count;
-        long zxid = Math.Max(leastZxid, saved.LastApplied + ImportTarget.ZxidLeap);
+        long zxid = Math.Max(leastZxid, ImportTarget.ZxidAfter(saved.LastApplied));
         return new ImportedTree(
             saved.At(zxid, saved.LastTime, EnsembleConfig.None, saved.FeatureLevel), ephemerals, sessions);
     }

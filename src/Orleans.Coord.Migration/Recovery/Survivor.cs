@@ -27,7 +27,7 @@ internal sealed class Survivor
         LastTerm = saved.LastTerm;
         Undecided = Math.Max(0, saved.Last.Value - saved.Committed.Value);
         EphemeralCount = saved.Machine.EphemeralCount;
-        Zxid = LastZxid + ImportTarget.ZxidLeap;
+        Zxid = ImportTarget.ZxidAfter(LastZxid);
         EnsembleConfig config = Alone(saved);
         Others = [.. saved.Machine.Ensemble.Members.Where(member => member.Id != id.Value).Select(member => member.Id)];
         _machine = saved.Machine.At(Zxid, saved.Machine.LastTime, config, saved.Machine.FeatureLevel);

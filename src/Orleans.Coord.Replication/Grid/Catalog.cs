@@ -9,15 +9,24 @@ namespace Orleans.Coord.Replication.Grid;
 /// </summary>
 /// <param name="Format">The version of this record's layout.</param>
 /// <param name="Namespaces">In the order of their creation.</param>
-/// <param name="Deleted">The ids of deleted namespaces. A silo that returns late still deletes their data.</param>
+/// <param name="Deleted">
+/// The ids of deleted namespaces, oldest first. A silo that returns late still deletes their data. See
+/// <see cref="Deletions.Forgettable"/>.
+/// </param>
 /// <param name="Drained">The silos that are to have no members.</param>
 /// <param name="IsRebalancing">Whether members move until all silos have about as many.</param>
 /// <param name="FormerPorts">
-/// The port of each deleted namespace, whose clients may still dial it. A planner of 0.2.0 neither adds to this list
-/// nor keeps it, so it may be shorter than <paramref name="Deleted"/>.
+/// The ports of deleted namespaces, whose clients may still dial them, filled up with <see cref="Space.NoPort"/>. It is
+/// shorter than <paramref name="Deleted"/> only after a planner of 0.2.0, which neither adds to it nor keeps it.
+/// </param>
+/// <param name="Tombstones">The deleted namespaces whose names are not free yet. A planner of 0.3.0 drops them.</param>
+/// <param name="HighestZxid">
+/// No deleted namespace had a higher zxid. New ones begin above, even if a clock was set back. A planner of 0.3.0 drops
+/// it, and then only the clock remains (<see cref="FirstZxids"/>).
 /// </param>
 internal sealed record Catalog(
-    int Format, Space[] Namespaces, long[] Deleted, int[] Drained, bool IsRebalancing, int[]? FormerPorts = null)
+    int Format, Space[] Namespaces, long[] Deleted, int[] Drained, bool IsRebalancing, int[]? FormerPorts = null,
+    Tombstone[]? Tombstones = null, long HighestZxid = 0)
 {
     /// <summary>The only layout that this version reads. Rewriting a newer one would drop its fields.</summary>
     public const int KnownFormat = 1;
@@ -60,7 +69,7 @@ internal sealed record Catalog(
 /// <param name="Members">By ascending id, including those that join or leave.</param>
 /// <param name="Pool">The pool of which it is a stripe; null for none.</param>
 /// <param name="Rate">The most requests that each member serves in a second; null for no limit.</param>
-/// <param name="FirstZxid">Where its restored tree began. A later restore begins above, so no zxid repeats.</param>
+/// <param name="FirstZxid">Where its tree began, restored or empty; null for 0.</param>
 /// <param name="Origin">The <see cref="Identity"/> of the group that it has replaced by force; null for none.</param>
 internal sealed record Space(
     string Name, long Id, int Port, long MemoryBytes, int Size, int NextMember, SpaceMember[] Members,

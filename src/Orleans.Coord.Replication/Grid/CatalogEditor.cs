@@ -24,6 +24,12 @@ internal sealed class CatalogEditor(
     // Leaves room for the silos of one machine, which each add an offset.
     private const int PortStep = 10;
 
+    /// <summary>The time. The zxids of a new namespace begin there.</summary>
+    public DateTimeOffset Now { get; init; } = DateTimeOffset.UnixEpoch;
+
+    /// <summary>All silos of the cluster, also those that have not reported.</summary>
+    public int[] Listed { get; init; } = [];
+
     private int LargestOffset => LargestOffsetOf(status);
 
     /// <summary>The catalog after a request.</summary>
@@ -85,7 +91,8 @@ internal sealed class CatalogEditor(
         }
     }
 
-    private static GridRefusedException LackOfSilos(string refusal) => new(refusal) { LacksSilos = true };
+    private static GridRefusedException LackOfSilos(string refusal) =>
+        new(refusal) { Cause = RefusalCause.SilosAbsent };
 
     private static int? RateOf(GridRequest request)
     {
@@ -253,17 +260,35 @@ internal sealed class CatalogEditor(
             space = space with { Members = [.. space.Members, new SpaceMember(id, silo.Id, MemberRole.Voter)] };
         }
 
-        return next.With(space);
+        if (Array.Exists(catalog.Tombstones ?? [], ended => ended.Name == space.Name))
+        {
+            throw new GridRefusedException(
+                $"The name {space.Name} is not free yet, because clients of the deleted namespace may still hold its "
+                + "locks. That ends one session time-out after a majority of its members has stopped.")
+            { Cause = RefusalCause.NameHeld };
+        }
+
+        // All founders must begin with the same tree, and a silo of 0.3.0 would begin at zxid 0.
+        bool canBeginHigh = space.Members.All(member => status.Find(member.Silo)!.Ended is not null);
+        long first = Math.Max(FirstZxids.At(Now), catalog.HighestZxid + 1);
+        return next.With(space with { FirstZxid = canBeginHigh ? first : null });
     }
 
-    private int FreePort(Catalog next)
+    // Where ports of deleted namespaces are not recorded, each namespace so far may have had one of the first.
+    private int[] UsedPorts()
     {
-        // Where ports of deleted namespaces are not recorded, each namespace so far may have had one of the first.
         int[] former = catalog.FormerPorts ?? [];
         int unrecorded = catalog.Deleted.Length - former.Length;
         int skipped = unrecorded <= 0 ? 0 : unrecorded
             + former.Concat(catalog.Namespaces.Select(static space => space.Port)).Count(static p => p != Space.NoPort);
-        for (int port = FirstPort + (skipped * PortStep); port <= ushort.MaxValue; port += PortStep)
+        IEnumerable<int> first = Enumerable.Range(0, skipped).Select(static step => FirstPort + (step * PortStep));
+        return [.. former.Union(first).Where(static port => port is > Space.NoPort and <= ushort.MaxValue)];
+    }
+
+    private int FreePort(Catalog next)
+    {
+        int[] former = UsedPorts();
+        for (int port = FirstPort; port <= ushort.MaxValue; port += PortStep)
         {
             if (!WasUsed(former, port, LargestOffset) && RefusePort(next, port) is null)
             {
@@ -301,12 +326,22 @@ internal sealed class CatalogEditor(
         Require(
             named[0].Pool is null || named[0].Pool == name,
             $"{name} is a stripe of the pool {named[0].Pool}. A pool can be deleted only as a whole.");
-        return catalog with
+        Catalog next = catalog with
         {
             Namespaces = [.. catalog.Namespaces.Except(named)],
             Deleted = [.. catalog.Deleted, .. named.Select(static space => space.Id)],
-            FormerPorts = [.. catalog.FormerPorts ?? [], .. named.Select(static space => space.Port)],
+            Tombstones =
+            [
+                .. catalog.Tombstones ?? [],
+                .. named.Select(static space => new Tombstone(
+                    space.Name, space.Id, space.Size, [.. space.Members.Select(static m => m.Silo).Distinct()],
+                    space.FirstZxid ?? 0)),
+            ],
         };
+        long[] kept = next.Deleted[Deletions.Forgettable(next, status, Listed)..];
+        int[] ports = [.. UsedPorts().Union(named.Select(static space => space.Port)).Except([Space.NoPort])];
+        Array.Resize(ref ports, Math.Max(ports.Length, kept.Length));
+        return next with { Deleted = kept, FormerPorts = ports };
     }
 
     private Catalog Move(GridRequest request)

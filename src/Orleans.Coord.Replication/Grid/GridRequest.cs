@@ -14,10 +14,13 @@ namespace Orleans.Coord.Replication.Grid;
 /// <param name="IsConfirmed">
 /// Whether the operator accepts a risk: a deleted namespace's port, or a drained silo whose members cannot move.
 /// </param>
+/// <param name="Repeats">
+/// Whether the caller asks again if the request has to wait. If not, the planner keeps it, and so holds up all others.
+/// </param>
 internal sealed record GridRequest(
     GridAction Action, string Name = "", int Members = 3, int? Port = null,
     long MemoryBytes = GridRequest.DefaultMemoryBytes, int? Stripes = null, int Silo = 0, int? To = null,
-    int Rate = 0, Seed? Seed = null, bool IsConfirmed = false)
+    int Rate = 0, Seed? Seed = null, bool IsConfirmed = false, bool Repeats = false)
 {
     /// <summary>The usual memory of a member.</summary>
     public const long DefaultMemoryBytes = 384L << 20;
@@ -59,11 +62,28 @@ internal enum GridAction
 /// The zxid that created the request. An operator may give up, and the next one's znode has the same path and version.
 /// </param>
 /// <param name="Refusal">Why nothing was changed; null if the catalog has the change.</param>
-internal sealed record GridAnswer(long Request, string? Refusal = null);
+/// <param name="Cause">The kind of refusal, for programs.</param>
+internal sealed record GridAnswer(long Request, string? Refusal = null, RefusalCause? Cause = null);
+
+/// <summary>The kinds of refusal. The SDK knows them by these names.</summary>
+internal enum RefusalCause
+{
+    /// <summary>Asking again does not help.</summary>
+    Invalid,
+
+    /// <summary>The caller may not change namespaces.</summary>
+    NoRight,
+
+    /// <summary>The request might be granted if more silos had reported.</summary>
+    SilosAbsent,
+
+    /// <summary>The name has a <see cref="Tombstone"/>.</summary>
+    NameHeld,
+}
 
 /// <summary>A request cannot be granted. The message tells the operator why.</summary>
 internal sealed class GridRefusedException(string message) : Exception(message)
 {
-    /// <summary>Whether the request might be granted if more silos had reported.</summary>
-    public bool LacksSilos { get; init; }
+    /// <summary>The kind of refusal.</summary>
+    public RefusalCause Cause { get; init; }
 }

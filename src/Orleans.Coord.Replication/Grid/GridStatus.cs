@@ -71,9 +71,13 @@ internal enum NamespaceState
 /// <param name="OpensPorts">
 /// Whether it listens for clients. Null from a silo of 0.2.0, which knows no namespace without a port.
 /// </param>
+/// <param name="Ended">
+/// The tombstones that it is done with. Null from a silo before 0.4.0, whose founders begin at zxid 0.
+/// </param>
+/// <param name="SweptUpTo">The newest of <see cref="Catalog.Deleted"/> whose folders it has looked for.</param>
 internal sealed record SiloReport(
     int Id, string Zone, long MemoryBytes, int[] ClientPorts, int PortOffset, MemberStatus[] Members, int[] OpenPorts,
-    bool TrustsLocalUser = false, bool? OpensPorts = null);
+    bool TrustsLocalUser = false, bool? OpensPorts = null, EndReport[]? Ended = null, long SweptUpTo = 0);
 
 /// <summary>What a silo says about one of its members.</summary>
 /// <param name="Space">The namespace's id.</param>

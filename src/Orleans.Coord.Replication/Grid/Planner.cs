@@ -38,6 +38,15 @@ internal sealed class Planner(Catalog catalog, GridStatus status, IReadOnlySet<i
             Grow(_catalog.Find(id)!);
         }
 
+        foreach (Tombstone ended in _catalog.Tombstones ?? [])
+        {
+            if (Deletions.TryRelease(_catalog, ended, status, gone) is { } next)
+            {
+                _catalog = next;
+                _steps.Add($"The deleted namespace {ended.Name} has ended, and its name is free");
+            }
+        }
+
         if (_catalog.IsRebalancing && !Array.Exists(_catalog.Namespaces, IsBusy))
         {
             Rebalance();

@@ -25,6 +25,7 @@ internal sealed class PlannerTimers(long healAfterMs, int transferEveryMs = 3000
         HashSet<int> absent =
         [
             .. catalog.Namespaces.SelectMany(static space => space.Members).Select(static member => member.Silo)
+                .Concat((catalog.Tombstones ?? []).SelectMany(static ended => ended.Silos))
                 .Where(id => status.Find(id) is null && !isActive(id)),
         ];
         foreach (int back in _absentSince.Keys.Except(absent).ToArray())

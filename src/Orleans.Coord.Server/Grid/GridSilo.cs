@@ -33,6 +33,7 @@ internal sealed class GridSilo(
     private readonly ILogger _logger = loggers.CreateLogger(GridLog.Category);
     private readonly MemoryShares _memory = new(settings);
     private readonly GridPace _pace = new();
+    private readonly Endings _endings = new(settings);
     private readonly SharedByMembers _shared = services.GetRequiredService<SharedByMembers>();
     private readonly ConcurrentDictionary<long, LocalSpace> _spaces = new();
     private readonly ConcurrentDictionary<string, LocalSpace> _named = new();
@@ -40,6 +41,7 @@ internal sealed class GridSilo(
     // Each namespace is tended by a task of its own, so a slow recovery or a hanging disk holds up no other.
     private readonly Dictionary<long, Task> _tending = [];
     private Catalog? _sweptFor;
+    private long _sweptUpTo;
     private (Catalog? Catalog, long AtMs) _followed;
     private volatile bool _hasReadCatalog;
 
@@ -85,7 +87,8 @@ internal sealed class GridSilo(
             [.. new[] { settings.ClientPort, settings.ClientTls.Port }.Where(static port => port > 0)],
             settings.PortOffset, [.. spaces.SelectMany(static pair => pair.Value.Reports)],
             [.. spaces.Where(static pair => pair.Value.IsListening).Select(static pair => pair.Value.Port)],
-            PlannerLoop.TrustsLocalUser(settings), LocalSpace.OpensPorts(services)));
+            PlannerLoop.TrustsLocalUser(settings), LocalSpace.OpensPorts(services),
+            _endings.Report(_spaces.ContainsKey), Volatile.Read(ref _sweptUpTo)));
     }
 
     public bool IsPortFree(int port) =>
@@ -173,8 +176,9 @@ internal sealed class GridSilo(
         bool isHurried = ReferenceEquals(catalog, _followed.Catalog)
             && Environment.TickCount64 - _followed.AtMs < GridPace.PeriodMs * 3 / 4;
         _followed = isHurried ? _followed : (catalog, Environment.TickCount64);
+        _endings.Follow(catalog);
         List<Task> ended = [];
-        foreach (long id in _spaces.Keys.Union(catalog.Namespaces.Select(static space => space.Id)))
+        foreach (long id in _tending.Keys.Union(catalog.Namespaces.Select(static space => space.Id)).ToArray())
         {
             if (_tending.GetValueOrDefault(id) is { IsCompleted: false }
                 || (isHurried && _spaces.GetValueOrDefault(id)?.Reports.All(Serves) == true))
@@ -193,15 +197,15 @@ internal sealed class GridSilo(
                 _named[space.Name] = local;
                 _tending[id] = Task.Run(() => local.TendAsync(space, cancelled), CancellationToken.None);
             }
-            else
+            else if (_spaces.ContainsKey(id))
             {
                 _tending[id] = Task.Run(() => EndAsync(id), CancellationToken.None);
             }
         }
 
         _hasReadCatalog = true;
-        Sweep(catalog);
         Admin.Follow(catalog);
+        Sweep(catalog);
         await Task.WhenAll(ended);
     }
 
@@ -224,6 +228,7 @@ internal sealed class GridSilo(
         }
 
         await space.DisposeAsync();
+        _endings.Add(id, space.Members);
         _spaces.TryRemove(id, out _);
     }
 
@@ -231,13 +236,14 @@ internal sealed class GridSilo(
     private void Sweep(Catalog catalog)
     {
         string parent = LocalMember.ParentFolder(settings);
-        if (ReferenceEquals(catalog, _sweptFor) || !Directory.Exists(parent))
+        if (ReferenceEquals(catalog, _sweptFor))
         {
             return;
         }
 
         bool isDone = true;
-        foreach (string folder in Directory.GetDirectories(parent))
+        Exception? failure = null;
+        foreach (string folder in Directory.Exists(parent) ? Directory.GetDirectories(parent) : [])
         {
             if (LocalMember.OwnerOf(folder) is not var (space, member) || !catalog.HasRetired(space, member))
             {
@@ -250,8 +256,21 @@ internal sealed class GridSilo(
                 continue;
             }
 
-            Directory.Delete(folder, recursive: true);
-            GridLog.Deleted(_logger, folder);
+            try
+            {
+                Directory.Delete(folder, recursive: true);
+                GridLog.Deleted(_logger, folder);
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                failure ??= e;
+            }
+        }
+
+        Volatile.Write(ref _sweptUpTo, catalog.Deleted.LastOrDefault());
+        if (failure is not null)
+        {
+            throw new IOException($"The data of a retired member cannot be deleted. {failure.Message}", failure);
         }
 
         // A member that is being prepared may still make its folder.

@@ -6,6 +6,7 @@ using Orleans.Coord.Grains;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Replication.Grid;
 using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Tree;
 using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Server.Grid;
@@ -25,6 +26,7 @@ internal sealed class LocalMember(CoordSettings silo, int id, IServiceProvider s
     private readonly ILogger _logger = loggers.CreateLogger(GridLog.Category);
     private volatile MemberHost? _host;
     private volatile RunningSilo? _running;
+    private volatile Replica? _replica;
 
     /// <summary>The member's id.</summary>
     public int Id => id;
@@ -34,6 +36,9 @@ internal sealed class LocalMember(CoordSettings silo, int id, IServiceProvider s
 
     /// <summary>Its metrics when it was last tended.</summary>
     public Figure[] Figures { get; private set; } = [];
+
+    /// <summary>How it has stopped; null if it has not.</summary>
+    public MemberEnd? End { get; private set; }
 
     /// <summary>Its replica as its grain sees it; null unless it runs.</summary>
     public LocalReplica? Local => _host?.Local;
@@ -85,10 +90,18 @@ internal sealed class LocalMember(CoordSettings silo, int id, IServiceProvider s
     {
         await (Interlocked.Exchange(ref _running, null)?.DisposeAsync() ?? default);
         await (Interlocked.Exchange(ref _host, null)?.DisposeAsync() ?? default);
+        // No turn runs any more, so this sees each lock that the member has granted.
+        if (Interlocked.Exchange(ref _replica, null) is { Machine: var tree } stopped)
+        {
+            int longestMs = tree.Sessions.All.Where(session => tree.EphemeralCountOf(session.Id) > 0)
+                .Select(static session => session.TimeoutMs).DefaultIfEmpty().Max();
+            End = new MemberEnd(stopped.Raft.Log.LastIndex.Value, Environment.TickCount64 + longestMs);
+        }
     }
 
     private MemberStatus Steer(Replica replica, Space space)
     {
+        _replica = replica;
         Figures = NamespaceFigures.Of(space.Name, replica);
         return _keeper.Steer(replica, space);
     }
@@ -151,6 +164,21 @@ internal sealed class LocalMember(CoordSettings silo, int id, IServiceProvider s
     {
         // Each level is made by itself, so that its entry is synced.
         disk.CreateDirectory(ParentFolder(silo));
+        if (space.FirstZxid is { } zxid && id <= space.Size && !Directory.Exists(folder))
+        {
+            // Each founder writes the same empty tree. The folder gets its name last, so a crash leaves no half of one.
+            string draft = Path.Combine(ParentFolder(silo), $"tmp.{Path.GetFileName(folder)}");
+            if (Directory.Exists(draft))
+            {
+                Directory.Delete(draft, recursive: true);
+            }
+
+            CoordStateMachine empty = new CoordStateMachine().At(zxid, 0, EnsembleConfig.None, FeatureLevels.First);
+            ImportTarget.Write(draft, _keeper.FirstVoters(space), empty, new Term(1));
+            Directory.Move(draft, folder);
+            disk.SyncDirectory(ParentFolder(silo));
+        }
+
         using DataDirectory directory = DataDirectory.Open(
             folder, ReplicaHost.WalOptionsOf(silo.ForNamespace(space.Port, space.MemoryBytes)), disk);
         return MemberHost.IncarnationOf(directory);

@@ -41,20 +41,22 @@ internal sealed class NamespaceAdmin(CoordSettings silo, IReadOnlyDictionary<str
 
     public (NamespaceAnswer Answer, IConnectionCarrier? Target) Choose(NamespaceRequest request)
     {
+        // The client gives up for good after Other. Unless its namespace is known to be deleted, this silo may be late.
         Catalog catalog = _catalog;
+        if (catalog.Deleted.Contains(request.Id))
+        {
+            return (NamespaceAnswer.Other, null);
+        }
+
         if (spaces.GetValueOrDefault(request.Name) is not { } local)
         {
             bool isPool = Array.Exists(catalog.Namespaces, space => space.Pool == request.Name);
             return (isPool ? NamespaceAnswer.Pool : NamespaceAnswer.Unknown, null);
         }
 
-        if (request.Id == 0 || request.Id == local.Space.Identity)
-        {
-            return (NamespaceAnswer.Chosen, local);
-        }
-
-        // The client gives up for good after Other. Unless its namespace is known to be deleted, this silo may be late.
-        return (catalog.Deleted.Contains(request.Id) ? NamespaceAnswer.Other : NamespaceAnswer.Unknown, null);
+        return request.Id == 0 || request.Id == local.Space.Identity
+            ? (NamespaceAnswer.Chosen, local)
+            : (NamespaceAnswer.Unknown, null);
     }
 
     public GatewayServer? FindMember(string name) => Newest(name)?.Running?.Gateway;

@@ -17,12 +17,12 @@ internal sealed class PlannerLoop(
     // Other programs may use many of the usual ports, but a search must end.
     private const int MostProbeRounds = 50;
 
-    // How long a request waits for silos that it needs. The SDK and the command give up after 30 s by default.
-    private const int AwaitSilosMs = 20_000;
+    // How long the planner keeps a request that has to wait, for a caller of 0.3.0, which gives up after 30 s.
+    private const int KeepRequestMs = 20_000;
 
     private readonly PlannerTimers _timers = new(settings.HealAfterMs);
 
-    // The last request that had to wait for silos, and when it began to.
+    // The last request that had to wait, and when it began to.
     private (long Request, long SinceMs) _waiting;
 
     // Whether the last round could not store its reports.
@@ -139,14 +139,17 @@ internal sealed class PlannerLoop(
     {
         var answer = new GridAnswer(request.Stat.Czxid);
         (RootZnode, byte[])[] changes;
+        int[] listed = await root.ListedSilosAsync(cancelled);
         try
         {
             bool isLocal = request.Path == GridZnodes.LocalRequest;
             if (isLocal && !(status.Silos.All(static silo => silo.TrustsLocalUser) && TrustsLocalUser(settings)))
             {
+                // The SDK of 0.3.0 knows this refusal by its first three words.
                 throw new GridRefusedException(
                     "Changing namespaces needs the same right as changing members. Pass the ensemble's key with "
-                    + "--key FILE, or log in as the super user with --auth super:PASSWORD.");
+                    + "--key FILE, or log in as the super user with --auth super:PASSWORD.")
+                { Cause = RefusalCause.NoRight };
             }
 
             if (isLocal && status.Silos.Length != SilosBut(removed).Count())
@@ -155,7 +158,8 @@ internal sealed class PlannerLoop(
                 return;
             }
 
-            Catalog next = await EditAsync(GridZnodes.Read<GridRequest>(request.Data), catalog, status, cancelled);
+            Catalog next =
+                await EditAsync(GridZnodes.Read<GridRequest>(request.Data), catalog, status, listed, cancelled);
             // A request may only ask whether it would be granted.
             changes = ReferenceEquals(next, catalog)
                 ? [(request, GridZnodes.Write(answer))]
@@ -164,13 +168,16 @@ internal sealed class PlannerLoop(
         catch (GridRefusedException e)
         {
             // The default tree serves some seconds before its silos have joined Orleans, and only then do they report.
-            int[] absent = e.LacksSilos ? await FindAbsentAsync(request, catalog, status, cancelled) : [];
-            if (absent.Length > 0 && MayWait(answer.Request))
+            int[] absent = e.Cause == RefusalCause.SilosAbsent ? FindAbsent(request, catalog, status, listed) : [];
+            RefusalCause cause = e.Cause == RefusalCause.SilosAbsent && absent is [] ? RefusalCause.Invalid : e.Cause;
+            if (cause is RefusalCause.SilosAbsent or RefusalCause.NameHeld
+                && !GridZnodes.Read<GridRequest>(request.Data).Repeats && MayWait(answer.Request))
             {
                 return;
             }
 
-            changes = [(request, GridZnodes.Write(answer with { Refusal = e.Message + NameAbsent(absent) }))];
+            answer = answer with { Refusal = e.Message + NameAbsent(absent), Cause = cause };
+            changes = [(request, GridZnodes.Write(answer))];
         }
 
         // The operator may have given up meanwhile.
@@ -183,13 +190,11 @@ internal sealed class PlannerLoop(
     }
 
     // The silos whose reports might lift a refusal. One whose members are to leave it makes no room for them.
-    private async Task<int[]> FindAbsentAsync(
-        RootZnode request, Catalog catalog, GridStatus status, CancellationToken cancelled)
+    private static int[] FindAbsent(RootZnode request, Catalog catalog, GridStatus status, int[] listed)
     {
         int source = GridZnodes.Read<GridRequest>(request.Data).Silo;
         bool hasMembers = Replication.Grid.Placement.CountOn(catalog, source) > 0;
         int[] emptied = hasMembers ? [.. catalog.Drained, source] : catalog.Drained;
-        int[] listed = await root.ListedSilosAsync(cancelled);
         return [.. listed.Except(emptied).Where(id => status.Find(id) is null).Order()];
     }
 
@@ -197,7 +202,7 @@ internal sealed class PlannerLoop(
     {
         long now = Environment.TickCount64;
         _waiting = _waiting.Request == request ? _waiting : (request, now);
-        return now - _waiting.SinceMs < AwaitSilosMs;
+        return now - _waiting.SinceMs < KeepRequestMs;
     }
 
     private static string NameAbsent(int[] absent) => absent switch
@@ -214,12 +219,16 @@ internal sealed class PlannerLoop(
 
     // Only the silos know which ports are free, so each choice is checked with them, and made again if need be.
     private async Task<Catalog> EditAsync(
-        GridRequest request, Catalog catalog, GridStatus status, CancellationToken cancelled)
+        GridRequest request, Catalog catalog, GridStatus status, int[] listed, CancellationToken cancelled)
     {
         var busy = new Dictionary<int, int>();
         for (int round = 0; round < MostProbeRounds; round++)
         {
-            Catalog next = new CatalogEditor(catalog, status, busy, GridKeys.NewId).Apply(request);
+            Catalog next = new CatalogEditor(catalog, status, busy, GridKeys.NewId)
+            {
+                Now = DateTimeOffset.UtcNow,
+                Listed = listed,
+            }.Apply(request);
             (int Port, int Silo)[] probes =
             [
                 .. from space in next.Namespaces

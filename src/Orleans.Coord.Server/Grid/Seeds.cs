@@ -114,10 +114,9 @@ internal sealed class Seeds(CoordSettings silo, Func<long> newId)
 
         CoordStateMachine saved = intake.Finish();
         RequireRoom(saved.MemoryBytes);
-        long highest = Math.Min(Math.Max(saved.LastApplied, aboveZxid), long.MaxValue - ImportTarget.ZxidLeap);
-        CoordStateMachine first = saved.At(
-            Math.Max(saved.LastApplied, highest + ImportTarget.ZxidLeap), saved.LastTime, EnsembleConfig.None,
-            saved.FeatureLevel);
+        long highest = Math.Min(Math.Max(saved.LastApplied, aboveZxid), long.MaxValue - FirstZxids.Leap);
+        long zxid = Math.Max(saved.LastApplied, ImportTarget.ZxidAfter(highest));
+        CoordStateMachine first = saved.At(zxid, saved.LastTime, EnsembleConfig.None, saved.FeatureLevel);
         return ForeignTree.FaultOf(first) is { } fault ? throw new GridRefusedException(fault) : first;
 
         void RequireRoom(long bytes)

@@ -1,6 +1,7 @@
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Replication;
+using Orleans.Coord.Replication.Grid;
 using Orleans.Coord.Tree;
 using Orleans.Coord.Wal;
 
@@ -12,27 +13,29 @@ namespace Orleans.Coord.Server.Silo;
 /// </summary>
 internal sealed class ImportTarget : ILogStoreObserver
 {
-    /// <summary>
-    /// How far above the old data a new group's zxids begin: one epoch of ZooKeeper. Clients may have seen zxids that
-    /// these data lack. They would refuse a server that is behind them, and fencing tokens would repeat.
-    /// </summary>
-    public const long ZxidLeap = 1L << 32;
-
     private const int SliceZnodes = 1000;
 
     private bool _persisted;
     private StorageException? _failure;
 
+    /// <summary>
+    /// The first zxid of a group that continues old data. Clients may have seen zxids that these data lack. They would
+    /// refuse a server that is behind them, and fencing tokens would repeat.
+    /// </summary>
+    public static long ZxidAfter(long highest) => FirstZxids.After(highest, DateTimeOffset.UtcNow);
+
     /// <summary>Writes the tree, then reads it back and compares digests.</summary>
     /// <param name="path">The data directory.</param>
     /// <param name="voters">The members of the group that starts from it.</param>
     /// <param name="machine">The tree.</param>
+    /// <param name="term">The group's first term; null for one above those of the group that the tree is from.</param>
     /// <exception cref="StorageException">It cannot be written, or does not read back.</exception>
-    public static void Write(string path, IEnumerable<ReplicaId> voters, CoordStateMachine machine)
+    public static void Write(string path, IEnumerable<ReplicaId> voters, CoordStateMachine machine, Term? term = null)
     {
         var target = new ImportTarget();
         var metadata = new SnapshotMetadata(
-            new LogIndex(machine.LastApplied), TermOf(machine.LastApplied), QuorumConfig.Create([.. voters]).Encode());
+            new LogIndex(machine.LastApplied), term ?? TermOf(machine.LastApplied),
+            QuorumConfig.Create([.. voters]).Encode());
         var disk = new NativeDisk();
         using DataDirectory directory = DataDirectory.Open(path, new WalOptions { OwnThreads = false }, disk);
         directory.Start(target);
@@ -61,7 +64,9 @@ internal sealed class ImportTarget : ILogStoreObserver
     {
         const int ZxidBits = 32;
         const int TermBits = 20;
-        return new Term(Math.Clamp(zxid >> ZxidBits << TermBits, 1, 1L << 31));
+        // A zxid from the clock gives about one term for each second.
+        long term = zxid < FirstZxids.OfClock ? zxid >> ZxidBits << TermBits : zxid >> TermBits;
+        return new Term(Math.Clamp(term, 1, 1L << 31));
     }
 
     private void Fill(DataDirectory directory, CoordStateMachine machine, SnapshotMetadata metadata)

@@ -58,7 +58,7 @@ public sealed class CatalogEditorTests
             .Apply(request));
 
         bool LacksSilos(GridRequest request) =>
-            Assert.Throws<GridRefusedException>(() => cluster.Ask(request)).LacksSilos;
+            Assert.Throws<GridRefusedException>(() => cluster.Ask(request)).Cause == RefusalCause.SilosAbsent;
     }
 
     [Fact]
@@ -159,6 +159,7 @@ public sealed class CatalogEditorTests
         var cluster = new TestCluster("", "", "") { PortOffsets = 1 };
         cluster.Create("a");
         cluster.Ask(new(GridAction.Delete, "a"));
+        cluster.Settle();
         cluster.Create("a");
         Assert.Equal(2210, cluster.Catalog.Find("a")!.Port);
 
@@ -192,6 +193,7 @@ public sealed class CatalogEditorTests
         Assert.False(cluster.Catalog.HasRetired(id, 4));
         Assert.False(Catalog.Empty.HasRetired(id, 1));
         cluster.Ask(new(GridAction.Delete, "a"));
+        cluster.Settle();
         cluster.Create("a");
         Assert.True(cluster.Catalog.HasRetired(id, 1));
         Assert.False(cluster.Catalog.HasRetired(cluster.Catalog.Find("a")!.Id, 1));

@@ -83,6 +83,7 @@ public sealed class RestoreTests
     {
         _cluster.Ask(Restore("a", silo: 1));
         _cluster.Ask(new(GridAction.Delete, "a"));
+        _cluster.Settle();
 
         Assert.Contains("used before", _cluster.Refusal(Restore("a", silo: 1)));
     }

@@ -24,6 +24,11 @@ internal sealed class TestCluster(params string[] zones)
     /// <summary>Changes a report. By default the first voter that is present leads, and all is committed.</summary>
     public Func<MemberStatus, MemberStatus> Edit { get; set; } = static report => report;
 
+    /// <summary>Changes a silo's report. By default it is that of an older release.</summary>
+    public Func<SiloReport, SiloReport> EditSilo { get; set; } = static report => report;
+
+    public DateTimeOffset Now { get; set; } = new(2027, 1, 1, 0, 0, 0, TimeSpan.Zero);
+
     public GridStatus Status => new(
     [
         .. Enumerable.Range(1, zones.Length).Except(Absent).Select(id => new SiloReport(
@@ -34,15 +39,18 @@ internal sealed class TestCluster(params string[] zones)
                    where member.Silo == id
                    select Edit(Report(space, member)),
             ],
-            [])),
+            [])).Select(EditSilo),
     ]);
 
     public Planner Planner => new(Catalog, Status, Gone);
 
     public static TestCluster Of(int silos) => new([.. Enumerable.Repeat("", silos)]);
 
-    public void Ask(GridRequest request) =>
-        Catalog = new CatalogEditor(Catalog, Status, BusyPorts, () => ++_ids).Apply(request);
+    public void Ask(GridRequest request) => Catalog = new CatalogEditor(Catalog, Status, BusyPorts, () => ++_ids)
+    {
+        Now = Now,
+        Listed = [.. Enumerable.Range(1, zones.Length)],
+    }.Apply(request);
 
     public void Create(params string[] names)
     {

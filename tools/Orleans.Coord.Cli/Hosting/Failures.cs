@@ -20,7 +20,7 @@ internal static class Failures
         TransactionFailedException refused => (
             $"Nothing was changed: {Explain(refused.Code, refused.Path)}", CodeOf(refused.Code)),
         OtherNamespaceException => (
-            "That namespace was deleted, and its name or port now means another one. To use that, start again.",
+            "That namespace was deleted. If its name or port now means another one, start again to use that.",
             ExitCode.Failed),
         // The client knows which side has refused the login, and what to check.
         CoordException { Code: CoordErrorCode.AuthFailed } login

@@ -85,15 +85,15 @@ internal static class GridLink
     {
         RequireNoRoot(context);
         CoordClient client = await context.Link.OpenAsync(context.Cancellation);
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(context.Cancellation);
         // The planner may have to wait for a silo that has just died, and so may another operator's request.
         TimeSpan patience = context.Link.Settings.Timeout * 3;
-        limit.CancelAfter(patience);
+        byte[] json = GridZnodes.Write(request with { Repeats = true });
         try
         {
-            if (await PlannerRequests.SubmitAsync(client, GridZnodes.Write(request), limit.Token) is { } refusal)
+            if (await PlannerRequests.RepeatAsync(SubmitOnceAsync, patience, TimeProvider.System, context.Cancellation)
+                is { } refusal)
             {
-                throw new CliException(refusal);
+                throw new CliException(refusal.Text);
             }
         }
         catch (OperationCanceledException) when (!context.Cancellation.IsCancellationRequested)
@@ -103,6 +103,13 @@ internal static class GridLink
                 + "host and disks, a quorum, and room in the default tree. `coord namespace list` shows whether the "
                 + "change was made.",
                 ExitCode.Unreachable);
+        }
+
+        async Task<PlannerRefusal?> SubmitOnceAsync()
+        {
+            using var limit = CancellationTokenSource.CreateLinkedTokenSource(context.Cancellation);
+            limit.CancelAfter(patience);
+            return await PlannerRequests.SubmitAsync(client, json, limit.Token);
         }
     }
 

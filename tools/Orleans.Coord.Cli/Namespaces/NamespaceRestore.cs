@@ -112,7 +112,8 @@ internal sealed class NamespaceRestore : IDisposable
             return;
         }
 
-        long above = Math.Max(aboveZxid, Old?.FirstZxid ?? 0);
+        // A deleted namespace may have had the name.
+        long above = Math.Max(aboveZxid, Old?.FirstZxid ?? (await GridLink.ReadAsync(_context)).Catalog.HighestZxid);
         using HttpResponseMessage answer = await _admin.UploadAsync(
             string.Create(CultureInfo.InvariantCulture, $"/seed?above_zxid={above}&memory_bytes={request.MemoryBytes}"),
             file, _context.Cancellation);

@@ -1,0 +1,44 @@
+using System.Collections.Concurrent;
+using Orleans.Coord.Replication.Grid;
+
+namespace Orleans.Coord.Server.Grid;
+
+/// <summary>How a member has stopped.</summary>
+/// <param name="LastZxid">The end of its log.</param>
+/// <param name="HeldUntilMs">From then on, each client that had an ephemeral znode has given up its session.</param>
+internal sealed record MemberEnd(long LastZxid, long HeldUntilMs);
+
+/// <summary>Tells the planner when this silo is done with a deleted namespace, so that its name can return.</summary>
+/// <param name="silo">The silo's settings.</param>
+internal sealed class Endings(CoordSettings silo)
+{
+    // The last process of this silo may have confirmed a session just before this one started.
+    private readonly long _unknownUntilMs = Environment.TickCount64 + silo.MaxTimeout;
+    private readonly ConcurrentDictionary<long, MemberEnd[]> _ends = new();
+    private volatile Tombstone[] _tombstones = [];
+
+    /// <summary>Notes that a namespace's members have stopped.</summary>
+    public void Add(long space, IEnumerable<LocalMember> members) =>
+        _ends[space] = [.. members.Select(static member => member.End).OfType<MemberEnd>()];
+
+    /// <summary>Learns a version of the catalog. One task at a time calls this.</summary>
+    public void Follow(Catalog catalog)
+    {
+        _tombstones = [.. (catalog.Tombstones ?? []).Where(ended => ended.Silos.Contains(silo.ReplicaId))];
+        foreach (long space in _ends.Keys.Except(_tombstones.Select(static ended => ended.Id)))
+        {
+            _ends.TryRemove(space, out _);
+        }
+    }
+
+    /// <summary>The deleted namespaces that this silo is done with. Any thread may ask.</summary>
+    /// <param name="isRunning">Whether a namespace's members may still run here.</param>
+    public EndReport[] Report(Func<long, bool> isRunning) =>
+    [
+        .. from ended in _tombstones
+           where !isRunning(ended.Id)
+           let ends = _ends.GetValueOrDefault(ended.Id, [])
+           where Environment.TickCount64 >= (ends.Max(static end => (long?)end.HeldUntilMs) ?? _unknownUntilMs)
+           select new EndReport(ended.Id, ends.Max(static end => (long?)end.LastZxid)),
+    ];
+}

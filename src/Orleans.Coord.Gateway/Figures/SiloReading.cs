@@ -8,16 +8,16 @@ internal sealed class SiloReading
 {
     private readonly Health _health;
 
-    /// <param name="source">The gateway's own state.</param>
+    /// <param name="source">The gateway's own state; null for a silo without a port for clients.</param>
     /// <param name="server">The replica's state; null if it does not answer.</param>
-    public SiloReading(ReportSource source, ServerStatistics? server)
+    public SiloReading(ReportSource? source, ServerStatistics? server)
     {
         Server = server;
-        Times = [.. GatewayFigures.Times(source.Counters), .. server?.Times ?? []];
+        Times = [.. source is null ? [] : GatewayFigures.Times(source.Counters), .. server?.Times ?? []];
         Figure[] measured =
         [
             .. server is null ? [] : GatewayFigures.OfTree(server),
-            .. GatewayFigures.OfClients(source.Counters, source.Connections, source.Budgets),
+            .. source is null ? [] : GatewayFigures.OfClients(source.Counters, source.Connections, source.Budgets),
             .. GatewayFigures.OfProcess(), .. server?.Figures ?? [],
         ];
         var values = new Dictionary<string, double>();

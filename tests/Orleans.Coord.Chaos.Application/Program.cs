@@ -1,11 +1,13 @@
-// A silo of an application with UseCoordCluster. It uses grain states, a reminder, a singleton and a job, and prints
-// each thing that was acknowledged. tests/Orleans.Coord.Chaos starts it, disturbs it, and checks what it prints.
+// A silo of an application with UseCoordCluster. It uses grain states, a reminder, a singleton, a job and a lock, and
+// prints each thing that was acknowledged. tests/Orleans.Coord.Chaos starts it, disturbs it, and checks what it prints.
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 using ChaosApplication;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Orleans.Coord.Client;
 using Orleans.Coord.Client.Hosting;
 using Orleans.Coord.Clustering;
 
@@ -40,6 +42,11 @@ await host.StartAsync();
 Console.WriteLine("ready");
 IGrainFactory grains = host.Services.GetRequiredService<IGrainFactory>();
 CancellationToken stopping = host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
+_ = Holder.RunAsync(host.Services.GetRequiredService<CoordDataSource>(), given["silo"]!, stopping);
+_ = Census.RunAsync(host.Services.GetRequiredService<IClusterMembershipService>(), stopping);
+using PosixSignalRegistration? blocker = OperatingSystem.IsWindows()
+    ? null
+    : PosixSignalRegistration.Create(PosixSignal.SIGWINCH, _ => BlockThreadPool(TimeSpan.FromSeconds(12)));
 for (int i = 0; i < 4; i++)
 {
     string name = $"counter-{i}";
@@ -78,6 +85,17 @@ if (given.GetValue<bool>("soak"))
 }
 
 await host.WaitForShutdownAsync();
+
+// As code does that waits for tasks synchronously. Each thread that the pool adds finds such work, too.
+static void BlockThreadPool(TimeSpan time)
+{
+    long begun = Stopwatch.GetTimestamp();
+    for (int i = 0; i < 1000; i++)
+    {
+        ThreadPool.UnsafeQueueUserWorkItem(
+            _ => Thread.Sleep((int)Math.Max(0, (time - Stopwatch.GetElapsedTime(begun)).TotalMilliseconds)), null);
+    }
+}
 
 async Task RepeatAsync(Func<long, Task> call)
 {

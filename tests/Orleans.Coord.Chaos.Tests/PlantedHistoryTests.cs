@@ -119,6 +119,32 @@ public sealed class PlantedHistoryTests
     [Fact]
     public void A_soak_without_samples_does_not_pass() => Assert.Single(new ResourceHistory("heap", 4).Check());
 
+    [Theory]
+    [InlineData(1, "fact declared-dead 0 15 - 0 0", "silo 1 was declared dead, although the only fault was a proxy")]
+    [InlineData(2, "fact lock-lost 15 15 b 0 5", "silo 2 lost its lock, although the only fault was a proxy")]
+    [InlineData(1, "fact holding 41 42 a 0 5", "silo 1 held its lock after a rival had got it, with token 6")]
+    public void A_cost_to_a_bystander_is_caught(int silo, string planted, string expected)
+    {
+        var bystanders = new Bystanders();
+        bystanders.Spare([1, 2], Keeps.Process | Keeps.Lock, "a proxy", from: 10);
+        bystanders.Excuse(3, from: 10);
+        bystanders.EndPromises(at: 20);
+        (int Silo, string Line)[] sound =
+        [
+            // The silo behind the proxy, and others before and after the fault.
+            (3, "fact declared-dead 0 15 - 0 0"), (3, "fact rival-holds 0 12 c 0 4"), (3, "fact holding 13 14 c 0 3"),
+            (1, "fact declared-dead 0 9 - 0 0"), (2, "fact lock-lost 21 21 b 0 2"),
+
+            // A holder that looked just before the rival's grant, and holds again after it.
+            (1, "fact holding 39 45 a 0 5"), (1, "fact rival-holds 0 40 a 0 6"), (1, "fact holding 50 51 a 0 7"),
+        ];
+        Array.ForEach(sound, one => bystanders.Add(Fact.Parse(one.Silo, one.Line)!));
+        Assert.Empty(bystanders.Check());
+
+        bystanders.Add(Fact.Parse(silo, planted)!);
+        Assert.Equal([expected], bystanders.Check());
+    }
+
     private static long At(int second) => second * Stopwatch.Frequency;
 
     private static DutyHistory SoundDuties()

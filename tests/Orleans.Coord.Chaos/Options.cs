@@ -13,6 +13,9 @@ internal enum Shape
 
     /// <summary>An application with <c>UseCoordCluster</c>: three members, one that joins, and further silos.</summary>
     Application,
+
+    /// <summary>An application with its own clustering, whose silos keep the log in its grain storage.</summary>
+    Store,
 }
 
 /// <summary>What to run.</summary>
@@ -21,13 +24,14 @@ internal enum Shape
 internal sealed record Options(string Silo, string Folder)
 {
     public const string Usage =
-        "usage: coord-chaos SILO.dll FOLDER [--shape standalone|program|application] [--application APPLICATION.dll] "
-        + "[--members N] [--namespaces N] [--seconds N] [--recovery SECONDS] [--seed N] [--faults NAME,NAME] "
-        + "[--links namespaces|proxies] [--trial chaos|soak] [--logs FOLDER] [--stock-client PROGRAM]";
+        "usage: coord-chaos SILO.dll FOLDER [--shape standalone|program|application|store] [--application PROGRAM.dll] "
+        + "[--members N] [--further N] [--namespaces N] [--seconds N] [--recovery SECONDS] [--seed N] "
+        + "[--faults NAME,NAME] [--links namespaces|proxies] [--trial chaos|soak] [--logs FOLDER] "
+        + "[--stock-client PROGRAM]";
 
     public Shape Shape { get; init; }
 
-    /// <summary>The .dll of <c>tests/Orleans.Coord.Chaos.Application</c>.</summary>
+    /// <summary>The .dll of <c>tests/Orleans.Coord.Chaos.Application</c>, or of <c>….Store</c>.</summary>
     public string Application { get; init; } = "";
 
     /// <summary>A program that uses another project's client, and prints facts; null for none.</summary>
@@ -38,6 +42,9 @@ internal sealed record Options(string Silo, string Folder)
 
     /// <summary>How many silos there are.</summary>
     public int Members { get; init; } = 3;
+
+    /// <summary>How many of an application's silos are further silos, which have no replica.</summary>
+    public int Further { get; init; }
 
     /// <summary>The names of the namespaces beside the default tree.</summary>
     public IReadOnlyList<string> Namespaces { get; init; } = [];
@@ -63,6 +70,9 @@ internal sealed record Options(string Silo, string Folder)
     /// <summary>Whether the silos form an Orleans cluster.</summary>
     public bool IsCluster => Shape != Shape.Standalone;
 
+    /// <summary>Whether the silos are those of an application, which prints what was acknowledged to it.</summary>
+    public bool IsApplication => Shape is Shape.Application or Shape.Store;
+
     /// <exception cref="FormatException">The arguments are not understood.</exception>
     public static Options Parse(string[] arguments)
     {
@@ -82,6 +92,7 @@ internal sealed record Options(string Silo, string Folder)
                 "--stock-client" => options with { StockClient = value },
                 "--logs" => options with { Logs = value },
                 "--members" => options with { Members = Number(value) },
+                "--further" => options with { Further = Number(value) },
                 "--namespaces" =>
                     options with { Namespaces = [.. Enumerable.Range(1, Number(value)).Select(n => $"n{n}")] },
                 "--seconds" => options with { Seconds = Number(value) },
@@ -98,7 +109,9 @@ internal sealed record Options(string Silo, string Folder)
         {
             { IsCluster: true } and ({ HasHosts: false } or { Members: < 4 }) =>
                 throw new FormatException("A cluster needs --links namespaces, and at least four members."),
-            { IsCluster: false } and ({ IsSoak: true } or { Namespaces.Count: > 0 }) =>
+            { Further: > 0 } when options.Shape != Shape.Application || options.Members - options.Further < 3 =>
+                throw new FormatException("Further silos need --shape application, and three members beside them."),
+            { Shape: Shape.Standalone or Shape.Store } and ({ IsSoak: true } or { Namespaces.Count: > 0 }) =>
                 throw new FormatException("Namespaces and the soak need --shape program or application."),
             _ => options,
         };

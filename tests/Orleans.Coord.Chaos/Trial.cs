@@ -105,9 +105,10 @@ internal sealed class Trial
             yield return (new StockClientLoad(run, program, _grid.AddressesOf(run.Tree)), 1);
         }
 
-        if (_options.Shape == Shape.Application && run.Tree == Run.DefaultTree)
+        if (_options.IsApplication && run.Tree == Run.DefaultTree)
         {
             yield return (new DutyLoad(run, _ensemble), 1);
+            yield return (new RivalLoad(run, _ensemble), 1);
         }
     }
 
@@ -129,8 +130,8 @@ internal sealed class Trial
         }
 
         long end = _loadEnded ?? Run.Now;
-        _service.Check(end).Concat(_ensemble.Members.Select(member => member.Complaint).OfType<string>())
-            .ToList().ForEach(_run.Report);
+        _service.Check(end).Concat(_ensemble.Bystanders.Check())
+            .Concat(_ensemble.Members.Select(member => member.Complaint).OfType<string>()).ToList().ForEach(_run.Report);
 
         // The verdict last: whoever keeps only the end has it.
         Console.WriteLine("faults: " + string.Join(", ", nemesis.Tally.Select(pair => $"{pair.Value} {pair.Key}")));
@@ -179,7 +180,8 @@ internal sealed class Trial
     // A silo that joins gets the next free id. So they start one after the other, and their ids are ours.
     private async Task StartAsync()
     {
-        int founders = _options.IsCluster ? SiloCommand.Founders : _options.Members;
+        int founders =
+            _options.Shape is Shape.Program or Shape.Application ? SiloCommand.Founders : _options.Members;
         for (int count = founders; count <= _options.Members; count++)
         {
             List<Member> started = [.. _ensemble.Members.Take(count)];

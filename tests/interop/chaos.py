@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """Silos as processes under load and random faults. Every promise is checked (tests/Orleans.Coord.Chaos).
 
-The shapes are `standalone` (ensembles of 3 and 5), `program` (`coord up --cluster`, and silos that join) and
-`application` (`UseCoordCluster`). What happened, and each silo's log, stay in artifacts/chaos.
+The shapes are `standalone` (ensembles of 3 and 5), `program` (`coord up --cluster`, and silos that join),
+`application` (`UseCoordCluster`, with further silos) and `store` (an application with the log in its Redis). What
+happened, and each silo's log, stay in artifacts/chaos.
 """
 
 import os
@@ -16,11 +17,16 @@ from pathlib import Path
 
 import servers
 import suite
+import tools
 
 PROGRAM = servers.REPOSITORY / "tests/Orleans.Coord.Chaos/bin/Release/net10.0/coord-chaos.dll"
 STOCK_CLIENT = servers.REPOSITORY / "tests/interop/stock_client.py"
 SILO = "silo-host/bin/Release/net10.0/Orleans.Coord.SiloHost.dll"
 APPLICATION = "tests/Orleans.Coord.Chaos.Application/bin/Release/net10.0/ChaosApplication.dll"
+STORE_APPLICATION = "tests/Orleans.Coord.Chaos.Store/bin/Release/net10.0/ChaosStore.dll"
+# The programs that each shape runs. The last is its silo.
+PROGRAMS = {"standalone": [SILO], "program": [SILO], "application": [SILO, APPLICATION], "store": [STORE_APPLICATION]}
+SIZES = {"standalone": [3, 5], "program": [5], "application": [6], "store": [4]}
 
 # Hosts, cuts and disks are made in namespaces of our own, which vanish with the processes in them.
 NAMESPACES = ["unshare", "--net", "--mount", "--propagation", "private", "--pid", "--fork", "--mount-proc",
@@ -39,11 +45,14 @@ def run(options, shape, members, links):
     logs.mkdir(parents=True)
     checkout = options.binaries or servers.REPOSITORY
     given = {"shape": shape, "members": members, "seconds": options.seconds, "seed": options.seed, "links": links,
-             "trial": trial, "logs": logs, "recovery": options.recovery, "application": checkout / APPLICATION}
+             "trial": trial, "logs": logs, "recovery": options.recovery,
+             "application": checkout / PROGRAMS[shape][-1]}
     if options.faults:
         given["faults"] = options.faults
     if shape != "standalone":
-        given |= {"namespaces": options.namespaces, "stock-client": STOCK_CLIENT}
+        given |= {"namespaces": 0 if shape == "store" else options.namespaces, "stock-client": STOCK_CLIENT}
+    if shape == "application":
+        given["further"] = max(0, members - 4) if options.further is None else options.further
     with tempfile.TemporaryDirectory(prefix="chaos-") as folder, open(logs / "run.log", "w") as log:
         command = [*(NAMESPACES if links == "namespaces" else []), "dotnet", PROGRAM, checkout / SILO, folder,
                    *(word for name, value in given.items() for word in (f"--{name}", str(value)))]
@@ -57,6 +66,8 @@ def test_of(options, shape, members, links):
     def test():
         if shape != "standalone" and (links == "proxies" or not shutil.which("nft")):
             raise unittest.SkipTest("a cluster wants network namespaces, and nft")
+        if shape == "store":
+            tools.need("redis-server")
         return run(options, shape, members, links)
     promise = "use no more as time goes by" if options.soak else "keep every promise under faults"
     test.__doc__ = f"{members} silos {promise}: {shape}, {links}"
@@ -65,11 +76,13 @@ def test_of(options, shape, members, links):
 
 def main():
     parser = suite.arguments(__doc__)
-    parser.add_argument("--shape", choices=["standalone", "program", "application"], default="standalone")
+    parser.add_argument("--shape", choices=list(PROGRAMS), default="standalone")
     parser.add_argument("--seconds", type=int, default=12, help="for how long new faults begin")
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 32))
     parser.add_argument("--faults", default="", help="only these, separated by commas")
-    parser.add_argument("--members", type=int, help="how many silos; in a cluster at least 4, by default 5")
+    parser.add_argument("--members", type=int, help="how many silos; in a cluster at least 4")
+    parser.add_argument("--further", type=int, help="how many of an application's have no replica; by default all "
+                        "but 4")
     parser.add_argument("--namespaces", type=int, default=2, help="how many a cluster has beside the default tree")
     parser.add_argument("--recovery", type=int, default=60, metavar="SECONDS",
                         help="how soon after a fault everything must serve again")
@@ -80,7 +93,7 @@ def main():
     parser.add_argument("--links", choices=["namespaces", "proxies"], action="append",
                         help="hosts and disks of their own, the default where permitted, or proxies between members")
     options = parser.parse_args()
-    needed = [SILO, APPLICATION] if options.shape == "application" else [SILO]
+    needed = PROGRAMS[options.shape]
     for program in needed if options.binaries else []:
         if not (options.binaries / program).exists():
             parser.error(f"{options.binaries} has no {program}")
@@ -89,7 +102,7 @@ def main():
         report.add("SKIP", "all", "for our own ensemble")
     else:
         servers.build(PROGRAM, *([] if options.binaries else [servers.REPOSITORY / program for program in needed]))
-        sizes = [options.members] if options.members else [3, 5] if options.shape == "standalone" else [5]
+        sizes = [options.members] if options.members else SIZES[options.shape]
         for links in options.links or ["namespaces" if permitted() else "proxies"]:
             if links == "proxies":
                 report.add("SKIP", "full and slow disks", "behind proxies the members have folders, not disks")

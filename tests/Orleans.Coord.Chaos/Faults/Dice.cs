@@ -23,4 +23,8 @@ internal sealed class Dice(ulong seed)
 }
 
 /// <summary>Something that goes wrong: brings it about, lets it last, and tells what it was.</summary>
-internal sealed record Fault(string Name, Func<Dice, Task<string>> BringAbout);
+internal sealed record Fault(string Name, Func<Dice, Task<string>> BringAbout)
+{
+    /// <summary>Whether everything serves before it and after it, and no other fault strikes meanwhile.</summary>
+    public bool IsAlone { get; init; }
+}

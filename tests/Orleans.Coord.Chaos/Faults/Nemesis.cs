@@ -1,4 +1,5 @@
 using Orleans.Coord.Chaos.Lab;
+using Orleans.Coord.Chaos.Load;
 
 namespace Orleans.Coord.Chaos.Faults;
 
@@ -17,12 +18,16 @@ internal sealed class Nemesis
     {
         (_ensemble, _cluster, _dice, _isSoak) = (ensemble, cluster, new Dice(options.Seed), options.IsSoak);
         var machine = new MachineFaults(ensemble);
+        var surroundings = new SurroundingFaults(ensemble);
         Fault[] all = options.IsSoak ? [.. cluster.OfSoak] :
         [
             .. machine.OfProcessesAndLinks,
-            .. options.HasHosts ? machine.OfDisks : [],
+            .. options.HasHosts && ensemble.Store is null ? machine.OfDisks : [],
             .. options.IsCluster ? cluster.OfSilos : [],
             .. options.Namespaces.Count > 0 ? cluster.OfNamespaces : [],
+            .. options.IsCluster && ensemble.Store is null ? surroundings.OfProxies : [],
+            .. options.Shape == Shape.Application ? [surroundings.BlockedPool] : Array.Empty<Fault>(),
+            .. ensemble.Store is { } store ? new StoreFaults(ensemble, store).All : [],
         ];
         string[] names = [.. all.Select(fault => fault.Name)];
         if (options.Faults?.Except(names).FirstOrDefault() is { } unknown)
@@ -42,18 +47,27 @@ internal sealed class Nemesis
     /// <exception cref="LivenessException">A healed ensemble did not come back.</exception>
     public async Task RunAsync(Func<string, Task> recover, CancellationToken stop)
     {
+        string? unrecovered = null;
         while (!stop.IsCancellationRequested)
         {
-            Fault[] faults = !_isSoak && _dice.Below(3) == 0 ? [.. new[] { Draw(), Draw() }.Distinct()] : [Draw()];
+            Fault[] faults = DrawSome();
             string names = string.Join(" and ", faults.Select(fault => fault.Name));
+            if (faults[0].IsAlone && unrecovered is not null)
+            {
+                await recover(unrecovered);
+            }
+
             Trial.Say(names);
             await Task.WhenAll(faults.Select(fault => BringAboutAsync(fault, _dice.Fork())));
             _ensemble.Heal();
 
             // Now and then the next fault strikes before the last is got over.
-            if (_dice.Below(3) > 0 || _isSoak || _cluster.NeedsCleanUp)
+            unrecovered = names;
+            if (_dice.Below(3) > 0 || _isSoak || _cluster.NeedsCleanUp || faults[0].IsAlone)
             {
                 await recover(names);
+                _ensemble.Bystanders.EndPromises(Run.Now);
+                unrecovered = null;
             }
 
             if (_cluster.NeedsCleanUp)
@@ -66,15 +80,27 @@ internal sealed class Nemesis
         }
     }
 
+    private Fault[] DrawSome()
+    {
+        bool wantsTwo = !_isSoak && _dice.Below(3) == 0;
+        Fault first = Deck().Dequeue();
+        if (!wantsTwo || first.IsAlone || Deck().Peek().IsAlone)
+        {
+            return [first];
+        }
+
+        return [.. new[] { first, Deck().Dequeue() }.Distinct()];
+    }
+
     // Faults are dealt like cards, so that a run has each of them before it has any twice.
-    private Fault Draw()
+    private Queue<Fault> Deck()
     {
         if (_deck.Count == 0)
         {
             _dice.Shuffle(_faults).ForEach(_deck.Enqueue);
         }
 
-        return _deck.Dequeue();
+        return _deck;
     }
 
     private async Task BringAboutAsync(Fault fault, Dice dice)

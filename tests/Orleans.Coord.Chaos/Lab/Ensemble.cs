@@ -1,24 +1,43 @@
 using System.Security.Cryptography;
+using Orleans.Coord.Chaos.Checks;
 
 namespace Orleans.Coord.Chaos.Lab;
 
 /// <summary>The members of one ensemble, each on a host and a disk of its own where that is permitted.</summary>
 internal sealed class Ensemble
 {
+    private readonly RedisServer? _clustering;
+
     /// <summary>Builds hosts and disks. The members do not run yet.</summary>
     /// <exception cref="LabException">What it takes is not permitted here.</exception>
     public Ensemble(Options options)
     {
         File.WriteAllText(SiloCommand.KeyFile(options), Convert.ToBase64String(RandomNumberGenerator.GetBytes(32)));
         Shell.Run(["chmod", "600", SiloCommand.KeyFile(options)]);
-        Network = options.HasHosts ? new NamespaceNetwork(options.Members) : new ProxyNetwork(options.Members);
-        long? diskBytes = !options.HasHosts ? null : options.IsCluster ? 768L << 20 : 256L << 20;
+        bool hasStore = options.Shape == Shape.Store;
+        int hosts = options.Members + (hasStore ? 2 : 0);
+        Network = options.HasHosts ? new NamespaceNetwork(hosts) : new ProxyNetwork(hosts);
+        if (hasStore)
+        {
+            // Orleans' membership has a server of its own, because Orleans starts no silo without it.
+            (Store, _clustering) = SiloCommand.RedisServers(options, Network);
+            Store.Start();
+            _clustering.Start();
+        }
+
+        long? diskBytes = !options.HasHosts || hasStore ? null : options.IsCluster ? 768L << 20 : 256L << 20;
         Members = [.. Enumerable.Range(1, options.Members).Select(id => new Member(
             id, options, Network, new MemberDisk(Path.Combine(options.Folder, $"disk{id}"), diskBytes)))];
+        Members.ToList().ForEach(member => member.Stated += Bystanders.Add);
         WithData = [.. Members.Where(member => member.HasData)];
     }
 
     public Network Network { get; }
+
+    /// <summary>The application's grain storage, if the log is in it.</summary>
+    public RedisServer? Store { get; }
+
+    public Bystanders Bystanders { get; } = new();
 
     public IReadOnlyList<Member> Members { get; }
 
@@ -35,6 +54,7 @@ internal sealed class Ensemble
     public void Heal()
     {
         Network.Heal();
+        Store?.Start();
         foreach (Member member in Members)
         {
             member.Disk.Heal();
@@ -60,6 +80,8 @@ internal sealed class Ensemble
             member.End("KILL");
         }
 
+        Store?.Kill();
+        _clustering?.Kill();
         Network.Dispose();
     }
 }

@@ -30,7 +30,7 @@ internal sealed class Member(int id, Options options, Network network, MemberDis
     public MemberDisk Disk { get; } = disk;
 
     /// <summary>False for a further silo of an application, which has neither a replica nor our ports.</summary>
-    public bool HasData => options.Shape != Shape.Application || Id <= SiloCommand.Founders + 1;
+    public bool HasData => Id <= options.Members - options.Further;
 
     public string Host => network.ClientAddress(Id).Host;
 
@@ -70,7 +70,7 @@ internal sealed class Member(int id, Options options, Network network, MemberDis
                 Keep($"--- ended by itself with code {ended.ExitCode}");
 
                 // Orleans ends an application's silo that it has declared dead. Our program joins again instead.
-                Complaint ??= options.Shape == Shape.Application && _isDeclaredDead
+                Complaint ??= options.IsApplication && _isDeclaredDead
                     ? null
                     : $"member {Id} ended by itself with code {ended.ExitCode}";
             }
@@ -155,7 +155,7 @@ internal sealed class Member(int id, Options options, Network network, MemberDis
     }
 
     /// <summary>leader, follower or observer; null while it serves nobody.</summary>
-    public string? Mode() => Ask("srvr").Split('\n')
+    public string? Mode() => (options.Shape == Shape.Store ? GetAsync("/mode").Result.Text : Ask("srvr")).Split('\n')
         .FirstOrDefault(line => line.StartsWith("Mode: ", StringComparison.Ordinal))?["Mode: ".Length..];
 
     /// <summary>Asks its admin port.</summary>
@@ -185,9 +185,14 @@ internal sealed class Member(int id, Options options, Network network, MemberDis
             return;
         }
 
+        if (line?.Contains("I have been told I am dead", StringComparison.Ordinal) == true)
+        {
+            _isDeclaredDead = true;
+            Stated?.Invoke(new Fact(Id, Bystanders.DeclaredDead, 0, Stopwatch.GetTimestamp(), "-", 0));
+        }
+
         lock (_logGate)
         {
-            _isDeclaredDead |= line?.Contains("I have been told I am dead", StringComparison.Ordinal) == true;
             File.AppendAllText(
                 Log, string.Create(CultureInfo.InvariantCulture, $"{DateTime.UtcNow:HH:mm:ss.fff} {line}\n"));
         }

@@ -42,6 +42,9 @@ internal sealed class NamespaceNetwork : Network
         }
     }
 
+    /// <summary>The name of a host's network namespace.</summary>
+    public static string Name(int host) => $"host{host}";
+
     public override (string Host, int Port) ClientAddress(int member) => (Address(member), ClientPort);
 
     public override IReadOnlyList<string> Launcher(int member) => ["ip", "netns", "exec", Name(member), "dotnet"];
@@ -120,8 +123,6 @@ internal sealed class NamespaceNetwork : Network
 
         _filtering.Clear();
     }
-
-    private static string Name(int host) => $"host{host}";
 
     private static string Address(int host) => $"10.77.0.{host}";
 }

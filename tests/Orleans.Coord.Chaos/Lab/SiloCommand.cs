@@ -13,6 +13,10 @@ internal static class SiloCommand
 
     public static string KeyFile(Options options) => Path.Combine(options.Folder, "ensemble.key");
 
+    /// <summary>The servers of an application that keeps the log in its store. Their hosts follow the silos'.</summary>
+    public static (RedisServer Store, RedisServer Clustering) RedisServers(Options options, Network network) =>
+        (new(options.Members + 1, options, network), new(options.Members + 2, options, network));
+
     public static ProcessStartInfo Of(Member member, Options options, Network network)
     {
         string data = Path.Combine(member.Disk.Folder, "data");
@@ -50,6 +54,14 @@ internal static class SiloCommand
             [
                 options.Silo, "up", joins ? "--join" : "--cluster", founders, "--key", KeyFile(options), "--data", data,
                 .. Set(settings),
+            ],
+            Shape.Store =>
+            [
+                options.Application, "store=redis",
+                $"connection={RedisServers(options, network).Store.ConnectionString}",
+                $"clustering={RedisServers(options, network).Clustering.ConnectionString}", $"silo={member.Id}",
+                $"address={member.Host}", $"port={NamespaceNetwork.SiloPort}", $"healthPort={Member.AdminPort}",
+                $"clientPort={network.ClientAddress(member.Id).Port}", "set:TickTimeMs=1000",
             ],
             _ =>
             [

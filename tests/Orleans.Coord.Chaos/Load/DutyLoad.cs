@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Orleans.Coord.Chaos.Checks;
 using Orleans.Coord.Chaos.Lab;
 using Orleans.Coord.Client;
@@ -10,6 +11,7 @@ internal sealed class DutyLoad : ILoad
     private const string Occurrences = "/occurrences";
 
     private readonly DutyHistory _history = new();
+    private readonly ConcurrentDictionary<int, Fact> _censuses = new();
     private readonly Run _run;
     private readonly int[] _silos;
 
@@ -20,7 +22,17 @@ internal sealed class DutyLoad : ILoad
         _silos = [.. ensemble.Members.Select(member => member.Id)];
         foreach (Member member in ensemble.Members)
         {
-            member.Stated += _history.Add;
+            member.Stated += fact =>
+            {
+                if (fact.Kind == "census")
+                {
+                    _censuses[fact.Silo] = fact;
+                }
+                else if (!Bystanders.Concerns(fact))
+                {
+                    _history.Add(fact);
+                }
+            };
         }
     }
 
@@ -37,7 +49,10 @@ internal sealed class DutyLoad : ILoad
         }
     });
 
-    public IEnumerable<string> Lacking(long since) => _history.Lacking(since, _silos);
+    // A silo that was declared dead may work on for seconds until it learns that. Only the others show it.
+    public IEnumerable<string> Lacking(long since) => _history.Lacking(since, _silos).Concat(
+        _censuses.Values.Where(census => census.Begun <= since || census.Value != _silos.Length)
+            .Select(census => $"silo {census.Silo} last saw {census.Value} active silos"));
 
     public async Task FinishAsync(CoordClient client)
     {

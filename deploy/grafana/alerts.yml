@@ -151,6 +151,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is not in its Orleans cluster, so Orleans clients cannot use it."
           action: "Read its log. Check the database with the membership, and the network between the silos."
+      - alert: CoordIdsShort
+        expr: max by (job, namespace, service) (coord_health{check="ids_short"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Few ids are left for new members of the cluster, or of a namespace."
+          action: "`coord status` says which. See the section Ids of docs/MEMBERSHIP.md."
       - alert: CoordLoginsRefused
         expr: increase(auth_failed_count[10m]) > 20
         labels: {severity: warning}

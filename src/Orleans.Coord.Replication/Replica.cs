@@ -191,6 +191,9 @@ public sealed class Replica
     /// <summary>Whether this member votes. If not, it is an observer, or waits to be added or promoted.</summary>
     public bool IsVoter => _membership.IsVoter;
 
+    /// <summary>Whether this member is to vote, and the change that makes it a voter is not complete.</summary>
+    internal bool AwaitsVote => _membership.AwaitsVote;
+
     /// <summary>Whether the group knows this member. If not, it waits to be added.</summary>
     public bool IsMember => _membership.IsMember;
 

@@ -75,6 +75,7 @@ public sealed class CoordClusterOptions
             new("Host", Hosts.Orleans),
             new("Cluster", Members),
             new("Join", Join ? "true" : "false"),
+            new("ReplaceLostMember", "true"),
             new("MemberAddress", Address ?? ""),
             new("EnsembleKeyFile", KeyFile ?? ""),
             new("EnsembleKey", Key ?? ""),

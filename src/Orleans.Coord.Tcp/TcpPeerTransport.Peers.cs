@@ -37,6 +37,9 @@ public sealed partial class TcpPeerTransport
         }
     }
 
+    /// <summary>Whether there is a link with a member, in either direction.</summary>
+    internal bool Hears(ReplicaId peer) => IsLinkedTo(peer) || _incoming?.IsLinkedFrom(peer) == true;
+
     private static string HostOf(IPAddress address) =>
         (address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address).ToString();
 

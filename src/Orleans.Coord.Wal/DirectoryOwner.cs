@@ -69,6 +69,26 @@ public static class DirectoryOwner
             ? Parse(Path.Combine(directory, FileNames.Member), text)
             : null;
 
+    /// <summary>Makes a closed directory whose log is empty nobody's. Its next start is a first one.</summary>
+    /// <exception cref="StorageException">A file cannot be deleted.</exception>
+    internal static void Release(string directory, IDisk disk)
+    {
+        try
+        {
+            // VOTERS goes last. Until then, the directory starts as the member that it was.
+            string[] names = [FileNames.Refused, FileNames.Shown, FileNames.Peers, FileNames.Member, FileNames.Voters];
+            foreach (string name in names.Where(name => TextFile.Read(disk, directory, name) is not null))
+            {
+                disk.Delete(Path.Combine(directory, name));
+                disk.SyncDirectory(directory);
+            }
+        }
+        catch (DiskException e)
+        {
+            throw Refusal.Unusable(directory, e);
+        }
+    }
+
     // A member never connects to itself. If the directory remembers this member as another one, it is the wrong
     // directory.
     private static void RefuseIfMetAsPeer(string directory, IDisk disk, ReplicaId member)

@@ -24,6 +24,10 @@ public sealed class HealthTests
     [InlineData("coord_namespace_state_a=3 coord_namespace_state_b.0=3", "namespace_down", 2, 200, 200)]
     [InlineData("coord_namespace_state_a=4", "namespaces_unknown", 2, 200, 200)]
     [InlineData("coord_namespaces_awaited=1", "namespaces_starting", 1, 503, 503)]
+    [InlineData("coord_vote_awaited=1", "vote_awaited", 1, 503, 503)]
+    [InlineData("coord_ids_left=64 coord_namespace_ids_left_a=64", null, 0, 200, 200)]
+    [InlineData("coord_ids_left=63", "ids_short", 1, 200, 200)]
+    [InlineData("coord_namespace_ids_left_a=200 coord_namespace_ids_left_b=0", "ids_short", 1, 200, 200)]
     [InlineData("coord_disk_hung=1", "disk_hung", 2, 200, 200)]
     [InlineData(
         "coord_member_linked_2=1 coord_member_synced_2=0 coord_member_disk_hung_2=1", "disk_hung", 2, 200, 200)]

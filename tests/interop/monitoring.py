@@ -123,7 +123,7 @@ def test_ensemble():
         others = {"disk_hung": "coord_disk_hung", "namespace_down": "coord_namespace_",
                   "namespace_degraded": "coord_namespace_"}
         assert all(metric in rules for metric in others.values())
-        assert checks - {"faults", "namespaces_starting", *others} == alerted, checks ^ alerted
+        assert checks - {"faults", "namespaces_starting", "vote_awaited", *others} == alerted, checks ^ alerted
         for panel in BOARD["panels"]:
             for target in panel["targets"]:
                 expression = target["expr"].replace("$__rate_interval", "1m").replace("$job", "coord")

@@ -111,6 +111,7 @@ SUITES = {
     "kazoo-namespace": ("kazoo_suite.py", "cluster", 30, "--namespace"),
     "namespace-clusters": ("namespace_clusters.py", "cluster", 20),
     "lockouts": ("lockouts.py", "cluster", 40),
+    "replacing": ("replacing.py", "cluster", 90),
     "many-namespaces": ("many_namespaces.py", "cluster", 20),
     "tenants": ("tenants.py", "cluster", 20),
     "tenants-applications": ("tenants.py", "cluster", 30, "--applications"),
@@ -151,6 +152,7 @@ LONG_ONLY |= TRIALS | {"power-cut", "application-backup"}
 LONGER = {
     "kill9": ["--rounds", "100"],
     "lockouts": ["--rounds", "30"],
+    "replacing": ("replacing.py", "cluster", 90),
     "malformed": ["--connections", "5000"],
     "hostile": ["--long"],
     "admission": ["--long"],

@@ -26,6 +26,9 @@ internal sealed partial class Health(string? state, IReadOnlyDictionary<string, 
     private const int BackupGraceMs = 15 * 60_000;
     private const double DescriptorsUsed = 0.85;
 
+    // With three new disks a week, these last for five months.
+    private const int FewIds = 64;
+
     // The first requests and syncs are slow, because files are new and code is not compiled yet.
     private const int EnoughSyncs = 100;
     private const int EnoughRequests = 1000;
@@ -53,6 +56,8 @@ internal sealed partial class Health(string? state, IReadOnlyDictionary<string, 
         new("namespace_degraded", Readiness.Stays, static one => one.NamespacesDegraded()),
         new(HealthReport.OldReportsCheck, Readiness.Stays, static one => one.NamespacesNotReported()),
         new("namespaces_starting", Readiness.Waits, static one => one.NamespacesStarting()),
+        new("vote_awaited", Readiness.Waits, static one => one.VoteAwaited()),
+        new("ids_short", Readiness.Stays, static one => [.. one.IdsShort(), .. one.NamespaceIdsShort()]),
         new("certificate", Readiness.Stays, static one => one.Certificates()),
         new("disk_filling", Readiness.Stays, static one => one.DiskFilling()),
         new("disk_slow", Readiness.Stays, static one => one.DiskSlow()),
@@ -179,6 +184,13 @@ internal sealed partial class Health(string? state, IReadOnlyDictionary<string, 
 
     private IEnumerable<Found> MembersDiverged() => Labels("coord_member_diverged", 1).Select(
         static id => Bad($"member {id} has a different state than this one", "Read the logs of both now."));
+
+    private Found[] VoteAwaited() => If(Of("coord_vote_awaited") > 0, Warning(
+        "this member is new, and does not vote yet", "Wait for that before you stop the next silo."));
+
+    private Found[] IdsShort() => If(Of("coord_ids_left") < FewIds, Warning(
+        $"{Of("coord_ids_left")} ids are left for new members, and each replaced member uses one",
+        "docs/MEMBERSHIP.md, \"Ids\", says what to do before they run out."));
 
     private IEnumerable<Found> Certificates() =>
         from use in Labels("coord_certificate_end")

@@ -26,8 +26,18 @@ internal sealed partial class Health
         "the silo has just started, and its members of namespaces do not serve yet",
         "Wait for them before you stop the next silo."));
 
-    // The subject and the verb of a finding; null if no namespace is in that state.
-    private string? NamespacesIn(int wanted) => Labels("coord_namespace_state", wanted).ToArray() switch
+    private Found[] NamespaceIdsShort() =>
+        Subject(Labels("coord_namespace_ids_left").Where(name => Of("coord_namespace_ids_left_" + name) < FewIds))
+            is { } names
+            ? [Warning(
+                $"{names} fewer than {FewIds} ids left for new members, and cannot heal without one",
+                "docs/MEMBERSHIP.md, \"Ids\", says what to do before they run out.")]
+            : [];
+
+    private string? NamespacesIn(int wanted) => Subject(Labels("coord_namespace_state", wanted));
+
+    // The subject and the verb of a finding; null without a namespace.
+    private static string? Subject(IEnumerable<string> names) => names.ToArray() switch
     {
         [] => null,
         [var one] => $"namespace {one} has",

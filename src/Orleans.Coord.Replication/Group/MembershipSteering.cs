@@ -75,6 +75,11 @@ internal sealed class MembershipSteering(
     /// <summary>Whether this member votes. If not, it is an observer, or waits to be added or promoted.</summary>
     public bool IsVoter => raft.Configuration.IsVoter(options.Id);
 
+    /// <summary>Whether this member is to vote, and the change that makes it a voter is not complete.</summary>
+    public bool AwaitsVote => tree.Machine.Ensemble.Find(options.Id) is { IsObserver: false }
+        && raft.ConfigurationAt(raft.Log.Commit) is var committed
+        && (committed.IsJoint || !committed.IsVoter(options.Id));
+
     /// <summary>Whether the group knows this member. If not, it waits to be added.</summary>
     public bool IsMember => raft.Configuration.Contains(options.Id);
 

@@ -40,6 +40,8 @@ internal sealed class ListedLinks(SiloDescription description, Members members, 
         IPAddress address = PeerSecurity.IsLoopback(own.Host)
             ? IPAddress.TryParse(own.Host, out IPAddress? given) ? given : IPAddress.Loopback
             : Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any;
+        var keyHolders = new KeyHolders(_settings, description.Name, replica, memory) { Hears = Hears };
+        replica.Pump.StartsWithVote = _settings.ReplaceLostMember;
         return _links = new TcpPeerTransport(
             new PeerTransportOptions
             {
@@ -57,7 +59,7 @@ internal sealed class ListedLinks(SiloDescription description, Members members, 
                 OpenStream = replica.Sockets.Open,
                 Peers = members.Others(_settings.Replica),
                 IsUnused = () => IsUnused(replica),
-                ServeKeyHolder = new KeyHolders(_settings, description.Name, replica, memory).TryServe,
+                ServeKeyHolder = keyHolders.TryServe,
                 AdmitGuests = true,
                 TrustNetwork = _settings.TrustNetwork,
                 Tls = description.Security.Tls,
@@ -93,6 +95,8 @@ internal sealed class ListedLinks(SiloDescription description, Members members, 
         await StopAsync();
         await base.DisposeAsync();
     }
+
+    private bool Hears(ReplicaId member) => _links!.Hears(member);
 
     // Waits for a turn. A replica that does not answer counts as used, which changes nothing.
     private static bool IsUnused(ReplicaHost host)

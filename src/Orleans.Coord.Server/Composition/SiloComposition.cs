@@ -96,7 +96,23 @@ internal sealed class SiloComposition : ISiloHost
     }
 
     /// <inheritdoc cref="RunningSilo.ServeAsync"/>
-    public Task<(long Zxid, int Znodes)> ServeAsync(CancellationToken cancelled) => Root.ServeAsync(cancelled);
+    public async Task<(long Zxid, int Znodes)> ServeAsync(CancellationToken cancelled)
+    {
+        Task<(long Zxid, int Znodes)> serving = Root.ServeAsync(cancelled);
+        if (Description.Settings is { ReplaceLostMember: true, Join: false }
+            && await IsLostFounderAsync(serving, cancelled))
+        {
+            serving.Ignore();
+            await CloseAsync();
+            Wal.DirectoryOwner.Release(Description.Storage!.Path, Description.Storage.Disk);
+            throw new StartupException(
+                "This silo began with an empty directory while no other member answered. Now they do, and they know "
+                + $"member {Description.Settings.ReplicaId} with other data. If its disk is not mounted, mount it. "
+                + "Otherwise start this silo again, and it replaces that member.");
+        }
+
+        return await serving;
+    }
 
     /// <summary>Links the replica to the others, and lets Orleans start. <see cref="ServeAsync"/> does that.</summary>
     public async Task StartAsync(ReplicaHost replica)
@@ -165,6 +181,25 @@ internal sealed class SiloComposition : ISiloHost
         {
             SiloLog.WaitsToBeAdded(log, settings.ReplicaId);
         }
+    }
+
+    // Only a directory without any entry may give up its id by itself.
+    private async Task<bool> IsLostFounderAsync(Task serving, CancellationToken cancelled)
+    {
+        ReplicaHost replica = Root.Replica;
+        while (await Task.WhenAny(serving, Task.Delay(1000, CancellationToken.None)) != serving && IsEmpty())
+        {
+            Task<bool> isTaken =
+                Description.Bootstrap!.IsTakenAsync(Description.Name, replica.Directory.Incarnation, cancelled);
+            if (await Task.WhenAny(serving, isTaken) != serving && await isTaken && IsEmpty())
+            {
+                return true;
+            }
+        }
+
+        return false;
+
+        bool IsEmpty() => replica.Directory.Log.LastIndex.Value == 0 && replica.Directory.Snapshots.Latest is null;
     }
 
     private async Task CloseOnceAsync()

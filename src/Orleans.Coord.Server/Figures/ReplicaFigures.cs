@@ -69,6 +69,12 @@ internal static class ReplicaFigures
                 "coord_old_copy", Gauge, "1 if another member has refused this one's data as an old copy.",
                 Bit(replica.PeerMemory is PeerMemory { RefusedBy.Count: > 0 })),
         ];
+        if (replica.Machine.Ensemble is { IsEmpty: false } listed)
+        {
+            int left = byte.MaxValue - listed.Members.Count - listed.Removed.Count;
+            figures.Add(new("coord_ids_left", Gauge, "Ids that new members can still get.", left));
+        }
+
         AddMembers(figures, replica, watch);
         if (raft.Role == RaftRole.Leader && !replica.IsAlone)
         {
@@ -112,6 +118,7 @@ internal static class ReplicaFigures
             new(
                 "coord_dropped_peer_messages", Counter, "Messages from other members dropped because too many waited.",
                 pump.PeerEnvelopesDropped),
+            new("coord_vote_awaited", Gauge, "1 while the silo's start waits until it votes.", Bit(pump.AwaitsVote)),
             new("coord_slow_requests", Counter, "Requests slower than `Coord:SlowRequestMs`.", pump.SlowRequests),
             new("coord_audit_lost_lines", Counter, "Lines missing in the audit log.", pump.LostAuditLines),
             new("coord_long_turns", Counter, "Turns of more than 50 ms.", pump.Turns.Long),

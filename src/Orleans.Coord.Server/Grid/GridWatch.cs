@@ -28,6 +28,7 @@ internal sealed class GridWatch
     private readonly ReplicaHost _host;
     private readonly RootTree _root;
     private readonly int _silo;
+    private readonly bool _mayHaveReplaced;
     private readonly Task<long> _servingSinceMs;
     private long _firstAskedMs = Never;
     private long _lastAskedMs = Never;
@@ -39,6 +40,7 @@ internal sealed class GridWatch
     public GridWatch(ReplicaHost host, CoordSettings settings)
     {
         (_host, _root, _silo) = (host, new RootTree(host, settings), settings.ReplicaId);
+        _mayHaveReplaced = settings is { ReplaceLostMember: true, Join: true } && host.Directory.Generation == 1;
         _servingSinceMs = host.Pump.Serving.ContinueWith(static _ => Environment.TickCount64, TaskScheduler.Default);
     }
 
@@ -56,7 +58,7 @@ internal sealed class GridWatch
     public async Task<Figure[]> MeasureAsync()
     {
         (Catalog catalog, GridStatus status) = await ReadAsync();
-        int awaited = CountAwaited(catalog, status);
+        int awaited = CountAwaited(catalog, status, await FindReplacedAsync());
         return catalog.Namespaces.Length == 0 ? [] :
         [
             .. catalog.Namespaces.Select(space => new Figure(
@@ -69,6 +71,9 @@ internal sealed class GridWatch
                 {
                     Label = ("member", silo.Key.ToString(CultureInfo.InvariantCulture)),
                 }),
+            .. catalog.Namespaces.Select(static space => new Figure(
+                "coord_namespace_ids_left", FigureKind.Gauge, "Ids that its new members can still get.",
+                byte.MaxValue + 1 - space.NextMember) { Label = ("name", space.Name) }),
             new("coord_namespaces_awaited", FigureKind.Gauge, "Namespaces that this silo's start waits for.", awaited),
         ];
     }
@@ -116,9 +121,23 @@ internal sealed class GridWatch
         }
     }
 
+    // A silo that has just taken a lost one's place waits until that one's members are rebuilt. Otherwise a rollout
+    // would stop the next silo while their namespaces have no voter to spare.
+    private async Task<int[]> FindReplacedAsync()
+    {
+        try
+        {
+            return _mayHaveReplaced && !_hasStarted ? await _root.RemovedSilosAsync(CancellationToken.None) : [];
+        }
+        catch (StorageException)
+        {
+            return [];
+        }
+    }
+
     // Only a start waits, and not for ever. So no later trouble of a namespace takes the default tree out of a load
     // balancer, and no rollout hangs on a namespace that it cannot help.
-    private int CountAwaited(Catalog catalog, GridStatus status)
+    private int CountAwaited(Catalog catalog, GridStatus status, int[] replaced)
     {
         if (_hasStarted)
         {
@@ -135,10 +154,11 @@ internal sealed class GridWatch
         bool IsAwaited(Space space)
         {
             IReadOnlyList<MemberStatus> own = (_host.Namespaces as NamespaceAdmin)?.ReportsOn(space) ?? [];
-            return space.Members.Any(member => member.Silo == _silo && member.Role == MemberRole.Voter)
-                && !own.Any(static report => report.State is MemberCondition.Follower or MemberCondition.Leader)
+            bool isStarting = space.Members.Any(member => member.Silo == _silo && member.Role == MemberRole.Voter)
+                && !own.Any(static report => report.State is MemberCondition.Follower or MemberCondition.Leader);
+            return (isStarting || space.Members.Any(member => replaced.Contains(member.Silo)))
                 && now - sinceMs < (status.IsOld ? JoinMs : CatchUpMs)
-                && (status.IsOld || own.Count == 0 || status.LeaderOf(space) is not null
+                && (status.IsOld || (isStarting && own.Count == 0) || status.LeaderOf(space) is not null
                     || now - Volatile.Read(ref _firstAskedMs) < ElectionMs);
         }
     }

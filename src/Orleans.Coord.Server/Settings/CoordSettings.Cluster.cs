@@ -24,6 +24,11 @@ internal sealed partial record CoordSettings
         + "that all have the same settings")]
     public bool JoinIfUnlisted { get; init; }
 
+    [Setting(
+        "With `Cluster`: a silo that starts with an empty directory at a member's address replaces that member, "
+        + "instead of waiting for `coord member replace`. `UseCoordCluster` and the Helm chart turn it on")]
+    public bool ReplaceLostMember { get; init; }
+
     [Setting("The id of this silo in its ensemble", Min = 1, Max = 255, ZooKeeper = "myid")]
     public int ReplicaId { get; init; } = 1;
 
@@ -157,6 +162,7 @@ internal sealed partial record CoordSettings
         Require(
             HasCluster || !JoinIfUnlisted, nameof(JoinIfUnlisted), "true",
             "false without Cluster, because this silo would serve a tree of its own");
+        Require(HasCluster || !ReplaceLostMember, nameof(ReplaceLostMember), "true", "false without Cluster");
         string[] derived =
         [
             nameof(ReplicaId), nameof(Members), nameof(Voters), nameof(Database), nameof(ClusterDirectory),

@@ -106,7 +106,7 @@ internal sealed partial class ClusterBootstrap
             return (_own.Id, false, MembersOf(_own.Id, Others));
         }
 
-        var joiner = new Joiner(Ports, name, _own, ClientsText, logger);
+        var joiner = new Joiner(Ports, name, _own, ClientsText, logger) { Replaces = Settings.ReplaceLostMember };
         (int id, IEnumerable<ClusterEntry> members) = await joiner.JoinAsync([.. Others], cancelled);
         return (id, true, MembersOf(id, members));
     }
@@ -129,6 +129,15 @@ internal sealed partial class ClusterBootstrap
             left = [.. answers.Where(static answer => answer.Member is null).Select(static answer => answer.Asked)];
         }
     }
+
+    /// <summary>
+    /// Whether the others know this founder's id with other data, or have removed it. A silo that has lost its disk
+    /// takes itself for a founder if no member answers at its start.
+    /// </summary>
+    public async Task<bool> IsTakenAsync(string name, ulong incarnation, CancellationToken cancelled) =>
+        (await Ports.AskAsync(Others, cancelled)).Any(one => one.Member is { } other && other.Name == name
+            && (other.Removed.Contains(_own.Id)
+                || (other.Incarnations?.GetValueOrDefault(_own.Id, incarnation) ?? incarnation) != incarnation));
 
     // Empty without a fixed port for clients.
     private string ClientsText

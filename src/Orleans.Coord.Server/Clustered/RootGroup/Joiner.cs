@@ -8,7 +8,8 @@ namespace Orleans.Coord.Server.Clustered;
 /// <summary>
 /// Gets a silo without data an id in a running group. If the group lists a member at this silo's address that nobody
 /// has met, the silo is that member: it has added itself, or an operator has. If the members have met that one, its
-/// data are missing, and an operator must decide. If the group lists none, the silo adds itself as an observer.
+/// data are missing, and the silo or an operator replaces it. If the group lists none, the silo adds itself as an
+/// observer.
 /// </summary>
 /// <param name="ports">Reaches the members.</param>
 /// <param name="name">The name of the group.</param>
@@ -20,6 +21,10 @@ internal sealed partial class Joiner(MemberPorts ports, string name, ClusterEntr
     private static readonly TimeSpan _pause = TimeSpan.FromSeconds(1);
 
     private string? _told;
+    private bool _hasChanged;
+
+    /// <summary>Whether this silo replaces a member whose data are missing, without an operator.</summary>
+    public bool Replaces { get; init; }
 
     /// <summary>Says so if the member that has answered belongs to a group with another name.</summary>
     public static string? OtherCluster(MemberAnswer answer, string name) =>
@@ -51,7 +56,8 @@ internal sealed partial class Joiner(MemberPorts ports, string name, ClusterEntr
                 return (id, EntriesOf(config));
             }
 
-            await Task.Delay(_pause, cancelled);
+            await Task.Delay(_hasChanged ? TimeSpan.Zero : _pause, cancelled);
+            _hasChanged = false;
         }
     }
 
@@ -112,13 +118,25 @@ internal sealed partial class Joiner(MemberPorts ports, string name, ClusterEntr
         int fresh = FreshId([.. used, .. answers.Select(static one => one.Asked.Id)]);
         if (here is null)
         {
-            await AddAsync(config, fresh, cancelled);
+            await AddAsync(config, fresh, lost: null, cancelled);
+            return null;
+        }
+
+        int lost = here.Asked.Id;
+        if (!Replaces || members.Any(static member => member.Heard is null))
+        {
+            // An older release does not say whether it still hears that member.
+            string forClients = clients.Length > 0 ? clients : "PORT";
+            string replace = $"{lost} {own with { Id = fresh }} --clients {forClients}";
+            Tell(replace, (log, text) => DataIsMissing(log, lost, text));
+        }
+        else if (Array.Find(members, member => member.Heard!.Contains(lost)) is { } witness)
+        {
+            Tell($"member {witness.Id} still hears member {lost}, whose address this silo has", Waits);
         }
         else
         {
-            string forClients = clients.Length > 0 ? clients : "PORT";
-            string replace = $"{here.Asked.Id} {own with { Id = fresh }} --clients {forClients}";
-            Tell(replace, (log, text) => DataIsMissing(log, here.Asked.Id, text));
+            await AddAsync(config, fresh, config.Find(new ReplicaId((byte)lost)), cancelled);
         }
 
         return null;
@@ -131,18 +149,30 @@ internal sealed partial class Joiner(MemberPorts ports, string name, ClusterEntr
             : throw new StartupException("The cluster has used all 255 ids. Restore a backup into a new cluster.");
 
     // The change is conditional, so two silos never get one id. The next round shows whether it has happened.
-    private async Task AddAsync(EnsembleConfig config, int id, CancellationToken cancelled)
+    private async Task AddAsync(EnsembleConfig config, int id, EnsembleMember? lost, CancellationToken cancelled)
     {
         EnsembleMember self = EnsembleMember.ParseShort(
-            $"{own with { Id = id }}{(clients.Length > 0 ? ";" : "")}{clients}")! with { IsObserver = true };
+            $"{own with { Id = id }}{(clients.Length > 0 ? ";" : "")}{clients}")!;
+        IEnumerable<EnsembleMember> next = config.Members.Where(member => member != lost)
+            .Append(self with { IsObserver = lost?.IsObserver ?? true });
         var options = new CoordClientOptions();
         ports.Configure(options, EntriesOf(config).Select(static entry => entry.Address));
         await using var client = new CoordClient(options);
         try
         {
             // Only a whole list may name a member without a port for clients.
-            await client.ReplaceConfigAsync(
-                config.Members.Append(self).Select(static member => $"{member}"), config.Version, cancelled);
+            await client.ReplaceConfigAsync(next.Select(static member => $"{member}"), config.Version, cancelled);
+            _hasChanged = true;
+            if (lost is not null)
+            {
+                Replaced(logger, lost.Id, id);
+            }
+        }
+        catch (CoordException e) when (e.Code == CoordErrorCode.NewConfigNoQuorum && lost is not null)
+        {
+            Tell(
+                $"too few voters follow the leader, or a namespace has no majority without member {lost.Id}; if that "
+                + "lasts, see `coord status`, and `coord member replace --force`", Waits);
         }
         catch (CoordException e) when (e.Code != CoordErrorCode.BadVersion)
         {
@@ -177,4 +207,11 @@ internal sealed partial class Joiner(MemberPorts ports, string name, ClusterEntr
         + "mounted, stop this silo and mount it. If the disk was wiped or lost, this silo needs a new id, and waits "
         + "until you run: coord member replace {Arguments} --key FILE")]
     private static partial void DataIsMissing(ILogger logger, int id, string arguments);
+
+    [LoggerMessage(
+        535, LogLevel.Warning,
+        "The data directory is empty, but the cluster knew member {Lost} at this address with data. This silo has "
+        + "replaced it as member {Id}, and gets its data from the others. The old disk is refused from now "
+        + "on. Check that this directory is on a disk that lasts")]
+    private static partial void Replaced(ILogger logger, long lost, int id);
 }

@@ -32,6 +32,12 @@ internal sealed class KeyHolders(CoordSettings settings, string name, ReplicaHos
     /// <summary>What the key proves.</summary>
     public static IReadOnlyList<(string Scheme, string Id)> Identities => EnsembleLogin.Identities;
 
+    /// <summary>Whether this member has a link with another one, in either direction.</summary>
+    public Func<ReplicaId, bool> Hears { get; init; } = static _ => false;
+
+    private static IEnumerable<ReplicaId> AllIds =>
+        Enumerable.Range(1, byte.MaxValue).Select(static id => new ReplicaId((byte)id));
+
     /// <summary>Serves a connection until it ends. Returns null at once if it is a member's link.</summary>
     public Task? TryServe(SslStream stream, IPEndPoint remote, CancellationToken stopping) =>
         stream.TargetHostName switch
@@ -83,7 +89,12 @@ internal sealed class KeyHolders(CoordSettings settings, string name, ReplicaHos
         settings.HasCluster && !settings.Join ? ClusterList.Of(settings).ToString() : "",
         settings.Voters,
         [.. replica.Founders.Select(static id => (int)id.Value)],
-        [.. Enumerable.Range(1, byte.MaxValue).Where(id => memory.Knows(new ReplicaId((byte)id)))],
+        [.. AllIds.Where(memory.Knows).Select(static id => (int)id.Value)],
         [.. own.Machine.Ensemble.Removed.Select(static gone => (int)gone.Id)],
-        own.CanServe ? Encoding.UTF8.GetString(own.Machine.Ensemble.ToText()) : "");
+        own.CanServe ? Encoding.UTF8.GetString(own.Machine.Ensemble.ToText()) : "")
+    {
+        Heard = [.. AllIds.Where(Hears).Select(static id => (int)id.Value)],
+        Incarnations = AllIds.Where(id => memory.Find(id) is not null)
+            .ToDictionary(static id => (int)id.Value, id => memory.Find(id)!.Value.Incarnation),
+    };
 }

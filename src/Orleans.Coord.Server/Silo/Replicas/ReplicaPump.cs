@@ -107,6 +107,12 @@ internal sealed partial class ReplicaPump(
     /// </summary>
     public Task<(long Zxid, int Znodes)> Serving => _serving.Task;
 
+    /// <summary>Whether <see cref="Serving"/> waits until a future voter votes. Set it before the start.</summary>
+    public bool StartsWithVote { get; set; }
+
+    /// <summary>In a turn: whether <see cref="Serving"/> still waits for this member's vote.</summary>
+    public bool AwaitsVote => StartsWithVote && !_serving.Task.IsCompleted && _replica!.AwaitsVote;
+
     private enum LetterKind : byte
     {
         Connect,
@@ -462,7 +468,7 @@ internal sealed partial class ReplicaPump(
             if (!serves && (_replica.CanServe || _replica.IsReadOnly))
             {
                 _answering.TrySetResult();
-                if (_replica.CanServe)
+                if (_replica.CanServe && !AwaitsVote)
                 {
                     _serving.TrySetResult((_replica.Machine.LastApplied, _replica.Machine.ZnodeCount));
                 }

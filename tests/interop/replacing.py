@@ -1,0 +1,198 @@
+#!/usr/bin/python3
+"""Members that lose their disks and replace themselves, under writers, until the ids have gone round."""
+
+import contextlib
+import itertools
+import json
+import re
+import shutil
+import signal
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+import duties
+import membership
+import namespaces
+import servers
+import suite
+import zkwire
+
+DEFAULT, ORDERS = "default", "orders"
+RECONFIG, ANY_VERSION = 16, zkwire.integer(-1) * 2
+WITH_LOGIN = ["Coord:ReconfigEnabled=true", f"Coord:SuperDigest={membership.SUPER_DIGEST}"]
+
+
+def voters_at(ports: list[int]) -> list[int]:
+    """The ids of the voters in /zookeeper/config."""
+    with contextlib.closing(namespaces.connect(lambda: ports)) as client:
+        client.must(zkwire.sync("/"))
+        text = zkwire.read_data(client.must(zkwire.get("/zookeeper/config")))[0].decode()
+    return [int(found) for found in re.findall(r"^server\.(\d+)=.*:participant", text, re.M)]
+
+
+class Cluster(namespaces.Cluster):
+    """Silos that replace themselves. They keep their numbers here, while their ids change."""
+
+    def __init__(self, *extra: str, count: int = 3) -> None:
+        super().__init__(count, ["Coord:ReplaceLostMember=true", *extra])
+        self._disks = itertools.count()
+        for number, silo in self.silos.items():
+            if servers.WITHOUT_ORLEANS in extra:
+                silo._extra = [one for one in silo._extra if not one.startswith("Coord:Namespace")]
+            else:
+                silo._extra.append(f"Coord:NamespacePortOffset={number - 1}")
+
+    def port(self, name: str, silo: int) -> int:
+        return int(self.silos[silo].port if name == DEFAULT else super().port(name, silo))
+
+    def voters(self) -> list[int]:
+        return voters_at([self.silos[number].port for number in self.living])
+
+    def figure(self, number: int, name: str) -> float:
+        said = servers.four_letter_word(self.silos[number].port, "mntr")
+        return float(re.findall(rf"^zk_{name}\t(\S+)", said, re.M)[0])
+
+    def warnings(self, number: int) -> dict[str, str]:
+        report = json.loads(servers.four_letter_word(self.silos[number].port, "hlth"))
+        return {problem["check"]: problem["what"] for problem in report["problems"]}
+
+    def take_disk(self, number: int) -> Path:
+        """Kills a silo, and gives it an empty disk. Returns the old one."""
+        silo = self.silos[number]
+        if silo.running:
+            silo.kill()
+        old = Path(silo.folder) / f"old{next(self._disks)}"
+        silo.data.rename(old)
+        silo.data.mkdir()
+        silo.log.write_text("")
+        return old
+
+    def await_line(self, number: int, pattern: str) -> None:
+        self.wait(lambda: re.search(pattern, self.silos[number].log.read_text()), f"silo {number} says {pattern}")
+
+    def refuse(self, number: int, old: Path, *others: str) -> None:
+        """Starts a silo with an old disk. It is refused and changes nothing. Then the silo gets its own disk back."""
+        silo, before = self.silos[number], self.voters()
+        own = self.take_disk(number)
+        silo.data.rmdir()
+        old.rename(silo.data)
+        silo.launch()
+        self.await_line(number, "|".join(["it was removed", "another data directory", *others]))
+        assert voters_at([one.port for one in self.silos.values() if one is not silo]) == before
+        assert f"ready {silo.address}" not in silo.log.read_text()
+        self.take_disk(number)
+        silo.data.rmdir()
+        own.rename(silo.data)
+        self.start(number)
+
+    def use_up(self, ids: range) -> None:
+        """Adds observers that never come, and removes them."""
+        with contextlib.closing(self.client(DEFAULT)) as client:
+            client.send((zkwire.AUTH, zkwire.integer(0) + zkwire.text("digest") + zkwire.text(membership.SUPER)))
+            client.receive_reply()
+            for first in ids[::32]:
+                some = range(first, min(first + 32, ids.stop))
+                port = servers.free_port()
+                lines = ",".join(f"server.{one}={servers.HOST}:{port}:1:observer;{port}" for one in some)
+                for joining, leaving in ((zkwire.text(lines), zkwire.buffer(None)),
+                                         (zkwire.buffer(None), zkwire.text(",".join(map(str, some))))):
+                    request = (RECONFIG, joining + leaving + zkwire.buffer(None) + ANY_VERSION)
+                    suite.eventually(lambda: client.call(request).error == zkwire.OK, "the change is accepted")
+
+    @contextlib.contextmanager
+    def writing(self, *names: str) -> Iterator[None]:
+        """Afterwards each writer has its session, and finds all its writes."""
+        writers = [namespaces.Writer(self, name, "/written") for name in names]
+        with contextlib.ExitStack() as running:
+            for writer in writers:
+                running.enter_context(suite.Background(writer.write))
+            yield
+        for writer in writers:
+            writer.check()
+
+
+def test_wiped() -> None:
+    """all three members are wiped in turn, each as soon as the last is ready; a namespace follows"""
+    with Cluster() as cluster:
+        cluster.create(ORDERS)
+        with cluster.writing(DEFAULT, ORDERS):
+            for number in cluster.silos:
+                old = cluster.take_disk(number)
+                cluster.start(number)
+                assert cluster.figure(number, "coord_is_voter") == 1
+                cluster.wait(lambda: "namespaces_starting" not in cluster.warnings(number), "the silo is ready")
+                assert cluster.homes(ORDERS) == cluster.voters() == [number + 1, number + 2, number + 3]
+            cluster.refuse(3, old)
+
+
+def test_no_majority() -> None:
+    """without a majority of the others nothing changes, and the log says why"""
+    with Cluster(servers.WITHOUT_ORLEANS) as cluster:
+        cluster.silos[2].stop()
+        cluster.take_disk(3)
+        cluster.silos[3].launch()
+        cluster.await_line(3, "cannot join its cluster yet.*majority")
+        assert not (cluster.silos[3].data / "VOTERS").exists()
+        cluster.start(2)
+        cluster.silos[3].wait_ready()
+        assert cluster.voters() == [1, 2, 4]
+
+
+def test_nobody_answers() -> None:
+    """a wiped member that starts before all others ends when they come, and replaces itself at its next start"""
+    with Cluster(servers.WITHOUT_ORLEANS) as cluster:
+        with contextlib.closing(cluster.client(DEFAULT)) as client:
+            client.must(zkwire.create("/kept"))
+        for silo in cluster.silos.values():
+            silo.stop()
+        cluster.take_disk(3)
+        cluster.silos[3].launch()
+        cluster.wait((cluster.silos[3].data / "VOTERS").exists, "it takes itself for a founder")
+        cluster.start(1, 2)
+        cluster.await_line(3, "start this silo again")
+        cluster.wait(lambda: not cluster.silos[3].running, "it ends")
+        cluster.start(3)
+        assert cluster.voters() == [1, 2, 4]
+        with contextlib.closing(cluster.client(DEFAULT, 3)) as client:
+            client.must(zkwire.get("/kept"))
+
+
+def test_application() -> None:
+    """UseCoordCluster: two members are wiped in turn, and the singleton counts on without a token going back"""
+    servers.build(servers.program_of(f"samples/{duties.SAMPLE}"))
+    with duties.Cluster() as cluster:
+        cluster.heal()
+        for _ in range(2):
+            victim = cluster.next_to("count")
+            cluster.silos[victim].signal(signal.SIGKILL)
+            cluster.silos[victim].process.wait()
+            shutil.rmtree(cluster.folder / f"data{victim}")
+            cluster.heal()
+        cluster.next_to("count")
+        assert max(voters_at(cluster.ports)) == 5
+        counts, tokens = zip(*sorted(cluster.printed("count")))
+        assert len(set(counts)) == len(counts) and list(tokens) == sorted(tokens), cluster.printed("count")
+
+
+def test_warning() -> None:
+    """health warns while ids run short"""
+    with Cluster(servers.WITHOUT_ORLEANS, *WITH_LOGIN) as cluster:
+        assert cluster.figure(1, "coord_ids_left") == 252 and "ids_short" not in cluster.warnings(1)
+        cluster.use_up(range(4, 200))
+        cluster.wait(lambda: cluster.warnings(1).get("ids_short", "").startswith("56 ids"), "the warning")
+
+
+def main() -> None:
+    options = suite.arguments(__doc__).parse_args()
+    report = suite.Report("replacing")
+    tests = suite.tests_of(sys.modules[__name__])
+    if options.server != "coord":
+        print(suite.summary(0, 0, len(tests)))
+        sys.exit(0)
+    suite.run_tests(report, options.match, tests)
+    sys.exit(report.finish())
+
+
+if __name__ == "__main__":
+    main()

@@ -1,10 +1,11 @@
 using System.CommandLine;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord locks</c>.</summary>
-internal sealed class LocksCommand : CliCommand
+internal sealed partial class LocksCommand : CliCommand
 {
     private readonly Argument<string> _path = PathArgument("path", "Where to look (default /)", optional: true);
     private readonly Option<bool> _waited = new("--waited") { Description = "Only those with waiters" };
@@ -44,6 +45,12 @@ internal sealed class LocksCommand : CliCommand
 
         List<LockReport> found = await new LockReader(context).ReadAsync(root);
         Dictionary<long, string> origins = await asking;
+        foreach (LockReport report in found.Where(static one => one.All().Any(who => NearWrap().IsMatch(who.Path))))
+        {
+            context.Warn($"the sequence numbers of {report.Path} are near 2^31, or have passed it. From then on, "
+                + "kazoo's locks can have two holders. Delete the lock's znode while nobody uses it, to begin at 0.");
+        }
+
         if (context.Get(_waited))
         {
             found.RemoveAll(static report => report.Waiters.Count == 0);
@@ -64,6 +71,10 @@ internal sealed class LocksCommand : CliCommand
 
         return ExitCode.Ok;
     }
+
+    // kazoo sorts these numbers as text, so negative ones come in the wrong order.
+    [GeneratedRegex("__r?lock__(-[0-9]+|2[0-9]{9})$")]
+    private static partial Regex NearWrap();
 
     private static void WriteTable(CommandContext context, List<LockReport> found, Dictionary<long, string> origins)
     {

@@ -73,6 +73,9 @@ internal sealed class CommandContext(
         }
     }
 
+    /// <summary>Prints a warning on standard error, even if --quiet is set.</summary>
+    public void Warn(string text) => terminal.Error.WriteLine(terminal.ErrorPaint.Warn($"warning: {text}"));
+
     /// <summary>A progress line on standard error, if that is a terminal.</summary>
     /// <param name="what">The work, in a few words.</param>
     /// <param name="total">The number of items; 0 if it is unknown.</param>

@@ -6,7 +6,8 @@ using Orleans.Storage;
 namespace Orleans.Coord.Clustering;
 
 /// <summary>
-/// Turns a singleton's state into the bytes of its znode, with the silo's <see cref="IGrainStorageSerializer"/>.
+/// Turns a singleton's state into the bytes of its znode, with the silo's <see cref="IGrainStorageSerializer"/>. The
+/// bytes are read back first, and refused unless each field has its value again.
 /// </summary>
 /// <remarks>
 /// Orleans' default is JSON that loses values. It leaves out <c>false</c>, 0 and null, so that a member's initial value
@@ -25,37 +26,56 @@ internal sealed class SingletonStateCodec<TState>(Type grain, IServiceProvider s
     /// <exception cref="InvalidOperationException">The state could not be read back as it is.</exception>
     public ReadOnlyMemory<byte> Encode(TState state)
     {
+        string cause;
         try
         {
-            BinaryData data = _stored.Serialize(state);
-            if (_stored is JsonGrainStorageSerializer)
+            ReadOnlyMemory<byte> data = _stored.Serialize(state).ToMemory();
+            TState? read = Decode(data);
+            string? lost = StateComparer.FindDifference(state, read);
+            // A serializer that the application has chosen may encrypt, so its bytes get no copy. The binary format
+            // also shows which objects are shared.
+            if (_stored is JsonGrainStorageSerializer && CopyOf(state) is { } copy
+                && (lost is not null || !HasCopy(read, copy)))
             {
-                return ExactCopy(state, data) is { } copy
-                    ? (byte[])[.. data.ToMemory().Span, .. CopyBegins, .. ToBase64(copy), .. CopyEnds]
-                    : data.ToMemory();
+                byte[] both = [.. data.Span, .. CopyBegins, .. ToBase64(copy), .. CopyEnds];
+                if (StateComparer.FindDifference(state, Decode(both)) is not { } lostByCopy)
+                {
+                    return both;
+                }
+
+                lost = lost is null ? null : lostByCopy;
             }
 
-            // The application has chosen this serializer. It may encrypt, so its bytes cannot be compared.
-            _stored.Deserialize<TState>(data);
-            return data.ToMemory();
+            if (lost is null)
+            {
+                return data;
+            }
+
+            cause = $"State{lost} would come back with another value. Mark what need not be stored [NonSerialized].";
         }
         catch (Exception e)
         {
-            // Without the cause as inner exception, because Orleans cannot send those of Newtonsoft to a caller.
-            throw new InvalidOperationException(
-                $"The singleton {grain.Name} could not read its state back, so it does not write it. Mark "
-                + $"{typeof(TState).Name} and the types in it with [GenerateSerializer], and their members with [Id]. "
-                + e.Message);
+            // Not as inner exception, because Orleans cannot send those of Newtonsoft to a caller.
+            cause = e.Message;
         }
+
+        throw new InvalidOperationException(
+            $"The singleton {grain.Name} could not read its state back, so it does not write it. Mark "
+            + $"{typeof(TState).Name} and the types in it with [GenerateSerializer], and their members with [Id]. "
+            + cause);
     }
 
     public TState? Decode(ReadOnlyMemory<byte> data)
     {
         ReadOnlySpan<byte> bytes = data.Span;
-        int copy = bytes.EndsWith(CopyEnds) ? bytes.LastIndexOf(CopyBegins) : -1;
-        return copy < 0
-            ? _stored.Deserialize<TState>(new BinaryData(data))
-            : _binary.Deserialize<TState>(FromBase64(bytes[(copy + CopyBegins.Length)..^CopyEnds.Length]));
+        int start = bytes.EndsWith(CopyEnds) ? bytes.LastIndexOf(CopyBegins) : -1;
+        if (start < 0)
+        {
+            return _stored.Deserialize<TState>(new BinaryData(data));
+        }
+
+        byte[] copy = FromBase64(bytes[(start + CopyBegins.Length)..^CopyEnds.Length]);
+        return TryReadJson(data[..start], copy, out TState? read) ? read : _binary.Deserialize<TState>(copy);
     }
 
     private static byte[] ToBase64(byte[] bytes) => Encoding.ASCII.GetBytes(Convert.ToBase64String(bytes));
@@ -63,31 +83,36 @@ internal sealed class SingletonStateCodec<TState>(Type grain, IServiceProvider s
     private static byte[] FromBase64(ReadOnlySpan<byte> text) =>
         Convert.FromBase64String(Encoding.ASCII.GetString(text));
 
-    // Null if the JSON is enough. Each format sees what the other loses.
-    private byte[]? ExactCopy(TState state, BinaryData json)
+    // 0.3.0 wrote a needless copy of a state with a property that follows the clock. Then only the JSON has the members
+    // without [Id]. It is better if it has all that the copy has, and if reading it adds no items to lists.
+    private bool TryReadJson(ReadOnlyMemory<byte> json, byte[] copy, out TState? read)
     {
-        TState? read = _stored.Deserialize<TState>(json);
-        byte[]? copy;
         try
         {
-            copy = _binary.SerializeToArray(state);
+            read = _stored.Deserialize<TState>(new BinaryData(json));
+            return HasCopy(read, copy)
+                && StateComparer.FindDifference(read, _stored.Deserialize<TState>(_stored.Serialize(read))) is null;
+        }
+        catch (Exception)
+        {
+            // The JSON may name a type that was renamed since. The copy knows it by its alias.
+            read = default;
+            return false;
+        }
+    }
+
+    private bool HasCopy(TState? state, byte[] copy) => copy.AsSpan().SequenceEqual(CopyOf(state));
+
+    // Null if Orleans' binary format does not know all of its types.
+    private byte[]? CopyOf(TState? state)
+    {
+        try
+        {
+            return _binary.SerializeToArray(state);
         }
         catch (SerializerException)
         {
-            copy = null;
-        }
-
-        if (copy is not null && copy.AsSpan().SequenceEqual(_binary.SerializeToArray(read)) && HasJson(read, json))
-        {
             return null;
         }
-
-        // A property that is computed from the clock gives other JSON each time, which then proves nothing.
-        return HasJson(copy is null ? read : _binary.Deserialize<TState>(copy), json) || !HasJson(state, json)
-            ? copy
-            : throw new InvalidDataException("Some member would come back with another value.");
     }
-
-    private bool HasJson(TState? state, BinaryData json) =>
-        _stored.Serialize(state).ToMemory().Span.SequenceEqual(json.ToMemory().Span);
 }

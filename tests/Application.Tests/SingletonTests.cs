@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text;
+using Microsoft.Extensions.Logging;
 using Orleans.Coord.Clustering;
 using Orleans.Storage;
 
@@ -170,6 +171,49 @@ public sealed class SingletonTests : TwoSilos
         await Feed.EndRunAsync();
         await Eventually.TrueAsync(() => _runs.Begun.Count > before, "the next run has begun");
         return await Feed.ReadAsync();
+    }
+}
+
+public sealed class SingletonLoopTests
+{
+    [Fact]
+    public async Task A_singleton_runs_again_after_an_exception_that_is_not_the_clients()
+    {
+        await using var cluster = new OwnCluster();
+        var runs = new FeedRuns();
+        runs.FailsOn = _ => runs.Begun.IsEmpty;
+        await cluster.StartAsync(silo => silo.UseCoordCluster(cluster.Member).AddCoordSingleton<FeedGrain>().Services
+            .AddSingleton(runs).AddSingleton<ILoggerFactory>(new BrokenLog()));
+        await Eventually.TrueAsync(() => runs.Begun.Count > 1, "the singleton runs again");
+    }
+
+    // Throws while the singleton's failure is logged, which is outside of its work.
+    private sealed class BrokenLog : ILoggerFactory, ILogger
+    {
+        public void Log<TState>(
+            LogLevel logLevel, EventId eventId, TState state, Exception? exception,
+            Func<TState, Exception?, string> formatter)
+        {
+            if (eventId.Id == 642)
+            {
+                throw new IOException("The log's disk is full");
+            }
+        }
+
+        public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Warning;
+
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public ILogger CreateLogger(string categoryName) => this;
+
+        public void AddProvider(ILoggerProvider provider)
+        {
+        }
+
+        public void Dispose()
+        {
+        }
     }
 }
 

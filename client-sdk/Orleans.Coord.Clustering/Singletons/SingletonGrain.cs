@@ -4,7 +4,6 @@ using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Concurrency;
-using Orleans.Coord.Client;
 using Orleans.Coord.Recipes;
 using Orleans.Runtime.Placement;
 
@@ -125,8 +124,9 @@ public abstract partial class SingletonGrain : Grain, ISingletonGrain, ILifecycl
             {
                 await election.RunAsync((hold, lost) => WorkAsync(hold, log, lost), stop.Token).ConfigureAwait(true);
             }
-            catch (Exception e) when (e is CoordException || stop.IsCancellationRequested)
+            catch (Exception e)
             {
+                // Whatever it is, the loop must go on. Nobody would wake this activation again.
                 LogNoLock(log, stop.IsCancellationRequested ? LogLevel.Debug : LogLevel.Warning, id, e);
                 _hasFailed = true;
             }

@@ -73,7 +73,7 @@ internal sealed class ZnodeGrainStorage(
     {
         string path = PathOf(grainId, stateName);
         // This makes room, so it must pass when states have filled the tree.
-        CoordClient client = (await clients.GetAsync().ConfigureAwait(false)).UsingReserve(ReserveLevel.Cluster);
+        CoordClient client = (await clients.GetAsync().ConfigureAwait(false)).UsingReserve(ReserveLevel.Clearing);
         bool done = grainState.ETag is { } etag
             ? await RemoveAsync(client, path, etag).ConfigureAwait(false)
             : await ReadAsync(client, path, default).ConfigureAwait(false) is not { } stored || IsCleared(stored);
@@ -106,7 +106,7 @@ internal sealed class ZnodeGrainStorage(
                 throw;
             }
 
-            return await ReplaceAsync(client.UsingReserve(ReserveLevel.Directory), path, data, etag)
+            return await ReplaceAsync(client.UsingReserve(ReserveLevel.State), path, data, etag)
                 .ConfigureAwait(false);
         }
     }

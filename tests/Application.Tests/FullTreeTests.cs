@@ -95,4 +95,36 @@ public sealed class FullTreeTests
         static IBlobGrain BlobOf(IHost silo, int key) =>
             silo.Services.GetRequiredService<IGrainFactory>().GetGrain<IBlobGrain>(key);
     }
+
+    [Fact]
+    public async Task On_a_low_disk_no_state_is_written_but_grains_and_singletons_start()
+    {
+        await using var cluster = new OwnCluster();
+        (IHost roomy, IGrainFactory grains) = await StartAsync(reserve: 1 << 20);
+        await grains.GetGrain<IBlobGrain>(0).WriteAsync(100);
+        await cluster.StopAsync(roomy);
+
+        (_, grains) = await StartAsync(reserve: 2 * new DriveInfo(cluster.Folder).TotalSize);
+        int length = 0;
+        await Eventually.TrueAsync(
+            async () => await Record.ExceptionAsync(() => grains.GetGrain<IBlobGrain>(1).WriteAsync(++length))
+                is not null,
+            "the silo has seen its disk");
+        Assert.NotEmpty(await grains.GetGrain<IFeedGrain>(0).ReadAsync());
+        await Assert.ThrowsAnyAsync<Exception>(() => grains.GetGrain<IFeedGrain>(0).WriteAsync(new FeedState()));
+        await Assert.ThrowsAsync<OrleansException>(() => grains.GetGrain<IBlobGrain>(0).WriteAsync(100));
+        await grains.GetGrain<IBlobGrain>(0).ClearAsync();
+
+        async Task<(IHost, IGrainFactory)> StartAsync(long reserve)
+        {
+            IHost host = await cluster.StartAsync(silo => silo
+                .UseCoordCluster(options =>
+                {
+                    cluster.Member(options);
+                    options.Settings["DiskReserveBytes"] = $"{reserve}";
+                })
+                .AddCoordSingleton<FeedGrain>().Services.AddSingleton<FeedRuns>());
+            return (host, host.Services.GetRequiredService<IGrainFactory>());
+        }
+    }
 }

@@ -7,6 +7,8 @@ public sealed class ReserveTests
 {
     private const int Directory = 1;
     private const int Cluster = 2;
+    private const int State = 3;
+    private const int Clearing = 4;
     private const int Ephemeral = 1;
     private const int EphemeralSequential = 3;
 
@@ -22,8 +24,10 @@ public sealed class ReserveTests
         Assert.InRange(Fill(client, level: 0), 1, 3);
         Assert.Equal(CoordErrorCode.SystemError, Create(client, "/a", Cluster));
         Assert.Equal(CoordErrorCode.SystemError, Create(holder, "/a", level: 0));
-        Assert.Equal(CoordErrorCode.SystemError, Create(holder, "/a", level: 3));
+        Assert.Equal(CoordErrorCode.SystemError, Create(holder, "/a", level: 5));
         Assert.Equal(CoordErrorCode.Ok, Create(holder, "/a", Cluster));
+        Assert.Equal(CoordErrorCode.Ok, Create(holder, "/b", State));
+        Assert.Equal(CoordErrorCode.Ok, Create(holder, "/c", Clearing));
     }
 
     [Fact]
@@ -44,12 +48,15 @@ public sealed class ReserveTests
         silo.Store.IsFull = true;
         silo.Turn(static replica => replica.DiskLow(true));
         silo.Pass(1_000);
+        Assert.Equal(0, Fill(holder, State));
+        Assert.Equal(CoordErrorCode.Ok, Create(holder, "/cleared", Clearing));
         string missing = "/" + new string('x', 4_000);
         while (Answer(client, client.AddDelete(missing)) == CoordErrorCode.NoNode)
         {
             // Deletes that fail use up the clients' share of the log.
         }
 
+        Assert.Equal(0, Fill(holder, State) + Fill(holder, Clearing));
         Assert.InRange(Fill(holder, Directory), 2, 4);
         Assert.InRange(Fill(holder, Cluster), 5, 7);
         Assert.Equal(CoordErrorCode.NoNode, Answer(holder, holder.AddDelete("/none")));

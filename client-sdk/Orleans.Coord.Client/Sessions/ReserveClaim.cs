@@ -23,10 +23,23 @@ internal sealed record ReserveClaim(ReserveLevel Level, string Subtree)
             : ReserveLevel.None;
 
     /// <summary>What a transaction claims.</summary>
-    public ReserveLevel LevelOf(MultiOperation multi) =>
-        multi.Steps.All(step => step.Code == OpCode.Check || Covers(step.Code, multi.Root.Join(step.Path)))
-            ? Level
-            : ReserveLevel.None;
+    public ReserveLevel LevelOf(MultiOperation multi)
+    {
+        (OpCode Code, string Path)[] others =
+        [
+            .. from step in multi.Steps
+               let path = multi.Root.Join(step.Path)
+               where step.Code != OpCode.Check && !Covers(step.Code, path)
+               select (step.Code, path),
+        ];
+        return others switch
+        {
+            [] => Level,
+            // A singleton's state is the parent of its lock.
+            [(OpCode.SetData, var set)] when set == Subtree[..Subtree.LastIndexOf('/')] => ReserveLevel.State,
+            _ => ReserveLevel.None,
+        };
+    }
 
     private static bool IsWithin(string path, string top) => top == "/"
         || (path.StartsWith(top, StringComparison.Ordinal) && (path.Length == top.Length || path[top.Length] == '/'));

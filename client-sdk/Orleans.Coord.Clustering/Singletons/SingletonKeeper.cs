@@ -74,9 +74,12 @@ internal sealed partial class SingletonKeeper : ILifecycleParticipant<ISiloLifec
     /// <summary>The znode with a singleton's state.</summary>
     public string PathOf(GrainId grain) => $"{_root}/{GrainNames.NameOf(grain)}";
 
-    // The holder's guarded writes use this source too. So its state, which is one znode, passes a full tree.
-    public CoordElection ElectionOf(GrainId grain) =>
-        Source.UsingReserve(ReserveLevel.Cluster, PathOf(grain)).CreateElection($"{PathOf(grain)}/lock", _silo);
+    // The holder's guarded writes use this source too. So its state, which is the lock's parent, passes a full tree.
+    public CoordElection ElectionOf(GrainId grain)
+    {
+        string path = $"{PathOf(grain)}/lock";
+        return Source.UsingReserve(ReserveLevel.Cluster, path).CreateElection(path, _silo);
+    }
 
     /// <summary>Makes the silo's stop wait for a task that ends with <see cref="Stopping"/>.</summary>
     public void Track(Task task)

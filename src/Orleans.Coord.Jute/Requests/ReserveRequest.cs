@@ -15,6 +15,15 @@ internal enum ReserveLevel : byte
 
     /// <summary>What does not grow with the load: membership, the grid's znodes, singletons' locks and jobs.</summary>
     Cluster,
+
+    /// <summary>
+    /// An application's state that cannot fill the tree further, or hardly. It passes a full tree. But each write takes
+    /// room in the log, so it does not pass a low disk.
+    /// </summary>
+    State,
+
+    /// <summary>Clearing a state. It passes a full tree, and has the room of a delete on a low disk.</summary>
+    Clearing,
 }
 
 /// <summary>
@@ -54,7 +63,7 @@ internal static class ReserveRequest
 
         frame = frame[ClaimBytes..];
         uint claimed = BinaryPrimitives.ReadUInt32BigEndian(frame);
-        level = claimed <= (uint)ReserveLevel.Cluster ? (ReserveLevel)claimed : ReserveLevel.None;
+        level = claimed <= (uint)ReserveLevel.Clearing ? (ReserveLevel)claimed : ReserveLevel.None;
         return ClaimBytes;
     }
 }

@@ -120,11 +120,16 @@ internal sealed class PeerDisks(
     /// </param>
     public bool HasReserve(ReserveLevel level, bool isAdministrator)
     {
-        bool isCluster = level == ReserveLevel.Cluster;
+        bool isDirectory = level == ReserveLevel.Directory;
+        bool diskHasRoom = level switch
+        {
+            ReserveLevel.State => !Reach(DiskState.Low),
+            ReserveLevel.Clearing => HasRoomForDelete(isAdministrator: false),
+            _ => !Reach(DiskState.Spent) || _spentBytes <= options.LowDiskLogBytes / 8 * (isDirectory ? 1 : 3),
+        };
         long excess = tree.Machine.MemoryBytes - MaxTreeBytes;
-        return (!Reach(DiskState.Spent) || _spentBytes <= options.LowDiskLogBytes / 8 * (isCluster ? 3 : 1))
-            && ((isCluster && isAdministrator)
-                || excess <= TreeReserveBytes(MaxTreeBytes, options.Memory) * (isCluster ? 2 : 1));
+        return diskHasRoom && ((!isDirectory && isAdministrator)
+            || excess <= TreeReserveBytes(MaxTreeBytes, options.Memory) * (isDirectory ? 1 : 2));
     }
 
     /// <summary>Whether sessions may keep more results. On a low disk, the next snapshot must still fit.</summary>

@@ -121,6 +121,10 @@ public sealed partial class CoordClient
     public Task DeleteRecursiveAsync(string path, CancellationToken cancellationToken = default) =>
         new SubtreeCalls(_calls, this).DeleteRecursiveAsync(path, cancellationToken);
 
+    /// <summary>Deletes a subtree, except for some subtrees whose parents cannot be deleted anyway.</summary>
+    internal Task DeleteRecursiveAsync(string path, Func<string, bool> isSpared, CancellationToken cancellationToken) =>
+        new SubtreeCalls(_calls, this, isSpared).DeleteRecursiveAsync(path, cancellationToken);
+
     /// <inheritdoc/>
     public CoordTransaction CreateTransaction() => new SessionTransaction(_session, _root);
 }

@@ -13,6 +13,7 @@ import sys
 import tempfile
 import threading
 import time
+import unittest
 from pathlib import Path
 
 import servers
@@ -212,6 +213,29 @@ def test_slips(coord, server, folder):
     coord("rm", "-r", "/", "--yes", "--whole-tree", "--servers", f"{server.address}/slip")
 
 
+def test_cluster_data(coord, server, folder):
+    """rm, acl set and load spare the cluster's own data when they descend, and warn when it is named"""
+    if server.kind != "coord":
+        raise unittest.SkipTest("uses a server of its own")
+    own = ("/zookeeper/orleans/app/state", "/zookeeper/quota/app", "/orleans/app/singletons")
+    with servers.Server("coord", ["Coord:Host=standalone"]) as alone:
+        coord, client = Coord(alone), zkwire.Client(alone.port)
+        for path in (*own, "/zookeeper/junk", "/junk"):
+            coord("create", path, "old", "-p")
+        dump = coord("dump", "/")
+        client.must(zkwire.put(own[2], b"new"))
+        coord.refused(0, ["left alone", "/orleans"], "load", "-", "--overwrite", input=dump)
+        coord.refused(0, ["left alone", "/orleans"], "acl", "set", "-r", "/", "ip:127.0.0.1:cdrwa")
+        coord.refused(0, ["/zookeeper/orleans, /zookeeper/quota"], "rm", "-r", "/zookeeper", "--yes")
+        coord("rm", "-r", "/", "--yes", "--whole-tree", "--servers", f"{alone.address}/zookeeper")
+        coord.refused(0, ["left alone", "/orleans"], "rm", "-r", "/", "--yes", "--whole-tree")
+        assert [coord("get", path) for path in own] == ["old", "old", "new"]
+        assert "anyone" in coord("acl", "get", own[2])
+        assert all(client.call(zkwire.get(path)).error == -101 for path in ("/junk", "/zookeeper/junk"))
+        coord.refused(0, ["warning", "cluster's own data"], "rm", "-r", "/zookeeper/orleans", "--yes")
+        assert client.call(zkwire.get("/zookeeper/orleans")).error == -101
+
+
 def test_vanishing(coord, server, folder):
     """a protected znode that is deleted during a dump does not lose its list"""
     client = zkwire.Client(server.port)
@@ -312,6 +336,9 @@ def test_locks(coord, server, folder):
         assert held["from"].startswith("127.0.0.1:"), held
     table = coord("locks")
     assert "alice" in table and "waits" in table, table
+    assert "kazoo" not in coord.run("locks", "/l")[2]
+    holder.must(zkwire.create(f"/l/{UUID}__lock__-2147483648", b"late", 1))
+    coord.refused(0, ["warning", "/l ", "kazoo", "two holders"], "locks", "/l")
     holder.close()
     suite.eventually(lambda: coord.json("locks", "/l")[0]["holders"][0]["who"] == "bob", "bob to hold the lock")
     waiter.close()

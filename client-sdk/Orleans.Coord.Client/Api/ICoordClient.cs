@@ -139,6 +139,7 @@ public interface ICoordClient : IAsyncDisposable, IDisposable
     /// </summary>
     /// <param name="path">
     /// The znode. The root and the server's own znodes stay. The root's subtree does not include <c>/zookeeper</c>.
+    /// Quotas and the cluster's own data below that are deleted only if the path is within them.
     /// </param>
     /// <param name="cancellationToken">Stops the deletion. Part of the subtree may be gone by then.</param>
     /// <exception cref="CoordException">The caller may not delete it.</exception>

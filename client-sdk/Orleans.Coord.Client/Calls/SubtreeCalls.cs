@@ -1,10 +1,22 @@
 namespace Orleans.Coord.Client;
 
 /// <summary>Calls that concern a whole subtree, or all names of a path. Each makes many requests.</summary>
-internal sealed class SubtreeCalls(Calls calls, CoordClient client)
+/// <param name="calls">Sends the requests.</param>
+/// <param name="client">The client that was called.</param>
+/// <param name="isSpared">Whether a deletion leaves out a znode, as the client names it, with all below it.</param>
+internal sealed class SubtreeCalls(Calls calls, CoordClient client, Func<string, bool>? isSpared = null)
 {
     /// <summary>How many requests of one recursive call may be under way.</summary>
     private const int Batch = 256;
+
+    private static readonly string[] ClusterData =
+        ["/zookeeper/orleans", "/zookeeper/quota", "/zookeeper/config/grid", "/zookeeper/config/grid-status"];
+
+    /// <summary>Whether a server's path is in a subtree that the cluster keeps below <c>/zookeeper</c>.</summary>
+    public static bool IsClusterData(string serverPath) => Array.Exists(
+        ClusterData,
+        top => serverPath.StartsWith(top, StringComparison.Ordinal)
+            && serverPath.AsSpan(top.Length) is [] or ['/', ..]);
 
     /// <inheritdoc cref="ICoordClient.EnsurePathAsync"/>
     public async Task EnsurePathAsync(string path, IReadOnlyList<Acl>? acl, CancellationToken cancellationToken)
@@ -81,7 +93,7 @@ internal sealed class SubtreeCalls(Calls calls, CoordClient client)
             foreach ((string parent, ZnodeChildren? children) in parents.Zip(lists))
             {
                 string prefix = parent == "/" ? "/" : parent + "/";
-                found.AddRange((children?.Names ?? []).Select(name => prefix + name).Where(p => !IsReserved(p)));
+                found.AddRange((children?.Names ?? []).Select(name => prefix + name).Where(p => !Spares(path, p)));
             }
 
             done += parents.Length;
@@ -125,9 +137,9 @@ internal sealed class SubtreeCalls(Calls calls, CoordClient client)
             List<string> paths =
             [
                 .. (result.Value ?? [])
-                    .Where(path => first.Path != "/" || !$"{path}/".StartsWith("/zookeeper/", StringComparison.Ordinal))
                     .Where(static path => !IsSystem(path))
-                    .Select(calls.Root.ToClient),
+                    .Select(calls.Root.ToClient)
+                    .Where(path => !Spares(parent, path)),
             ];
             if (paths.Count == 0)
             {
@@ -147,7 +159,13 @@ internal sealed class SubtreeCalls(Calls calls, CoordClient client)
     private static bool IsSystem(string serverPath) =>
         serverPath is "/zookeeper" or "/zookeeper/quota" or "/zookeeper/config";
 
-    private bool IsReserved(string path) => calls.Root.ToServer(path) == "/zookeeper";
+    // A deletion that only descends into the server's or the cluster's own znodes leaves them out.
+    private bool Spares(string named, string path)
+    {
+        (string top, string below) = (calls.Root.ToServer(named), calls.Root.ToServer(path));
+        return (top == "/" && $"{below}/".StartsWith("/zookeeper/", StringComparison.Ordinal))
+            || (IsClusterData(below) && !IsClusterData(top)) || isSpared?.Invoke(path) == true;
+    }
 
     private async Task<bool> DeleteAllAsync(List<string> paths, int start, int end, CancellationToken cancellationToken)
     {

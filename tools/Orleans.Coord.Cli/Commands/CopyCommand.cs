@@ -77,6 +77,7 @@ internal sealed class CopyCommand : CliCommand
         Link? other = context.Get(_servers) is { } servers ? context.LinkTo(servers) : null;
         try
         {
+            ClusterData.WarnIfNamed(context, to, other);
             var writer = new TreeWriter(other ?? context.Link, to, existing, context.Cancellation);
             using ProgressLine progress = context.Progress("copying", persistent.Count);
             await writer.WriteAsync(persistent, persistent.FirstHidden, progress);
@@ -108,6 +109,7 @@ internal sealed class CopyCommand : CliCommand
     /// <summary>Prints what was written.</summary>
     internal static void Report(CommandContext context, TreeWriter writer)
     {
+        ClusterData.NoteSpared(context, writer.Spared);
         if (context.Json)
         {
             context.WriteJson(json =>

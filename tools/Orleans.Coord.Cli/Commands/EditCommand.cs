@@ -31,6 +31,7 @@ internal sealed class EditCommand : CliCommand
     public override async Task<int> RunAsync(CommandContext context)
     {
         string path = context.Path(_path);
+        ClusterData.WarnIfNamed(context, path);
         ZnodeData node = await context.FindAsync(path, (client, limit) => client.TryGetAsync(path, limit));
         string text = DataText.AsText(node.Data.Span)
             ?? throw new CliException(

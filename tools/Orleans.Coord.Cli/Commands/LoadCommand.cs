@@ -72,6 +72,7 @@ internal sealed class LoadCommand : CliCommand
             return ExitCode.Ok;
         }
 
+        ClusterData.WarnIfNamed(context, target);
         var writer = new TreeWriter(context.Link, target, existing, context.Cancellation);
         using ProgressLine progress = context.Progress("loading", tree.Count);
         await writer.WriteAsync(znodes, context.Get(_noAcl) ? null : tree.FirstHidden, progress);

@@ -42,6 +42,7 @@ internal sealed class MoveCommand : CliCommand
             throw CliException.Usage($"{to} is within {from}: a subtree cannot be moved into itself.");
         }
 
+        ClusterData.WarnIfNamed(context, from);
         List<(TreeNode Node, DumpedZnode Dumped)> read = await TreeExport.ReadAsync(context, from, withAcl: true);
         Check(from, to, read);
         await context.AskAsync(async (client, limit) =>

@@ -59,6 +59,7 @@ internal sealed class RemoveCommand : CliCommand
             throw CliException.Usage("This would delete the whole tree. If you want that, add --whole-tree.");
         }
 
+        ClusterData.WarnIfNamed(context, path);
         long deleted = context.Get(_recursive)
             ? await DeleteTreeAsync(context, path)
             : await DeleteAsync(context, path);
@@ -93,12 +94,14 @@ internal sealed class RemoveCommand : CliCommand
     private async Task<long> DeleteTreeAsync(CommandContext context, string path)
     {
         List<TreeNode> doomed;
+        List<string> spared = [];
         try
         {
             using ProgressLine counting = context.Progress("counting znodes");
             doomed = await new TreeReader(context.Link, context.Cancellation)
             {
                 SkipReserved = true,
+                Spared = spared,
                 Progress = counting,
             }.ReadAsync(path);
         }
@@ -107,6 +110,7 @@ internal sealed class RemoveCommand : CliCommand
             return await DeleteUnlistedAsync(context, path);
         }
 
+        ClusterData.NoteSpared(context, spared);
         doomed.RemoveAll(node => Stays(context, node.Path));
         Confirm(context, path, below: doomed.Count(node => node.Path != path));
         using ProgressLine progress = context.Progress("deleting");
@@ -131,9 +135,15 @@ internal sealed class RemoveCommand : CliCommand
         }
 
         // Deletes what others have created below it meanwhile.
-        CoordClient client = await context.Link.OpenAsync(context.Cancellation);
-        await client.DeleteRecursiveAsync(path, context.Cancellation);
+        await SweepAsync(context, path);
         return deleted;
+    }
+
+    private static async Task SweepAsync(CommandContext context, string path)
+    {
+        CoordClient client = await context.Link.OpenAsync(context.Cancellation);
+        await client.DeleteRecursiveAsync(
+            path, below => ClusterData.IsSpared(context.Link, path, below), context.Cancellation);
     }
 
     // A znode has so many children that no reply can hold their names. The client library deletes them in portions.
@@ -141,8 +151,7 @@ internal sealed class RemoveCommand : CliCommand
     {
         int below = await context.AskAsync((client, limit) => client.CountDescendantsAsync(path, limit));
         Confirm(context, path, below);
-        CoordClient client = await context.Link.OpenAsync(context.Cancellation);
-        await client.DeleteRecursiveAsync(path, context.Cancellation);
+        await SweepAsync(context, path);
         return Stays(context, path)
             ? below - await context.AskAsync((client, limit) => client.CountDescendantsAsync(path, limit))
             : below + 1;
@@ -154,7 +163,7 @@ internal sealed class RemoveCommand : CliCommand
         {
             string znodes = Units.Count(below, "znode");
             context.Confirm(path == "/" ? $"Delete the whole tree, {znodes}?"
-                : Stays(context, path) ? $"Delete {znodes} below {path}, including any quotas there?"
+                : Stays(context, path) ? $"Delete {znodes} below {path}?"
                 : below == 0 ? $"Delete {path}?"
                 : $"Delete {path} and {znodes} below it?");
         }

@@ -42,6 +42,7 @@ internal sealed class SetCommand : CliCommand
     public override async Task<int> RunAsync(CommandContext context)
     {
         string path = context.Path(_path);
+        ClusterData.WarnIfNamed(context, path);
         byte[] data = await DataInput.ReadAsync(context, context.Get(_data));
         int version = context.Get(_version) ?? CoordClient.AnyVersion;
         CoordResult<Stat> written =

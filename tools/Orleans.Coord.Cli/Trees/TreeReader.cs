@@ -24,6 +24,9 @@ internal sealed class TreeReader(Link link, CancellationToken cancellation)
     /// <summary>Whether to skip the server's own znodes.</summary>
     public bool SkipReserved { get; init; }
 
+    /// <summary>Gets the subtrees that are left out as <see cref="ClusterData"/>; null to read them too.</summary>
+    public List<string>? Spared { get; init; }
+
     /// <summary>Shows the progress.</summary>
     public ProgressLine? Progress { get; init; }
 
@@ -88,8 +91,12 @@ internal sealed class TreeReader(Link link, CancellationToken cancellation)
                 {
                     await coming.Pop().Unlisted!.DisposeAsync();
                 }
-                else if (step.Unlisted.Current is var path
-                    && (!SkipReserved || path != Reserved || path == root || link.Settings.Root.Length > 0))
+                else if (step.Unlisted.Current is var path && Spared is not null
+                    && ClusterData.IsSpared(link, root, path))
+                {
+                    Spared.Add(path);
+                }
+                else if (!SkipReserved || path != Reserved || path == root || link.Settings.Root.Length > 0)
                 {
                     round.Add(ListOneAsync(path, Znodes.Depth(path) - Znodes.Depth(root)));
                     asked++;

@@ -35,6 +35,9 @@ internal sealed class TreeWriter(Link link, string root, Existing existing, Canc
     /// <summary>The number of existing znodes that were left unchanged.</summary>
     public int Skipped { get; private set; }
 
+    /// <summary>The subtrees of <see cref="ClusterData"/> that exist, and were not overwritten.</summary>
+    public List<string> Spared { get; } = [];
+
     /// <summary>What was done, in words.</summary>
     public string Summary
     {
@@ -108,6 +111,8 @@ internal sealed class TreeWriter(Link link, string root, Existing existing, Canc
         Created += written.Count(static one => one.How == Outcome.Created);
         Overwritten += written.Count(static one => one.How == Outcome.Overwritten);
         Skipped += written.Count(static one => one.How == Outcome.Skipped);
+        Spared.AddRange(written.Where(one => one.How == Outcome.Skipped && existing == Existing.Overwrite)
+            .Select(static one => one.Path).Where(path => IsSpared(path) && !IsSpared(Znodes.Parent(path))));
         _unanswered = writes.Count(static one => !one.IsCompletedSuccessfully
             && one.Exception?.InnerException is not (CoordException and not OutcomeUnknownException));
         await all;
@@ -142,7 +147,7 @@ internal sealed class TreeWriter(Link link, string root, Existing existing, Canc
 
     private async Task<Written> KeepOrOverwriteAsync(string path, DumpedZnode znode)
     {
-        if (existing != Existing.Overwrite || znode.IsMereFolder)
+        if (existing != Existing.Overwrite || znode.IsMereFolder || IsSpared(path))
         {
             return new Written(path, Outcome.Skipped);
         }
@@ -156,6 +161,8 @@ internal sealed class TreeWriter(Link link, string root, Existing existing, Canc
             cancellation);
         return new Written(path, Outcome.Overwritten);
     }
+
+    private bool IsSpared(string path) => ClusterData.IsSpared(link, root, path);
 
     /// <summary>The result for one znode. The code says why it was refused.</summary>
     private readonly record struct Written(string Path, Outcome How, CoordErrorCode Code = CoordErrorCode.Ok);

@@ -144,6 +144,8 @@ function stat(of) {
       el('dd', {}, value)))));
 }
 
+const CLUSTER_DATA = /^(\/orleans|\/zookeeper\/(orleans|quota|config\/grid(-status)?))(\/|$)/;
+
 /** The view. It reads each znode once, so that the text does not change while somebody reads it. */
 export function tree(main, { path, state }) {
   const field = el('input', { id: 'goto', value: path, spellcheck: 'false', autocapitalize: 'off' });
@@ -184,6 +186,7 @@ export function tree(main, { path, state }) {
     kept.lists = [siblings, children].filter((list) => list !== null);
     const canDelete = path !== '/' && !path.startsWith('/zookeeper') && answer.stat?.children === 0;
     own.replaceChildren(...(!answer.stat ? [problem(`${path}: ${answer.error}`)] : [
+      CLUSTER_DATA.test(path) ? problem('This is the cluster\'s own data. A change can break the cluster.') : null,
       answer.error ? problem(answer.error) : childrenCard(answer, children),
       answer.data === undefined ? null : dataCard(answer, load), stat(answer.stat), aclCard(answer, load),
       canDelete ? el('button', { type: 'button', class: 'danger', text: 'Delete this znode',

@@ -11,6 +11,7 @@ namespace Orleans.Coord.Wal;
 internal static class Rollback
 {
     private const string Prefix = "ROLLBACK-";
+    private const string NewestPrefix = "NEWEST-";
 
     /// <summary>Records the decision. Forgets how far the others had come, and who has refused this member.</summary>
     /// <exception cref="StorageException">The directory cannot be written.</exception>
@@ -53,6 +54,28 @@ internal static class Rollback
             throw Refusal.Unusable(directory, e);
         }
     }
+
+    /// <summary>
+    /// Records that the other members lack entries which this one knows to be committed. The empty file
+    /// <c>NEWEST-INDEX</c> names the end of the log, so it has no effect once this member has taken part again.
+    /// </summary>
+    /// <exception cref="DiskException">It cannot be written.</exception>
+    public static void NoteNewest(string directory, IDisk disk, LogIndex last)
+    {
+        if (!IsNewest(directory, disk, last))
+        {
+            disk.Create(Path.Combine(directory, NewestName(last))).Dispose();
+            disk.SyncDirectory(directory);
+        }
+    }
+
+    /// <summary>Whether <see cref="NoteNewest"/> was called for a log that ends at this index.</summary>
+    /// <exception cref="DiskException">The directory cannot be read.</exception>
+    public static bool IsNewest(string directory, IDisk disk, LogIndex last) =>
+        disk.List(directory).Contains(NewestName(last));
+
+    private static string NewestName(LogIndex last) =>
+        string.Create(CultureInfo.InvariantCulture, $"{NewestPrefix}{last.Value}");
 
     private static long? TermOf(string name) => name.StartsWith(Prefix, StringComparison.Ordinal)
         && long.TryParse(name.AsSpan(Prefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out long term)

@@ -95,7 +95,7 @@ def test_disk_snapshots(site):
     for host in site.hosts:
         for place, folder in (((), host.data), (IN_SHOP, next((host.data / "namespaces").iterdir()))):
             site.wait(lambda: site.can("create", f"/before-{host.name}", *place), "a write")
-            zxid = int(re.search(r"0x[0-9a-f]+", site.coord("stat", f"/before-{host.name}", *place))[0], 16)
+            zxid = zxid_of(site, f"/before-{host.name}", *place)
             site.wait(lambda: committed_of_others(folder) >= zxid, "the members have told each other")
         take_snapshot(host)
     site.coord("create", "/lost")
@@ -135,6 +135,84 @@ def test_disk_snapshots(site):
     c.down(signal.SIGKILL)
     for place in ((), IN_SHOP):
         site.wait(lambda: site.can("create", "/by-two", *place), "a majority is enough again")
+
+
+def fork_by_snapshots(site):
+    """Puts a and b back to one moment, and c to a later one. Then a and b boot, and take a write without c."""
+    a, b, c = site.hosts
+    site.start(lambda host: ROOM)
+    make_shop(site)
+    take_snapshot(a)
+    take_snapshot(b)
+    for place in ((), IN_SHOP):
+        site.coord("create", "/newest", *place)
+        site.wait(lambda: c.can("stat", "/newest", "--servers", "c", *place), "c has the write")
+    zxid = zxid_of(site, "/newest")
+    site.wait(lambda: committed_of_others(c.data) >= zxid, "the members have told each other")
+    take_snapshot(c)
+    for host in site.hosts:
+        host.down(signal.SIGKILL)
+        shutil.rmtree(host.data)
+        (host.folder / "snapshot").rename(host.data)
+    site.up(a, *ROOM)
+    site.up(b, *ROOM)
+    site.wait(lambda: site.can("create", "/forked"), "the older copies serve")
+
+
+def zxid_of(site, path, *place):
+    return int(re.search(r"0x[0-9a-f]+", site.coord("stat", path, *place))[0], 16)
+
+
+def accept_rollback(site, chosen=None):
+    for host in site.hosts:
+        host.down(signal.SIGKILL)
+    for host in site.hosts:
+        choice = ["--keep-this-copy"] if host is chosen else []
+        host.coord("recover", "--accept-rollback", "--data", host.data, "--yes", *choice)
+
+
+def start_and_list(site):
+    """What the default tree and the namespace have, once all members serve and have taken a write."""
+    site.start(lambda host: ROOM)
+    for place in ((), IN_SHOP):
+        site.wait(lambda: site.can("create", "/again", *place), "a write")
+    for host in site.hosts:
+        site.wait(lambda: host.can("stat", "/again", "--servers", host.name), "each member has it")
+    return [site.coord("ls", "/", *place) for place in ((), IN_SHOP)]
+
+
+def test_older_snapshots_boot_first(site):
+    """two older copies boot first and serve: after the command, all three go on with the newest"""
+    fork_by_snapshots(site)
+    c = site.hosts[2]
+    heard = len(c.said())
+    site.up(c, *ROOM)
+    suite.eventually(lambda: c.silo.poll() is not None or "as old copies" in c.said()[heard:], "c meets them",
+                     sites.DEADLINE)
+    c.down()
+    subprocess.run(["chown", "-R", "4321:4322", c.data], check=True)
+    said = c.coord("recover", "--accept-rollback", "--data", c.data, codes=(2,))
+    accept_rollback(site)
+    files = [file for name in ("MANIFEST", "*.wal", "*.snap") for file in c.data.rglob(name)]
+    assert {(file.stat().st_uid, file.stat().st_gid) for file in files} == {(4321, 4322)}, "they stay the silo's"
+    for found in start_and_list(site):
+        assert "newest" in found and "forked" not in found, found
+    assert zxid_of(site, "/again") > 1 << 32
+    assert said.count("It is kept") == 2 and "their writes are lost too" in said, said
+
+
+def test_operator_chooses_the_copy(site):
+    """the newest copy boots only after the command, stops, and says what to do; the operator keeps the others' data"""
+    fork_by_snapshots(site)
+    a, _, c = site.hosts
+    accept_rollback(site)
+    for host in site.hosts:
+        site.up(host, *ROOM)
+    c.silo.wait(sites.DEADLINE)
+    assert "even if you have before" in c.said() and list(c.data.glob("NEWEST-*")), c.said()
+    accept_rollback(site, chosen=a)
+    root, shop = start_and_list(site)
+    assert "forked" in root and "newest" not in root + shop and "stock" in shop, (root, shop)
 
 
 def test_authority_expires(site):

@@ -24,6 +24,11 @@ internal static class RecoverCommand
             + "while all are stopped. It changes --data, and includes the namespaces",
     };
 
+    private static readonly Option<bool> KeepThisCopy = new("--keep-this-copy")
+    {
+        Description = "With --accept-rollback, on one member only: go on with its data, whatever the others have",
+    };
+
     private static readonly Option<string> Data = new("--data")
     {
         HelpName = "FOLDER",
@@ -53,7 +58,7 @@ internal static class RecoverCommand
     {
         var command = new Command("recover", "Bring a group back after a majority is lost for good, or was rolled back")
         {
-            ForceNewGroup, AcceptRollback, Data, To, AcceptTailLoss, Yes, GlobalOptions.Auth,
+            ForceNewGroup, AcceptRollback, KeepThisCopy, Data, To, AcceptTailLoss, Yes, GlobalOptions.Auth,
         };
         IntoNamespace.AddOptions(command);
         command.SetAction(parsed => Run(parsed));
@@ -79,6 +84,11 @@ internal static class RecoverCommand
         if (parsed.GetValue(AcceptRollback))
         {
             return RollBack(parsed);
+        }
+
+        if (parsed.GetValue(KeepThisCopy))
+        {
+            throw new StartupException("--keep-this-copy belongs to --accept-rollback.");
         }
 
         if (!parsed.GetValue(ForceNewGroup))
@@ -137,7 +147,8 @@ internal static class RecoverCommand
                 + "and --namespace.");
         }
 
-        var copy = RolledBackCopy.Read(parsed.GetValue(Data)!, parsed.GetValue(AcceptTailLoss));
+        var copy = RolledBackCopy.Read(
+            parsed.GetValue(Data)!, parsed.GetValue(AcceptTailLoss), parsed.GetValue(KeepThisCopy));
         Console.WriteLine(copy.Describe());
         if (!parsed.GetValue(Yes))
         {

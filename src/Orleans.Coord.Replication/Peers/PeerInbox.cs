@@ -141,6 +141,11 @@ internal sealed class PeerInbox(
         {
             if (isAdmitted && links.MayStopThisMember(from))
             {
+                if (stop is DivergenceException)
+                {
+                    options.PeerMemory?.NoteNewest(raft.Log.LastIndex);
+                }
+
                 throw stop;
             }
 
@@ -216,7 +221,9 @@ internal sealed class PeerInbox(
             + $"({options.Id}) knows to be committed. One of the members has lost acknowledged writes: most "
             + "likely it was started with an old copy of its data directory. This member stops, so that nobody reads "
             + "what the others do not have. Keep its data directory: it has the entry. Find the member whose directory "
-            + "is old (the logs of the others name it), stop it, and give it its newest directory back.");
+            + "is old (the logs of the others name it), stop it, and give it its newest directory back. If all "
+            + "members were put back to disk snapshots, stop them, and run `coord recover --accept-rollback --data "
+            + "FOLDER` on each, even if you have before. They then go on with this copy.");
     }
 
     // The owner sends again whatever is not accepted here. Apply refuses gaps and repetitions.

@@ -11,4 +11,13 @@ public interface IPeerMemory
 
     /// <summary>A member has committed entries durably, up to this index.</summary>
     void Committed(ReplicaId member, long index);
+
+    /// <summary>
+    /// This member cannot go on, because the others lack entries that it knows to be committed. Only this call waits
+    /// for the disk.
+    /// </summary>
+    /// <param name="last">The end of its log.</param>
+    internal void NoteNewest(LogIndex last)
+    {
+    }
 }

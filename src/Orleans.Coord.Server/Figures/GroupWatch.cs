@@ -215,6 +215,12 @@ internal sealed class GroupWatch(ILogger logger, SiloMeters meters)
             bool hasOldCopy = replica.PeerMemory is PeerMemory memory
                 && (memory.RefusedBy.Count > 0 || raft.Configuration.Voters.ToArray().Any(memory.IsOldCopy));
             advice = replica.NeedsAllVotes ? AllVotesAdvice : hasOldCopy ? OldCopyAdvice : advice;
+            if (hasOldCopy && replica.PeerMemory is PeerMemory { RefusedBy: [] } own
+                && raft.Configuration.Voters.ToArray().All(id => id == raft.Id || own.IsOldCopy(id)))
+            {
+                own.NoteNewest(raft.Log.LastIndex);
+            }
+
             SiloLog.NoQuorum(
                 logger, raft.Id, (nowMs - _leaderlessSinceMs) / 1000, linked, notLinked,
                 string.Join(", ", raft.Configuration.Voters.ToArray()), advice);

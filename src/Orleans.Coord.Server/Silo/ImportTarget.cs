@@ -58,6 +58,20 @@ internal sealed class ImportTarget : ILogStoreObserver
         FirstTree.Write(path, disk, machine.LastApplied, digest);
     }
 
+    /// <summary>
+    /// Gives a stopped member a snapshot from beyond the end of its log, as if a leader had sent it. After a crash, the
+    /// member has either its old data or the new.
+    /// </summary>
+    /// <exception cref="StorageException">It cannot be written.</exception>
+    public static void Replace(string path, bool acceptTailLoss, CoordStateMachine machine, SnapshotMetadata metadata)
+    {
+        var target = new ImportTarget();
+        var options = new WalOptions { OwnThreads = false, AcceptTailLoss = acceptTailLoss };
+        using DataDirectory directory = DataDirectory.Open(path, options, new NativeDisk());
+        directory.Start(target);
+        target.Fill(directory, machine, metadata);
+    }
+
     // A new group has zxids of a later epoch, and with them terms above those of the old group: an old member that is
     // started beside it by mistake never leads it. They stay far below the terms that members refuse as impossible.
     private static Term TermOf(long zxid)

@@ -26,6 +26,7 @@ internal static partial class Libc
     internal const int CurrentDirectory = -100;
     internal const int FromCache = 0x4000; // AT_STATX_DONT_SYNC: a network file system need not ask its server.
     internal const uint NumberOfLinks = 4;
+    internal const uint UserAndGroup = 0x18;
     internal const uint InodeNumber = 0x100;
 
     // The only constant here that differs between the two.
@@ -93,6 +94,9 @@ internal static partial class Libc
 
     [LibraryImport("libc", EntryPoint = "unlink", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     internal static partial int Unlink(string path);
+
+    [LibraryImport("libc", EntryPoint = "lchown", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    internal static partial int SetOwner(string path, uint user, uint group);
 
     /// <summary>Fills a <c>struct statvfs</c>. Word 1 is the block size, word 4 the blocks free to this user.</summary>
     [LibraryImport("libc", EntryPoint = "statvfs", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]

@@ -84,6 +84,18 @@ internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IThreadPoolWorkIt
         }
     }
 
+    public void NoteNewest(LogIndex last)
+    {
+        try
+        {
+            Rollback.NoteNewest(_storage.Path, _storage.Disk, last);
+        }
+        catch (DiskException)
+        {
+            // The operator can still choose this copy by hand.
+        }
+    }
+
     /// <inheritdoc cref="PeerRegistry.Find"/>
     public PeerIdentity? Find(ReplicaId member) => _registry.Find(member);
 

@@ -119,6 +119,12 @@ public sealed record ReplicaOptions
     /// </summary>
     public long LowDiskLogBytes { get; init; } = 16 << 20;
 
+    /// <summary>
+    /// Whether the log's framing and padding count towards <see cref="SnapshotLogBytes"/>. In a store of records they
+    /// must, because a start reads all of them over a network.
+    /// </summary>
+    internal bool CountsLogOverhead { get; init; }
+
     /// <summary>The most memory for the change history, if that is less than its usual limits.</summary>
     internal long HistoryBytes { get; init; } = long.MaxValue;
 

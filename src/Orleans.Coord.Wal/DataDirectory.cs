@@ -78,6 +78,8 @@ public sealed class DataDirectory : IDisposable
         {
             Faults = options.Faults,
             NoConfigurationAfter = recovery.NoConfigurationAfter,
+            // Otherwise owners that change often would each add to the log, and none would take a snapshot.
+            RecoveredBytes = disk is RecordDisk ? LogBytesAfter(_snapshots.Latest?.Index ?? default) : 0,
         };
         _threads = options.OwnThreads ? new(this, _queue, _backgroundWork, options.ParksThreads) : null;
     }

@@ -21,6 +21,7 @@ internal static class Refusal
     internal static StorageException Unusable(string directory, DiskException cause) => new(
         cause.Error switch
         {
+            _ when cause.Path == RecordDisk.StoreName => Refused(cause),
             DiskError.AccessDenied =>
                 $"The data directory {directory} cannot be written ({cause.Message}). " +
                 "Give this user write permission, or choose another directory.",
@@ -84,7 +85,8 @@ internal static class Refusal
         "Otherwise start once with --accept-tail-loss, which drops the writes from there on.");
 
     internal static StorageException DiskFailed(DiskException cause) => new(
-        cause.Error == DiskError.TakenOver
+        cause.Path == RecordDisk.StoreName ? Refused(cause)
+        : cause.Error == DiskError.TakenOver
             ? $"This silo must stop running the replica ({cause.Message}). The new owner has all acknowledged writes."
         : cause.Error == DiskError.RolledBack
             ? $"The database has lost writes that it had confirmed ({cause.Message}). It was restored, or a standby "
@@ -96,4 +98,7 @@ internal static class Refusal
 
     internal static StorageException ReadFailed(string file, DiskException cause) => new(
         $"{file} cannot be read ({cause.Message}). Check the disk. {Restore}", cause);
+
+    // The store's own reason names the cure.
+    private static string Refused(DiskException cause) => $"The replica cannot {cause.Message}";
 }

@@ -29,4 +29,7 @@ internal enum WalFaults
 
     /// <summary>Leaves in a new segment's file what older segments than the former one wrote there.</summary>
     KeepOlder = 1 << 7,
+
+    /// <summary>Writes the head record over whatever another owner has written.</summary>
+    NoFence = 1 << 8,
 }

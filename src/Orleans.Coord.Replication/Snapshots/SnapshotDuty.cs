@@ -66,6 +66,7 @@ internal sealed class SnapshotDuty(
     // The host wants a snapshot that contains this entry; null if it wants none.
     private LogIndex? _wanted;
     private long _bytesSinceSnapshot;
+    private long _overheadBytes;
     private long _appliedMs;
 
     // What the last snapshot of this member took, and what it was expected to take.
@@ -155,8 +156,11 @@ internal sealed class SnapshotDuty(
     /// <param name="command">Its command.</param>
     public void Applied(int bytes, in Command command)
     {
-        disks.Applied(bytes, log.OverheadBytes, command);
-        _bytesSinceSnapshot += Math.Max(bytes, lastResult.Work / WorkPerByte);
+        long overhead = log.OverheadBytes;
+        disks.Applied(bytes, overhead, command);
+        _bytesSinceSnapshot += Math.Max(bytes, lastResult.Work / WorkPerByte)
+            + (options.CountsLogOverhead ? overhead - _overheadBytes : 0);
+        _overheadBytes = overhead;
         _appliedMs = clock.Now.MonotonicMs;
     }
 

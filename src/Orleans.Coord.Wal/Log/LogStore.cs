@@ -38,7 +38,10 @@ internal sealed class LogStore(
     public LogIndex? NoConfigurationAfter { get; init; }
 
     /// <inheritdoc/>
-    public long OverheadBytes => writer.OverheadBytes;
+    public long OverheadBytes => RecoveredBytes + writer.OverheadBytes;
+
+    /// <summary>What counts as overhead from before the start.</summary>
+    internal long RecoveredBytes { get; init; }
 
     /// <inheritdoc/>
     public void AllowPacking() => writer.AllowPacking();

@@ -156,6 +156,18 @@ internal sealed class LogWriter(
 
     private WriterStep Write(ILogStoreObserver observer)
     {
+        if (_segment.File is RecordFile stored && queue.InHand.IsEmpty && _work.ResetTerm is null
+            && _work.HardState == _hardState)
+        {
+            // Such a write only proves that this owner still has the disk. Each ping needs one, and no snapshot would
+            // ever trim them from the log.
+            SyncMeter?.Begin();
+            stored.Touch();
+            SyncMeter?.End();
+            Acknowledge(null, observer);
+            return WriterStep.Wrote;
+        }
+
         if (_segment.End + _encoder.FramedBytes > _segment.Header.Capacity
             && !TryStartSegment(_encoder.FramedBytes, observer))
         {
@@ -211,12 +223,17 @@ internal sealed class LogWriter(
         Interlocked.Add(ref _writtenBytes, header.FramedBytes);
         Volatile.Write(ref _overheadBytes, _overheadBytes + header.FramedBytes - header.BodyBytes);
         _sequence++;
+        files.Used(segment);
+        Acknowledge(header.HardState, observer);
+    }
+
+    private void Acknowledge(HardState? hardState, ILogStoreObserver observer)
+    {
         queue.Release();
         _inHand = false;
-        files.Used(segment);
         lock (_gate)
         {
-            _hardState = header.HardState ?? _hardState;
+            _hardState = hardState ?? _hardState;
 
             // A failure elsewhere (a snapshot, a spare) forbids every later promise, including this one.
             if (!_failed)

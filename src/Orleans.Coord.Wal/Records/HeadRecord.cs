@@ -18,6 +18,9 @@ internal readonly record struct BlockRun(BlockId First, long Count);
 /// <summary>Bytes of a file that are in the head record and not in a block yet.</summary>
 internal readonly record struct Patch(long Offset, byte[] Bytes);
 
+/// <summary>A write of the head record, and its end in the time of <see cref="Environment.TickCount64"/>.</summary>
+internal sealed record HeadWrite(long Epoch, long Sequence, long AtMs);
+
 /// <summary>
 /// The one record that says what a <see cref="RecordDisk"/> holds. Every sync replaces it as a whole. It names the
 /// owner, the files with their blocks, what was synced since those were written, and the blocks to delete.
@@ -78,6 +81,10 @@ internal sealed class HeadRecord
 
         return stream.ToArray();
     }
+
+    /// <summary>Reads a head record to learn who owns the disk. Its files cannot be used.</summary>
+    /// <exception cref="DiskException">It is damaged, or from a newer release.</exception>
+    internal static HeadRecord Peek(ReadOnlyMemory<byte> record) => Decode(record, disk: null!);
 
     /// <summary>Reads a head record for a disk.</summary>
     /// <exception cref="DiskException">It is damaged, or from a newer release.</exception>

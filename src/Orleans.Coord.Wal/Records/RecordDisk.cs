@@ -10,6 +10,9 @@ public sealed class RecordDisk : IDisk, IDisposable
 {
     internal const string HeadName = "head";
 
+    /// <summary>What an error of the store itself has in place of a file's path.</summary>
+    internal const string StoreName = "the record store";
+
     // Blocks that an owner may write before it must write the head again.
     private const int ReservedBlocks = 256;
     private const int LongestPauseMs = 1000;
@@ -24,7 +27,6 @@ public sealed class RecordDisk : IDisk, IDisposable
     private const int ManyToDelete = 4096;
 
     private readonly IRecordStore _store;
-    private readonly string _owner;
     private readonly Action<Exception?> _availability;
     private readonly BlockCache _cache = new();
 
@@ -38,6 +40,7 @@ public sealed class RecordDisk : IDisk, IDisposable
     // Blocks that are written, or being written, and that no file has yet.
     private readonly SortedSet<long> _inDoubt = [];
     private Dictionary<string, RecordFile> _files = [];
+    private string _owner;
     private Timer? _cleaner;
     private StoredRecord? _head;
     private long _epoch;
@@ -94,6 +97,12 @@ public sealed class RecordDisk : IDisk, IDisposable
 
     /// <summary>Whether blocks are deleted in the background; tests call <see cref="DeleteSome"/> instead.</summary>
     internal bool DeletesByItself { get; init; } = true;
+
+    /// <summary>Bugs to plant; for tests only.</summary>
+    internal WalFaults Faults { get; init; }
+
+    /// <summary>The newest head that the store has confirmed to this owner; null before the first.</summary>
+    internal HeadWrite? Written { get => Volatile.Read(ref field); private set => Volatile.Write(ref field, value); }
 
     /// <summary>Guards everything in memory. Nobody holds it while asking the store.</summary>
     internal Lock Gate { get; } = new();
@@ -177,12 +186,19 @@ public sealed class RecordDisk : IDisk, IDisposable
 
     /// <summary>
     /// Takes over the disk from its current owner. Only the code that decides about the replica may call this. Returns
-    /// null if somebody else took it over at the same moment, or <see cref="MayTakeOver"/> refuses.
+    /// null if somebody else took it over at the same moment, or <see cref="MayTakeOver"/> refuses. A disk that is
+    /// owned already stays so, until whoever has claimed it disposes it.
     /// </summary>
     /// <param name="path">Not used.</param>
     /// <param name="owner">The owner that took it over instead.</param>
     public IDisposable? TryLock(string path, out string owner)
     {
+        owner = "";
+        if (_cleaner is not null)
+        {
+            return Stream.Null;
+        }
+
         HeadRecord before = Take();
         if (MayTakeOver?.Invoke() == false)
         {
@@ -201,14 +217,7 @@ public sealed class RecordDisk : IDisk, IDisposable
             }
         }
 
-        foreach (RecordFile file in _files.Values)
-        {
-            file.Reopen();
-        }
-
-        int period = DeletesByItself ? LongestPauseMs : Timeout.Infinite;
-        _cleaner = new Timer(_ => Clean(), null, period, period);
-        owner = "";
+        BeginOwning();
         return this;
     }
 
@@ -221,6 +230,38 @@ public sealed class RecordDisk : IDisk, IDisposable
         StopWaiting();
         _cleaner?.Dispose();
         _lost ??= new DiskException(DiskError.Io, "write", HeadName, "the disk was closed");
+    }
+
+    /// <summary>
+    /// Takes over the disk only if its head is still the one that the caller has watched. So a silo that is slow to
+    /// claim never deposes an owner that has written since.
+    /// </summary>
+    /// <param name="watched">The head as the caller has read it; null if there was none.</param>
+    internal bool TryClaim(StoredRecord? watched)
+    {
+        Load(watched);
+        if (!TryPut(Claim()))
+        {
+            return false;
+        }
+
+        BeginOwning();
+        return true;
+    }
+
+    /// <summary>Rewrites the head although no file has changed. That proves that nobody has taken over.</summary>
+    /// <param name="owner">Another text for the owner's name; null keeps it.</param>
+    internal void Touch(string? owner = null)
+    {
+        lock (_publishing)
+        {
+            lock (Gate)
+            {
+                (_owner, _changed) = (owner ?? _owner, true);
+            }
+
+            Publish(null, []);
+        }
     }
 
     internal void Changed() => _changed = true;
@@ -321,10 +362,23 @@ public sealed class RecordDisk : IDisk, IDisposable
         }
     }
 
-    // Loads what the store contains.
-    private HeadRecord Take()
+    // No head may be written meanwhile: a file that is half reopened lacks its newest bytes.
+    private void BeginOwning()
     {
-        StoredRecord? record = Ask(() => _store.Read(HeadName));
+        foreach (RecordFile file in _files.Values)
+        {
+            file.Reopen();
+        }
+
+        int period = DeletesByItself ? LongestPauseMs : Timeout.Infinite;
+        _cleaner = new Timer(_ => Clean(), null, period, period);
+    }
+
+    // Loads what the store contains.
+    private HeadRecord Take() => Load(Ask(() => _store.Read(HeadName)));
+
+    private HeadRecord Load(StoredRecord? record)
+    {
         HeadRecord head = record is { } found ? HeadRecord.Decode(found.Bytes, this) : new HeadRecord();
         lock (Gate)
         {
@@ -379,8 +433,16 @@ public sealed class RecordDisk : IDisk, IDisposable
             // Never uses a name twice: an attempt that seemed to fail may have left records.
             Abandon(ids);
             ids = [.. contents.Select(_ => NextBlock())];
-            _store.CreateAll([.. ids.Zip(contents, static (id, content) => (id.Name, (ReadOnlyMemory<byte>)content))]);
-            return true;
+            try
+            {
+                _store.CreateAll([.. ids.Zip(contents, static (id, bytes) => (id.Name, (ReadOnlyMemory<byte>)bytes))]);
+                return true;
+            }
+            catch (RecordConflictException e)
+            {
+                // Some drivers repeat an insert whose answer was lost, which then conflicts with itself.
+                throw new IOException(e.Message, e);
+            }
         });
         foreach ((BlockId id, byte[] content) in ids.Zip(contents))
         {
@@ -498,13 +560,15 @@ public sealed class RecordDisk : IDisk, IDisposable
                 {
                     // An earlier attempt may have arrived. But only a confirmed write shows that a standby has it too.
                     StoredRecord? head = attempts++ == 0 ? _head : _store.Read(HeadName);
-                    if (!Holds(head, _head?.Bytes ?? default) && !Holds(head, image))
+                    if (!Holds(head, _head?.Bytes ?? default) && !Holds(head, image)
+                        && !(Plants.Built && (Faults & WalFaults.NoFence) != 0))
                     {
                         return false;
                     }
 
                     check?.Invoke();
                     _head = new StoredRecord(image, _store.Write(HeadName, image, head?.Etag));
+                    Written = new HeadWrite(_epoch, _sequence, Environment.TickCount64);
                     return true;
                 });
             }
@@ -566,7 +630,7 @@ public sealed class RecordDisk : IDisk, IDisposable
 
                 if (_givenUp.Wait(pause))
                 {
-                    throw new DiskException(DiskError.Io, "reach", "the record store", e.Message);
+                    throw new DiskException(DiskError.Io, "reach", StoreName, e.Message);
                 }
             }
         }

@@ -107,6 +107,9 @@ internal sealed class RecordFile(RecordDisk disk, string path) : IDiskFile
         // This is only a handle; the file lives in the disk.
     }
 
+    /// <inheritdoc cref="RecordDisk.Touch"/>
+    internal void Touch() => disk.Touch();
+
     /// <summary>The blocks that a sync must write before the head can name them. Empty if patches suffice.</summary>
     internal IEnumerable<(long Block, byte[] Content)> ToSeal()
     {

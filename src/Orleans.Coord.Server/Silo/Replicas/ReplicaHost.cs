@@ -18,7 +18,11 @@ namespace Orleans.Coord.Server.Silo;
 /// <summary>Where a replica's data are.</summary>
 /// <param name="Disk">The disk.</param>
 /// <param name="Path">The folder on it.</param>
-internal sealed record ReplicaStorage(IDisk Disk, string Path);
+internal sealed record ReplicaStorage(IDisk Disk, string Path)
+{
+    /// <inheritdoc cref="WalOptions.SnapshotsKept"/>
+    public int SnapshotsKept { get; init; } = 2;
+}
 
 /// <summary>One replica that this process runs: its data, its mailbox and its clock.</summary>
 internal sealed class ReplicaHost : IAsyncDisposable
@@ -50,6 +54,7 @@ internal sealed class ReplicaHost : IAsyncDisposable
     private ReplicaClock? _clock;
     private Task<CoordStateMachine?>? _tree;
     private long _openTicks;
+    private bool _isInRecords;
 
     private ReplicaHost(
         CoordSettings settings, DataDirectory directory, SiloMeters meters, ILoggerFactory loggers, TimeProvider time,
@@ -135,7 +140,13 @@ internal sealed class ReplicaHost : IAsyncDisposable
     {
         var meters = new SiloMeters();
         long begun = Stopwatch.GetTimestamp();
-        WalOptions options = WalOptionsOf(settings) with { SyncMeter = meters };
+        WalOptions options = WalOptionsOf(settings) with { SyncMeter = meters, SnapshotsKept = storage.SnapshotsKept };
+        if (storage.Disk is RecordDisk)
+        {
+            // A new file costs nothing there. An old one keeps its records, and a write into it reads them first.
+            options = options with { LeastReusedBytes = long.MaxValue };
+        }
+
         DataDirectory directory = DataDirectory.Open(storage.Path, options, storage.Disk);
         try
         {
@@ -144,6 +155,7 @@ internal sealed class ReplicaHost : IAsyncDisposable
             return new ReplicaHost(settings, directory, meters, loggers, time ?? TimeProvider.System, audit, shared)
             {
                 _tree = ReadTree(directory),
+                _isInRecords = storage.Disk is RecordDisk,
                 _openTicks = Stopwatch.GetTimestamp() - begun,
             };
         }
@@ -161,6 +173,17 @@ internal sealed class ReplicaHost : IAsyncDisposable
     /// <exception cref="StartupException">It should join, but its data are those of a group of its own.</exception>
     public void Start(ReplicaOptions options, IPeerTransport? links, bool joins = false)
     {
+        if (_isInRecords)
+        {
+            options = options with
+            {
+                // Another owner may take over the records at any time.
+                Raft = options.Raft with { ConfirmReadsByWrite = true },
+                MaxEntryBytes = StoredEntryBytes,
+                CountsLogOverhead = true,
+            };
+        }
+
         Founders = options.Voters;
         Grid = options.HasGrid ? new GridWatch(this, _settings) : null;
         byte[] seed = RandomNumberGenerator.GetBytes(sizeof(ulong));
@@ -282,7 +305,6 @@ internal sealed class ReplicaHost : IAsyncDisposable
         LowDiskLogBytes = MemoryPlan.LowDiskLogBytes(settings),
         HistoryBytes = settings.IsOfNamespace ? settings.Memory.Bytes / 8 : long.MaxValue,
         MaxReplyBytes = settings.MaxReplyBytes,
-        MaxEntryBytes = settings.IsInGrainStorage ? StoredEntryBytes : ReplicaOptions.DefaultMaxEntryBytes,
         LargeBuffers = LargeBuffers.Shared,
         MaxSessions = settings.MaxSessions,
         MaxTreeBytes = settings.UsableTreeBytes,
@@ -316,8 +338,6 @@ internal sealed class ReplicaHost : IAsyncDisposable
     {
         ElectionTicks = settings.ElectionTimeoutMs / TickMsOf(settings),
         HeartbeatTicks = settings.HeartbeatIntervalMs / TickMsOf(settings),
-        // Another owner may take over the records at any time.
-        ConfirmReadsByWrite = settings.IsInGrainStorage,
     };
 
     /// <summary>The options of a data directory, from the settings.</summary>

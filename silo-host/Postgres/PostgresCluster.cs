@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Orleans.Coord.Grains.Owner;
 using Orleans.Coord.Wal;
 using Orleans.Storage;
 
@@ -11,6 +12,9 @@ namespace Orleans.Coord.SiloHost.Postgres;
 internal sealed class PostgresCluster(CoordSettings settings, ILoggerFactory loggers) : IClusterDatabase
 {
     private const string ProviderName = "coord";
+
+    // Only for a driver whose own time-outs are turned off.
+    private static readonly TimeSpan _timeLimit = TimeSpan.FromMinutes(1);
 
     public string Name => Database.NameOf(settings.Database);
 
@@ -43,6 +47,30 @@ internal sealed class PostgresCluster(CoordSettings settings, ILoggerFactory log
         options.DeleteStateOnClear = true;
     });
 
-    public IRecordStore RecordsOf(IServiceProvider silo, ReplicaId replica) =>
-        new GrainRecordStore(silo.GetRequiredKeyedService<IGrainStorage>(ProviderName), replica);
+    public IRecordStore RecordsOf(IServiceProvider silo, ReplicaId replica) => new GrainRecordStore(
+        silo.GetRequiredKeyedService<IGrainStorage>(ProviderName), "coord-replica-record", $"{replica}", _timeLimit)
+    {
+        Run = RunAsync,
+    };
+
+    private static async Task RunAsync(Func<Task> call)
+    {
+        try
+        {
+            await ReplicaConnections.RunAsync(call);
+        }
+        catch (Exception e)
+        {
+            Database.LeaveStandby(e);
+            throw;
+        }
+    }
+
+    /// <summary>Stores records as they are.</summary>
+    private sealed class RecordSerializer : IGrainStorageSerializer
+    {
+        public BinaryData Serialize<T>(T? input) => new(((RecordState)(object)input!).Bytes);
+
+        public T? Deserialize<T>(BinaryData input) => (T)(object)new RecordState { Bytes = input.ToArray() };
+    }
 }

@@ -6,21 +6,25 @@ namespace Orleans.Coord.Server;
 /// <summary>The replica in an application's own Orleans silo, as a service.</summary>
 public sealed class CoordSilo
 {
-    private readonly ApplicationLifecycle _silo;
+    internal CoordSilo(ApplicationLifecycle silo)
+        : this(silo.Serving, silo.Failure)
+    {
+    }
 
-    internal CoordSilo(ApplicationLifecycle silo) => _silo = silo;
+    internal CoordSilo(Task<IPEndPoint?> serving, Task<Exception> failure) => (Serving, Failure) = (serving, failure);
 
     /// <summary>
     /// Completes when the replica serves, which takes a quorum of its group. The result is where ZooKeeper clients
     /// connect; null if there is no port for them. Fails with <see cref="CoordServerException"/> if the port is not
-    /// available.
+    /// available. With <see cref="CoordSiloOptions.GrainStorage"/>, it completes when the log's owner first answers,
+    /// and fails if the store is refused before that.
     /// </summary>
-    public Task<IPEndPoint?> Serving => _silo.Serving;
+    public Task<IPEndPoint?> Serving { get; }
 
     /// <summary>
     /// Completes with the reason if the replica has to stop by itself, for instance because its disk has failed. The
     /// port for ZooKeeper clients closes, and the silo continues without the replica. Stop the silo, so that another
     /// one takes its place.
     /// </summary>
-    public Task<Exception> Failure => _silo.Failure;
+    public Task<Exception> Failure { get; }
 }

@@ -5,6 +5,7 @@ using Orleans.Coord.Grains;
 using Orleans.Coord.Server;
 using Orleans.Coord.Server.Clustered;
 using Orleans.Coord.Server.Composition;
+using Orleans.Coord.Server.Owner;
 
 namespace Orleans.Hosting;
 
@@ -29,6 +30,12 @@ public static class CoordSiloHostingExtensions
         configure?.Invoke(options);
         try
         {
+            if (options.GrainStorage is { } storage)
+            {
+                OwnerLifecycle.Register(builder, storage, OwnerSettings.Of(options), options.HasGateway);
+                return builder;
+            }
+
             ApplicationLifecycle.Register(builder, options.Describe());
         }
         catch (StartupException e)

@@ -12,6 +12,14 @@ public sealed class CoordSiloOptions
     /// </summary>
     public string? DataDirectory { get; set; }
 
+    /// <summary>
+    /// The name of one of the silo's grain storage providers. The log is then kept there, and whichever silo owns it
+    /// serves the others. So the silos need no disk, id or further port, and may come and go. This also adds a
+    /// <see cref="Client.CoordDataSource"/>, and leaves the silo's name and Orleans' timings alone. See
+    /// <c>docs/GRAIN-STORAGE.md</c>.
+    /// </summary>
+    public string? GrainStorage { get; set; }
+
     /// <summary>This silo's id in the group, from 1 to 255. The silo's name is made from it.</summary>
     public int ReplicaId { get; set; } = 1;
 

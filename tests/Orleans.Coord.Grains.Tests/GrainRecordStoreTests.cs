@@ -1,4 +1,3 @@
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -8,7 +7,6 @@ using Orleans.Coord.Replication;
 using Orleans.Coord.SiloHost;
 using Orleans.Coord.SiloHost.Postgres;
 using Orleans.Coord.Wal;
-using Orleans.Storage;
 
 namespace Orleans.Coord.Grains.Tests;
 
@@ -114,7 +112,7 @@ public sealed class GrainRecordStoreTests(SiloWithDatabase silo) : IClassFixture
     [PostgresFact]
     public async Task Of_two_who_create_a_record_at_once_one_is_refused()
     {
-        GrainRecordStore[] stores = [Records(), Records()];
+        IRecordStore[] stores = [Records(), Records()];
         for (int i = 0; i < 200; i++)
         {
             string name = $"key-{i}";
@@ -137,7 +135,7 @@ public sealed class GrainRecordStoreTests(SiloWithDatabase silo) : IClassFixture
     [PostgresFact]
     public void A_record_changes_only_for_who_knows_it_and_is_gone_after_its_deletion()
     {
-        GrainRecordStore store = Records();
+        IRecordStore store = Records();
         Assert.Null(store.Read("r"));
         string first = store.Write("r", new byte[] { 1 }, null);
         string second = store.Write("r", new byte[] { 2, 3 }, first);
@@ -153,7 +151,7 @@ public sealed class GrainRecordStoreTests(SiloWithDatabase silo) : IClassFixture
     [PostgresFact]
     public async Task Two_who_delete_a_record_at_once_both_find_it_gone()
     {
-        GrainRecordStore[] stores = [Records(), Records()];
+        IRecordStore[] stores = [Records(), Records()];
         for (int i = 0; i < 50; i++)
         {
             string name = $"gone-{i}";
@@ -178,8 +176,8 @@ public sealed class GrainRecordStoreTests(SiloWithDatabase silo) : IClassFixture
         NpgsqlConnection.ClearAllPools();
     }
 
-    private GrainRecordStore Records() =>
-        new(silo.Services.GetRequiredKeyedService<IGrainStorage>("coord"), _replica);
+    private IRecordStore Records() =>
+        new PostgresCluster(silo.Settings, NullLoggerFactory.Instance).RecordsOf(silo.Services, _replica);
 
     /// <summary>One owner of the replica's data.</summary>
     private sealed class Owner : ILogStoreObserver, IDisposable

@@ -54,7 +54,7 @@ public sealed class MessagesPageTests
         int[] ids = [.. Messages().Select(message => message.EventId)];
         Assert.True(ids.Length > 50, "the messages are found");
         Assert.Equal(ids.Distinct(), ids);
-        Assert.All(ids, id => Assert.InRange(id, 100, 1299));
+        Assert.All(ids, id => Assert.InRange(id, 100, 1499));
     }
 
     // What goes wrong is followed by what to do about it: no operator is left with a fact alone.

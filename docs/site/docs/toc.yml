@@ -57,6 +57,8 @@
           href: recipes/lease.md
     - name: Orleans
       href: ORLEANS.md
+    - name: The log in grain storage
+      href: GRAIN-STORAGE.md
     - name: The grid
       href: GRID.md
 - name: Operate

@@ -8,6 +8,12 @@ internal abstract class ClientWire : IDisposable
     /// <summary>What the connection proves about the client.</summary>
     public virtual IReadOnlyList<(string Scheme, string Id)> Identities => [];
 
+    /// <summary>Whether the client is a silo of the same cluster, which may use the reserve of a full tree.</summary>
+    public bool IsOfSilo { get; init; }
+
+    /// <summary>Whether the client must not get a disconnect grace.</summary>
+    public bool RefusesGrace { get; init; }
+
     /// <summary>How many bytes the client has taken so far; 0 if that is not known.</summary>
     public abstract long Delivered { get; }
 

@@ -5,13 +5,15 @@ using Orleans.Coord.Replication;
 namespace Orleans.Coord.Grains.Grid;
 
 /// <summary>
-/// Stands for a namespace's member while none serves on the silo of its grains: the member is catching up, or has just
-/// left. It carries each of their connections to another member, so that their calls succeed all the same.
+/// Stands for a tree's member while none serves on the silo of its grains. It carries each of their connections to a
+/// member elsewhere, so that their calls succeed all the same.
 /// </summary>
-/// <param name="silo">Finds a member.</param>
-/// <param name="name">The namespace.</param>
-internal sealed class CarriedFrontend(IGridSilo silo, string name) : ICoordFrontend, IPeerObserver
+/// <param name="open">Finds a member for a connection; null if none serves. It never fails.</param>
+internal sealed class CarriedFrontend(Func<IClientConnection, Task<ICarriedSessionGrain?>> open)
+    : ICoordFrontend, IPeerObserver
 {
+    private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(10);
+
     public void Connect(IClientConnection connection, ConnectRequest request)
     {
         var requests = Channel.CreateUnbounded<ClientFrames>(new() { SingleReader = true });
@@ -26,7 +28,7 @@ internal sealed class CarriedFrontend(IGridSilo silo, string name) : ICoordFront
     public void Disconnected(IClientConnection connection) =>
         (connection.Attachment as Channel<ClientFrames>)?.Writer.TryComplete();
 
-    // The grains take their output at once, so it is never full.
+    // The task that writes the output looks by itself whether it is still full.
     public void Drained(IClientConnection connection)
     {
     }
@@ -48,7 +50,7 @@ internal sealed class CarriedFrontend(IGridSilo silo, string name) : ICoordFront
 
     private async Task CarryAsync(IClientConnection connection, ConnectRequest request, Channel<ClientFrames> requests)
     {
-        if (await silo.CarryAsync(name, connection.RemoteEndPoint) is { } grain)
+        if (await open(connection) is { } grain)
         {
             Task sending = SendAsync(grain, request, requests.Reader);
             Task receiving = ReceiveAsync(grain, connection);
@@ -101,6 +103,11 @@ internal sealed class CarriedFrontend(IGridSilo silo, string name) : ICoordFront
                 connection.FlushAfterTurn();
                 pending.Clear(keepBytes: 1 << 10);
                 pending.WriteRaw(rest);
+            }
+
+            while (connection.IsOutputFull && connection is not LocalConnection { IsClosed: true })
+            {
+                await Task.Delay(_pause);
             }
         }
     }

@@ -4,6 +4,7 @@ using System.IO.Pipelines;
 using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
+using Orleans.Coord.Grains.Owner;
 using Orleans.Coord.Grains.Placement;
 using Orleans.GrainDirectory;
 
@@ -18,7 +19,7 @@ namespace Orleans.Coord.Grains.Grid;
 internal interface ICarriedSessionGrain : IGrainWithIntegerKey
 {
     /// <summary>Connects to the namespace's member. Returns false if none serves on this silo.</summary>
-    /// <param name="space">The namespace's id.</param>
+    /// <param name="space">The namespace's id. For a log in grain storage, its owner's epoch.</param>
     /// <param name="client">The client's address and port.</param>
     /// <param name="identities">What its connection proves: a scheme, its id, the next scheme, and so on.</param>
     [Alias("Open")]
@@ -73,12 +74,14 @@ internal sealed class CarriedSessionGrain(IGrainContext context)
 
     public Task<bool> OpenAsync(long space, string client, string[] identities)
     {
-        if (!_isOpen && GrainContext.ActivationServices.GetService<IGridSilo>() is { } silo)
+        if (!_isOpen)
         {
+            IServiceProvider silo = GrainContext.ActivationServices;
             var carried = new CarriedClient(
                 IPEndPoint.Parse(client), [.. identities.Chunk(2).Select(static pair => (pair[0], pair[1]))],
                 _requests.Reader.AsStream(), _replies.Writer.AsStream(), _broken.Token);
-            OffGrain.Run(() => _takesRequests = _isOpen = silo.TryServe(space, carried));
+            OffGrain.Run(() => _takesRequests = _isOpen = silo.GetService<IGridSilo>()?.TryServe(space, carried)
+                ?? silo.GetService<IOwnerSilo>()?.TryServe(space, carried) ?? false);
         }
 
         return Task.FromResult(_isOpen);

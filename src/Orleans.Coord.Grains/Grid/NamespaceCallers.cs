@@ -1,12 +1,13 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Coord.Grains.Placement;
+using Orleans.Coord.Grains.Sessions;
 using Orleans.Coord.Grains.Znodes;
 
 namespace Orleans.Coord.Grains.Grid;
 
 /// <summary>The sessions of this silo's grains in each namespace.</summary>
-internal sealed class NamespaceCallers(IGridSilo silo, LocalReplicas root, MemberHomes homes) : IDisposable
+internal sealed class NamespaceCallers(IGridSilo silo, LocalReplicas root) : IDisposable
 {
     private readonly ConcurrentDictionary<string, Lazy<CallerSessions>> _sessions = new();
 
@@ -39,7 +40,7 @@ internal sealed class NamespaceCallers(IGridSilo silo, LocalReplicas root, Membe
     /// </summary>
     public static bool FollowMember(IGrainContext grain)
     {
-        bool hasMoved = grain.ActivationServices.GetService<NamespaceCallers>()?.HasMoved(grain.GrainId) == true;
+        bool hasMoved = grain.ActivationServices.GetService<MemberHomes>()?.FindBetter(grain.GrainId) is not null;
         if (hasMoved)
         {
             grain.Deactivate(new(DeactivationReasonCode.ApplicationRequested, "Its member has moved."));
@@ -51,7 +52,7 @@ internal sealed class NamespaceCallers(IGridSilo silo, LocalReplicas root, Membe
     /// <summary>Does the same as <see cref="Of"/> for a grain that may move between two calls, and moves it.</summary>
     public static CallerSessions ForCall(IGrainContext grain, string? name, CallerSessions ofDefaultTree)
     {
-        if (name is not null)
+        if (name is not null || grain.GrainInstance is ClientSessionGrain)
         {
             FollowMember(grain);
         }
@@ -76,15 +77,13 @@ internal sealed class NamespaceCallers(IGridSilo silo, LocalReplicas root, Membe
         }
     }
 
-    private bool HasMoved(GrainId grain) => homes.FindBetter(grain) is not null;
-
     private CallerSessions? Find(string name) => silo.Knows(name)
         ? _sessions.GetOrAdd(name, static (name, self) => new(() => self.Open(name)), this).Value
         : null;
 
     private CallerSessions Open(string name)
     {
-        var frontend = new CarriedFrontend(silo, name);
+        var frontend = new CarriedFrontend(connection => silo.CarryAsync(name, connection.RemoteEndPoint));
         var replicas = new LocalReplicas(root.OwnId)
         {
             FindMember = () => silo.FindServing(name),

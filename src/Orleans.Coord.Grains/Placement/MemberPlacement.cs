@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Coord.Grains.Grid;
+using Orleans.Coord.Grains.Owner;
 using Orleans.Coord.Grains.Sessions;
 using Orleans.Coord.Replication.Grid;
 using Orleans.Metadata;
@@ -81,7 +82,8 @@ internal sealed class MemberHomes(IServiceProvider services)
     /// The silo for a new grain: this one if it has a voter of the grain's namespace, else the same other one each
     /// time. Null if the key names no known namespace, or if no silo with a voter is active.
     /// </summary>
-    public SiloAddress? FindVoter(GrainId grain) => SpaceOf(grain) is { } space ? FindVoter(space, grain) : null;
+    public SiloAddress? FindVoter(GrainId grain) =>
+        SpaceOf(grain) is { } space ? FindVoter(space, grain) : OtherOwner(grain);
 
     /// <summary>
     /// Where a grain has to go, because this silo has no member of its namespace or loses it. Null if it may stay. A
@@ -90,6 +92,12 @@ internal sealed class MemberHomes(IServiceProvider services)
     public SiloAddress? FindBetter(GrainId grain) => SpaceOf(grain) is { } space
         && !Array.Exists(space.Members, member => IsHere(member) && member.Role != MemberRole.Leaving)
             ? FindVoter(space, grain)
+            : OtherOwner(grain);
+
+    // With the log in grain storage, the other grains stay with their callers, and their connections are carried.
+    private SiloAddress? OtherOwner(GrainId grain) =>
+        grain.Type == _session && services.GetService<IOwnerSilo>() is { } silo && !silo.Self.Equals(silo.Owner)
+            ? silo.Owner
             : null;
 
     private Space? SpaceOf(GrainId grain) => NameOf(grain) is { } name ? Grid?.Find(name) : null;

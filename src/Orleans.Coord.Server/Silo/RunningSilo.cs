@@ -67,7 +67,9 @@ internal sealed class RunningSilo : IAsyncDisposable
         SiloEnvironment? environment = null)
     {
         environment ??= new();
-        string? folder = storage?.Disk is MemoryDisk ? null : Path.GetFullPath(settings.DataDirectory);
+        string? folder = storage?.Disk is MemoryDisk || (storage?.Disk is RecordDisk && environment.IsEmbedded)
+            ? null
+            : Path.GetFullPath(settings.DataDirectory);
         storage ??= new ReplicaStorage(new NativeDisk(), folder!);
         IBackupStore? backups = settings.Backup.To.Length > 0 && storage.Disk is NativeDisk
             ? environment.OpenBackups(settings.Backup)

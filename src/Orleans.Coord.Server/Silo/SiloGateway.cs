@@ -1,6 +1,7 @@
 using System.Net;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Gateway;
+using Orleans.Coord.Replication;
 using Orleans.Coord.Server.Admin;
 
 namespace Orleans.Coord.Server.Silo;
@@ -44,6 +45,10 @@ internal static class SiloGateway
             Namespaces = () => replica.Namespaces,
         };
     }
+
+    /// <summary>A gateway that passes its connections on to a replica elsewhere. It does not listen yet.</summary>
+    public static GatewayServer CreateCarrier(CoordSettings settings, ICoordFrontend carrier, ILoggerFactory loggers) =>
+        new(OptionsOf(settings, ListenAddress.Parse(settings)), carrier, loggers);
 
     private static GatewayOptions OptionsOf(CoordSettings settings, IPEndPoint listenOn) => new()
     {

@@ -1,0 +1,76 @@
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Concurrency;
+using Orleans.Coord.Grains.Grid;
+using Orleans.Coord.Grains.Placement;
+using Orleans.GrainDirectory;
+using Orleans.Placement;
+using Orleans.Runtime.Placement;
+
+namespace Orleans.Coord.Grains.Owner;
+
+/// <summary>What the grains need from a silo whose log is in grain storage. Other silos have none.</summary>
+internal interface IOwnerSilo
+{
+    /// <summary>This silo.</summary>
+    SiloAddress Self { get; }
+
+    /// <summary>The silo of this cluster that owns the log, as far as this one knows; null for none.</summary>
+    SiloAddress? Owner { get; }
+
+    /// <summary>The answer to a probe.</summary>
+    OwnerReport Report();
+
+    /// <summary>Serves a connection that a silo carries. Returns false unless this one serves in that epoch.</summary>
+    bool TryServe(long epoch, CarriedClient client);
+}
+
+/// <summary>What a silo says about its part in the ownership of the log.</summary>
+/// <param name="ServedEpoch">The epoch in which it serves as the owner; 0 if it does not.</param>
+/// <param name="QuietMs">How long ago it last wrote the head record as the owner.</param>
+/// <param name="Epoch">The epoch of the newest head record that it knows.</param>
+/// <param name="Sequence">That record's number.</param>
+/// <param name="Level">The highest feature level that it can run.</param>
+[GenerateSerializer]
+[Immutable]
+[Alias("coord.OwnerReport")]
+internal sealed record OwnerReport(
+    [property: Id(0)] long ServedEpoch, [property: Id(1)] long QuietMs, [property: Id(2)] long Epoch,
+    [property: Id(3)] long Sequence, [property: Id(4)] byte Level);
+
+/// <summary>Answers the probes of other silos. The key is its silo's address.</summary>
+[Alias("coord.IOwnerGrain")]
+internal interface IOwnerGrain : IGrainWithStringKey
+{
+    /// <summary>Its silo's report; null if that silo's log is not in grain storage.</summary>
+    [Alias("Probe")]
+    [ResponseTimeout("00:00:05")]
+    Task<OwnerReport?> ProbeAsync();
+}
+
+/// <inheritdoc cref="IOwnerGrain"/>
+[GrainType("coord.owner")]
+[Reentrant]
+[AddressedPlacement]
+[GrainDirectory(EchoDirectory.Name)]
+[Immovable]
+internal sealed class OwnerGrain(IGrainContext context) : IGrainBase, IOwnerGrain
+{
+    public IGrainContext GrainContext { get; } = context;
+
+    public Task<OwnerReport?> ProbeAsync() =>
+        Task.FromResult(GrainContext.ActivationServices.GetService<IOwnerSilo>()?.Report());
+}
+
+/// <summary>
+/// Takes the place of two directors where the log is in grain storage. It puts a grain on the silo that its key names,
+/// or else on the owner. It does not ask which silos have the grain's class: a new silo learns that only when all
+/// others have answered, and the former owner may be frozen.
+/// </summary>
+internal sealed class OwnerPlacementDirector(IServiceProvider services) : IPlacementDirector
+{
+    public Task<SiloAddress> OnAddActivation(
+        PlacementStrategy strategy, PlacementTarget target, IPlacementContext context) => Task.FromResult(
+        strategy is AddressedPlacement
+            ? SiloAddress.FromParsableString(target.GrainIdentity.Key.ToString()!)
+            : services.GetRequiredService<IOwnerSilo>().Owner ?? context.LocalSilo);
+}

@@ -1,0 +1,182 @@
+namespace Orleans.Coord.Replication.Owner;
+
+/// <summary>What a silo knows about the owner of a log in grain storage.</summary>
+internal enum OwnershipState
+{
+    /// <summary>No owner answers. The silo reads the head record again and again.</summary>
+    Watching,
+
+    /// <summary>The owner answers its probes, so the store is left alone.</summary>
+    Following,
+
+    /// <summary>This silo claims the log, or owns it.</summary>
+    Owning,
+
+    /// <summary>The head names a silo of another cluster, which cannot be called.</summary>
+    OtherCluster,
+
+    /// <summary>No owner answers, and the log needs a feature level that this silo lacks.</summary>
+    TooOld,
+
+    /// <summary>The store has lost writes. An owner would give the same fencing tokens out again.</summary>
+    RolledBack,
+}
+
+/// <summary>What a silo does next about the ownership.</summary>
+internal enum OwnershipAction
+{
+    /// <summary>Reads the head record.</summary>
+    Read,
+
+    /// <summary>Calls the owner that the head names.</summary>
+    Probe,
+
+    /// <summary>Claims exactly the head that it has just read, and runs the log if it wins.</summary>
+    Claim,
+}
+
+/// <summary>An action, and the pause before it.</summary>
+internal readonly record struct OwnershipStep(OwnershipAction Action, int AfterMs = 0);
+
+/// <summary>
+/// Decides when a silo takes over a log in grain storage. The host begins with a read, does one step at a time, and
+/// tells how it went. Safety does not depend on these times: the head's etag fences a former owner. They only keep a
+/// living owner in place, and replace a dead one while the clients still trust their sessions.
+/// </summary>
+/// <param name="own">This silo, with the highest feature level that it can run.</param>
+internal sealed class Ownership(OwnerNote own)
+{
+    /// <summary>An owner writes the head at least this often, from its claim on.</summary>
+    public const int PulseMs = 1000;
+
+    /// <summary>The pause between two probes, and the time that a probe may take.</summary>
+    public const int ProbeMs = 500;
+
+    /// <summary>A head that is unchanged for so long has no owner.</summary>
+    public const int PatienceMs = 2 * PulseMs;
+
+    private const int WatchMs = 200;
+
+    // One answer of the store counts for no more than this. While the store or this process stood still, the owner
+    // could not write either.
+    private const int MostCreditMs = 500;
+
+    // The time that the silo whose turn it is gets ahead of the others.
+    private const int TurnMs = 1000;
+
+    // The silos of the owner's own cluster go first.
+    private const int StrangerMs = 10_000;
+    private const int MostDoublings = 5;
+
+    private HeadMark? _watched;
+    private long _unchangedMs;
+    private long _readAtMs;
+    private long _notBeforeMs = long.MinValue;
+    private int _failures;
+
+    /// <summary>What the last step has shown.</summary>
+    public OwnershipState State { get; private set; }
+
+    /// <summary>The head as it was last read; null if there was none.</summary>
+    public SeenHead? Head { get; private set; }
+
+    /// <summary>The newest head that is known to have been in the store.</summary>
+    public HeadMark Newest { get; private set; }
+
+    /// <summary>
+    /// What this silo writes when it claims. The level stays, so that older silos can serve again after a newer one.
+    /// </summary>
+    public OwnerNote Claim => own with { Level = Head?.Note.Level ?? own.Level };
+
+    /// <summary>The store has answered a read.</summary>
+    /// <param name="nowMs">The time of the answer.</param>
+    /// <param name="head">Null if there is none.</param>
+    /// <param name="seniority">This silo's place in its cluster.</param>
+    public OwnershipStep Read(long nowMs, SeenHead? head, Seniority seniority)
+    {
+        HeadMark mark = head?.Mark ?? default;
+        if (mark.IsBefore(Newest))
+        {
+            (State, _watched) = (OwnershipState.RolledBack, null);
+            return new(OwnershipAction.Read, PulseMs);
+        }
+
+        bool hasChanged = mark != _watched;
+        _unchangedMs = hasChanged ? 0 : _unchangedMs + Math.Min(nowMs - _readAtMs, MostCreditMs);
+        (Head, Newest, _watched, _readAtMs) = (head, mark, mark, nowMs);
+        bool isStrange = head is not null && head.Note.Cluster != own.Cluster;
+        State = isStrange ? OwnershipState.OtherCluster : OwnershipState.Watching;
+        if (_unchangedMs >= PatienceFor(head?.Note, seniority) && nowMs >= _notBeforeMs)
+        {
+            if (Claim.Level <= own.Level)
+            {
+                State = OwnershipState.Owning;
+                return new(OwnershipAction.Claim);
+            }
+
+            State = OwnershipState.TooOld;
+            return new(OwnershipAction.Read, ProbeMs);
+        }
+
+        // A probe of a frozen owner takes long, so only a sign of life is worth one.
+        return hasChanged && !isStrange && head is { Note.IsReleased: false } && head.Note.Silo != own.Silo
+            ? new(OwnershipAction.Probe)
+            : new(OwnershipAction.Read, isStrange ? MostCreditMs : WatchMs);
+    }
+
+    /// <summary>The store has not answered. The watch begins again, so that the owner gets its time too.</summary>
+    public OwnershipStep ReadFailed()
+    {
+        (State, _watched) = (OwnershipState.Watching, null);
+        // The owner may reach the store, although this silo does not.
+        return Head is { Note.IsReleased: false } head && head.Note.Cluster == own.Cluster && head.Note.Silo != own.Silo
+            ? new(OwnershipAction.Probe, WatchMs)
+            : new(OwnershipAction.Read, WatchMs);
+    }
+
+    /// <summary>A probe has ended.</summary>
+    /// <param name="quietMs">How long ago the owner wrote the head; null unless it has said that it serves.</param>
+    /// <param name="known">The newest head that it knows; the default without an answer.</param>
+    public OwnershipStep Probed(long? quietMs, HeadMark known)
+    {
+        Learn(known);
+        if (quietMs <= PulseMs + ProbeMs)
+        {
+            (State, _watched) = (OwnershipState.Following, null);
+            return new(OwnershipAction.Probe, ProbeMs);
+        }
+
+        bool isFirstMiss = State == OwnershipState.Following;
+        State = OwnershipState.Watching;
+        return new(OwnershipAction.Read, isFirstMiss ? 0 : WatchMs);
+    }
+
+    /// <summary>The claim was lost, or this silo's time as the owner is over.</summary>
+    /// <param name="nowMs">The time.</param>
+    /// <param name="written">The last head that it has written; the default for none.</param>
+    /// <param name="hasFailed">Whether it could not run the log. Another silo may have more luck.</param>
+    public OwnershipStep Ended(long nowMs, HeadMark written, bool hasFailed)
+    {
+        Learn(written);
+        _failures = hasFailed ? Math.Min(_failures + 1, MostDoublings) : 0;
+        _notBeforeMs = hasFailed ? nowMs + (WatchMs << _failures) : _notBeforeMs;
+        (State, _watched) = (OwnershipState.Watching, null);
+        return new(OwnershipAction.Read);
+    }
+
+    private void Learn(HeadMark mark) => Newest = Newest.IsBefore(mark) ? mark : Newest;
+
+    private int PatienceFor(OwnerNote? owner, Seniority seniority) => owner switch
+    {
+        // Orleans' table for PostgreSQL lets two first inserts succeed, so the oldest silo makes the head alone. A
+        // younger one may have been the oldest a moment ago.
+        null when seniority.Older == 0 => seniority.Younger == 0 ? 0 : TurnMs,
+        null => StrangerMs + (seniority.Older * PatienceMs),
+        _ when owner.Cluster != own.Cluster => StrangerMs,
+
+        // A deployment stops the youngest silo last, so the log moves only once or twice.
+        { IsReleased: true } => seniority.Younger == 0 ? 0 : TurnMs,
+        _ when owner.Silo == own.Silo => 0,
+        _ => PatienceMs,
+    };
+}

@@ -1,0 +1,51 @@
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Orleans.Coord.Server;
+using Orleans.Coord.Server.Owner;
+
+namespace Microsoft.Extensions.DependencyInjection;
+
+/// <summary>Adds the health check of a silo whose log is in grain storage.</summary>
+public static class CoordOwnerHealthExtensions
+{
+    /// <summary>
+    /// Adds a check that is healthy while a silo owns the log, answers this one, and writes to the store. Otherwise it
+    /// says why not. It asks nobody. Its data are <c>owner</c>, <c>isOwner</c> and <c>epoch</c>. Do not restart a silo
+    /// because of it: all silos fail it together while the store is away.
+    /// </summary>
+    /// <param name="builder">The health checks of a silo with <see cref="CoordSiloOptions.GrainStorage"/>.</param>
+    /// <param name="name">The check's name.</param>
+    /// <param name="failureStatus">What to report when it fails; null for unhealthy.</param>
+    /// <param name="tags">Tags to select checks by; null for none.</param>
+    public static IHealthChecksBuilder AddCoordOwner(
+        this IHealthChecksBuilder builder, string name = "coord-owner", HealthStatus? failureStatus = null,
+        IEnumerable<string>? tags = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        return builder.Add(new HealthCheckRegistration(
+            name, static services => new Check(services.GetService<OwnerSilo>()), failureStatus, tags));
+    }
+
+    private sealed class Check(OwnerSilo? silo) : IHealthCheck
+    {
+        public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken)
+        {
+            HealthStatus failed = context.Registration.FailureStatus;
+            if (silo is null)
+            {
+                return Task.FromResult(new HealthCheckResult(
+                    failed, "This check needs a silo with AddCoord and CoordSiloOptions.GrainStorage."));
+            }
+
+            (OwnerRoute route, string? trouble) = (silo.Route, silo.Trouble);
+            string owner = route.Owner?.ToParsableString() ?? "";
+            return Task.FromResult(new HealthCheckResult(
+                trouble is null ? HealthStatus.Healthy : failed, trouble ?? $"The silo {owner} serves the log.",
+                data: new Dictionary<string, object>
+                {
+                    ["owner"] = owner,
+                    ["isOwner"] = silo.Self.Equals(route.Owner),
+                    ["epoch"] = route.Epoch,
+                }));
+        }
+    }
+}

@@ -1,0 +1,53 @@
+using Microsoft.Extensions.Logging;
+
+namespace Orleans.Coord.Server.Owner;
+
+/// <summary>The messages of a silo whose log is in the application's grain storage.</summary>
+internal static partial class OwnerLog
+{
+    public const string Category = "Orleans.Coord.Owner";
+
+    [LoggerMessage(
+        1440, LogLevel.Information,
+        "This silo now owns the log and serves it: epoch {Epoch}, {Znodes} znodes, loaded in {Ms} ms")]
+    public static partial void Serves(ILogger logger, long epoch, int znodes, long ms);
+
+    [LoggerMessage(1441, LogLevel.Information, "This silo no longer owns the log: {Reason}")]
+    public static partial void Ended(ILogger logger, string reason);
+
+    [LoggerMessage(
+        1442, LogLevel.Warning,
+        "The grain storage {Name} does not answer: {Reason}. Writes wait, and holders lose their locks if this lasts. "
+        + "Check the store and the network to it. Everything else recovers by itself")]
+    public static partial void Away(ILogger logger, string name, string reason);
+
+    [LoggerMessage(1443, LogLevel.Information, "The grain storage {Name} answers again")]
+    public static partial void Back(ILogger logger, string name);
+
+    [LoggerMessage(
+        1444, LogLevel.Error,
+        "This silo cannot run the log in the grain storage {Name}, and tries again. Do what the reason says: {Reason}")]
+    public static partial void Refused(ILogger logger, string name, string reason);
+
+    [LoggerMessage(
+        1445, LogLevel.Warning,
+        "This silo waits, and serves no locks meanwhile. Do what the reason says, unless you expect it: {Reason}")]
+    public static partial void Waits(ILogger logger, string reason);
+
+    [LoggerMessage(
+        1446, LogLevel.Warning,
+        "The grain storage {Name} is in the silos' memory. When a silo stops, the tree is lost, and fencing tokens "
+        + "start again. Use a durable store, except for development")]
+    public static partial void OnlyInMemory(ILogger logger, string name);
+
+    [LoggerMessage(
+        1447, LogLevel.Error,
+        "This silo serves no ZooKeeper clients, because its port is not available. Choose another ClientPort")]
+    public static partial void NoPort(ILogger logger, Exception error);
+
+    [LoggerMessage(
+        1448, LogLevel.Critical,
+        "This silo no longer follows the owner of the log, and continues without locks. Restart the silo, and please "
+        + "report this with the exception")]
+    public static partial void Failed(ILogger logger, Exception error);
+}

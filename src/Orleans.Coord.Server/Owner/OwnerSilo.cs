@@ -1,0 +1,337 @@
+using System.Diagnostics.CodeAnalysis;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Orleans.Coord.Gateway;
+using Orleans.Coord.Grains;
+using Orleans.Coord.Grains.Grid;
+using Orleans.Coord.Grains.Owner;
+using Orleans.Coord.Replication.Owner;
+using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Tree;
+using Orleans.Coord.Wal;
+
+namespace Orleans.Coord.Server.Owner;
+
+/// <summary>
+/// A silo's part in a log that is in the application's grain storage. It does the steps that <see cref="Ownership"/>
+/// asks for, and routes the silo's connections to whoever owns the log.
+/// </summary>
+[SuppressMessage("Design", "CA1001", Justification = "Nobody asks the semaphore for its handle.")]
+internal sealed class OwnerSilo : IOwnerSilo
+{
+    // A pulse, a probe, and the time for a slow store.
+    private const int HealthyMs = 4000;
+    private static readonly TimeSpan _checkAgain = TimeSpan.FromSeconds(5);
+
+    private readonly CoordSettings _settings;
+    private readonly LocalReplicas _replicas;
+    private readonly IGrainFactory _grains;
+    private readonly IClusterMembershipService _membership;
+    private readonly ILoggerFactory _loggers;
+    private readonly ILogger _logger;
+    private readonly OwnerNote _own;
+    private readonly Ownership _ownership;
+    private readonly SemaphoreSlim _doubts = new(0);
+    private readonly TaskCompletionSource _answered = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile OwnerRoute _route;
+    private volatile Tenure? _serving;
+    private volatile string? _waits;
+    private volatile Tuple<HeadMark> _newest = new(default);
+    private ApplicationStore? _store;
+    private StoredRecord? _record;
+
+    public OwnerSilo(CoordSettings settings, IServiceProvider services, ILoggerFactory loggers)
+    {
+        (_settings, _loggers, _logger) = (settings, loggers, loggers.CreateLogger(OwnerLog.Category));
+        _replicas = services.GetRequiredService<LocalReplicas>();
+        _grains = services.GetRequiredService<IGrainFactory>();
+        _membership = services.GetRequiredService<IClusterMembershipService>();
+        var silo = services.GetRequiredService<ILocalSiloDetails>();
+        Self = silo.SiloAddress;
+        byte level = settings.FeatureLevel == 0 ? FeatureLevels.Latest : (byte)settings.FeatureLevel;
+        _own = new OwnerNote(Self.ToParsableString(), silo.ClusterId, level);
+        _ownership = new Ownership(_own);
+        _route = new OwnerRoute(null, 0, _grains, Doubt);
+        _replicas.Add(_route.ForGrains(_replicas.OwnId, here: null));
+    }
+
+    public SiloAddress Self { get; }
+
+    public SiloAddress? Owner => _route.Owner;
+
+    /// <summary>Where this silo's connections go now.</summary>
+    public OwnerRoute Route => _route;
+
+    /// <summary>Completes when an owner first answers. Fails if the store is refused before that.</summary>
+    public Task Answered => _answered.Task;
+
+    /// <summary>Why no owner answers; null if one does, and writes to the store.</summary>
+    public string? Trouble => (_serving?.QuietMs ?? _route.QuietMs) < HealthyMs ? null
+        : _store?.Trouble ?? _waits ?? "No silo serves the log at the moment. One is about to take it over.";
+
+    public OwnerReport Report()
+    {
+        Tenure? serving = _serving;
+        HeadMark newest = serving?.Written ?? _newest.Item1;
+        return new(
+            serving is null ? 0 : newest.Epoch, serving?.QuietMs ?? 0, newest.Epoch, newest.Sequence, _own.Level);
+    }
+
+    public bool TryServe(long epoch, CarriedClient client)
+    {
+        if (_serving is not { } serving || serving.Written.Epoch != epoch)
+        {
+            return false;
+        }
+
+        bool isOfSilo = client.Identities is [(OwnerRoute.OfSilo, _)];
+        // A take-over lasts longer than a grace, so a holder with one would lose its lock each time.
+        _ = serving.Silo!.Gateway!.ServeAsync(
+            new StreamWire(client.Requests, client.Replies, isOfSilo ? [] : client.Identities, client.Broken)
+            {
+                IsOfSilo = isOfSilo,
+                RefusesGrace = true,
+            },
+            client.Address);
+        return true;
+    }
+
+    /// <summary>Takes part until it is stopped. It then releases the log, and ends the silo's connections.</summary>
+    public async Task RunAsync(ApplicationStore store, CancellationToken stop)
+    {
+        _store = store;
+        try
+        {
+            await CheckAsync(store, stop);
+            for (OwnershipStep step = new(OwnershipAction.Read); ;)
+            {
+                // A connection that the owner has not taken is a reason to probe it at once.
+                await (_ownership.State == OwnershipState.Following
+                    ? _doubts.WaitAsync(step.AfterMs, stop)
+                    : Task.Delay(step.AfterMs, stop));
+                step = await (step.Action switch
+                {
+                    OwnershipAction.Read => ReadAsync(store, stop),
+                    OwnershipAction.Probe => ProbeAsync(store, stop),
+                    _ => OwnAsync(store, stop),
+                });
+                _newest = new(_ownership.Newest);
+                TellWhyItWaits();
+            }
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            _answered.TrySetCanceled(CancellationToken.None);
+        }
+        finally
+        {
+            // Orleans would wait for the grain calls that are still running.
+            await _route.EndAsync();
+        }
+    }
+
+    private void Doubt()
+    {
+        if (_doubts.CurrentCount == 0)
+        {
+            _doubts.Release();
+        }
+    }
+
+    private async Task CheckAsync(ApplicationStore store, CancellationToken stop)
+    {
+        while (true)
+        {
+            try
+            {
+                await store.CheckAsync().WaitAsync(stop);
+                store.NoteCured();
+                return;
+            }
+            catch (IOException e)
+            {
+                Note(store, e);
+                await Task.Delay(e is DiskException ? _checkAgain : TimeSpan.FromMilliseconds(Ownership.ProbeMs), stop);
+            }
+        }
+    }
+
+    private void Note(ApplicationStore store, Exception error)
+    {
+        store.Note(error);
+        if (error is not IOException or DiskException)
+        {
+            _answered.TrySetException(new CoordServerException(store.Trouble ?? error.Message, error));
+        }
+    }
+
+    private async Task<OwnershipStep> ReadAsync(ApplicationStore store, CancellationToken stop)
+    {
+        (StoredRecord Record, SeenHead Head)? found;
+        try
+        {
+            found = await store.ReadHeadAsync().WaitAsync(stop);
+        }
+        catch (IOException e)
+        {
+            Note(store, e);
+            return _ownership.ReadFailed();
+        }
+
+        _record = found?.Record;
+        OwnershipStep next = _ownership.Read(Environment.TickCount64, found?.Head, SeniorityBeside(found?.Head.Note));
+        if (_ownership.Head is ({ } mark, { IsReleased: false } note) && mark.Epoch > _route.Epoch
+            && note.Silo != _own.Silo)
+        {
+            await RouteAsync(
+                note.Cluster == _own.Cluster ? SiloAddress.FromParsableString(note.Silo) : null, mark.Epoch);
+        }
+
+        return next;
+    }
+
+    private async Task<OwnershipStep> ProbeAsync(ApplicationStore store, CancellationToken stop)
+    {
+        OwnerRoute route = _route;
+        // A late answer still opens the route, so that a slow network only causes more reads of the head.
+        Task<OwnerReport?> probe = route.ProbeAsync();
+        await ((Task)probe).WaitAsync(TimeSpan.FromMilliseconds(Ownership.ProbeMs), stop)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        OwnerReport? report = probe.IsCompleted ? await probe : null;
+        bool serves = report?.ServedEpoch == route.Epoch;
+        if (serves)
+        {
+            _answered.TrySetResult();
+        }
+        else
+        {
+            route.Hold();
+        }
+
+        OwnershipStep next = _ownership.Probed(
+            serves ? report!.QuietMs : null, report is null ? default : new(report.Epoch, report.Sequence));
+        if (_ownership.State == OwnershipState.Following)
+        {
+            store.Note(null);
+        }
+
+        return next;
+    }
+
+    private async Task<OwnershipStep> OwnAsync(ApplicationStore store, CancellationToken stop)
+    {
+        long began = Environment.TickCount64;
+        var tenure = new Tenure(store.NewDisk(_ownership.Claim), _ownership.Claim);
+        Exception? failure = null;
+        string reason = "it is stopping";
+        try
+        {
+            if (await tenure.TryBeginAsync(_record, _settings, _loggers, stop))
+            {
+                store.NoteCured();
+                await ServeAsync(tenure, began, stop);
+                reason = $"all silos can run feature level {tenure.Level}, which the next owner uses";
+            }
+        }
+#pragma warning disable CA1031 // Whatever went wrong, the application's silo goes on, and another one may take over.
+        catch (Exception e)
+#pragma warning restore CA1031
+        {
+            bool isDeposed = e.GetBaseException() is DiskException { Error: DiskError.TakenOver };
+            failure = isDeposed || stop.IsCancellationRequested ? null : e;
+            reason = isDeposed ? "another silo has taken it over" : failure is null ? reason : "it has failed";
+        }
+
+        bool hasServed = Interlocked.Exchange(ref _serving, null) is not null;
+        if (hasServed)
+        {
+            await RouteAsync(null, _route.Epoch);
+        }
+
+        await tenure.DisposeAsync();
+        if (hasServed)
+        {
+            OwnerLog.Ended(_logger, reason);
+        }
+
+        if (failure is not null)
+        {
+            Note(store, failure);
+        }
+
+        return _ownership.Ended(Environment.TickCount64, tenure.Written, failure is not null);
+    }
+
+    // Returns only to raise the feature level, which a running replica cannot do.
+    private async Task ServeAsync(Tenure tenure, long began, CancellationToken stop)
+    {
+        (ReplicaPump pump, long epoch, byte level) = (tenure.Silo!.Replica.Pump, tenure.Written.Epoch, tenure.Level);
+        (_serving, _waits) = (tenure, null);
+        await RouteAsync(Self, epoch, pump);
+        _route.Open(quietMs: 0);
+        int znodes = (await pump.Serving).Znodes;
+        OwnerLog.Serves(_logger, epoch, znodes, Environment.TickCount64 - began);
+        _answered.TrySetResult();
+        using var over = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        Task<byte> raising = NextLevelAsync(level, over.Token);
+        await Task.WhenAny(tenure.Failure, raising);
+        await over.CancelAsync();
+        tenure.Level = tenure.Failure.IsCompleted ? throw await tenure.Failure : await raising;
+    }
+
+    // A silo that does not answer may be an old one. Orleans declares it dead in the end, if it is gone.
+    private async Task<byte> NextLevelAsync(byte level, CancellationToken over)
+    {
+        while (true)
+        {
+            await Task.Delay(level < _own.Level ? _checkAgain : Timeout.InfiniteTimeSpan, over);
+            OwnerReport?[] reports = await Task.WhenAll(_membership.CurrentSnapshot.Members.Values
+                .Where(static silo => silo.Status != SiloStatus.Dead)
+                .Select(silo => OwnerRoute.AskAsync(_grains, silo.SiloAddress))).WaitAsync(over);
+            if (reports.Min(static report => report?.Level ?? 0) is var common && common > level)
+            {
+                return common;
+            }
+        }
+    }
+
+    private Task RouteAsync(SiloAddress? owner, long epoch, ReplicaPump? here = null)
+    {
+        OwnerRoute last = _route;
+        _route = new OwnerRoute(owner, epoch, _grains, Doubt);
+        _replicas.Add(_route.ForGrains(_replicas.OwnId, here));
+        return last.EndAsync();
+    }
+
+    private Seniority SeniorityBeside(OwnerNote? owner)
+    {
+        ClusterMember[] silos = [.. _membership.CurrentSnapshot.Members.Values];
+        return new(
+            silos.Count(silo => silo.Status is SiloStatus.Active or SiloStatus.Joining
+                && silo.SiloAddress.CompareTo(Self) < 0),
+            silos.Count(silo => silo.Status == SiloStatus.Active && silo.SiloAddress.CompareTo(Self) > 0
+                && silo.SiloAddress.ToParsableString() != owner?.Silo));
+    }
+
+    private void TellWhyItWaits()
+    {
+        OwnerNote? note = _ownership.Head?.Note;
+        string? reason = _ownership.State switch
+        {
+            OwnershipState.OtherCluster =>
+                $"The cluster {note!.Cluster} has the same ServiceId, and owns the log. This cluster takes over ten "
+                + "seconds after that one has stopped. If both should serve, give each a ServiceId of its own.",
+            OwnershipState.TooOld =>
+                $"The log needs feature level {note!.Level}, and this silo knows only {_own.Level}. Start a silo of "
+                + "the newer version, or remove the setting FeatureLevel.",
+            OwnershipState.RolledBack =>
+                "The store has lost writes that it had confirmed, so fencing tokens would be given out again. Bring "
+                + "its newest state back. To go on without these writes, stop all silos, and start them again.",
+            _ => null,
+        };
+        if (Interlocked.Exchange(ref _waits, reason) != reason && reason is not null)
+        {
+            OwnerLog.Waits(_logger, reason);
+        }
+    }
+}

@@ -1,0 +1,119 @@
+using Microsoft.Extensions.Logging;
+using Orleans.Coord.Replication;
+using Orleans.Coord.Replication.Owner;
+using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Tcp;
+using Orleans.Coord.Wal;
+
+namespace Orleans.Coord.Server.Owner;
+
+/// <summary>
+/// One silo's time as the owner of the log: it claims the head, keeps writing it, runs the replica as a group of one,
+/// and releases the head. A silo may have any number of these, one after the other.
+/// </summary>
+/// <param name="disk">Not claimed yet.</param>
+/// <param name="note">What the claim writes.</param>
+internal sealed class Tenure(RecordDisk disk, OwnerNote note) : ISiloHost
+{
+    // The data must be found again under any ClusterId.
+    private const string Folder = "/coord";
+
+    // A store that does not answer must not hold up the silo's stop for longer.
+    private static readonly TimeSpan _longestEnd = TimeSpan.FromSeconds(3);
+
+    private readonly CancellationTokenSource _over = new();
+    private Task<Exception?>? _pulse;
+
+    /// <summary>The replica; null until it is loaded.</summary>
+    public RunningSilo? Silo { get; private set; }
+
+    /// <summary>The feature level that the next owner needs, and runs with.</summary>
+    public byte Level { get; set; } = note.Level;
+
+    /// <summary>The newest head that this owner has written; the default for none.</summary>
+    public HeadMark Written => disk.Written is { } last ? new(last.Epoch, last.Sequence) : default;
+
+    /// <summary>How long ago that was.</summary>
+    public long QuietMs => Environment.TickCount64 - (disk.Written?.AtMs ?? 0);
+
+    /// <summary>Completes with the reason when the replica has failed, or another silo has taken over.</summary>
+    public Task<Exception> Failure => field ??= Task.WhenAny(_pulse!, Silo!.Failure!).Unwrap()!;
+
+    IReadOnlyList<ReplicaId> ISiloHost.Voters { get; } = [new(1)];
+
+    PeerCounters? ISiloHost.LinkCounters => null;
+
+    bool? ISiloHost.IsStorageAnswering => disk.IsAnswering;
+
+    /// <summary>Claims the head, and loads the replica. Returns false if the head has changed meanwhile.</summary>
+    /// <param name="watched">The head as it was read; null if there was none.</param>
+    /// <param name="settings">Checked settings.</param>
+    /// <param name="loggers">For the replica and its gateway.</param>
+    /// <param name="stop">Ends the waiting for the store.</param>
+    public async Task<bool> TryBeginAsync(
+        StoredRecord? watched, CoordSettings settings, ILoggerFactory loggers, CancellationToken stop)
+    {
+        await using CancellationTokenRegistration giveUp = stop.Register(disk.StopWaiting);
+        if (!await OnOwnThread(() => disk.TryClaim(watched)))
+        {
+            return false;
+        }
+
+        // It begins before the loading, or the others would take a loading owner for a dead one.
+        _pulse = OnOwnThread(Pulse);
+
+        // The store keeps what it has confirmed. A second snapshot would only double the log that a take-over reads.
+        var storage = new ReplicaStorage(disk, Folder) { SnapshotsKept = 1 };
+        Silo = await OnOwnThread(() => RunningSilo.Open(
+            settings with { FeatureLevel = note.Level }, this, loggers, storage, new() { IsEmbedded = true }));
+        Silo.Replica.Pump.Inspect(static replica => replica.Reachable(true));
+        return await Task.WhenAny(Silo.Replica.Pump.Serving, Failure).WaitAsync(stop) == Failure
+            ? throw await Failure
+            : true;
+    }
+
+    /// <summary>Ends the replica, and releases the head if this silo still has it.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        using var limit = new CancellationTokenSource(_longestEnd);
+        await using CancellationTokenRegistration giveUp = limit.Token.Register(disk.StopWaiting);
+        await (Silo?.DisposeAsync() ?? default);
+        await _over.CancelAsync();
+        await (_pulse ?? Task.CompletedTask);
+        disk.Dispose();
+        _over.Dispose();
+    }
+
+    bool? ISiloHost.IsLinkedTo(ReplicaId member) => null;
+
+    IPeerTransport? ISiloHost.OpenLinks(ReplicaHost replica, PeerMemory memory, Beginning beginning) => null;
+
+    Task ISiloHost.StartAsync(ReplicaHost replica) => Task.CompletedTask;
+
+    ValueTask ISiloHost.StopAsync() => default;
+
+    // All of this waits for the store, whose calls need the thread pool.
+    private static Task<T> OnOwnThread<T>(Func<T> work) =>
+        Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
+    private Exception? Pulse()
+    {
+        try
+        {
+            while (!_over.Token.WaitHandle.WaitOne((int)Math.Max(0, Ownership.PulseMs - QuietMs)))
+            {
+                if (QuietMs >= Ownership.PulseMs)
+                {
+                    disk.Touch();
+                }
+            }
+
+            disk.Touch((note with { Level = Level, IsReleased = true }).ToString());
+            return null;
+        }
+        catch (DiskException e)
+        {
+            return Refusal.DiskFailed(e);
+        }
+    }
+}

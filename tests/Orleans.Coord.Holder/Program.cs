@@ -21,6 +21,9 @@ switch (args)
         await Hosts.RunSiloAsync(
             members, key, address, folder == "-" ? null : folder, Number(port), Number(listenPort));
         return 0;
+    case ["tenants", string members, string key, string address, string folder, string port]:
+        await TenantChurn.RunSiloAsync(members, key, address, folder, port);
+        return 0;
     case ["rates", string servers, string ms]:
         await Rates.PrintAsync(servers, Ms(ms));
         return 0;
@@ -29,6 +32,7 @@ switch (args)
             usage: Orleans.Coord.Holder sdk|in-order CONNECTION-STRING SESSION-MS WRITE-EVERY-MS NAME...
                    Orleans.Coord.Holder grains MEMBERS KEY-FILE CONNECTION-STRING SESSION-MS NAME
                    Orleans.Coord.Holder silo MEMBERS KEY-FILE ADDRESS DATA-FOLDER|- SILO-PORT LISTEN-PORT
+                   Orleans.Coord.Holder tenants MEMBERS KEY-FILE ADDRESS DATA-FOLDER CLIENT-PORT
                    Orleans.Coord.Holder rates CONNECTION-STRING MS
             """);
         return 2;

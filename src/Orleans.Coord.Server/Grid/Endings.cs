@@ -12,10 +12,11 @@ internal sealed record MemberEnd(long LastZxid, long HeldUntilMs);
 /// <param name="silo">The silo's settings.</param>
 internal sealed class Endings(CoordSettings silo)
 {
-    // The last process of this silo may have confirmed a session just before this one started.
-    private readonly long _unknownUntilMs = Environment.TickCount64 + silo.MaxTimeout;
+    // A member with an older folder may have confirmed any session just before this silo started.
+    private readonly long _olderUntilMs = Environment.TickCount64 + silo.MaxTimeout;
     private readonly ConcurrentDictionary<long, MemberEnd[]> _ends = new();
     private volatile Tombstone[] _tombstones = [];
+    private HashSet<long?>? _older;
 
     /// <summary>Notes that a namespace's members have stopped.</summary>
     public void Add(long space, IEnumerable<LocalMember> members) =>
@@ -24,6 +25,10 @@ internal sealed class Endings(CoordSettings silo)
     /// <summary>Learns a version of the catalog. One task at a time calls this.</summary>
     public void Follow(Catalog catalog)
     {
+        string parent = LocalMember.ParentFolder(silo);
+        _older ??= Directory.Exists(parent)
+            ? [.. Directory.GetDirectories(parent).Select(static folder => LocalMember.OwnerOf(folder)?.Space)]
+            : [];
         _tombstones = [.. (catalog.Tombstones ?? []).Where(ended => ended.Silos.Contains(silo.ReplicaId))];
         foreach (long space in _ends.Keys.Except(_tombstones.Select(static ended => ended.Id)))
         {
@@ -38,7 +43,8 @@ internal sealed class Endings(CoordSettings silo)
         .. from ended in _tombstones
            where !isRunning(ended.Id)
            let ends = _ends.GetValueOrDefault(ended.Id, [])
-           where Environment.TickCount64 >= (ends.Max(static end => (long?)end.HeldUntilMs) ?? _unknownUntilMs)
+           let unknownUntilMs = _older!.Contains(ended.Id) ? _olderUntilMs : 0
+           where Environment.TickCount64 >= (ends.Max(static end => (long?)end.HeldUntilMs) ?? unknownUntilMs)
            select new EndReport(ended.Id, ends.Max(static end => (long?)end.LastZxid)),
     ];
 }

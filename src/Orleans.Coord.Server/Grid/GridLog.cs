@@ -43,17 +43,9 @@ internal static partial class GridLog
         667, LogLevel.Information,
         "Namespace {Name} hands its leadership from silo {From} to silo {To}, to spread the leaders")]
     public static partial void Spreads(ILogger logger, string name, int from, int to);
-}
 
-/// <summary>Appends a namespace's name to the names of its loggers, so that each line says where it belongs.</summary>
-internal sealed class NamespaceLoggers(ILoggerFactory loggers, string name) : ILoggerFactory
-{
-    public ILogger CreateLogger(string categoryName) => loggers.CreateLogger($"{categoryName}.{name}");
-
-    public void AddProvider(ILoggerProvider provider) => loggers.AddProvider(provider);
-
-    public void Dispose()
-    {
-        // The loggers belong to the silo.
-    }
+    [LoggerMessage(
+        668, LogLevel.Information,
+        "Removed the backups in namespaces/{Folder}, because that namespace was deleted more than {Days} days ago")]
+    public static partial void BackupsRemoved(ILogger logger, string folder, int days);
 }

@@ -9,6 +9,7 @@ using Orleans.Coord.Grains.Links;
 using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Replication.Grid;
+using Orleans.Coord.Server.Backup;
 using Orleans.Coord.Server.Composition;
 using Orleans.Coord.Server.Silo;
 using Orleans.Coord.Server.Sockets;
@@ -31,6 +32,7 @@ internal sealed class GridSilo(
     private static readonly TimeSpan _rootStart = TimeSpan.FromSeconds(10);
 
     private readonly ILogger _logger = loggers.CreateLogger(GridLog.Category);
+    private readonly NamespaceLoggers _loggers = new(loggers);
     private readonly MemoryShares _memory = new(settings);
     private readonly GridPace _pace = new();
     private readonly Endings _endings = new(settings);
@@ -46,6 +48,10 @@ internal sealed class GridSilo(
     private volatile bool _hasReadCatalog;
 
     private NamespaceAdmin Admin => field ??= new(settings, _named);
+
+    private DeletedBackups? Backups => field ??= settings.Backup.To.Length == 0
+        ? null
+        : new(settings.Backup, services.GetRequiredService<SiloEnvironment>().OpenBackups, _logger);
 
     /// <summary>Lets an Orleans silo carry namespaces. Nothing asks for the grid before the root group runs.</summary>
     public static void AddTo(IServiceCollection services, Func<IServiceProvider, ILoggerFactory> loggersOf)
@@ -132,7 +138,8 @@ internal sealed class GridSilo(
             settings, root, services.GetRequiredService<IGrainFactory>(), services.GetRequiredService<ReplicaSilos>(),
             _logger);
         await Task.WhenAll(
-            RepeatAsync(planner.RunOnceAsync, stop), RepeatAsync(cancel => FollowAsync(root, cancel), stop));
+            RepeatAsync(planner.RunOnceAsync, stop), RepeatAsync(cancel => FollowAsync(root, cancel), stop),
+            Backups is null ? Task.CompletedTask : RepeatAsync(cancel => Backups.RunOnceAsync(root, cancel), stop));
 
         replica.NamespaceFigures = static () => [];
         replica.Namespaces = null;
@@ -159,7 +166,7 @@ internal sealed class GridSilo(
                 if (!stop.IsCancellationRequested && e.Message != told)
                 {
                     told = e.Message;
-                    bool isExpected = e is GridRefusedException or StorageException or IOException;
+                    bool isExpected = e is GridRefusedException or StorageException or IOException or BackupException;
                     GridLog.Failed(_logger, isExpected ? e.Message : e.ToString());
                 }
             }
@@ -199,7 +206,8 @@ internal sealed class GridSilo(
             }
             else if (_spaces.ContainsKey(id))
             {
-                _tending[id] = Task.Run(() => EndAsync(id), CancellationToken.None);
+                bool isDeleted = catalog.Deleted.Contains(id);
+                _tending[id] = Task.Run(() => EndAsync(id, isDeleted, cancelled), CancellationToken.None);
             }
         }
 
@@ -215,10 +223,10 @@ internal sealed class GridSilo(
     private LocalSpace Begin(Space space)
     {
         _pace.Hurry();
-        return _spaces[space.Id] = new LocalSpace(settings, space, services, loggers);
+        return _spaces[space.Id] = new LocalSpace(settings, space, services, _loggers.Of(space.Name));
     }
 
-    private async Task EndAsync(long id)
+    private async Task EndAsync(long id, bool isDeleted, CancellationToken cancelled)
     {
         LocalSpace space = _spaces[id];
         // A new namespace may have the name already.
@@ -230,6 +238,10 @@ internal sealed class GridSilo(
         await space.DisposeAsync();
         _endings.Add(id, space.Members);
         _spaces.TryRemove(id, out _);
+        if (isDeleted && space.Members.Count > 0 && Backups is not null)
+        {
+            await Backups.NoteAsync(space.Space, cancelled).WaitAsync(cancelled);
+        }
     }
 
     // Deletes the data of retired members, once they have stopped. Folders that the catalog does not know stay.

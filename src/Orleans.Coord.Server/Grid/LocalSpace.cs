@@ -18,11 +18,10 @@ namespace Orleans.Coord.Server.Grid;
 /// <param name="silo">The silo's settings.</param>
 /// <param name="first">The namespace, when this silo learns of it.</param>
 /// <param name="services">Those of the Orleans silo.</param>
-/// <param name="siloLoggers">The silo's loggers.</param>
-internal sealed class LocalSpace(CoordSettings silo, Space first, IServiceProvider services, ILoggerFactory siloLoggers)
+/// <param name="loggers">The namespace's loggers.</param>
+internal sealed class LocalSpace(CoordSettings silo, Space first, IServiceProvider services, ILoggerFactory loggers)
     : IConnectionCarrier, IAsyncDisposable
 {
-    private readonly NamespaceLoggers _loggers = new(siloLoggers, first.Name);
     private volatile Space _space = first;
     private volatile LocalMember[] _members = [];
     private volatile MemberStatus[] _reports = [];
@@ -80,7 +79,7 @@ internal sealed class LocalSpace(CoordSettings silo, Space first, IServiceProvid
         [
             .. _members.Where(member => !space.HasRetired(member.Id)),
             .. space.Members.Where(member => member.Silo == silo.ReplicaId && _members.All(own => own.Id != member.Id))
-                .Select(member => new LocalMember(silo, member.Id, services, _loggers)),
+                .Select(member => new LocalMember(silo, member.Id, services, loggers)),
         ];
         List<MemberStatus> reports = [];
         // After a restore of the default tree, the catalog may not know a member that runs.
@@ -105,8 +104,6 @@ internal sealed class LocalSpace(CoordSettings silo, Space first, IServiceProvid
         {
             await member.DisposeAsync();
         }
-
-        _loggers.Dispose();
     }
 
     private async Task TendPortAsync(Space space, CancellationToken cancelled)
@@ -135,7 +132,7 @@ internal sealed class LocalSpace(CoordSettings silo, Space first, IServiceProvid
             && await (fit is null ? TryCarryAsync(settings, address) : TryServeAsync(fit, address, cancelled));
         if (!isOpen && !_hasWarned)
         {
-            GridLog.PortBusy(_loggers.CreateLogger(GridLog.Category), space.Name, address.Port);
+            GridLog.PortBusy(loggers.CreateLogger(GridLog.Category), space.Name, address.Port);
         }
 
         _hasWarned = !isOpen;
@@ -170,7 +167,7 @@ internal sealed class LocalSpace(CoordSettings silo, Space first, IServiceProvid
                 MaxConnections = settings.UsableConnections,
                 MaxConnectionsPerAddress = settings.MaxClientConnections,
             },
-            Carrier, _loggers);
+            Carrier, loggers);
         try
         {
             await _carrier.StartAsync();

@@ -9,8 +9,8 @@ using Orleans.Coord.Recipes;
 namespace Orleans.Coord.Holder;
 
 /// <summary>
-/// A silo for tests/interop/tenant_churn.py. It answers each line that it reads with one: <c>churn OWN OTHER FROM TO</c>
-/// makes, uses and deletes tenants, and <c>measure</c> prints the threads and the bytes of the heap.
+/// A silo for tests/interop/tenant_churn.py. It answers each line with its threads and the bytes of its heap. After
+/// <c>churn OWN OTHER FROM TO</c> it first makes, uses and deletes tenants.
 /// </summary>
 internal static class TenantChurn
 {
@@ -25,8 +25,8 @@ internal static class TenantChurn
             options.ConnectTimeout = options.OperationTimeout = TimeSpan.FromMinutes(3));
         using IHost host = builder.UseOrleans(silo => silo.UseCoordCluster(cluster =>
         {
-            (cluster.Members, cluster.KeyFile, cluster.Address, cluster.DataDirectory) = (members, key, address, folder);
-            cluster.ClientPort = Number(port);
+            (cluster.Members, cluster.KeyFile, cluster.Address) = (members, key, address);
+            (cluster.DataDirectory, cluster.ClientPort) = (folder, Number(port));
             cluster.Settings["NamespaceMemoryBytes"] = $"{256 << 20}";
         })).Build();
         await host.StartAsync();

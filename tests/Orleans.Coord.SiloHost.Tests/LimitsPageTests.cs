@@ -3,6 +3,7 @@ using System.Reflection;
 using System.Text;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
+using Orleans.Coord.Replication.Grid;
 
 namespace Orleans.Coord.SiloHost.Tests;
 
@@ -23,6 +24,30 @@ public sealed partial class LimitsPageTests
         `COORD_UPDATE_LIMITS=1 dotnet test tests/Orleans.Coord.SiloHost.Tests --filter LimitsPageTests`.
 
         """;
+
+    private static readonly string _namespaces = string.Create(CultureInfo.InvariantCulture, $"""
+
+        ## Namespaces
+
+        A cluster takes {CatalogEditor.MostNamespaces:N0} [namespaces](GRID.md) with {CatalogEditor.MostMembers:N0} \
+        members in all, and a silo {Replication.Grid.Placement.MostOnSilo} members. More are refused.
+        Each member has a log of its own, and up to four threads while it is busy. Nothing of that size has been run.
+
+        Tenants may come and go without end. This is what stays of deleted namespaces:
+
+        | Where | What stays |
+        |---|---|
+        | threads, sessions, folders | nothing. A silo that was away deletes its folders when it returns |
+        | the catalog | the newest {Deletions.KeptIds:N0} ids, about 17 kB, and each port that was used. While a silo \
+        is away, up to {Deletions.MostIds:N0} ids; after that, delete its old folders yourself |
+        | the heap | the log categories of the first {CatalogEditor.MostNamespaces:N0} names. Later names stand in \
+        front of the message |
+        | backups | nothing after `KeepDays` |
+
+        `tests/interop/tenant_churn.py` lets two silos make, use and delete 2,000 tenants. No silo may then have more
+        than 30 further threads, or 16 MiB more on its heap.
+
+        """).ReplaceLineEndings("\n").Replace("\\\n", "", StringComparison.Ordinal);
 
     private const string SmallIntro = """
 
@@ -114,6 +139,7 @@ public sealed partial class LimitsPageTests
             }
         }
 
+        page.Append(_namespaces);
         CoordSettings[] silos = [.. ((int[])[512, 2048, 8192]).Select(size => MemoryDefaultsTests.With(size * 3 / 4))];
         AppendSmall(page, silos);
         AppendMemory(page, silos);

@@ -114,6 +114,7 @@ SUITES = {
     "replacing": ("replacing.py", "cluster", 90),
     "many-namespaces": ("many_namespaces.py", "cluster", 20),
     "tenants": ("tenants.py", "cluster", 20),
+    "tenant-churn": ("tenant_churn.py", "cluster", 60),
     "tenants-applications": ("tenants.py", "cluster", 30, "--applications"),
     "namespaces-applications": ("tenants.py", "cluster", 40, "--namespaces"),
     "namespace-health": ("namespace_health.py", "cluster", 30),
@@ -144,7 +145,7 @@ LONG_ONLY = {"holders", "lease-model", "votes", "duties", "released-programs", "
              "clouds", "secured", "clickhouse", "surroundings",
              "zkcli-orleans", "cclient-orleans", "disks", "mistakes", "conformance-orleans", "fulltrees",
              "namespace-health", "tenants", "tenants-applications", "namespaces-applications",
-             "namespace-health-application",
+             "namespace-health-application", "tenant-churn",
              "own-cluster", "namespaces", "namespace-operations", "kazoo-namespace", "chaos-proxies",
              "namespace-clusters", "lockouts", "liveness", "many-namespaces"}
 LONG_ONLY |= TRIALS | {"power-cut", "application-backup"}

@@ -98,6 +98,10 @@ internal sealed partial class ApplicationLifecycle : ILifecycleParticipant<ISilo
 
     private async Task OpenAsync(bool serves, CancellationToken cancelled)
     {
+        // The web server starts after the silo, so a pod that waits here is not ready.
+        using Timer? advice = serves && Environment.GetEnvironmentVariable("KUBERNETES_SERVICE_HOST") is not null
+            ? new Timer(_ => WaitsInPod(_logger), null, TimeSpan.FromSeconds(15), TimeSpan.FromMinutes(1))
+            : null;
         try
         {
             _silo = await SiloComposition.OpenAsync(Description, _loggers, _orleans, cancelled);
@@ -208,6 +212,13 @@ internal sealed partial class ApplicationLifecycle : ILifecycleParticipant<ISilo
         "The replica of this silo keeps its data only in memory. Its group refuses it after a restart, so a rolling "
         + "restart stops the group and loses the tree. Set CoordSiloOptions.DataDirectory, except in tests")]
     private static partial void OnlyInMemory(ILogger logger);
+
+    [LoggerMessage(
+        1270, LogLevel.Warning,
+        "This pod still waits for a majority of the members, and cannot become ready before that. So its StatefulSet "
+        + "needs `podManagementPolicy: Parallel`, and its headless Service `publishNotReadyAddresses: true`. If they "
+        + "have both, check the other pods")]
+    private static partial void WaitsInPod(ILogger logger);
 
     private sealed class ApplicationOrleans(
         IServiceProvider services, SiloDescription description, LocalReplicas replicas)

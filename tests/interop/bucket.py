@@ -21,7 +21,7 @@ class Bucket:
 
     PAGE = 20
 
-    def __init__(self, region="us-east-1"):
+    def __init__(self, region="us-east-1", tls=None):
         self.region = region
         self.key = KEY  # ROLE_KEY admits only the role
         self.files = {}
@@ -34,7 +34,9 @@ class Bucket:
         self.ended = threading.Event()
         self._server = ThreadingHTTPServer((servers.HOST, 0), type("Bound", (Handler,), {"bucket": self}))
         self._server.daemon_threads = True
-        self.address = f"http://{servers.HOST}:{self._server.server_port}"
+        if tls:
+            self._server.socket = tls.wrap_socket(self._server.socket, server_side=True)
+        self.address = f"{'https' if tls else 'http'}://{servers.HOST}:{self._server.server_port}"
 
     def __enter__(self):
         threading.Thread(target=self._server.serve_forever, args=(0.05,), daemon=True).start()

@@ -3,6 +3,7 @@
 
 import contextlib
 import os
+import ssl
 import subprocess
 import sys
 import tempfile
@@ -121,6 +122,27 @@ def test_redirects(cloud):
         assert f"redirects to {cloud.bucket.address}" in cloud.run("list", endpoint=front.address, code=1)
         front.redirect = (301, None)
         assert "The bucket is elsewhere" in cloud.run("list", endpoint=front.address, code=1)
+
+
+def test_own_authority(cloud):
+    """AWS_CA_BUNDLE makes a store's own authority trusted, and a refusal names that variable"""
+    own, other = cloud.folder / "own", cloud.folder / "other"
+    for folder in (own, other):
+        subprocess.run(["./coord", "cert", folder, f"store,{servers.HOST}"], cwd=servers.REPOSITORY, check=True,
+                       capture_output=True)
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(own / "store.pem", own / "store-key.pem")
+    bundle = cloud.folder / "saved on Windows.pem"
+    bundle.write_text((other / "ca.pem").read_text() + (own / "ca.pem").read_text(), "utf-8-sig", newline="\r\n")
+    with s3.Bucket(tls=tls) as store:
+        store.files = cloud.bucket.files
+
+        def listed(file, code):
+            variables = KEYS | {"AWS_CA_BUNDLE": file, "AWS_MAX_ATTEMPTS": 1}
+            return cloud.run("list", endpoint=store.address, variables=variables, code=code)
+        assert "1 snapshots" in listed(bundle, 0)
+        assert "name that one's file in AWS_CA_BUNDLE" in listed(other / "ca.pem", 1)
+        assert "no file with certificates" in listed(own / "store-key.pem", 1)
 
 
 def test_cuts(cloud):

@@ -1,4 +1,6 @@
 using System.Net.Sockets;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using Amazon.Runtime;
 using Orleans.Coord.Server.Backup;
 
@@ -10,11 +12,15 @@ namespace Orleans.Coord.Migration.Backup;
 /// </summary>
 internal sealed class OffPollingHttp : HttpClientFactory
 {
+    // The library applies this variable only to its own HTTP clients.
+    private readonly X509ChainPolicy? _trust = TrustOf(Environment.GetEnvironmentVariable("AWS_CA_BUNDLE")?.Trim());
+
     /// <inheritdoc/>
     public override HttpClient CreateHttpClient(IClientConfig clientConfig) => new(new Redirects(new SocketsHttpHandler
     {
         // .NET would follow a redirect without the signature.
         AllowAutoRedirect = false,
+        SslOptions = { CertificateChainPolicy = _trust?.Clone() },
         ConnectCallback = static async (context, cancellationToken) =>
         {
             Socket socket =
@@ -27,6 +33,25 @@ internal sealed class OffPollingHttp : HttpClientFactory
         // The default, 100 s, is too short for a part of a snapshot on a slow link.
         Timeout = TimeSpan.FromMinutes(10),
     };
+
+    // As in Amazon's tools, the file replaces the machine's authorities.
+    private static X509ChainPolicy? TrustOf(string? file)
+    {
+        if (string.IsNullOrEmpty(file))
+        {
+            return null;
+        }
+
+        var trust = new X509ChainPolicy
+        {
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            RevocationMode = X509RevocationMode.NoCheck,
+        };
+        trust.CustomTrustStore.ImportFromPem(File.Exists(file) ? File.ReadAllText(file) : "");
+        return trust.CustomTrustStore.Count > 0
+            ? trust
+            : throw new CryptographicException($"AWS_CA_BUNDLE is {file}, which is no file with certificates in PEM");
+    }
 
     // Amazon's library signs a request again for another host of Amazon's. Whether any other host may have the backups
     // and the credentials is for the operator to say.

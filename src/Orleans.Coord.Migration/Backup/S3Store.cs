@@ -175,6 +175,8 @@ internal sealed class S3Store : IBackupStore
         AmazonS3Exception { StatusCode: HttpStatusCode.Forbidden } =>
             "Allow these credentials to list, read, write and delete there.",
         AmazonS3Exception => "The store's log may say more.",
+        HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError } =>
+            "If the store's certificate is from an authority of your own, name that one's file in AWS_CA_BUNDLE.",
         HttpRequestException or TimeoutException or OperationCanceledException or IOException
             and not (FileNotFoundException or DirectoryNotFoundException) =>
             "Check whether it can be reached from here.",

@@ -22,6 +22,8 @@ internal sealed record PeerSecurity(PeerCertificates? Tls, EnsembleKey? Key, str
     /// <summary>What key holders show when they log in at a port for clients; null without a key.</summary>
     public EnsembleCertificate? KeyCertificate => Key?.Certificates.Current.Options.Ensemble;
 
+    private bool AcceptsToken { get; init; }
+
     /// <summary>The settings for the standalone host's links.</summary>
     /// <param name="settings">Checked settings.</param>
     /// <param name="own">Where this member listens for the others.</param>
@@ -47,7 +49,7 @@ internal sealed record PeerSecurity(PeerCertificates? Tls, EnsembleKey? Key, str
         host == "localhost" || (IPAddress.TryParse(host, out IPAddress? address) && IPAddress.IsLoopback(address));
 
     /// <summary>Lets the key's holder log in with the token; see <see cref="EnsembleLogin"/>.</summary>
-    public ReplicaOptions AddLogin(ReplicaOptions options) => Key is null ? options : options with
+    public ReplicaOptions AddLogin(ReplicaOptions options) => Key is null || !AcceptsToken ? options : options with
     {
         Authentication = options.Authentication with
         {
@@ -67,7 +69,10 @@ internal sealed record PeerSecurity(PeerCertificates? Tls, EnsembleKey? Key, str
         }
 
         bool isOpen = tls is null && key is null;
-        return new(tls, key, isOpen ? WarnOrRefuse(settings, ports, address, listening) : LooseFile(settings));
+        return new(tls, key, isOpen ? WarnOrRefuse(settings, ports, address, listening) : LooseFile(settings))
+        {
+            AcceptsToken = settings.AcceptKeyToken,
+        };
     }
 
     private static string WarnOrRefuse(CoordSettings settings, string what, string address, string listening)

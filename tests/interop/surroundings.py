@@ -307,6 +307,23 @@ def test_dropped_ipv6(site):
     site.wait(lambda: site.desk.has("coord_orleans_joined 1"), "a further silo joins")
 
 
+def test_dropped_ipv4(site):
+    """the firewall drops the names' IPv4 addresses instead: status names the setting that lets the silos join"""
+    for host in site.everyone:
+        host.run("ip", "address", "add", f"2001:db8::{host.number}/64", "dev", "eth0", "nodad")
+    for host in site.hosts:
+        others = ", ".join(other.address for other in site.hosts if other is not host)
+        host.run("nft", "table ip wall { chain in { type filter hook input priority 0; "
+                        f"ip saddr {{ {others} }} drop; }}; }}")
+    site.name(lambda host: [f"2001:db8::{host.number}", host.address])
+    for host in site.hosts:
+        site.up(host)
+    site.wait(lambda: "Coord:SiloAddress" in site.coord("status", codes=None), "status names the cure")
+    for host in site.hosts:
+        host.down(signal.SIGKILL)
+    site.start(lambda host: [f"--set=Coord:SiloAddress=2001:db8::{host.number}"])
+
+
 def test_probes(site):
     """a load balancer's probes of the ports for members and for Orleans leave no trace in the log"""
     site.start()

@@ -230,7 +230,9 @@ internal sealed partial class Health(string? state, IReadOnlyDictionary<string, 
         Warning("few file descriptors are left", "Raise the limit (ulimit -n) before connections are refused."));
 
     private Found[] OutsideCluster() => If(Of("coord_orleans_joined") == 0, Warning(
-        "the silo is not in its Orleans cluster, so Orleans clients cannot use it", "If that lasts, read its log."));
+        "the silo is not in its Orleans cluster, so Orleans clients cannot use it",
+        "If that lasts, read its log, and open Orleans' port between the silos. Of a name with both kinds of address, "
+        + "Orleans takes the IPv4 one: if a firewall drops that, set Coord:SiloAddress to each silo's IPv6 address."));
 
     private Found[] Faults() => If(Of("coord_request_faults") > 0 || Of("coord_connection_faults") > 0, Warning(
         "a request or a connection has failed because of a bug in the silo",

@@ -80,7 +80,8 @@ NODE = textwrap.dedent("""\
     until ctr version >/dev/null 2>&1; do sleep 0.1; done
     for image in /srv/shared/*.tar; do ctr --namespace k8s.io images import "$image" >/dev/null; done
     # What stands in for another version.
-    ctr --namespace k8s.io images tag docker.io/library/coord:first docker.io/library/coord:second >/dev/null
+    [ ! -e /srv/shared/coord.tar ] ||
+        ctr --namespace k8s.io images tag docker.io/library/coord:first docker.io/library/coord:second >/dev/null
     exec /srv/shared/kubelet --config /root/kubelet.yaml --kubeconfig /srv/shared/configuration \\
         --hostname-override="$(hostname)" --node-ip="$1" >/var/log/kubelet.log 2>&1
     """)
@@ -212,8 +213,19 @@ class Cluster(ApiServer):
         """Gives each node an empty disk for one pod."""
         self.kubectl("delete", "persistentvolumeclaims,persistentvolumes", "--all")
         for node in self.nodes:
-            node.shell("rm -rf /srv/disk/* && mkdir -p /srv/disk")
-            self.kubectl("apply", "--filename=-", text=DISK.format(name=node.name))
+            self._fresh_disk(node)
+
+    def lose_volume(self, pod):
+        """Deletes a StatefulSet's pod and its volume, and waits until its successor is ready."""
+        name = self.kubectl("get", "pod", pod, "--output=jsonpath={.spec.nodeName}")
+        self.kubectl("delete", f"pvc/data-{pod}", f"pod/{pod}", f"pv/{name}")
+        self._fresh_disk(next(node for node in self.nodes if node.name == name))
+        suite.eventually(lambda: self.can("kubectl", "wait", "--for=condition=Ready", f"pod/{pod}", "--timeout=10s"),
+                         f"{pod} to be ready again", DEADLINE * 2)
+
+    def _fresh_disk(self, node):
+        node.shell("rm -rf /srv/disk/* && mkdir -p /srv/disk")
+        self.kubectl("apply", "--filename=-", text=DISK.format(name=node.name))
 
     def route_services(self, machine):
         """Lets a machine connect to services by their names, as a pod does."""
@@ -224,6 +236,16 @@ class Cluster(ApiServer):
                       "--conntrack-max-per-core=0", "--conntrack-tcp-timeout-established=0",
                       "--conntrack-tcp-timeout-close-wait=0", stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
                       stderr=subprocess.DEVNULL)
+
+    def follow(self, pod, name):
+        """The file that gets a pod's log until the pod ends."""
+        file = self._folder / f"{name}.log"
+        with open(file, "wb") as log:
+            process = subprocess.Popen(self._command("kubectl", ("logs", "--follow", pod)), env=self._environment,
+                                       stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        self._ends.callback(process.wait)
+        self._ends.callback(process.kill)
+        return file
 
     def told(self):
         """What a failed test wants to know."""

@@ -26,6 +26,10 @@ as initdb --auth=trust --no-sync --username=coord
 echo 'host all all 0.0.0.0/0 trust' >>data/pg_hba.conf
 as pg_ctl start --wait --silent --log=log --options="-c listen_addresses=* -k /srv/database"
 """
+CLAIM = """
+{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data-coord-3},
+ spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}
+"""
 CERTIFICATES = {"tls.crt": "silos.pem", "tls.key": "silos-key.pem", "ca.crt": "ca.pem"}
 
 
@@ -73,6 +77,12 @@ def test_rendered():
                        '--patch={"status": {"replicas": 2, "readyReplicas": 1}}')
         assert "Only 1 of 2 silos are ready" in server.helm(*upgrade, "replicas=2", code=1)
         server.helm(*upgrade, "replicas=2,updateStrategy=OnDelete")
+        server.kubectl("create", "--filename=-", text=CLAIM)
+        assert "kubectl delete pvc data-coord-3" in server.helm(*upgrade, "replicas=3,updateStrategy=OnDelete", code=1)
+        # No controller runs here that would release it.
+        server.kubectl("patch", "pvc", "data-coord-3", '--patch={"metadata": {"finalizers": null}}')
+        server.kubectl("delete", "pvc", "data-coord-3")
+        server.helm(*upgrade, "replicas=3,updateStrategy=OnDelete")
 
 
 def set_ready(server, pod, status):
@@ -97,6 +107,15 @@ def test_database_values():
     assert not any(word in pods for word in ("Coord__Database", "Coord__Voters", "Coord__ReplicaId", "init-db")), pods
     pods = render("database: {secret: db}", "statefulset")
     assert "name: db" in pods and "init-db" in pods and "Coord__Voters" in pods and "Coord__Cluster," not in pods, pods
+
+
+def test_replacement_values():
+    """chart values: members replace themselves, unless a setting or a database rules that out"""
+    assert 'Coord__ReplaceLostMember, value: "true"' in render("{}", "statefulset")
+    pods = render("settings: {ReplaceLostMember: false}", "statefulset")
+    assert pods.count("ReplaceLostMember") == 1 and '"Coord__ReplaceLostMember", value: "false"' in pods, pods
+    for values in ("database: {secret: db}", "host: standalone"):
+        assert "ReplaceLostMember" not in render(values, "statefulset")
 
 
 def test_namespace_port_values():
@@ -148,32 +167,39 @@ def test_admin_tls_values():
 
 
 @contextlib.contextmanager
-def site():
-    """A cluster of three nodes with the image and certificates of docs/DEPLOYMENT.md, and a machine beside it."""
+def three_nodes(*samples):
+    """A cluster with the images of these samples, or else with the program's, and a machine `desk` beside it."""
     tools.need("buildah", "containerd", "runc", "iptables")
     machines.need()
-    # `./coord cert` runs where no package feed can be reached.
-    servers.build(servers.program_of("tools/Orleans.Coord.Cli"))
     with tempfile.TemporaryDirectory(prefix="coord-", dir="/var/tmp") as name, machines.Network() as network:
         folder = Path(name)
         with open(folder / "log", "w+") as log:
-            code = subprocess.run([IMAGE, folder], stdin=subprocess.DEVNULL, stdout=log,
+            code = subprocess.run([IMAGE, folder, *samples], stdin=subprocess.DEVNULL, stdout=log,
                                   stderr=log).returncode
             log.seek(0)
             assert code == 0, log.read()[-3000:]
         with cluster.Cluster(network, folder.glob("*.tar")) as made:
             made.add("n1", "n2", "n3")
-            certificates = folder / "certs"
-            made.run("./coord", "cert", certificates, "silos,coord.coord")
-            made.run("./coord", "cert", certificates, "--client", "app")
-            made.kubectl("create", "secret", "generic", "coord-certificates",
-                         *(f"--from-file={key}={certificates / file}" for key, file in CERTIFICATES.items()))
             [made.desk] = network.add("desk")
             made.route_services(made.desk)
-            made.desk.run("mkdir", "/root/certs")
-            for file in ("ca.pem", "app.pem", "app-key.pem"):
-                made.desk.put(certificates / file, f"/root/certs/{file}")
             yield made
+
+
+@contextlib.contextmanager
+def site():
+    """Three nodes with the image and certificates of docs/DEPLOYMENT.md."""
+    # `./coord cert` runs where no package feed can be reached.
+    servers.build(servers.program_of("tools/Orleans.Coord.Cli"))
+    with three_nodes() as made, tempfile.TemporaryDirectory() as folder:
+        certificates = Path(folder) / "certs"
+        made.run("./coord", "cert", certificates, "silos,coord.coord")
+        made.run("./coord", "cert", certificates, "--client", "app")
+        made.kubectl("create", "secret", "generic", "coord-certificates",
+                     *(f"--from-file={key}={certificates / file}" for key, file in CERTIFICATES.items()))
+        made.desk.run("mkdir", "/root/certs")
+        for file in ("ca.pem", "app.pem", "app-key.pem"):
+            made.desk.put(certificates / file, f"/root/certs/{file}")
+        yield made
 
 
 def rolled_out(made):
@@ -183,7 +209,7 @@ def rolled_out(made):
         raise AssertionError(f"{failure}\n{made.told()}") from None
 
 
-def check_chart(made, *settings):
+def check_chart(made, *settings, loses_volume=False):
     """Installs the chart, and changes all that runs while an application writes."""
     made.fresh_disks()
     words = ["coord", CHART, "--set", "clientCertificates.secret=coord-certificates", *settings]
@@ -204,6 +230,9 @@ def check_chart(made, *settings):
         assert "would violate the pod's disruption budget" in said, said
         made.kubectl("uncordon", "n1", "n2")
         rolled_out(made)
+        if loses_volume:
+            made.lose_volume("coord-2")
+            goes_on()
     made.helm("uninstall", "coord", "--wait")
 
 
@@ -213,8 +242,8 @@ def test_standalone(made):
 
 
 def test_cluster(made):
-    """the same with the default: silos of an Orleans cluster, without a database"""
-    check_chart(made)
+    """the same with the default: silos of an Orleans cluster, without a database, of which one loses its volume"""
+    check_chart(made, loses_volume=True)
 
 
 def test_orleans(made):
@@ -243,6 +272,6 @@ if __name__ == "__main__":
     report = suite.Report("kubernetes")
     suite.run_tests(report, options.match,
                     [test_database_values, test_backup_values, test_admin_tls_values, test_namespace_port_values,
-                     test_rendered])
+                     test_replacement_values, test_rendered])
     suite.run_with(site(), report, options.match, [test_standalone, test_cluster, test_orleans, test_kustomize])
     sys.exit(report.finish())

@@ -27,3 +27,4 @@ spec:
                 coord-2.coord-silos.$(NAMESPACE).svc,
                 coord-3.coord-silos.$(NAMESPACE).svc
             - {name: Coord__JoinIfUnlisted, value: "true"}
+            - {name: Coord__ReplaceLostMember, value: "true"}

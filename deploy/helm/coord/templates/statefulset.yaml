@@ -25,6 +25,14 @@
 {{- end }}
 {{- end }}
 {{- end }}
+{{- /* Kubernetes keeps a deleted pod's volume for the next pod with its number. It also does for `kubectl scale`, so no policy may delete it. */}}
+{{- $present := max (int .spec.replicas) (int $.Values.voters) | int }}
+{{- range $i := untilStep $present (int $.Values.replicas) 1 }}
+{{- $claim := printf "data-%s-%d" (include "coord.name" $) (add1 $i) }}
+{{- if lookup "v1" "PersistentVolumeClaim" $.Release.Namespace $claim }}
+{{- fail (printf "A new pod would get %s, the volume of an earlier silo, and a removed member never serves again. If that one was removed, run `kubectl delete pvc %s` first. If it was only stopped, start it with `kubectl scale`." $claim $claim) }}
+{{- end }}
+{{- end }}
 {{- /* Kubernetes stops the pod with the highest number even while another one is down. */}}
 {{- $ready := int .status.readyReplicas }}
 {{- $staying := min (int .spec.replicas) (int $.Values.replicas) }}
@@ -42,7 +50,7 @@ metadata:
 spec:
   serviceName: {{ include "coord.name" . }}-silos
   replicas: {{ .Values.replicas }}
-  # The pods' numbers are the first members' ids, which start at 1.
+  # The pods' numbers are the first members' ids, which start at 1. A member that has replaced itself has another.
   ordinals:
     start: 1
   # All pods start at once, because an ensemble needs a majority to start.
@@ -120,6 +128,10 @@ spec:
             - {name: Coord__MemberAddress, value: "$(POD).{{ include "coord.name" . }}-silos.{{ .Release.Namespace }}.svc"}
             - {name: Coord__Cluster, value: {{ include "coord.cluster" . | quote }}}
             - {name: Coord__JoinIfUnlisted, value: "true"}
+            {{- $given := keys (.Values.settings | default dict) | join " " | lower | splitList " " }}
+            {{- if not (has "replacelostmember" $given) }}
+            - {name: Coord__ReplaceLostMember, value: "true"}
+            {{- end }}
             {{- else }}
             - name: Coord__ReplicaId
               valueFrom:

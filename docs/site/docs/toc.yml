@@ -66,6 +66,8 @@
   items:
     - name: Deployment
       href: DEPLOYMENT.md
+    - name: An application on Kubernetes
+      href: KUBERNETES.md
     - name: Sizing
       href: SIZING.md
     - name: Something is wrong
@@ -89,6 +91,8 @@
   items:
     - name: Moving
       href: MIGRATING.md
+    - name: From another Orleans clustering
+      href: MOVING-IN.md
     - name: Differences
       href: DIVERGENCE.md
 - name: How it works

@@ -3,7 +3,7 @@ using System.Diagnostics;
 namespace ChaosApplication;
 
 /// <summary>Says again and again how many silos are active, as far as this one knows.</summary>
-internal static class Census
+public static class Census
 {
     public static async Task RunAsync(IClusterMembershipService membership, CancellationToken stopping)
     {

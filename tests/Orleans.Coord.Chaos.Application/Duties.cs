@@ -106,7 +106,7 @@ public sealed class Tick(CoordDataSource coord) : ICoordJob
     }
 }
 
-internal static class Facts
+public static class Facts
 {
     public static void Print(string kind, long begun, string name, long value = 0, long token = 0) =>
         Console.WriteLine($"fact {kind} {begun} {Stopwatch.GetTimestamp()} {name} {value} {token}");

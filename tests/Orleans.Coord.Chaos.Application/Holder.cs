@@ -5,7 +5,7 @@ using Orleans.Coord.Recipes;
 namespace ChaosApplication;
 
 /// <summary>Holds a lock of this process's own for as long as it runs, and says whenever it has lost it.</summary>
-internal static class Holder
+public static class Holder
 {
     public static async Task RunAsync(CoordDataSource coord, string silo, CancellationToken stopping)
     {

@@ -1,0 +1,89 @@
+// A silo of an application that has its own clustering, in Redis, and keeps the log in its grain storage. It uses znode
+// grains, a singleton, a job and a lock, and prints each thing that was acknowledged. tests/Orleans.Coord.Chaos and
+// tests/interop/stores.py start it, disturb it, and check what it prints.
+using System.Diagnostics;
+using System.Net;
+using ChaosApplication;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Orleans.Configuration;
+using Orleans.Coord;
+using Orleans.Coord.Client;
+using Orleans.Coord.Grains;
+using StackExchange.Redis;
+
+HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { Args = args });
+ConfigurationManager given = builder.Configuration;
+bool isIdle = given.GetValue<bool>("idle");
+string address = given["address"]!;
+builder.Logging.SetMinimumLevel(LogLevel.Warning).AddFilter("Orleans.Coord", LogLevel.Information)
+    .AddSimpleConsole(console => console.SingleLine = true);
+builder.UseOrleans(silo =>
+{
+    silo.Configure<ClusterOptions>(ids => ids.ClusterId = ids.ServiceId = given["service"] ?? "chaos")
+        .ConfigureEndpoints(IPAddress.Parse(address), given.GetValue<int>("port"), gatewayPort: 0)
+        .UseRedisClustering(redis => redis.ConfigurationOptions = ConfigurationOptions.Parse(given["clustering"]!))
+        .AddStore(given["store"]!, given["connection"]!, given.GetValue("deletes", true))
+        .AddCoord(coord =>
+        {
+            coord.GrainStorage = Stores.Name;
+            (coord.ClientAddress, coord.ClientPort) = (address, given.GetValue<int?>("clientPort"));
+            foreach ((string name, string? value) in given.GetSection("set").AsEnumerable(makePathsRelative: true)
+                .Where(setting => setting.Value is not null))
+            {
+                coord.Settings[name] = value;
+            }
+        });
+    if (!isIdle)
+    {
+        silo.AddCoordSingleton<Importer>();
+        silo.Services.AddCoordJob<Tick>("* * * * * *");
+    }
+});
+builder.Services.AddHealthChecks().AddCoordOwner();
+
+using IHost host = builder.Build();
+await host.StartAsync();
+_ = Probes.ServeAsync(host.Services, $"http://{address}:{given["healthPort"]}/");
+Console.WriteLine("ready");
+CancellationToken stopping = host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
+CoordDataSource coord = host.Services.GetRequiredService<CoordDataSource>();
+_ = Holder.RunAsync(coord, given["silo"]!, stopping);
+if (!isIdle)
+{
+    IZnodeGrain znode = host.Services.GetRequiredService<IGrainFactory>().GetGrain<IZnodeGrain>("/by-grain");
+    _ = CountAsync("by-grain", () => znode.EnsureAsync([]), () => znode.SetAsync([]));
+    _ = CountAsync(
+        "by-session", () => coord.Current.EnsurePathAsync("/by-session"),
+        () => coord.Current.SetAsync("/by-session", default));
+    _ = Census.RunAsync(host.Services.GetRequiredService<IClusterMembershipService>(), stopping);
+}
+
+await host.WaitForShutdownAsync();
+
+// A znode's version counts its writes, so it shows one that is lost.
+async Task CountAsync(string name, Func<Task> create, Func<Task<Stat>> write)
+{
+    var limit = TimeSpan.FromSeconds(5);
+    for (bool exists = false; !stopping.IsCancellationRequested; await Task.Delay(300, CancellationToken.None))
+    {
+        try
+        {
+            if (!exists)
+            {
+                await create().WaitAsync(limit, CancellationToken.None);
+                exists = true;
+            }
+
+            long begun = Stopwatch.GetTimestamp();
+            Stat written = await write().WaitAsync(limit, CancellationToken.None);
+            Facts.Print("grain-state", begun, name, written.Version, written.Mzxid);
+        }
+        catch (Exception e)
+        {
+            Console.WriteLine($"a call failed with {e.GetType().Name}: {e.Message.ReplaceLineEndings(" ")}");
+        }
+    }
+}

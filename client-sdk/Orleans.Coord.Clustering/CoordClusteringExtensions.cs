@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Client;
 using Orleans.Coord.Clustering;
@@ -37,6 +38,7 @@ public static class CoordClusteringExtensions
     {
         AddTable(silo.Services, configure);
         silo.Services.AddSingleton<IMembershipTable, StoredMembershipTable>();
+        silo.Services.TryAddSingleton<Liveness>();
         silo.Services.AddEnsembleSession(typeof(SiloPresence), (provider, options) =>
         {
             configure(provider, options);
@@ -50,6 +52,7 @@ public static class CoordClusteringExtensions
             provider.GetRequiredService<ISiloTableStore>(),
             provider.GetRequiredService<ILocalSiloDetails>().SiloAddress,
             provider.GetRequiredService<IClusterMembershipService>(),
+            provider.GetRequiredService<Liveness>(),
             provider.GetRequiredService<ILogger<SiloPresence>>()));
         return silo;
     }

@@ -1,5 +1,3 @@
-using System.Net;
-using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Client;
 using Orleans.Coord.Grains.Clustering;
@@ -17,19 +15,17 @@ namespace Orleans.Coord.Clustering;
 /// <param name="store">The silos' table.</param>
 /// <param name="self">This silo.</param>
 /// <param name="membership">What Orleans knows of the table.</param>
+/// <param name="liveness">Learns who is present, and decides.</param>
 /// <param name="log">The log.</param>
 internal sealed partial class SiloPresence(
     CoordDataSource clients, string path, ISiloTableStore store, SiloAddress self,
-    IClusterMembershipService membership, ILogger<SiloPresence> log)
+    IClusterMembershipService membership, Liveness liveness, ILogger<SiloPresence> log)
     : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     // A busy listener may refuse one connection, but hardly several in a row.
     private const int Knocks = 3;
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan _retry = TimeSpan.FromSeconds(1);
-
-    // Windows tries a refused connection again for about two seconds, before it reports the refusal.
-    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan _startPatience = TimeSpan.FromSeconds(30);
 
     private readonly CancellationTokenSource _stop = new();
@@ -105,6 +101,7 @@ internal sealed partial class SiloPresence(
             }
 
             IReadOnlyList<string> names = present.Names;
+            liveness.NotePresent(names);
             if (!names.Contains(own))
             {
                 // At the start, and when the znode of the previous session is finally gone.
@@ -143,10 +140,11 @@ internal sealed partial class SiloPresence(
 
     private async Task<bool> IsGoneAsync(string silo)
     {
-        IPEndPoint endpoint = SiloAddress.FromParsableString(silo).Endpoint;
+        SiloAddress address = SiloAddress.FromParsableString(silo);
         for (int knock = 0; knock < Knocks; knock++)
         {
-            if (!await IsRefusedAsync(endpoint).ConfigureAwait(false))
+            Signs port = await SiloPort.ProbeAsync(address.Endpoint, _pause).ConfigureAwait(false);
+            if (!liveness.MayDeclareDead(address, port))
             {
                 return false;
             }
@@ -155,26 +153,6 @@ internal sealed partial class SiloPresence(
         }
 
         return true;
-    }
-
-    private async Task<bool> IsRefusedAsync(IPEndPoint endpoint)
-    {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
-        limit.CancelAfter(_patience);
-        using var socket = new Socket(endpoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-        try
-        {
-            await socket.ConnectAsync(endpoint, limit.Token).ConfigureAwait(false);
-            return false;
-        }
-        catch (SocketException e)
-        {
-            return e.SocketErrorCode == SocketError.ConnectionRefused;
-        }
-        catch (OperationCanceledException) when (!_stop.IsCancellationRequested)
-        {
-            return false;
-        }
     }
 
     [LoggerMessage(1, LogLevel.Warning,

@@ -18,6 +18,10 @@ internal sealed partial class ZnodeSiloTable(
 {
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(10);
 
+    // A heartbeat's znode ends with its session. If the time then fell back, Orleans would count that silo as stale,
+    // and need fewer votes to declare any silo dead.
+    private volatile Dictionary<string, DateTime> _heard = [];
+
     public async Task InitializeAsync()
     {
         using var limit = new CancellationTokenSource(_patience);
@@ -82,10 +86,14 @@ internal sealed partial class ZnodeSiloTable(
         using var limit = new CancellationTokenSource(_patience);
         CoordClient client = await clients.GetAsync(limit.Token).ConfigureAwait(false);
         Dictionary<string, DateTime?> times = await HeartbeatsAsync(client, limit.Token).ConfigureAwait(false);
+        Dictionary<string, DateTime> heard = [];
         foreach (SiloRow row in table.Silos)
         {
-            row.Alive = times.GetValueOrDefault(row.Address) is { } time && time > row.Alive ? time : row.Alive;
+            DateTime time = times.GetValueOrDefault(row.Address) ?? _heard.GetValueOrDefault(row.Address);
+            heard[row.Address] = row.Alive = time > row.Alive ? time : row.Alive;
         }
+
+        _heard = heard;
     }
 
     private async Task<Dictionary<string, DateTime?>> HeartbeatsAsync(

@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Connections;
 
 [assembly: InternalsVisibleTo("Orleans.Coord.Client.Grains")]
 [assembly: InternalsVisibleTo("Orleans.Coord.Grains")]
+[assembly: InternalsVisibleTo("Orleans.Coord.Grains.Tests")]
 
 namespace Orleans.Coord.Grains;
 
@@ -23,36 +24,50 @@ internal sealed class GatewayConnections
     /// <summary>Each connection's name, and a token that is cancelled when it ends.</summary>
     public IReadOnlyDictionary<string, CancellationToken> Open => _open;
 
-    /// <summary>Follows the connections that an Orleans client opens.</summary>
-    public void WatchOutbound(IConnectionBuilder builder) =>
-        Watch(builder, static one => $"{TextOf(one.LocalEndPoint)}>{TextOf(one.RemoteEndPoint)}");
+    /// <summary>Follows the connections that an Orleans client opens. Each end counts.</summary>
+    public void WatchOutbound(IConnectionBuilder builder) => builder.Use(next => async connection =>
+    {
+        using var ended = new CancellationTokenSource();
+        try
+        {
+            string name = $"{TextOf(connection.LocalEndPoint)}>{TextOf(connection.RemoteEndPoint)}";
+            await ServeAsync(name, () => next(connection), ended.Token).ConfigureAwait(false);
+        }
+        finally
+        {
+            await ended.CancelAsync().ConfigureAwait(false);
+        }
+    });
 
-    /// <summary>Follows the connections that a gateway accepts.</summary>
-    public void WatchInbound(IConnectionBuilder builder) =>
-        Watch(builder, static one => $"{TextOf(one.RemoteEndPoint)}>{TextOf(one.LocalEndPoint)}");
+    /// <summary>
+    /// Follows the connections that a gateway accepts. Only the client's close or reset counts: it may not know of
+    /// another end, such as a keep-alive that runs out. This must come before TLS, to see the socket's own pipe.
+    /// </summary>
+    public void WatchInbound(IConnectionBuilder builder) => builder.Use(next => connection =>
+    {
+        var closed = new CancellationTokenSource();
+#pragma warning disable CS0618 // Not every reader calls back, but a pipe does. Otherwise the session times out.
+        connection.Transport.Input.OnWriterCompleted(
+            (error, _) => _ = error is null or ConnectionResetException ? closed.CancelAsync() : null, null);
+#pragma warning restore CS0618
+        string name = $"{TextOf(connection.RemoteEndPoint)}>{TextOf(connection.LocalEndPoint)}";
+        return ServeAsync(name, () => next(connection), closed.Token);
+    });
 
     private static string? TextOf(EndPoint? end) => end is IPEndPoint { Address.IsIPv4MappedToIPv6: true } mapped
         ? $"{mapped.Address.MapToIPv4()}:{mapped.Port}"
         : end?.ToString();
 
-    private void Watch(IConnectionBuilder builder, Func<ConnectionContext, string> nameOf) =>
-        builder.Use(next => async connection =>
+    private async Task ServeAsync(string name, Func<Task> serve, CancellationToken ended)
+    {
+        _open.TryAdd(name, ended);
+        try
         {
-            string name = nameOf(connection);
-            using var ended = new CancellationTokenSource();
-            bool isAdded = _open.TryAdd(name, ended.Token);
-            try
-            {
-                await next(connection).ConfigureAwait(false);
-            }
-            finally
-            {
-                if (isAdded)
-                {
-                    _open.TryRemove(name, out _);
-                }
-
-                await ended.CancelAsync().ConfigureAwait(false);
-            }
-        });
+            await serve().ConfigureAwait(false);
+        }
+        finally
+        {
+            _open.TryRemove(KeyValuePair.Create(name, ended));
+        }
+    }
 }

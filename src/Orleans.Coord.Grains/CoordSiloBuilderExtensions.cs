@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Coord.Grains.Links;
 using Orleans.Coord.Grains.Placement;
@@ -50,8 +51,10 @@ public static class CoordSiloBuilderExtensions
         silo.Services.PostConfigure<SiloConnectionOptions>(connections.Watch);
         var clients = new GatewayConnections();
         silo.Services.AddSingleton(clients);
-        silo.Services.PostConfigure<SiloConnectionOptions>(
-            options => options.ConfigureGatewayInboundConnection(clients.WatchInbound));
+        // First, so that it comes before any TLS.
+        silo.Services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<SiloConnectionOptions>>(
+            new ConfigureOptions<SiloConnectionOptions>(
+                options => options.ConfigureGatewayInboundConnection(clients.WatchInbound))));
         return silo;
     }
 

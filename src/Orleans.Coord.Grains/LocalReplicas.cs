@@ -52,6 +52,9 @@ public sealed partial class LocalReplicas
     /// <summary>For a namespace, finds its member that serves on this silo. That comes before what was added.</summary>
     internal Func<LocalReplica?>? FindMember { get; init; }
 
+    /// <summary>Whether the silo's own replica has stopped for good.</summary>
+    internal bool HasFailed => Find(OwnId)?.Failed.IsCancellationRequested == true;
+
     internal GrainPlaces Sessions { get; private init; }
 
     internal GrainPlaces Streams { get; private init; }

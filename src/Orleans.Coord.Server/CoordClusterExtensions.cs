@@ -126,7 +126,7 @@ public static class CoordClusterExtensions
         silo.Services.PostConfigure<GrainTypeOptions>(
             static types => types.Classes.RemoveWhere(static type => type.Assembly == typeof(LocalReplicas).Assembly));
         RootGroupClustering clustering = OfMembers(settings);
-        clustering.AddMembership(silo);
+        SiloServices.AddFurther(silo, clustering, settings);
         return (settings, clustering);
     }
 

@@ -110,6 +110,22 @@ public sealed class ZnodeSiloTableTests : IClassFixture<OneServer>
         Assert.Equal(silo.IAmAliveTime, (await _store.ReadAsync()).Silos[0].Alive);
     }
 
+    [Fact]
+    public async Task A_heartbeat_outlives_its_znode()
+    {
+        var table = new StoredMembershipTable(_store);
+        MembershipEntry silo = await JoinAsync(table, 1, SiloStatus.Active, DateTime.UtcNow.AddDays(-1));
+        string present = $"{_path}-present/{silo.SiloAddress.ToParsableString()}";
+        await _clients.Current.EnsurePathAsync(present);
+        silo.IAmAliveTime = DateTime.UtcNow.AddDays(1);
+        await table.UpdateIAmAlive(silo);
+        await table.ReadAll();
+
+        await _clients.Current.DeleteAsync(present);
+
+        Assert.Equal(silo.IAmAliveTime, (await table.ReadAll()).Members[0].Item1.IAmAliveTime);
+    }
+
     [Theory]
     [InlineData(SiloStatus.Dead)]
     [InlineData(SiloStatus.Joining)]

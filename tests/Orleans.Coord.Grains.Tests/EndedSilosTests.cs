@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Coord.Grains.Clustering;
 using Orleans.Runtime;
 
@@ -35,7 +36,10 @@ public class EndedSilosTests
 
         // Another silo that starts at the same time changes the table first.
         store.Disturbances = 1;
-        await EndedSilos.DeclareDeadAsync(table, IPAddress.Loopback, CancellationToken.None);
+        await new LivenessTable(table, new(), _ => null, _ => false, TimeProvider.System, NullLogger.Instance)
+        {
+            Self = SiloAddress.New(IPAddress.Loopback, 1, 1),
+        }.DeclareEndedAsync(CancellationToken.None);
 
         SiloStatus[] expected = [SiloStatus.Active, SiloStatus.Dead, .. Enumerable.Repeat(SiloStatus.Active, 3)];
         Assert.Equal(expected, store.Table.Silos.Select(silo => silo.Status));

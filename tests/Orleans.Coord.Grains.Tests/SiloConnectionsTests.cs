@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Orleans.Coord.Grains.Clustering;
 using Orleans.Coord.Grains.Links;
 
 namespace Orleans.Coord.Grains.Tests;
@@ -19,14 +20,14 @@ public sealed class SiloConnectionsTests : IDisposable
 
     [Fact]
     public async Task A_silo_is_gone_when_its_port_refuses_connections() =>
-        Assert.True(await SiloPort.IsGoneAsync(Silo, _long));
+        Assert.Equal(Signs.PortRefuses, await SiloPort.ProbeAsync(Silo, _long));
 
     [Fact]
     public async Task A_silo_that_keeps_the_connection_is_not_gone()
     {
         using Socket listener = Bind(Silo);
         listener.Listen();
-        Assert.False(await SiloPort.IsGoneAsync(Silo, TimeSpan.FromMilliseconds(200)));
+        Assert.Equal(Signs.None, await SiloPort.ProbeAsync(Silo, TimeSpan.FromMilliseconds(200)));
     }
 
     [Fact]
@@ -34,13 +35,13 @@ public sealed class SiloConnectionsTests : IDisposable
     {
         using Socket listener = Bind(Silo);
         listener.Listen();
-        Task<bool> asked = SiloPort.IsGoneAsync(Silo, _long);
+        Task<Signs> asked = SiloPort.ProbeAsync(Silo, _long);
         using (await listener.AcceptAsync())
         {
             listener.Close();
         }
 
-        Assert.True(await asked);
+        Assert.Equal(Signs.PortRefuses, await asked);
     }
 
     [Fact]
@@ -48,7 +49,7 @@ public sealed class SiloConnectionsTests : IDisposable
     {
         using Socket listener = Bind(Silo);
         listener.Listen();
-        Assert.False(await SiloPort.ReactsAsync(Silo));
+        Assert.Equal(Signs.None, await SiloPort.ProbeAsync(Silo, TimeSpan.FromMilliseconds(200), hangsUp: true));
     }
 
     [Theory]

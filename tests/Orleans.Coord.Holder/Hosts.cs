@@ -30,8 +30,8 @@ internal static class Hosts
 
     /// <summary>
     /// If the two ports differ, a proxy must lead from the first to the second. Settings come from the environment, as
-    /// <c>Settings__NAME</c>. With <c>OwnTls=true</c>, the application calls <c>UseTls</c> too. A number on the standard
-    /// input blocks the thread pool for so many seconds.
+    /// <c>Settings__NAME</c>. With <c>OwnTls=true</c>, the application calls <c>UseTls</c> too. With <c>Singleton=false</c>, it
+    /// lacks the singleton. A number on the standard input blocks the thread pool for so many seconds.
     /// </summary>
     public static async Task RunSiloAsync(
         string members, string key, string address, string? folder, int port, int listenPort)
@@ -56,8 +56,16 @@ internal static class Hosts
             {
                 (endpoints.SiloPort, endpoints.GatewayPort) = (port, 0);
                 endpoints.SiloListeningEndpoint = port == listenPort ? null : new(IPAddress.Loopback, listenPort);
-            })
-            .AddCoordSingleton<Singleton>());
+            }));
+        if (builder.Configuration["Singleton"] == "false")
+        {
+            builder.Services.PostConfigure<GrainTypeOptions>(static types => types.Classes.Remove(typeof(Singleton)));
+        }
+        else
+        {
+            builder.UseOrleans(static silo => silo.AddCoordSingleton<Singleton>());
+        }
+
         builder.Services.AddCoordJob<Job>("* * * * * *");
         using IHost host = builder.Build();
         await host.StartAsync();

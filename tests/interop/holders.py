@@ -315,12 +315,12 @@ def test_firewall():
 
 
 def test_proxy_ends():
-    """silos: if a proxy around a living one ends, its singleton knows of its loss before the next begins"""
+    """silos: if a proxy around a living one ends, it answers at the port for members, and keeps its singleton"""
     with behind_proxies() as (cluster, silo, end_links):
         cut = time.monotonic()
         end_links("own", "other", reset=False)
-        granted = cluster.next_to("held", "singleton", cut)[1]
-        assert cluster.count(ENDED) and silo.said("lost", "singleton", cut)[0].time < granted.time, cluster.tails()
+        silo.wait(lambda: len(silo.said("beat", "singleton", cut)) > 30, "it to work on")
+        assert not cluster.count(ENDED) and not any(one.said("held", after=cut) for one in cluster.silos.values())
 
 
 @contextlib.contextmanager

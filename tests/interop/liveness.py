@@ -7,18 +7,21 @@ The silos are those of `holders.py`, each on a machine of `own_cluster.py`. `--h
 import os
 import subprocess
 import sys
+import time
 from pathlib import Path
 
 import holder_lab as lab
 import mesh_proxy
 import own_cluster
 import suite
-from holder_lab import singleton_on
+from holder_lab import ENDED, singleton_on
 
 SILO_PORT, MEMBER_PORT = 11111, 2888
 MEMBERS = {0, 1, 2}
 # Ten seconds of the singleton's work. A wrong verdict would come within two, and Orleans' own within eight.
 BEATS = 100
+BLOCKED_SECONDS = 20
+NO_LIFELINE = "[1182]"
 
 
 class Cluster(lab.Applications):
@@ -31,10 +34,12 @@ class Cluster(lab.Applications):
             self.machines.append(own_cluster.Machine(number, self.folder))
             self.callback(self.machines[-1].destroy)
         self.environment = environment
+        self.without_singleton = set()
 
     def command(self, number):
         machine = self.machines[number]
-        return [*machine._inside, "env", *self.environment, "dotnet", lab.HOLDER, "silo", own_cluster.LIST, self.key,
+        environment = [*self.environment, *["Singleton=false"] * (number in self.without_singleton)]
+        return [*machine._inside, "env", *environment, "dotnet", lab.HOLDER, "silo", own_cluster.LIST, self.key,
                 machine.name, machine.data if number in MEMBERS else "-", SILO_PORT, SILO_PORT]
 
     def mesh(self, number, *ports):
@@ -62,6 +67,13 @@ class Cluster(lab.Applications):
         assert not ended, f"{ended} have ended\n{self.tails()}"
 
 
+def tell(process, line):
+    """Returns a moment just before the process gets the line."""
+    before = time.monotonic()
+    print(line, file=process.process.stdin, flush=True)
+    return before
+
+
 def witness_loses_its_proxy(sick, silos):
     with Cluster() as cluster:
         proxy = cluster.mesh(sick, SILO_PORT)
@@ -69,11 +81,101 @@ def witness_loses_its_proxy(sick, silos):
         holder = singleton_on(cluster, healthy, silos)
         cluster.works_on(holder, proxy.kill())
         cluster.require_running(healthy)
+        assert not cluster.count(ENDED), cluster.tails()
 
 
 def test_member_as_witness():
     """a member whose proxy for Orleans' port crashes ends no other silo"""
     witness_loses_its_proxy(sick=2, silos=3)
+
+
+def test_further_silo_as_witness():
+    """a further silo whose proxy for Orleans' port crashes ends no other silo"""
+    witness_loses_its_proxy(sick=3, silos=4)
+
+
+def holder_loses_its_proxy(ports, order=None):
+    """The silo with the singleton is behind a proxy, which crashes or obeys the order."""
+    with Cluster() as cluster:
+        proxy = cluster.mesh(0, *ports)
+        singleton_on(cluster, {0}, silos=3)
+        broken = tell(proxy, order) if order else proxy.kill()
+        if MEMBER_PORT in ports:
+            granted = cluster.next_to("held", "singleton", broken)[1]
+            lost = cluster.silos[0].said("lost", "singleton", broken)
+            assert lost and lost[0].time < granted.time, f"overtaken before it knew\n{cluster.tails()}"
+        else:
+            cluster.works_on(0, broken)
+        cluster.require_running({1, 2})
+
+
+def test_accused_answers():
+    """a holder whose proxy for Orleans' port crashes answers its witnesses, and keeps its lock"""
+    holder_loses_its_proxy([SILO_PORT])
+
+
+def test_accused_saw_nothing():
+    """the same if the proxy closes only the witnesses' side"""
+    holder_loses_its_proxy([SILO_PORT], "remote")
+
+
+def test_accused_is_cut_off():
+    """a holder whose proxy for all ports crashes knows of its loss before the next one begins"""
+    holder_loses_its_proxy([SILO_PORT, MEMBER_PORT])
+
+
+def test_accused_is_drained():
+    """the same if that proxy drains"""
+    holder_loses_its_proxy([SILO_PORT, MEMBER_PORT], "drain")
+
+
+def kill_without_hand_over(*environment):
+    with Cluster(*environment) as cluster:
+        holder = singleton_on(cluster, MEMBERS, silos=3)
+        if "OwnTls=true" in environment:
+            suite.eventually(lambda: cluster.count(NO_LIFELINE) >= len(MEMBERS), "each silo to warn")
+            assert cluster.count(NO_LIFELINE) == len(MEMBERS)
+        killed = cluster.silos[holder].kill()
+        seconds = cluster.next_to("held", "singleton", killed)[1].time - killed
+        assert not cluster.count(ENDED), cluster.tails()
+        return f"{seconds:.1f} s"
+
+
+def test_setting():
+    """with QuickHandOver=false, a killed silo's singleton moves after the time-out"""
+    return kill_without_hand_over("Settings__QuickHandOver=false")
+
+
+def test_own_tls():
+    """the same if the application's own TLS keeps lifelines out, and each silo says so once"""
+    return kill_without_hand_over("OwnTls=true")
+
+
+def test_blocked_pool():
+    """two further silos spare a member whose thread pool is blocked"""
+    with Cluster() as cluster:
+        singleton_on(cluster, set(range(5)), silos=5)
+        slow = cluster.silos[2]
+        tell(slow, BLOCKED_SECONDS)
+        slow.wait(lambda: slow.says("the pool runs again"), "the pool to run")
+        # A silo joins only if each active one answers. The slow one would have read of its death by then.
+        cluster.silos[4].stop()
+        cluster.start(4)
+        cluster.require_running(range(5))
+        assert cluster.silos[3].says("[458]"), cluster.tails()
+
+
+def test_failed_replica():
+    """a member whose replica has failed runs the singleton, with a session at another member"""
+    with Cluster() as cluster:
+        # Only this silo has the singleton's class, so Orleans cannot avoid the trap.
+        cluster.without_singleton = {1, 2}
+        singleton_on(cluster, {0}, silos=3)
+        (cluster.machines[0].data / "LOCK").unlink()
+        failed = cluster.silos[0]
+        failed.wait(lambda: failed.says("[433]"), "the replica to fail")
+        since = time.monotonic()
+        failed.wait(lambda: len(failed.said("beat", "singleton", since)) > 2 * BEATS, "the singleton to work")
 
 
 def main():

@@ -52,7 +52,7 @@ internal sealed class NamespaceCallers(IGridSilo silo, LocalReplicas root) : IDi
     /// <summary>Does the same as <see cref="Of"/> for a grain that may move between two calls, and moves it.</summary>
     public static CallerSessions ForCall(IGrainContext grain, string? name, CallerSessions ofDefaultTree)
     {
-        if (name is not null || grain.GrainInstance is ClientSessionGrain)
+        if (name is not null || grain.GrainInstance is ClientSessionGrain || ofDefaultTree.Replicas.HasFailed)
         {
             FollowMember(grain);
         }

@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
+using Orleans.Coord.Grains.Clustering;
 
 namespace Orleans.Coord.Grains.Links;
 
@@ -107,7 +108,6 @@ internal sealed class SiloConnections
         }
     }
 
-    // Closing a connection loses the calls on it. So one to a frozen or unreachable silo stays: it may yet deliver.
     private static async Task<bool> IsDeadAsync(
         SiloAddress[] peers, Func<bool> isSilent, IServiceProvider services, CancellationToken ended)
     {
@@ -127,7 +127,8 @@ internal sealed class SiloConnections
             return false;
         }
 
-        while ((await Task.WhenAll(peers.Select(static silo => SiloPort.ReactsAsync(silo.Endpoint)))).Contains(false))
+        while (!Liveness.MayClose(await Task.WhenAll(
+            peers.Select(static silo => SiloPort.ProbeAsync(silo.Endpoint, _staysOpen, hangsUp: true)))))
         {
             await Task.Delay(_step, ended);
             // A silo that is declared dead meanwhile will never react.
@@ -173,7 +174,7 @@ internal sealed class SiloConnections
         // A check under way also notices a silo that ends meanwhile.
         if (_checking.TryAdd(silo, true))
         {
-            bool isGone = await SiloPort.IsGoneAsync(silo, _staysOpen);
+            bool isGone = await SiloPort.ProbeAsync(silo, _staysOpen) == Signs.PortRefuses;
             _checking.TryRemove(silo, out _);
             if (isGone)
             {

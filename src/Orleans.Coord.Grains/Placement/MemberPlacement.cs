@@ -83,7 +83,7 @@ internal sealed class MemberHomes(IServiceProvider services)
     /// time. Null if the key names no known namespace, or if no silo with a voter is active.
     /// </summary>
     public SiloAddress? FindVoter(GrainId grain) =>
-        SpaceOf(grain) is { } space ? FindVoter(space, grain) : OtherOwner(grain);
+        SpaceOf(grain) is { } space ? FindVoter(space, grain) : OtherOwner(grain) ?? OtherMember(grain);
 
     /// <summary>
     /// Where a grain has to go, because this silo has no member of its namespace or loses it. Null if it may stay. A
@@ -92,12 +92,20 @@ internal sealed class MemberHomes(IServiceProvider services)
     public SiloAddress? FindBetter(GrainId grain) => SpaceOf(grain) is { } space
         && !Array.Exists(space.Members, member => IsHere(member) && member.Role != MemberRole.Leaving)
             ? FindVoter(space, grain)
-            : OtherOwner(grain);
+            : OtherOwner(grain) ?? OtherMember(grain);
 
     // With the log in grain storage, the other grains stay with their callers, and their connections are carried.
     private SiloAddress? OtherOwner(GrainId grain) =>
         grain.Type == _session && services.GetService<IOwnerSilo>() is { } silo && !silo.Self.Equals(silo.Owner)
             ? silo.Owner
+            : null;
+
+    // A replica that has failed serves nobody again, but Orleans keeps its silo. The choice is random, because another
+    // replica may have failed too.
+    private SiloAddress? OtherMember(GrainId grain) =>
+        Replicas.HasFailed && Covers(grain.Type) && NameOf(grain) is null
+        && Silos.ActiveMembers.Where(id => id != Replicas.OwnId).ToArray() is [_, ..] others
+            ? Silos.Find(others[Random.Shared.Next(others.Length)])
             : null;
 
     private Space? SpaceOf(GrainId grain) => NameOf(grain) is { } name ? Grid?.Find(name) : null;

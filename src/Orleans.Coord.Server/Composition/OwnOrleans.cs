@@ -222,13 +222,13 @@ internal sealed partial class OwnOrleans : SiloOrleans
             host.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication);
         try
         {
-            IMembershipTable table = host.Services.GetRequiredService<PatientMembership>().Stored;
+            var table = host.Services.GetRequiredService<LivenessTable>();
             if (_database is not null)
             {
-                await EndedSilos.DeclareDeadAsync(table, IPAddress.Parse(Settings.SiloAddress), _stop.Token);
+                await table.DeclareEndedAsync(_stop.Token);
             }
 
-            await Links.BeforeJoinAsync(table, _stop.Token);
+            await Links.BeforeJoinAsync(table.Stored, _stop.Token);
 
             // On a busy machine, starting Orleans only to stop it again takes longer than a stop may.
             _stop.Token.ThrowIfCancellationRequested();

@@ -28,8 +28,7 @@ internal static class SiloServices
 
         if (description.Bootstrap is { } bootstrap)
         {
-            bootstrap.Clustering.AddMembership(silo);
-            WhileActive(silo, static (services, stop) => MemberIds.LearnAsync(services, withLinks: false, stop));
+            AddMembership(silo, bootstrap.Clustering, description.Settings);
         }
         else if (description.NamesSilo)
         {
@@ -39,7 +38,7 @@ internal static class SiloServices
 
         if (description.HasOwnTable)
         {
-            PatientMembership.Use(silo.Services, loggersOf);
+            LivenessTable.Use(silo.Services, loggersOf);
         }
 
         if (description.CarriesNamespaces)
@@ -54,6 +53,19 @@ internal static class SiloServices
             WhileActive(silo, static (services, stop) =>
                 GridRefusals.RunAsync(services.GetRequiredService<SiloOrleans>(), stop));
         }
+    }
+
+    /// <summary>What a silo without a replica adds. It judges the other silos as a member does.</summary>
+    public static void AddFurther(ISiloBuilder silo, RootGroupClustering clustering, CoordSettings settings)
+    {
+        AddMembership(silo, clustering, settings);
+        LivenessTable.Use(silo.Services, static services => services.GetRequiredService<ILoggerFactory>());
+    }
+
+    private static void AddMembership(ISiloBuilder silo, RootGroupClustering clustering, CoordSettings settings)
+    {
+        clustering.AddMembership(silo, settings);
+        WhileActive(silo, static (services, stop) => MemberIds.LearnAsync(services, withLinks: false, stop));
     }
 
     private static void WhileActive(ISiloBuilder silo, Func<IServiceProvider, CancellationToken, Task> run) =>

@@ -63,8 +63,8 @@ internal sealed partial class DevelopmentSilo
     /// <summary>
     /// A debugger kills its program. Orleans would call that silo for seconds, and log each failure with its stack.
     /// </summary>
-    public static Task EndFormerSiloAsync(IServiceProvider services) => EndedSilos.DeclareDeadAsync(
-        services.GetRequiredService<PatientMembership>().Stored, IPAddress.Loopback, CancellationToken.None);
+    public static Task EndFormerSiloAsync(IServiceProvider services) =>
+        services.GetRequiredService<LivenessTable>().DeclareEndedAsync(CancellationToken.None);
 
     private void CreateFolder()
     {

@@ -7,26 +7,24 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Client;
-using Orleans.Coord.Grains.Links;
+using Orleans.Coord.Grains.Clustering;
 
 namespace Orleans.Coord.Server.Clustered;
 
 /// <summary>
-/// Takes other silos' <see cref="Lifelines"/>. If one is closed in good order, and its silo's port then refuses, that
-/// process has ended. This silo then ends the sessions that the lifeline has named.
+/// Takes other silos' <see cref="Lifelines"/>. If one is closed in good order, and its silo's port then refuses, this
+/// silo is a witness of that process's end. The second witness ends the named sessions, unless that silo answers.
 /// </summary>
-/// <param name="configure">Sets the options of a session that may end others.</param>
-internal sealed partial class LifelineWatcher(Action<CoordClientOptions> configure)
+internal static partial class LifelineWatcher
 {
-    // The time that a living silo has to find its own address refused, and to give up its locks.
-    private static readonly TimeSpan _margin = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan _staysOpen = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan _repeat = TimeSpan.FromMilliseconds(100);
 
     // By then the sessions have timed out anyway.
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Serves the lifelines among the connections that have passed TLS. Orleans gets the rest.</summary>
-    public void Accept(IConnectionBuilder port) => port.Use(next => async connection =>
+    public static void Accept(IConnectionBuilder port) => port.Use(next => async connection =>
     {
         PipeReader input = connection.Transport.Input;
         ReadOnlySequence<byte> first = (await input.ReadAtLeastAsync(Lifelines.Greeting.Length)).Buffer;
@@ -36,18 +34,14 @@ internal sealed partial class LifelineWatcher(Action<CoordClientOptions> configu
         {
             await next(connection);
         }
-        else if (await HoldAsync(connection.Transport) is [string silo, _, ..] last)
+        else if (await HoldAsync(connection.Transport) is [string silo, string docket, .. string[] sessions])
         {
-            long[] sessions = Array.ConvertAll(
-                last[1..], static id => long.Parse(id, NumberStyles.HexNumber, CultureInfo.InvariantCulture));
-            ILogger log = port.ApplicationServices.GetRequiredService<ILoggerFactory>()
-                .CreateLogger("Orleans.Coord.Silo");
-            // If this fails, the sessions time out.
-            EndIfGoneAsync(IPEndPoint.Parse(silo), sessions, port.ApplicationServices, log).Ignore();
+            // If this fails, the sessions time out. So do those of a silo of 0.3.0: it could not answer.
+            TestifyAsync(SiloAddress.FromParsableString(silo), docket, sessions, port.ApplicationServices).Ignore();
         }
     });
 
-    // Returns the words of the last line if the other side closes in good order, and none otherwise.
+    // Returns the fields of the last line if the other side closes in good order, and none otherwise.
     private static async Task<string[]> HoldAsync(IDuplexPipe lifeline)
     {
         try
@@ -60,7 +54,7 @@ internal sealed partial class LifelineWatcher(Action<CoordClientOptions> configu
                 last = line;
             }
 
-            return last.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+            return last.Split(',');
         }
         catch (Exception e) when (e is IOException or SocketException or OperationCanceledException
             or ObjectDisposedException)
@@ -69,13 +63,34 @@ internal sealed partial class LifelineWatcher(Action<CoordClientOptions> configu
         }
     }
 
-    private static async Task<bool> AcceptsAsync(IPEndPoint silo)
+    private static async Task TestifyAsync(
+        SiloAddress silo, string docket, string[] sessions, IServiceProvider services)
     {
-        using var limit = new CancellationTokenSource(_margin);
-        using var socket = new Socket(silo.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-        Task connecting = socket.ConnectAsync(silo, limit.Token).AsTask();
-        await connecting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return connecting.IsCompletedSuccessfully;
+        Signs signs = Signs.LifelineClosed | await SiloPort.ProbeAsync(silo.Endpoint, _staysOpen);
+        if (services.GetRequiredService<ISiloStatusOracle>().CurrentStatus != SiloStatus.Active
+            || !services.GetRequiredService<Liveness>().MayTestify(silo, signs))
+        {
+            return;
+        }
+
+        using var limit = new CancellationTokenSource(_timeout);
+        var own = services.GetRequiredService<Lifelines>();
+        (CoordClient client, string path) = (own.Client, $"{own.Folder}/{docket}");
+        // Each witness writes the docket once, so its version counts them.
+        CoordResult<Stat> written = await client.TrySetAsync(path, default, cancellationToken: limit.Token);
+        if (!written.Succeeded || Liveness.GraceAfter(written.Value.Version) is not { } grace)
+        {
+            return;
+        }
+
+        await Task.Delay(grace, limit.Token);
+        if ((await client.TryDeleteAsync(path, cancellationToken: limit.Token)).Succeeded)
+        {
+            ILogger log = services.GetRequiredService<ILoggerFactory>().CreateLogger("Orleans.Coord.Silo");
+            LogEnded(log, silo.Endpoint, sessions.Length);
+            await Task.WhenAll(sessions.Select(id =>
+                EndAsync(client, long.Parse(id, NumberStyles.HexNumber, CultureInfo.InvariantCulture), limit.Token)));
+        }
     }
 
     // Asks until the session is unknown, because an end on its way to the leader is lost if the leader changes.
@@ -104,32 +119,4 @@ internal sealed partial class LifelineWatcher(Action<CoordClientOptions> configu
         "The process of the silo at {Silo} has ended without a stop. This silo ends its {Count} sessions, so that its "
         + "singletons, jobs and locks move now. Its last log, or its machine's, says why it ended")]
     private static partial void LogEnded(ILogger logger, IPEndPoint silo, int count);
-
-    private async Task EndIfGoneAsync(IPEndPoint silo, long[] sessions, IServiceProvider services, ILogger log)
-    {
-        if (!await SiloPort.IsGoneAsync(silo, _margin))
-        {
-            return;
-        }
-
-        using var limit = new CancellationTokenSource(_timeout);
-        Task margin = Task.Delay(_margin, CancellationToken.None);
-        var options = new CoordClientOptions();
-        configure(options);
-        await using var client = new CoordClient(options);
-        await client.SyncAsync("/", limit.Token);
-        await margin;
-
-        // It may be this silo's own proxy that has ended. The group answers at another port, so only a third silo's
-        // port shows that the way out works. A container's address may be gone by now, so this needs no second refusal.
-        IPEndPoint own = services.GetRequiredService<ILocalSiloDetails>().SiloAddress.Endpoint;
-        IEnumerable<IPEndPoint> others = services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot
-            .Members.Values.Where(static one => one.Status == SiloStatus.Active)
-            .Select(static one => one.SiloAddress.Endpoint).Except([own, silo]).Take(3);
-        if ((await Task.WhenAll(others.Select(AcceptsAsync))).Contains(true) && !await AcceptsAsync(silo))
-        {
-            LogEnded(log, silo, sessions.Length);
-            await Task.WhenAll(sessions.Select(id => EndAsync(client, id, limit.Token)));
-        }
-    }
 }

@@ -1,138 +1,195 @@
-using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text;
-using System.Threading.Channels;
-using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Orleans.Coord.Client;
-using Orleans.Coord.Grains.Links;
+using Orleans.Coord.Grains.Clustering;
+using Orleans.Coord.Jute;
 using Orleans.Coord.Tcp;
 
 namespace Orleans.Coord.Server.Clustered;
 
 /// <summary>
-/// Lets other silos know when this process has ended, so that they can end its sessions. Its singletons, jobs and locks
-/// then move at once.
+/// Lets other silos know when this process has ended, so that its singletons, jobs and locks move at once.
 /// <para>
-/// A lifeline is a connection to another silo's port, with the same TLS, on which nothing is sent to this silo. When a
+/// A lifeline is an idle connection to another silo's port, where a <see cref="LifelineWatcher"/> takes it. When a
 /// process ends, its kernel closes such a connection in good order, and then refuses new ones. A frozen process does
-/// neither. A firewall drops or resets, but closes nothing in good order. Orleans' own connections cannot serve,
-/// because they always end with a reset.
+/// neither, and a firewall drops or resets. Orleans' own connections cannot serve, because they end with a reset.
 /// </para>
 /// <para>
-/// The other end is a <see cref="LifelineWatcher"/>. Both send the greeting. Then this silo sends a line whenever it
-/// has a new session: its address, and the ids of all its sessions.
+/// A proxy that ends looks like a process that ends, so this silo must be able to answer. It keeps a znode, its
+/// <i>docket</i>, which each witness writes once. The witnesses delete it after the grace, and this silo as soon as it
+/// learns of one. The log decides who was first. Each line on a lifeline has the address, the docket and the sessions.
 /// </para>
 /// </summary>
-/// <param name="certificates">Those of Orleans' port for silos.</param>
-internal sealed class Lifelines(PeerCertificates certificates) : ISessionOwner
+internal sealed partial class Lifelines(
+    bool isOn, PeerCertificates certificates, CoordDataSource source, OwnSessions sessions, Liveness liveness,
+    ILocalSiloDetails self, IClusterMembershipService membership, ILoggerFactory loggers)
+    : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     // To the next few silos in the order of their addresses, so a large cluster has few lifelines.
     private const int Watchers = 3;
 
-    private static readonly TimeSpan _checkWait = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan _redial = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _longestRedial = TimeSpan.FromMinutes(4);
     private static readonly TimeSpan _dialTimeout = TimeSpan.FromSeconds(10);
 
-    private readonly ConcurrentDictionary<Session, bool> _sessions = new();
+    private readonly CancellationTokenSource _stop = new();
+    private volatile CancellationTokenSource _lifelineEnded = new();
+    private TaskCompletionSource _lineChanged = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile string? _docket;
+    private int _failures;
 
-    // Each lifeline's signal that the list has changed, and the task that sends its lines.
-    private readonly ConcurrentDictionary<Channel<bool>, Task> _open = new();
-    private volatile bool _isStopping;
-
-    /// <summary>The first bytes of a lifeline. As the length of Orleans' preamble they are far too large.</summary>
+    /// <summary>The first bytes in both directions. As the length of Orleans' preamble they are too large.</summary>
     public static ReadOnlySpan<byte> Greeting => "life"u8;
 
-    public void Began(Session session)
-    {
-        _sessions[session] = true;
-        _ = session.Settled.ContinueWith(_ => _sessions.TryRemove(session, out bool _), TaskScheduler.Default);
-        foreach (Channel<bool> changed in _open.Keys)
+    /// <summary>A session that may end others.</summary>
+    public CoordClient Client => source.Current.UsingReserve(ReserveLevel.Cluster);
+
+    /// <summary>The parent of the dockets.</summary>
+    public string Folder => $"/orleans/{self.ClusterId}/lifelines";
+
+    public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(
+        nameof(Lifelines),
+        // Stages stop in reverse: after the grains, and before Orleans closes its port.
+        ServiceLifecycleStage.RuntimeServices,
+        _ =>
         {
-            changed.Writer.TryWrite(true);
-        }
+            sessions.Changed += ChangeLine;
+            (isOn ? Task.Run(RunAsync, CancellationToken.None) : Task.CompletedTask).Ignore();
+            return Task.CompletedTask;
+        },
+        async limit =>
+        {
+            // The docket ends with its session, so nobody takes the closed port for the end of this process.
+            await source.DisposeAsync().AsTask().WaitAsync(_redial, limit)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await _stop.CancelAsync();
+        });
+
+    // A silo that is disposed without a stop must end the loops too.
+    public void Dispose()
+    {
+        _stop.Cancel();
+        source.DisposeAsync().AsTask().Ignore();
     }
 
-    private async Task RunAsync(SiloAddress self, IClusterMembershipService membership, CancellationToken stop)
+    private void ChangeLine() =>
+        Interlocked.Exchange(ref _lineChanged, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
+
+    private bool IsActive(SiloAddress silo) => membership.CurrentSnapshot.GetSiloStatus(silo) == SiloStatus.Active;
+
+    private async Task RunAsync()
     {
-        HashSet<SiloAddress> watchers = [];
-        await foreach (ClusterMembershipSnapshot now in membership.MembershipUpdates.WithCancellation(stop))
+        (SiloAddress own, HashSet<SiloAddress> watchers, Task? answering) = (self.SiloAddress, [], null);
+        await foreach (ClusterMembershipSnapshot now in membership.MembershipUpdates.WithCancellation(_stop.Token))
         {
-            watchers.RemoveWhere(silo => now.GetSiloStatus(silo) == SiloStatus.Dead);
+            watchers.RemoveWhere(silo => now.GetSiloStatus(silo) != SiloStatus.Active);
             IEnumerable<SiloAddress> next = now.Members.Values
-                .Where(silo => silo.Status == SiloStatus.Active && !silo.SiloAddress.Endpoint.Equals(self.Endpoint))
+                .Where(silo => silo.Status == SiloStatus.Active && !silo.SiloAddress.Endpoint.Equals(own.Endpoint))
                 .Select(static silo => silo.SiloAddress)
-                .OrderBy(silo => silo.CompareTo(self) < 0).ThenBy(static silo => silo).Take(Watchers);
+                .OrderBy(silo => silo.CompareTo(own) < 0).ThenBy(static silo => silo).Take(Watchers);
             foreach (SiloAddress silo in next.Where(watchers.Add))
             {
-                KeepAsync(self.Endpoint, silo, membership, stop).Ignore();
+                KeepAsync(silo).Ignore();
             }
+
+            answering ??= watchers.Count >= Liveness.Witnesses ? AnswerAsync() : null;
         }
     }
 
-    // Sends an empty list, because Orleans is about to close its port while this process lives on.
-    private async Task SayGoodbyeAsync()
+    // Replaces the docket whenever a witness has written it, or a lifeline has ended.
+    private async Task AnswerAsync()
     {
-        _isStopping = true;
-        foreach (Channel<bool> changed in _open.Keys)
+        while (!_stop.IsCancellationRequested)
         {
-            changed.Writer.TryWrite(true);
-            changed.Writer.TryComplete();
-        }
-
-        await Task.WhenAll(_open.Values).WaitAsync(_redial).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-    }
-
-    private static async Task<bool> IsGreetedAsync(SslStream stream, CancellationToken limit)
-    {
-        byte[] answer = new byte[Greeting.Length];
-        try
-        {
-            await stream.WriteAsync(Greeting.ToArray(), limit);
-            await stream.ReadExactlyAsync(answer, limit);
-        }
-        catch (IOException)
-        {
-            // A silo without lifelines closes the connection.
-        }
-
-        return Greeting.SequenceEqual(answer);
-    }
-
-    private async Task KeepAsync(
-        IPEndPoint own, SiloAddress watcher, IClusterMembershipService membership, CancellationToken stop)
-    {
-        for (; membership.CurrentSnapshot.GetSiloStatus(watcher) == SiloStatus.Active; await Task.Delay(_redial, stop))
-        {
+            CancellationToken ended = (_lifelineEnded = new()).Token;
             try
             {
-                // A silo that cannot reach its own address could not make the check after a lifeline's end.
-                if (await SiloPort.IsGoneAsync(own, _checkWait) || !await TryHoldAsync(own, watcher.Endpoint, stop))
+                CoordClient client = Client;
+                liveness.NoteAnswer(_docket is null || (await client.TryDeleteAsync($"{Folder}/{_docket}")).Succeeded);
+                _docket = null;
+                GiveUpIfDue(Stopwatch.GetElapsedTime(0));
+                await client.EnsurePathAsync(Folder, cancellationToken: CancellationToken.None);
+                string path = (await client.CreateAsync(
+                    $"{Folder}/{self.SiloAddress.ToParsableString()}-", mode: CreateMode.EphemeralSequential)).Path;
+                _docket = path[(Folder.Length + 1)..];
+                ChangeLine();
+                await foreach (ZnodeData? docket in client.WatchDataAsync(path, ended))
                 {
-                    return;
+                    if (docket is not { Stat.Version: 0 })
+                    {
+                        break;
+                    }
                 }
             }
-            catch (Exception e) when (e is IOException or SocketException or AuthenticationException
-                or OperationCanceledException)
+            catch (Exception e) when (e is CoordException or OperationCanceledException or ObjectDisposedException)
             {
-                // The watcher is away. If no other has a lifeline, this silo's sessions keep their time-out.
+                await Task.Delay(_redial, ended).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
     }
 
-    // Returns true when the lifeline has broken, and false if the other silo is of a release without lifelines.
-    private async Task<bool> TryHoldAsync(IPEndPoint own, IPEndPoint watcher, CancellationToken stop)
+    private async Task NoteEndAsync()
     {
-        using var socket = new Socket(watcher.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        TimeSpan now = Stopwatch.GetElapsedTime(0);
+        liveness.NoteLifelineEnded(now);
+        _lifelineEnded.CancelAsync().Ignore();
+        await Task.Delay(Liveness.Grace / 2, _stop.Token);
+        GiveUpIfDue(now + (Liveness.Grace / 2));
+    }
+
+    private void GiveUpIfDue(TimeSpan now)
+    {
+        if (liveness.MustGiveUp(now))
+        {
+            sessions.GiveUpLocks();
+        }
+    }
+
+    private async Task KeepAsync(SiloAddress watcher)
+    {
+        for (TimeSpan pause = _redial; IsActive(watcher); await Task.Delay(pause, _stop.Token))
+        {
+            using var socket = new Socket(watcher.Endpoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+            try
+            {
+                await using SslStream stream = await DialAsync(socket, watcher.Endpoint);
+                pause = _redial;
+                await HoldAsync(stream, watcher).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                // With a reset, because only the end of this process may close a lifeline in good order.
+                socket.LingerState = new LingerOption(enable: true, seconds: 0);
+            }
+            catch (Exception e) when (e is SocketException or OperationCanceledException)
+            {
+                // The watcher is away.
+            }
+            catch (Exception e) when (e is IOException or AuthenticationException)
+            {
+                // Orleans logs each such attempt at the other end. A watcher that is just ending fails only one.
+                if (pause > 4 * _redial && Interlocked.Increment(ref _failures) == 1)
+                {
+                    LogNoLifeline(loggers.CreateLogger("Orleans.Coord.Silo"), watcher.Endpoint, e.Message);
+                }
+
+                pause = pause < _longestRedial ? 4 * pause : pause;
+            }
+        }
+    }
+
+    private async Task<SslStream> DialAsync(Socket socket, IPEndPoint watcher)
+    {
+        socket.NoDelay = true;
         // A firewall must not forget the idle connection.
         socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, 30);
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
         limit.CancelAfter(_dialTimeout);
         await socket.ConnectAsync(watcher, limit.Token);
-        await using var stream = new SslStream(new NetworkStream(socket));
+        var stream = new SslStream(new NetworkStream(socket));
         PeerCertificates.State now = certificates.Current;
         var handshake = new SslClientAuthenticationOptions
         {
@@ -141,75 +198,45 @@ internal sealed class Lifelines(PeerCertificates certificates) : ISessionOwner
         };
         now.Apply(handshake);
         await stream.AuthenticateAsClientAsync(handshake, limit.Token);
-        if (!await IsGreetedAsync(stream, limit.Token))
-        {
-            return false;
-        }
-
-        Channel<bool> changed = Channel.CreateBounded<bool>(1);
-        Task sending = _open[changed] = SendListsAsync(own, stream, changed.Reader);
-        changed.Writer.TryWrite(true);
-        Task closed = stream.ReadAsync(new byte[1], stop).AsTask();
-        await closed.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        _open.TryRemove(changed, out _);
-        changed.Writer.TryComplete();
-        sending.Ignore();
-
-        // With a reset, because only the end of this process may close a lifeline with sessions in good order.
-        socket.LingerState = new LingerOption(enable: !_isStopping, seconds: 0);
-        await GiveUpIfTakenForEndedAsync(own);
-        return true;
+        byte[] answer = new byte[Greeting.Length];
+        await stream.WriteAsync(Greeting.ToArray(), limit.Token);
+        await stream.ReadExactlyAsync(answer, limit.Token);
+        return Greeting.SequenceEqual(answer) ? stream : throw new IOException("It does not know lifelines.");
     }
 
-    // If a proxy in front of this silo has ended, the watcher has seen just what the end of this process would show. It
-    // waits long enough for this silo to see the same, and to give up its locks first.
-    private async Task GiveUpIfTakenForEndedAsync(IPEndPoint own)
+    private async Task HoldAsync(SslStream stream, SiloAddress watcher)
     {
-        if (!_isStopping && await SiloPort.IsGoneAsync(own, _checkWait) && !_isStopping)
+        Task closed = stream.ReadAsync(new byte[1], _stop.Token).AsTask();
+        closed.Ignore();
+        bool hasNamed = false;
+        try
         {
-            foreach (Session session in _sessions.Keys)
+            while (!closed.IsCompleted)
             {
-                session.Expire(
-                    $"this silo's address {own} refuses connections, so the other silos take its process for ended",
-                    isUnclosed: true);
+                Task changed = Volatile.Read(ref _lineChanged).Task;
+                // No silo may get a docket twice, or it would count as two witnesses.
+                if (!liveness.OwesAnswer && _docket is { } docket)
+                {
+                    // Without spaces, so that a silo of 0.3.0 ignores the line. It would act as the only witness.
+                    string ids = string.Concat(sessions.Ids.Select(static id => $",{id:x}"));
+                    hasNamed = true;
+                    await stream.WriteAsync(
+                        Encoding.ASCII.GetBytes($"{self.SiloAddress.ToParsableString()},{docket}{ids}\n"), _stop.Token);
+                }
+
+                await Task.WhenAny(closed, changed);
             }
         }
-    }
-
-    private async Task SendListsAsync(IPEndPoint own, SslStream stream, ChannelReader<bool> changed)
-    {
-        await foreach (bool _ in changed.ReadAllAsync())
+        finally
         {
-            IEnumerable<long> ids = _isStopping ? [] : _sessions.Keys.Select(static one => one.SessionId);
-            string line = $"{own} {string.Join(' ', ids.Select(static id => $"{id:x}"))}\n";
-            await stream.WriteAsync(Encoding.ASCII.GetBytes(line));
+            // A watcher that has begun to stop is no witness.
+            (hasNamed && IsActive(watcher) ? NoteEndAsync() : Task.CompletedTask).Ignore();
         }
     }
 
-    /// <summary>Keeps the lifelines while the silo runs.</summary>
-    public sealed class Stage(Lifelines lifelines, IServiceProvider services)
-        : ILifecycleParticipant<ISiloLifecycle>, IDisposable
-    {
-        private readonly CancellationTokenSource _stop = new();
-
-        public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(
-            nameof(Lifelines),
-            // Stages stop in reverse: after the grains, and before Orleans closes its port.
-            ServiceLifecycleStage.RuntimeServices,
-            _ =>
-            {
-                SiloAddress self = services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
-                IClusterMembershipService membership = services.GetRequiredService<IClusterMembershipService>();
-                Task.Run(() => lifelines.RunAsync(self, membership, _stop.Token), CancellationToken.None).Ignore();
-                return Task.CompletedTask;
-            },
-            async _ =>
-            {
-                await lifelines.SayGoodbyeAsync();
-                await _stop.CancelAsync();
-            });
-
-        // A silo that is disposed without a stop must end the loops too.
-        public void Dispose() => _stop.Cancel();
-    }
+    [LoggerMessage(1182, LogLevel.Warning,
+        "This silo cannot keep a lifeline to the silo at {Silo}: {Reason} If this process is killed, its singletons, "
+        + "jobs and locks may move only after their time-outs. That is normal beside a silo of 0.2.0. If the "
+        + "application calls UseTls, remove that call, because the cluster's key protects Orleans' ports")]
+    private static partial void LogNoLifeline(ILogger logger, IPEndPoint silo, string reason);
 }

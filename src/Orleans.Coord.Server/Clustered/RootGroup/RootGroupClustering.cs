@@ -30,30 +30,27 @@ internal sealed partial class RootGroupClustering(
     private volatile LocalReplicas? _own;
 
     // That of the present Orleans silo. The program makes another one when it rejoins its cluster.
-    private volatile Lifelines? _lifelines;
+    private volatile OwnSessions? _sessions;
 
     // Holders of the key may change namespaces.
     private CatalogAccess Access => new(options => Configure(options, Permissions.Read, root: ""));
 
-    /// <summary>Gives a silo its membership, and TLS at its two ports.</summary>
-    public void AddMembership(ISiloBuilder silo)
+    /// <summary>Gives a silo its membership, its lifelines, and TLS at its two ports.</summary>
+    public void AddMembership(ISiloBuilder silo, CoordSettings settings)
     {
         // Anybody may see the silos, as in /zookeeper/config. Only holders of the key change them.
         silo.UseCoordClustering(options => Configure(options, Permissions.Read));
-        Decorate<IMembershipTable>(silo.Services, (provider, stored) =>
+        silo.Services.AddSingleton(provider =>
         {
             _own = prefersFirst ? provider.GetRequiredService<LocalReplicas>() : null;
-            return new RootGroupTable(stored, cancelled => UntilServedAsync(provider, cancelled), StoppingOf(provider))
-            {
-                Self = provider.GetRequiredService<ILocalSiloDetails>().SiloAddress,
-                StaleVotes = new(
-                    provider.GetRequiredService<IOptions<ClusterMembershipOptions>>().Value.ProbeTimeout,
-                    TimeProvider.System),
-            };
+            CancellationToken stopping = StoppingOf(provider);
+            return new LivenessTable.RootGroup(
+                () => UntilServedAsync(provider, stopping),
+                provider.GetRequiredService<IOptions<ClusterMembershipOptions>>().Value.ProbeTimeout, stopping);
         });
         var tls = new OrleansTls(ports.Certificates);
         silo.Configure<SiloConnectionOptions>(tls.ProtectSilos).Configure<SiloConnectionOptions>(tls.ProtectGateway);
-        AddLifelines(silo);
+        AddLifelines(silo, settings.QuickHandOver);
     }
 
     /// <summary>
@@ -74,20 +71,14 @@ internal sealed partial class RootGroupClustering(
     public void AddGateways(IClientBuilder client)
     {
         client.UseCoordClustering(options => Configure(options, Permissions.Read));
-        Decorate<IGatewayListProvider>(
-            client.Services, (provider, stored) => new Gateways(stored, () => RequireKeyAsync(StoppingOf(provider))));
+        ServiceDescriptor stored = client.Services.Last(static one => one.ServiceType == typeof(IGatewayListProvider));
+        client.Services.Remove(stored);
+        client.Services.AddSingleton<IGatewayListProvider>(provider => new Gateways(
+            (IGatewayListProvider)ActivatorUtilities.CreateInstance(provider, stored.ImplementationType!),
+            () => RequireKeyAsync(StoppingOf(provider))));
         client.Services.AddSingleton(Access);
         client.Configure<ClientConnectionOptions>(
             options => options.ConfigureConnection(new OrleansTls(ports.Certificates).Dial));
-    }
-
-    private static void Decorate<T>(IServiceCollection services, Func<IServiceProvider, T, T> decorate)
-        where T : class
-    {
-        ServiceDescriptor stored = services.Last(static service => service.ServiceType == typeof(T));
-        services.Remove(stored);
-        services.AddSingleton(provider =>
-            decorate(provider, (T)ActivatorUtilities.CreateInstance(provider, stored.ImplementationType!)));
     }
 
     private static CancellationToken StoppingOf(IServiceProvider provider) =>
@@ -102,18 +93,25 @@ internal sealed partial class RootGroupClustering(
                 ? new OwnReplicaTransport(own)
                 : null;
         options.DefaultAcl = [new Acl(ofOthers, "world", "anyone")];
-        options.Owner = _lifelines;
+        options.Owner = _sessions;
     }
 
     // After TLS, so that only holders of the key can end sessions.
-    private void AddLifelines(ISiloBuilder silo)
+    private void AddLifelines(ISiloBuilder silo, bool isOn)
     {
-        Lifelines own = _lifelines = new Lifelines(ports.Certificates);
-        var watcher = new LifelineWatcher(options => Configure(options, Permissions.None));
-        silo.Configure<SiloConnectionOptions>(options => options.ConfigureSiloInboundConnection(watcher.Accept));
-        silo.Services.AddSingleton<ISessionOwner>(own);
+        OwnSessions sessions = _sessions = new();
+        silo.Configure<SiloConnectionOptions>(
+            static options => options.ConfigureSiloInboundConnection(LifelineWatcher.Accept));
+        silo.Services.AddSingleton<ISessionOwner>(sessions);
+        silo.Services.AddSingleton(provider =>
+        {
+            var options = new CoordClientOptions();
+            Configure(options, Permissions.Read);
+            return ActivatorUtilities.CreateInstance<Lifelines>(
+                provider, isOn, ports.Certificates, new CoordDataSource(options), sessions);
+        });
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
-            provider => new Lifelines.Stage(own, provider));
+            static provider => provider.GetRequiredService<Lifelines>());
     }
 
     private async Task UntilServedAsync(IServiceProvider provider, CancellationToken cancelled)

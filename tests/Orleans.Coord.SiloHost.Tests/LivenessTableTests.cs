@@ -8,7 +8,7 @@ using Orleans.Coord.Grains.Placement;
 
 namespace Orleans.Coord.SiloHost.Tests;
 
-public sealed class PatientMembershipTests : IDisposable
+public sealed class LivenessTableTests : IDisposable
 {
     private const byte Own = 1;
     private const byte Linked = 2;
@@ -16,18 +16,22 @@ public sealed class PatientMembershipTests : IDisposable
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("coord-");
     private readonly FakeTimeProvider _time = new();
+    private readonly Liveness _liveness = new();
     private readonly ServiceProvider _services;
-    private readonly PatientMembership _table;
+    private readonly LivenessTable _table;
     private int _generation;
 
-    public PatientMembershipTests()
+    public LivenessTableTests()
     {
         _services = new ServiceCollection()
             .AddOrleans(silo => silo.UseFileClustering(_folder.FullName))
             .BuildServiceProvider();
-        _table = new PatientMembership(
-            _services.GetRequiredService<IMembershipTable>(), MemberOf, member => member.Value == Linked,
-            _time, NullLogger.Instance);
+        _table = new LivenessTable(
+            _services.GetRequiredService<IMembershipTable>(), _liveness, MemberOf, member => member.Value == Linked,
+            _time, NullLogger.Instance)
+        {
+            Self = SiloAddress.New(IPAddress.Loopback, 11_000 + Own, 1),
+        };
     }
 
     public void Dispose()
@@ -60,6 +64,38 @@ public sealed class PatientMembershipTests : IDisposable
     }
 
     [Fact]
+    public async Task A_member_without_a_link_is_spared_while_it_is_present()
+    {
+        SiloAddress silo = await AddAsync(Silent, SiloStatus.Active);
+        _liveness.NotePresent([silo.ToParsableString()]);
+        await SurvivesAsync(silo, seconds: 30);
+
+        _liveness.NotePresent([]);
+
+        Assert.True(await DeclareDeadAsync(silo));
+    }
+
+    [Fact]
+    public async Task A_failed_call_to_the_silos_own_group_holds_votes_back()
+    {
+        SiloAddress silo = await AddAsync(Silent, SiloStatus.Active);
+        var inGroup = new LivenessTable(_table.Stored, _liveness, MemberOf, _ => false, _time, NullLogger.Instance)
+        {
+            Self = _table.Self,
+            Group = new(static () => Task.CompletedTask, TimeSpan.FromSeconds(2), CancellationToken.None),
+        };
+        string file = Path.Combine(_folder.FullName, "silos.json");
+        byte[] table = await File.ReadAllBytesAsync(file);
+        await File.WriteAllTextAsync(file, "{");
+        await Assert.ThrowsAsync<IOException>(inGroup.ReadAll);
+        await File.WriteAllBytesAsync(file, table);
+
+        await SurvivesAsync(silo, seconds: 10);
+
+        Assert.True(await DeclareDeadAsync(silo));
+    }
+
+    [Fact]
     public async Task A_silo_whose_replica_is_silent_too_is_declared_dead_at_once() =>
         Assert.True(await DeclareDeadAsync(await AddAsync(Silent, SiloStatus.Active)));
 
@@ -67,8 +103,9 @@ public sealed class PatientMembershipTests : IDisposable
     public async Task A_silo_notices_that_the_table_was_put_back_even_if_its_own_row_is_there()
     {
         string? lost = null;
-        var reader = new PatientMembership(_table.Stored, MemberOf, _ => true, _time, NullLogger.Instance)
+        var reader = new LivenessTable(_table.Stored, _liveness, MemberOf, _ => true, _time, NullLogger.Instance)
         {
+            Self = _table.Self,
             Lost = reason => lost = reason,
         };
         await AddAsync(Own, SiloStatus.Active);

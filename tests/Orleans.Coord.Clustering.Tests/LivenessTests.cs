@@ -1,0 +1,74 @@
+using System.Net;
+using Orleans.Coord.Grains.Clustering;
+
+namespace Orleans.Coord.Clustering.Tests;
+
+/// <summary>Single rules. <see cref="LivenessFaultTests"/> has whole faults.</summary>
+public sealed class LivenessTests
+{
+    private static readonly SiloAddress _other = SiloAddress.New(IPAddress.Loopback, 1, 1);
+
+    private readonly Liveness _liveness = new();
+    private TimeSpan _now;
+
+    [Fact]
+    public void An_outage_holds_votes_back_for_ten_seconds()
+    {
+        Assert.True(MayVoteAfter(0));
+        _liveness.NoteOutage(TimeSpan.FromSeconds(2), _now);
+        Assert.Equal([false, false, true], [MayVoteAfter(0), MayVoteAfter(9), MayVoteAfter(2)]);
+    }
+
+    [Theory]
+    [InlineData(60, true)]
+    [InlineData(600, false)]
+    public void Queued_votes_are_refused_however_long_Orleans_backs_off(int seconds, bool mayBeQueued)
+    {
+        _liveness.NoteOutage(TimeSpan.FromSeconds(2), _now);
+        Assert.Equal([!mayBeQueued, !mayBeQueued, true], [MayVoteAfter(seconds), MayVoteAfter(1), MayVoteAfter(4)]);
+    }
+
+    [Fact]
+    public void A_refusal_kills_only_a_silo_whose_session_is_known_to_have_ended()
+    {
+        const Signs All = Signs.PortRefuses | Signs.LifelineClosed;
+        Assert.False(_liveness.MayDeclareDead(_other, All));
+        _liveness.NotePresent([_other.ToParsableString()]);
+        Assert.False(_liveness.MayDeclareDead(_other, All));
+        _liveness.NotePresent([]);
+        Assert.False(_liveness.MayDeclareDead(_other, Signs.LifelineClosed));
+        Assert.True(_liveness.MayDeclareDead(_other, Signs.PortRefuses));
+    }
+
+    [Fact]
+    public void A_further_silo_is_not_spared()
+    {
+        _liveness.NotePresent([_other.ToParsableString()]);
+        Assert.True(MayVoteAfter(0));
+    }
+
+    [Theory]
+    [InlineData(1, null, false)]
+    [InlineData(1, false, false)]
+    [InlineData(2, true, false)]
+    [InlineData(2, false, true)]
+    [InlineData(3, null, true)]
+    public void A_silo_gives_up_once_if_two_lifelines_end_and_no_answer_is_in_time(int ends, bool? answer, bool does)
+    {
+        for (int end = 0; end < ends; end++)
+        {
+            _liveness.NoteLifelineEnded(_now);
+        }
+
+        Assert.False(_liveness.MustGiveUp(_now));
+        if (answer is { } isInTime)
+        {
+            _liveness.NoteAnswer(isInTime);
+        }
+
+        Assert.Equal([does, false], [_liveness.MustGiveUp(Liveness.Grace / 2), _liveness.MustGiveUp(Liveness.Grace)]);
+    }
+
+    private bool MayVoteAfter(int seconds) =>
+        _liveness.MayVote(_other, Signs.None, _now += TimeSpan.FromSeconds(seconds), out _);
+}

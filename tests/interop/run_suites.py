@@ -18,7 +18,7 @@ import suite
 
 HERE = Path(__file__).resolve().parent
 
-# The parts of `--long`. Each but the soak should take at most 45 minutes on two cores; split one that takes longer.
+# The parts of `--long`. Each but the two of an hour should take at most 45 minutes on two cores; split a longer one.
 PARTS = {
     "clients": "other projects' clients, ours, and the protocol",
     "operations": "commands, monitoring, backups, imports and upgrades",
@@ -26,6 +26,9 @@ PARTS = {
     "cluster": "Orleans' cluster, its duties, and namespaces",
     "chaos-coord": "half an hour of random faults on `coord up --cluster`",
     "chaos-app": "the same on an application with `UseCoordCluster`",
+    "chaos-store": "20 minutes of the same on an application with the log in its Redis",
+    "stores": "the log in grain storage, on PostgreSQL, Redis and Azurite",
+    "idle-store": "an hour in which the log in grain storage may not grow",
     "power-cut": "100 power cuts",
     "soak": "an hour in which nothing may leak",
     "hostile": "hostile clients and peers",
@@ -59,6 +62,9 @@ SUITES = {
                      "--faults", "dark-connection,full-tree,kill-leader,move"),
     "chaos-coord": ("chaos.py", "chaos-coord", 60, "--shape", "program"),
     "chaos-app": ("chaos.py", "chaos-app", 60, "--shape", "application"),
+    "chaos-store": ("chaos.py", "chaos-store", 60, "--shape", "store"),
+    "stores": ("stores.py", "stores", 90),
+    "idle-store": ("stores.py", "idle-store", 90, "--idle", "3600"),
     "soak": ("chaos.py", "soak", 90, "--shape", "application", "--members", "4", "--soak"),
     "power-cut": ("power_cut.py", "power-cut", 90),
     "application-backup": ("application_backup.py", "operations", 20),
@@ -134,8 +140,8 @@ SHORTCUTS = {"DOTNET_TieredPGO", "DOTNET_EnableWriteXorExecute"}
 ALONE = MEASURING | {"released-programs", "packages", "shipping", "portable", "production", "kubernetes", "site",
                      "namespaces", "applications", "holders", "liveness", "namespaces-applications"}
 # These judge how long a recovery takes, or how resources grow.
-TRIALS = {"chaos-coord", "chaos-app", "soak"}
-ALONE |= TRIALS
+TRIALS = {"chaos-coord", "chaos-app", "chaos-store", "soak", "idle-store"}
+ALONE |= TRIALS | {"stores"}
 # Also without `--long`: beside other suites, its silos would spend the minute on their starts.
 ALWAYS_ALONE = {"chaos-minute"}
 # Only with `--long`, or when named.
@@ -165,6 +171,8 @@ LONGER = {
     "chaos": ["--seconds", "460"],
     "chaos-coord": ["--seconds", "1800"],
     "chaos-app": ["--seconds", "1800"],
+    "chaos-store": ["--seconds", "1200"],
+    "stores": ["--long"],
     "soak": ["--seconds", "3600"],
     "power-cut": ["--rounds", "100"],
     # Proxies only stand in where namespaces are not permitted. They have the same faults, but none of disks.
@@ -212,6 +220,7 @@ NEEDS = {
     "disks.py": ("strace",),
     "lease_model.py": ("spin", "gcc", "libc6-dev"),
     "chaos.py": ("iproute2", "e2fsprogs", "nftables", "strace", "python3-kazoo"),
+    "stores.py": ("redis-server",),
     "power_cut.py": ("e2fsprogs", "strace"),
     "kubernetes.py": ("buildah", "containerd"),
     "shipping.py": ("qemu-user-static",),

@@ -1,0 +1,54 @@
+using System.Diagnostics;
+using Orleans.Coord.Client;
+
+namespace Orleans.Coord.InStore;
+
+/// <summary>Takes a lock. Disposing the result gives it back.</summary>
+internal delegate Task<IAsyncDisposable> Acquire();
+
+/// <summary>Callers that each take a lock of their own and give it back, again and again.</summary>
+/// <param name="lockOf">Makes the lock with a name.</param>
+internal sealed class Callers(Func<string, Acquire> lockOf)
+{
+    /// <summary>Returns the locks a second.</summary>
+    public async Task<double> RateAsync(int callers, TimeSpan time)
+    {
+        var clock = Stopwatch.StartNew();
+        long[] counts = await Task.WhenAll(Enumerable.Range(0, callers).Select(async caller =>
+        {
+            Acquire acquire = lockOf($"caller-{caller}");
+            long count = 0;
+            for (; clock.Elapsed < time; count++)
+            {
+                await (await acquire()).DisposeAsync();
+            }
+
+            return count;
+        }));
+        return counts.Sum() / clock.Elapsed.TotalSeconds;
+    }
+
+    /// <summary>Returns the longest time in seconds that one caller got no lock. The last wait counts whole.</summary>
+    public async Task<double> LongestPauseAsync(TimeSpan time)
+    {
+        Acquire acquire = lockOf("pauses");
+        var clock = Stopwatch.StartNew();
+        (TimeSpan last, double longest) = (TimeSpan.Zero, 0);
+        while (last < time)
+        {
+            await Task.Delay(10);
+            try
+            {
+                await (await acquire()).DisposeAsync();
+                longest = Math.Max(longest, (clock.Elapsed - last).TotalSeconds);
+                last = clock.Elapsed;
+            }
+            catch (CoordException e)
+            {
+                await Console.Error.WriteLineAsync($"a lock failed: {e.Message}");
+            }
+        }
+
+        return longest;
+    }
+}

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks tests/models/lease.pml with Spin: a holder knows of its loss before the next one can be granted the lock."""
+"""Checks the models of tests/models with Spin: a holder knows of its loss before the next one can have the lock."""
 
 import re
 import subprocess
@@ -11,17 +11,18 @@ import suite
 import tools
 
 MODEL = servers.REPOSITORY / "tests/models/lease.pml"
+WITNESSES = MODEL.with_name("witnesses.pml")
 GRACE = "-DGRACE=4"
 # The bugs of the model, and whether they need the option.
 BUGS = {"PING_WITHOUT_QUORUM": False, "PING_AFTER_EXPIRY": False, "TRUST_FROM_ANSWER": False, "NO_MARGIN": False,
         "SHORT_NEW_LEASE": False, "WHOLE_GRACE": True, "ANY_GENERATION": True, "KEEP_WITHDRAWN": True}
 
 
-def search(*definitions):
+def search(*definitions, model=MODEL):
     """Whether the promise holds in all states, and their number."""
     tools.need("spin", "gcc")
     with tempfile.TemporaryDirectory() as folder:
-        for command in (["spin", *definitions, "-a", MODEL], ["gcc", "-w", "-DSAFETY", "-o", "pan", "pan.c"]):
+        for command in (["spin", *definitions, "-a", model], ["gcc", "-w", "-DSAFETY", "-o", "pan", "pan.c"]):
             subprocess.run(command, cwd=folder, check=True, stdout=subprocess.DEVNULL)
         said = subprocess.run(["./pan", "-m1000000", "-w20"], cwd=folder, capture_output=True, text=True).stdout
     states = int(re.search(r"(\d+) states, stored", said)[1])
@@ -33,8 +34,8 @@ def search(*definitions):
     return True, states
 
 
-def holds(*definitions):
-    is_kept, states = search(*definitions)
+def holds(*definitions, model=MODEL):
+    is_kept, states = search(*definitions, model=model)
     assert is_kept
     return f"{states} states"
 
@@ -60,6 +61,24 @@ def test_planted_bugs():
     missed = [bug for bug, needs in BUGS.items() if search(f"-DBUG={bug}", *[GRACE] * needs)[0]]
     assert not missed, missed
     return f"{len(BUGS)} bugs"
+
+
+def test_witnesses():
+    """with two witnesses, the accused knows first if it reaches the group or sees its lifelines end"""
+    return holds(model=WITNESSES)
+
+
+def test_deaf_accused():
+    """an accused that does neither is what the manual warns of"""
+    assert not search("-DDEAF", model=WITNESSES)[0]
+
+
+def test_planted_bugs_of_witnesses():
+    """taking one witness for enough breaks the promise, and so does each other planted bug"""
+    bugs = re.findall(r"#define (\w+) \d+ +/\*", WITNESSES.read_text())
+    missed = [bug for bug in bugs if search(f"-DBUG={bug}", model=WITNESSES)[0]]
+    assert "ONE_WITNESS" in bugs and not missed, missed
+    return f"{len(bugs)} bugs"
 
 
 def main():

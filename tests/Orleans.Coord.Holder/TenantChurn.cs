@@ -32,6 +32,11 @@ internal static class TenantChurn
         await host.StartAsync();
         Console.WriteLine("ready");
         var namespaces = host.Services.GetRequiredService<CoordNamespaces>();
+        await await Task.WhenAny(Task.Run(() => AnswerAsync(namespaces)), host.WaitForShutdownAsync());
+    }
+
+    private static async Task AnswerAsync(CoordNamespaces namespaces)
+    {
         while (await Console.In.ReadLineAsync() is { } line)
         {
             if (line.Split(' ') is ["churn", var own, var other, var from, var to])

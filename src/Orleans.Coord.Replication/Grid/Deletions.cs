@@ -11,7 +11,8 @@ internal sealed record Tombstone(string Name, long Id, int Size, int[] Silos, lo
 /// <summary>A silo's members of a deleted namespace have stopped, and its holders' sessions have timed out.</summary>
 /// <param name="Space">The namespace's id.</param>
 /// <param name="LastZxid">The end of their logs; null if they have not run since the silo started.</param>
-internal sealed record EndReport(long Space, long? LastZxid = null);
+/// <param name="MayMissHolders">Whether a session that it does not know as a holder may still be alive.</param>
+internal sealed record EndReport(long Space, long? LastZxid = null, bool MayMissHolders = false);
 
 /// <summary>What the catalog remembers of deleted namespaces, and when it forgets.</summary>
 internal static class Deletions
@@ -29,7 +30,9 @@ internal static class Deletions
         EndReport?[] reports = [.. ended.Silos.Except(absent).Select(silo => ReportOn(ended, status.Find(silo)!))];
         // A minority confirms no session and commits nothing. A majority that is cut off may still do both.
         int minority = (ended.Size - 1) / 2;
-        if (reports.Contains(null) || (absent.Length > minority && !absent.All(gone.Contains)))
+        // An absent member may have granted a lock that the others have not applied.
+        if (reports.Any(report => report is null || (report.MayMissHolders && absent.Length > 0))
+            || (absent.Length > minority && !absent.All(gone.Contains)))
         {
             return null;
         }
@@ -57,13 +60,7 @@ internal static class Deletions
     }
 
     // A silo of 0.3.0 only stops reporting its member.
-    private static EndReport? ReportOn(Tombstone ended, SiloReport silo)
-    {
-        if (silo.Ended is not null)
-        {
-            return Array.Find(silo.Ended, report => report.Space == ended.Id);
-        }
-
-        return Array.Exists(silo.Members, member => member.Space == ended.Id) ? null : new EndReport(ended.Id);
-    }
+    private static EndReport? ReportOn(Tombstone ended, SiloReport silo) => silo.Ended is null
+        ? silo.Members.Any(member => member.Space == ended.Id) ? null : new EndReport(ended.Id)
+        : Array.Find(silo.Ended, report => report.Space == ended.Id);
 }

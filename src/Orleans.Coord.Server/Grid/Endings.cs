@@ -5,15 +5,16 @@ namespace Orleans.Coord.Server.Grid;
 
 /// <summary>How a member has stopped.</summary>
 /// <param name="LastZxid">The end of its log.</param>
-/// <param name="HeldUntilMs">From then on, each client that had an ephemeral znode has given up its session.</param>
-internal sealed record MemberEnd(long LastZxid, long HeldUntilMs);
+/// <param name="AtMs">When.</param>
+/// <param name="HeldMs">The longest time-out of a session that had an ephemeral znode.</param>
+internal sealed record MemberEnd(long? LastZxid, long AtMs, int HeldMs);
 
 /// <summary>Tells the planner when this silo is done with a deleted namespace, so that its name can return.</summary>
 /// <param name="silo">The silo's settings.</param>
 internal sealed class Endings(CoordSettings silo)
 {
     // A member with an older folder may have confirmed any session just before this silo started.
-    private readonly long _olderUntilMs = Environment.TickCount64 + silo.MaxTimeout;
+    private readonly MemberEnd _unknown = new(null, Environment.TickCount64, silo.MaxTimeout);
     private readonly ConcurrentDictionary<long, MemberEnd[]> _ends = new();
     private volatile Tombstone[] _tombstones = [];
     private HashSet<long?>? _older;
@@ -42,9 +43,11 @@ internal sealed class Endings(CoordSettings silo)
     [
         .. from ended in _tombstones
            where !isRunning(ended.Id)
-           let ends = _ends.GetValueOrDefault(ended.Id, [])
-           let unknownUntilMs = _older!.Contains(ended.Id) ? _olderUntilMs : 0
-           where Environment.TickCount64 >= (ends.Max(static end => (long?)end.HeldUntilMs) ?? unknownUntilMs)
-           select new EndReport(ended.Id, ends.Max(static end => (long?)end.LastZxid)),
+           let seen = _ends.GetValueOrDefault(ended.Id, [])
+           let ends = seen.Length == 0 && _older!.Contains(ended.Id) ? [_unknown] : seen
+           where ends.All(static end => Environment.TickCount64 >= end.AtMs + end.HeldMs)
+           select new EndReport(
+               ended.Id, ends.Max(static end => end.LastZxid),
+               MayMissHolders: ends.Any(end => Environment.TickCount64 < end.AtMs + silo.MaxTimeout)),
     ];
 }

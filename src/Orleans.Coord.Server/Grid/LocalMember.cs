@@ -95,7 +95,7 @@ internal sealed class LocalMember(CoordSettings silo, int id, IServiceProvider s
         {
             int longestMs = tree.Sessions.All.Where(session => tree.EphemeralCountOf(session.Id) > 0)
                 .Select(static session => session.TimeoutMs).DefaultIfEmpty().Max();
-            End = new MemberEnd(stopped.Raft.Log.LastIndex.Value, Environment.TickCount64 + longestMs);
+            End = new MemberEnd(stopped.Raft.Log.LastIndex.Value, Environment.TickCount64, longestMs);
         }
     }
 

@@ -8,6 +8,7 @@ public sealed class DeletionTests
     private readonly TestCluster _cluster = TestCluster.Of(6);
     private readonly HashSet<int> _busy = [];
     private long? _writes = 100;
+    private bool _mayMissHolders;
 
     public DeletionTests() => _cluster.EditSilo = silo => silo with
     {
@@ -17,7 +18,7 @@ public sealed class DeletionTests
         [
             .. from ended in _cluster.Catalog.Tombstones ?? []
                where !_busy.Contains(silo.Id)
-               select new EndReport(ended.Id, ended.FirstZxid + _writes),
+               select new EndReport(ended.Id, ended.FirstZxid + _writes, _mayMissHolders),
         ],
     };
 
@@ -35,6 +36,20 @@ public sealed class DeletionTests
         _cluster.Create("b");
 
         _cluster.Absent.Add(2);
+        _cluster.Settle();
+        _cluster.Create("a");
+    }
+
+    [Fact]
+    public void While_a_member_is_absent_the_others_outwait_every_session()
+    {
+        _cluster.Create("a");
+        _mayMissHolders = true;
+        _cluster.Absent.Add(1);
+        Delete("a");
+        Assert.Equal(RefusalCause.NameHeld, CauseOf(new(GridAction.Create, "a")));
+
+        _cluster.Absent.Clear();
         _cluster.Settle();
         _cluster.Create("a");
     }

@@ -27,8 +27,10 @@ echo 'host all all 0.0.0.0/0 trust' >>data/pg_hba.conf
 as pg_ctl start --wait --silent --log=log --options="-c listen_addresses=* -k /srv/database"
 """
 CLAIM = """
-{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data-coord-3},
- spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: data-coord-3}
+spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
 """
 CERTIFICATES = {"tls.crt": "silos.pem", "tls.key": "silos-key.pem", "ca.crt": "ca.pem"}
 

@@ -69,6 +69,7 @@ public static class CoordClusterExtensions
             clustering.AddProviders(silo, options.Providers);
             StartStep.Add(
                 silo, ServiceLifecycleStage.First, static (all, _) => TestClusterMark.RefuseUnmarkedAsync(all));
+            StopWithoutQuorum.AddTo(silo);
             AddDefaults(silo.Services, settings);
             OrleansDefaults.AddMembershipTimings(silo.Services);
             OrleansDefaults.AddKeepAlive(silo.Services);

@@ -102,6 +102,9 @@ SUITES = {
     "portable": ("portable.py", "packages", 40),
     "shipping": ("shipping.py", "deployment", 60),
     "kubernetes": ("kubernetes.py", "deployment", 60),
+    "kubernetes-applications": ("kubernetes_applications.py", "deployment", 60),
+    "stateful-web": ("stateful_web.py", "deployment", 20),
+    "moving-in": ("moving_in.py", "operations", 30),
     "production": ("production.py", "deployment", 60),
     "site": ("docs_site.py", "packages", 30),
     "fulltrees": ("fulltrees.py", "memory", 40),
@@ -141,7 +144,7 @@ ALONE = MEASURING | {"released-programs", "packages", "shipping", "portable", "p
                      "namespaces", "applications", "holders", "liveness", "namespaces-applications"}
 # These judge how long a recovery takes, or how resources grow.
 TRIALS = {"chaos-coord", "chaos-app", "chaos-store", "soak", "idle-store"}
-ALONE |= TRIALS | {"stores"}
+ALONE |= TRIALS | {"stores", "kubernetes-applications"}
 # Also without `--long`: beside other suites, its silos would spend the minute on their starts.
 ALWAYS_ALONE = {"chaos-minute"}
 # Only with `--long`, or when named.
@@ -154,7 +157,7 @@ LONG_ONLY = {"holders", "lease-model", "votes", "duties", "released-programs", "
              "namespace-health-application", "tenant-churn",
              "own-cluster", "namespaces", "namespace-operations", "kazoo-namespace", "chaos-proxies",
              "namespace-clusters", "lockouts", "liveness", "many-namespaces"}
-LONG_ONLY |= TRIALS | {"power-cut", "application-backup"}
+LONG_ONLY |= TRIALS | {"power-cut", "application-backup", "kubernetes-applications", "stateful-web", "moving-in"}
 # What `--long` adds.
 LONGER = {
     "kill9": ["--rounds", "100"],
@@ -223,6 +226,8 @@ NEEDS = {
     "stores.py": ("redis-server",),
     "power_cut.py": ("e2fsprogs", "strace"),
     "kubernetes.py": ("buildah", "containerd"),
+    "kubernetes_applications.py": ("buildah", "containerd", "redis-server"),
+    "moving_in.py": ("redis-server",),
     "shipping.py": ("qemu-user-static",),
 }
 LAST_LINE = re.compile(r"(\d+) passed, (\d+) failed, (\d+) skipped\n")

@@ -23,8 +23,8 @@ public sealed class CoordSilo
 
     /// <summary>
     /// Completes with the reason if the replica has to stop by itself, for instance because its disk has failed. The
-    /// port for ZooKeeper clients closes, and the silo continues without the replica. Stop the silo, so that another
-    /// one takes its place.
+    /// port for ZooKeeper clients closes, and the silo continues with the other members. Stop the silo, so that another
+    /// one takes its place. The only voter of <c>UseCoordCluster</c> stops its application itself.
     /// </summary>
     public Task<Exception> Failure { get; }
 }

@@ -59,6 +59,16 @@ public sealed class OwnClusterTests : IDisposable
     }
 
     [Fact]
+    public async Task The_only_voter_stops_its_application_when_its_replica_fails()
+    {
+        using IHost member = Silo(_folder.FullName);
+        await member.StartAsync().WaitAsync(Eventually.Patience);
+        File.Delete(Path.Combine(_folder.FullName, "LOCK"));
+        await member.WaitForShutdownAsync().WaitAsync(Eventually.Patience);
+        Assert.True(member.Services.GetRequiredService<CoordSilo>().Failure.IsCompleted);
+    }
+
+    [Fact]
     public void Settings_that_the_application_has_made_stay()
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());

@@ -225,6 +225,30 @@ public sealed class OwnSiloTests : IDisposable
     }
 
     [Fact]
+    public async Task Grains_leave_a_silo_whose_replica_has_stopped()
+    {
+        await using InProcessTestCluster cluster = await StartAsync(3, options =>
+        {
+            options.DataDirectory = Path.Combine(_folder.FullName, $"{options.ReplicaId}");
+            Array.ForEach([1, 2, 3], options.Voters.Add);
+        });
+        IServiceProvider first = cluster.Silos.Select(static silo => silo.ServiceProvider)
+            .Single(static silo => silo.GetRequiredService<LocalReplicas>().OwnId.Value == 1);
+        await first.GetRequiredService<CoordSilo>().Serving;
+        var grains = first.GetRequiredService<IGrainFactory>();
+        await grains.GetGrain<IZnodeGrain>("/used").CreateAsync([1]);
+
+        File.Delete(Path.Combine(_folder.FullName, "1", "LOCK"));
+        await first.GetRequiredService<CoordSilo>().Failure.WaitAsync(Eventually.Patience);
+
+        // The call that finds the old activation fails, and moves it.
+        await Eventually.TrueAsync(
+            async () => await Record.ExceptionAsync(() => grains.GetGrain<IZnodeGrain>("/used").GetAsync()) is null,
+            "the grain to move");
+        Assert.NotNull(await grains.GetGrain<IZnodeGrain>("/").GetAsync());
+    }
+
+    [Fact]
     public async Task A_replica_that_stops_before_it_has_a_quorum_says_so()
     {
         string data = Path.Combine(_folder.FullName, "data");

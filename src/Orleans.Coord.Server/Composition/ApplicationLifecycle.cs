@@ -1,5 +1,6 @@
 using System.Net;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
@@ -147,6 +148,10 @@ internal sealed partial class ApplicationLifecycle : ILifecycleParticipant<ISilo
             // Clients move to other members at once, instead of waiting for answers that never come.
             await _orleans.StopServingAsync();
             await (silo.Root.Gateway?.StopAsync() ?? Task.CompletedTask);
+            if (Description.OrleansNeedsTree && Serving.IsCompletedSuccessfully && silo.Root.Replica.Pump.IsOnlyVoter())
+            {
+                _orleans.StopApplication();
+            }
         }
         catch (OperationCanceledException) when (_stop.IsCancellationRequested)
         {
@@ -196,8 +201,8 @@ internal sealed partial class ApplicationLifecycle : ILifecycleParticipant<ISilo
 
     [LoggerMessage(
         433, LogLevel.Critical,
-        "The replica of this silo had to stop, and the silo continues without it. Stop the silo, fix the cause, and "
-        + "start it again")]
+        "The replica of this silo had to stop. The silo continues with the other members, or stops if it was its "
+        + "Cluster's only voter. Fix the cause, and restart the silo")]
     private static partial void Failed(ILogger logger, Exception error);
 
     [LoggerMessage(
@@ -228,6 +233,8 @@ internal sealed partial class ApplicationLifecycle : ILifecycleParticipant<ISilo
 
         protected override (IPAddress Address, int SiloPort, int GatewayPort) Endpoints =>
             (Ports.AdvertisedIPAddress ?? IPAddress.Loopback, Ports.SiloPort, Ports.GatewayPort);
+
+        public void StopApplication() => services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
 
         public override void Prepare() => Links.Follow(services);
 

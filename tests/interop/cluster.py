@@ -5,6 +5,7 @@ import os
 import subprocess
 import tempfile
 import textwrap
+import uuid
 from pathlib import Path
 
 import machines
@@ -195,7 +196,7 @@ class Cluster(ApiServer):
         for machine in self._network.add(*names):
             self.nodes.append(machine)
             number = machine.address.rpartition(".")[2]
-            pods, group = f"10.244.{number}.0/24", f"coord-pods-{os.getpid()}-{number}"
+            pods, group = f"10.244.{number}.0/24", f"coord-pods-{uuid.uuid4().hex[:12]}"
             self._ends.callback(machines.remove_groups, machines.make_groups(group))
             self._ends.callback(machine.destroy)
             self._network.run("ip", "route", "add", pods, "via", machine.address)

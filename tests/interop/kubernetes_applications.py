@@ -164,7 +164,7 @@ class Visitor:
 
 
 def test_stateful_set(made):
-    """a StatefulSet starts from nothing, passes three rollouts, and heals after two members have lost their volumes"""
+    """a StatefulSet starts from nothing, passes three rollouts, and heals as each member in turn loses its volume"""
     made.fresh_disks()
     made.kubectl("create", "secret", "generic", "web", "--from-file=key=/dev/stdin",
                  text=base64.b64encode(os.urandom(32)).decode() + "\n")

@@ -7,7 +7,7 @@ internal sealed record Options
 {
     private const string Usage = """
         usage: ./coord sim [--seeds N] [--from S] [--threads T] [--bug NAME] [--hunt] [--hostile] [--grid]
-                           [--keep-going] [--lines L] [--hashes]
+                           [--store] [--keep-going] [--lines L] [--hashes]
 
           --seeds N     number of seeds (default 500); with --hunt, the most seeds for each bug (default 1200)
           --from S      the first seed (default 1)
@@ -16,6 +16,7 @@ internal sealed record Options
           --hunt        find the first seed for each bug that can be planted
           --hostile     add hostile clients, and lower the limits on what one entry may do
           --grid        run 2 to 4 namespaces on 4 to 6 silos, placed and healed by the planner
+          --store       run silos that take turns as the owner of a log in grain storage
           --keep-going  continue after a failure, and print one line for each
           --lines L     number of the newest events to show after a failure; above 80, each seed runs only once
           --hashes      print a hash of each seed's events; two builds that behave the same print the same hashes
@@ -38,6 +39,8 @@ internal sealed record Options
     public bool Hostile { get; init; }
 
     public bool Grid { get; init; }
+
+    public bool Store { get; init; }
 
     public bool KeepGoing { get; init; }
 
@@ -76,6 +79,9 @@ internal sealed record Options
                     continue;
                 case "--grid":
                     read = read with { Grid = true };
+                    continue;
+                case "--store":
+                    read = read with { Store = true };
                     continue;
                 case "--keep-going":
                     read = read with { KeepGoing = true };

@@ -76,12 +76,14 @@ internal static class Runner
     private static string Replay(ulong seed, Options options) => string.Create(
         CultureInfo.InvariantCulture,
         $"to see it again: ./coord sim --seeds 1 --from {seed}{(options.Hostile ? " --hostile" : "")}"
-        + $"{(options.Grid ? " --grid" : "")}{(options.Bug == PlantedBug.None ? "" : " --bug " + options.Bug)}\n");
+        + $"{(options.Grid ? " --grid" : "")}{(options.Store ? " --store" : "")}"
+        + $"{(options.Bug == PlantedBug.None ? "" : " --bug " + options.Bug)}\n");
 
     private static int Hunt(Options options)
     {
         int missed = 0;
         IEnumerable<PlantedBug> bugs = options.Bug != PlantedBug.None ? [options.Bug]
+            : options.Store ? [PlantedBug.NoFence]
             : Enum.GetValues<PlantedBug>().Where(bug => bug != PlantedBug.None && (!options.Grid || bug.NeedsGrid()));
         foreach (PlantedBug bug in bugs)
         {
@@ -120,8 +122,8 @@ internal static class Runner
                 running[thread] = (seed, Environment.TickCount64);
                 bool twice = options.Bug == PlantedBug.None && !options.Hashes
                     && options.Lines == SimWorld.DefaultTraceLines;
-                SimOutcome outcome = twice ? SimRun.Twice(seed, options.Hostile, options.Grid)
-                    : SimRun.Once(seed, options.Bug, options.Lines, options.Hostile, options.Grid);
+                SimOutcome outcome = twice ? SimRun.Twice(seed, options.Hostile, options.Grid, options.Store)
+                    : SimRun.Once(seed, options.Bug, options.Lines, options.Hostile, options.Grid, options.Store);
                 lock (gate)
                 {
                     goOn &= take(outcome);

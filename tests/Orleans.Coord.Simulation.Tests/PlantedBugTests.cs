@@ -9,6 +9,7 @@ public sealed class PlantedBugTests
     public static TheoryData<PlantedBug, ulong> Known => new()
     {
         { PlantedBug.VoteTwice, 21 },
+        { PlantedBug.NoFence, 2 },
         { PlantedBug.PromiseEarly, 78 },
         { PlantedBug.VoteForStaleLog, 15 },
         { PlantedBug.KeepConflict, 10 },

@@ -20,20 +20,21 @@ public static class SimRun
     /// <summary>Runs a seed once.</summary>
     public static SimOutcome Once(
         ulong seed, PlantedBug bug = PlantedBug.None, int traceLines = SimWorld.DefaultTraceLines,
-        bool hostile = false, bool grid = false) =>
-        Run(Prepare(seed, bug, traceLines, hostile || bug.NeedsHostiles(), grid || bug.NeedsGrid()));
+        bool hostile = false, bool grid = false, bool store = false) => Run(Prepare(
+        seed, bug, traceLines, hostile || bug.NeedsHostiles(), grid || bug.NeedsGrid(),
+        store || bug == PlantedBug.NoFence));
 
     /// <summary>Runs a seed twice; both runs must be the same to the last event.</summary>
-    public static SimOutcome Twice(ulong seed, bool hostile = false, bool grid = false)
+    public static SimOutcome Twice(ulong seed, bool hostile = false, bool grid = false, bool store = false)
     {
-        ISimulation first = Prepare(seed, PlantedBug.None, SimWorld.DefaultTraceLines, hostile, grid);
+        ISimulation first = Prepare(seed, PlantedBug.None, SimWorld.DefaultTraceLines, hostile, grid, store);
         SimOutcome outcome = Run(first);
         if (outcome.Failure is not null)
         {
             return outcome;
         }
 
-        ISimulation second = Prepare(seed, PlantedBug.None, SimWorld.DefaultTraceLines, hostile, grid);
+        ISimulation second = Prepare(seed, PlantedBug.None, SimWorld.DefaultTraceLines, hostile, grid, store);
         outcome = Run(second);
         if (outcome.Failure is null && first.TraceHash != second.TraceHash)
         {
@@ -45,8 +46,11 @@ public static class SimRun
         return outcome;
     }
 
-    private static ISimulation Prepare(ulong seed, PlantedBug bug, int traceLines, bool hostile, bool grid) =>
-        grid ? new SimGrid(seed, bug, traceLines, hostile) : new SimWorld(seed, bug, traceLines, hostile);
+    private static ISimulation Prepare(
+        ulong seed, PlantedBug bug, int traceLines, bool hostile, bool grid, bool store) =>
+        store ? new SimStoreWorld(seed, bug, traceLines)
+        : grid ? new SimGrid(seed, bug, traceLines, hostile)
+        : new SimWorld(seed, bug, traceLines, hostile);
 
     private static SimOutcome Run(ISimulation world)
     {

@@ -130,8 +130,8 @@ internal sealed class Ownership(OwnerNote own)
         (State, _watched) = (OwnershipState.Watching, null);
         // The owner may reach the store, although this silo does not.
         return Head is { Note.IsReleased: false } head && head.Note.Cluster == own.Cluster && head.Note.Silo != own.Silo
-            ? new(OwnershipAction.Probe, WatchMs)
-            : new(OwnershipAction.Read, WatchMs);
+            ? new(OwnershipAction.Probe, ProbeMs)
+            : new(OwnershipAction.Read, ProbeMs);
     }
 
     /// <summary>A probe has ended.</summary>

@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Orleans.Coord.Replication.Owner;
 
 /// <summary>Names one state of the head record. The default stands for no record.</summary>
@@ -25,13 +23,12 @@ internal sealed record OwnerNote(string Silo, string Cluster, byte Level, bool I
 
     /// <summary>Reads a note; null if it is something else. A later release may add words at the end.</summary>
     public static OwnerNote? Parse(string text) => text.Split(' ') is [var silo, var cluster, var level, var state, ..]
-        && byte.TryParse(level, NumberStyles.None, CultureInfo.InvariantCulture, out byte number)
+        && byte.TryParse(level, out byte number)
             ? new(silo, Uri.UnescapeDataString(cluster), number, state == Released)
             : null;
 
-    public override string ToString() => string.Create(
-        CultureInfo.InvariantCulture,
-        $"{Silo} {Uri.EscapeDataString(Cluster)} {Level} {(IsReleased ? Released : "owns")}");
+    public override string ToString() =>
+        $"{Silo} {Uri.EscapeDataString(Cluster)} {Level} {(IsReleased ? Released : "owns")}";
 }
 
 /// <summary>A silo's place among the other silos of its cluster, by the time of their start.</summary>

@@ -67,6 +67,7 @@ public enum PlantedBug
     TrimUncovered,
     TrustOldCopy,
     KeepOlder,
+    NoFence,
     RunWithAnyData,
     StrikeEarly,
     ReportListedRemoval,

@@ -1,0 +1,55 @@
+using System.Globalization;
+using Orleans.Coord.Replication.Owner;
+using Orleans.Coord.Wal;
+
+namespace Orleans.Coord.Simulation;
+
+/// <summary>The store of records that all silos share. It loses no write, and watches who writes the head.</summary>
+internal sealed class SimRecords(SimScheduler scheduler)
+{
+    private readonly Dictionary<string, StoredRecord> _records = [];
+    private long _etags;
+    private long _headChangedUs;
+
+    /// <summary>What the head says now; null if there is none.</summary>
+    public SeenHead? Head { get; private set; }
+
+    public StoredRecord? Read(string name) => _records.TryGetValue(name, out StoredRecord record) ? record : null;
+
+    public void Delete(string name) => _records.Remove(name);
+
+    /// <summary>Returns the new etag; null for a conflict.</summary>
+    public string? TryWrite(string name, ReadOnlyMemory<byte> bytes, string? etag)
+    {
+        if (Read(name)?.Etag != etag)
+        {
+            return null;
+        }
+
+        if (name == RecordDisk.HeadName)
+        {
+            HeadRecord head = HeadRecord.Peek(bytes);
+            Check(new SeenHead(new HeadMark(head.Epoch, head.Sequence), OwnerNote.Parse(head.Owner)!));
+        }
+
+        string next = (++_etags).ToString(CultureInfo.InvariantCulture);
+        _records[name] = new StoredRecord(bytes.ToArray(), next);
+        return next;
+    }
+
+    // A missing fence is left to the checks of what the silos acknowledge.
+    private void Check(SeenHead next)
+    {
+        long quietMs = (scheduler.NowUs - _headChangedUs) / 1000;
+        if (Head is ({ } mark, { IsReleased: false } last) && last.Silo != next.Note.Silo
+            && next.Mark == new HeadMark(mark.Epoch + 1, mark.Sequence + 1))
+        {
+            SimViolationException.Unless(
+                quietMs >= Ownership.PatienceMs - 1, "living owner",
+                $"{next.Note.Silo} has deposed {last.Silo}, which wrote the head {quietMs} ms ago");
+        }
+
+        _headChangedUs = next.Mark == Head?.Mark ? _headChangedUs : scheduler.NowUs;
+        Head = next;
+    }
+}

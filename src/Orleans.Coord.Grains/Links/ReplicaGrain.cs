@@ -26,6 +26,7 @@ internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas
     // What each member of a namespace has last shown of its data.
     private readonly Dictionary<byte, PeerIdentity> _shown = [];
     private readonly IGridSilo? _grid = context.ActivationServices.GetService<IGridSilo>();
+    private bool _endsWithMember;
 
     public IGrainContext GrainContext { get; } = context;
 
@@ -134,6 +135,14 @@ internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas
         {
             // Members of namespaces come and go, and this kind of grain is never collected.
             this.DeactivateOnIdle();
+        }
+        else if (!_endsWithMember)
+        {
+            // When a namespace is deleted, no further call may come.
+            _endsWithMember = true;
+            member.Failed.UnsafeRegister(
+                _ => GrainContext.Deactivate(new(DeactivationReasonCode.ApplicationRequested, "Its member has ended.")),
+                null);
         }
 
         return member;

@@ -1,16 +1,10 @@
 using System.Net;
-using Orleans.Coord.Server.Composition;
 
 namespace Orleans.Coord.Server;
 
 /// <summary>The replica in an application's own Orleans silo, as a service.</summary>
 public sealed class CoordSilo
 {
-    internal CoordSilo(ApplicationLifecycle silo)
-        : this(silo.Serving, silo.Failure)
-    {
-    }
-
     internal CoordSilo(Task<IPEndPoint?> serving, Task<Exception> failure) => (Serving, Failure) = (serving, failure);
 
     /// <summary>
@@ -27,4 +21,13 @@ public sealed class CoordSilo
     /// one takes its place. The only voter of <c>UseCoordCluster</c> stops its application itself.
     /// </summary>
     public Task<Exception> Failure { get; }
+
+    /// <exception cref="StartupException">The silo has a replica already.</exception>
+    internal static void RequireNone(ISiloBuilder silo)
+    {
+        if (silo.Services.Any(static service => service.ServiceType == typeof(CoordSilo)))
+        {
+            throw new StartupException("This silo has a replica already. Call AddCoord or UseCoordCluster only once.");
+        }
+    }
 }

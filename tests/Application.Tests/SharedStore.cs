@@ -14,7 +14,6 @@ internal sealed class SharedStore
 {
     private readonly Dictionary<string, (BinaryData? Data, string Etag)> _rows = [];
     private long _etags;
-    private long _readBytes;
 
     /// <summary>The silos that do not reach it.</summary>
     public ConcurrentDictionary<SiloAddress, bool> CutOff { get; } = [];
@@ -29,8 +28,6 @@ internal sealed class SharedStore
     public bool KeepsClearedRows { get; set; }
 
     public long Writes => Interlocked.Read(ref _etags);
-
-    public long ReadBytes => Interlocked.Read(ref _readBytes);
 
     public Dictionary<string, (BinaryData? Data, string Etag)> Rows
     {
@@ -58,14 +55,19 @@ internal sealed class SharedStore
         silo.GetRequiredService<IGrainStorageSerializer>());
 
     private sealed class Provider(SharedStore store, SiloAddress silo, IGrainStorageSerializer serializer)
-        : IGrainStorage
+        : IGrainStorage, ILifecycleParticipant<ISiloLifecycle>
     {
+        private bool _isStarted;
+
+        // Orleans' own providers connect in this stage too.
+        public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(
+            "store", ServiceLifecycleStage.ApplicationServices, _ => CallAsync(() => _isStarted = true, starts: true));
+
         public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) => CallAsync(() =>
         {
             (BinaryData? data, grainState.ETag) = store._rows.GetValueOrDefault($"{grainId}");
             grainState.RecordExists = data is not null;
             grainState.State = data is null ? grainState.State : serializer.Deserialize<T>(data)!;
-            store._readBytes += data?.ToMemory().Length ?? 0;
         });
 
         public Task WriteStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) => CallAsync(() =>
@@ -94,9 +96,10 @@ internal sealed class SharedStore
             return store._rows[key].Etag;
         }
 
-        private async Task CallAsync(Action call)
+        private async Task CallAsync(Action call, bool starts = false)
         {
             await Task.Yield();
+            Assert.True(starts || _isStarted);
             if (store.IsAway || store.CutOff.ContainsKey(silo))
             {
                 throw new TimeoutException("No route to the store");
@@ -124,6 +127,8 @@ internal sealed class StoreCluster : IAsyncDisposable
         {
             silo.Services.AddSingleton<ILoggerFactory>(Log).AddHealthChecks().AddCoordOwner();
             silo.Services.AddKeyedSingleton("log", (services, _) => store.For(services));
+            silo.Services.AddSingleton(static services =>
+                (ILifecycleParticipant<ISiloLifecycle>)services.GetRequiredKeyedService<IGrainStorage>("log"));
             silo.Services.AddCoordGrainClient(Patient);
             // On a busy machine no silo may be declared dead, because it would end the tests' process.
             silo.Configure<ClusterMembershipOptions>(static options => options.ProbeTimeout = Eventually.Patience)

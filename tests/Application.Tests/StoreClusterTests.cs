@@ -134,8 +134,29 @@ public sealed class StoreCallerTests
 
         cluster.Silo = static silo => silo.UseCoordLeaseProvider();
         InProcessSiloHandle other = await cluster.StartAsync();
+        await ServingAsync(other);
         AcquireLeaseResult[] leases = await other.ServiceProvider.GetRequiredService<ILeaseProvider>()
             .Acquire("queues", [new LeaseRequest("first", TimeSpan.FromHours(1))]);
         Assert.Equal(ResponseCode.OK, Assert.Single(leases).StatusCode);
+    }
+}
+
+/// <summary>The owner's process is well, but its replica is not.</summary>
+public sealed class StoreHangTests
+{
+    [Fact]
+    public async Task A_replica_that_takes_no_turns_is_replaced()
+    {
+        using var thaw = new ManualResetEventSlim();
+        await using var cluster = new StoreCluster(new SharedStore());
+        InProcessSiloHandle silo = await cluster.StartAsync();
+        CoordHandle hold = await SourceOf(silo).CreateLock("/held").AcquireAsync().Soon();
+        LocalReplica replica = silo.ServiceProvider.GetRequiredService<LocalReplicas>().Own;
+        new Thread(() => replica.Frontend.Inspect(_ => thaw.Wait(Eventually.Patience))).Start();
+
+        await Eventually.TrueAsync(() => cluster.Log.Has(1444, "stood still"), "the owner gives up");
+        await StoreClusterTests.NextTokenAsync(silo);
+        Assert.False(hold.HandleLostToken.IsCancellationRequested);
+        thaw.Set();
     }
 }

@@ -311,6 +311,61 @@ public sealed class RecordDiskTests
         Assert.DoesNotContain((byte)7, content);
     }
 
+    [Fact]
+    public void A_write_without_news_adds_nothing_to_the_log_but_notices_a_new_owner()
+    {
+        Recorder recorder = new();
+        DataDirectory first = Open("first", recorder);
+        first.Log.Append([Make.Entry(1)], Make.HardState(1), 1);
+        Finish(first);
+        long bytes = first.LogBytesAfter(default);
+        for (int token = 2; token <= 100; token++)
+        {
+            first.Log.Append([], Make.HardState(1), token);
+            Finish(first);
+        }
+
+        Assert.Equal((100, bytes), (recorder.Token, first.LogBytesAfter(default)));
+        Open("second", new Recorder());
+        first.Log.Append([], Make.HardState(1), 101);
+        Finish(first);
+        Assert.Equal(100, recorder.Token);
+        Assert.Contains("second has taken this replica over", recorder.Error!.Message);
+    }
+
+    [Fact]
+    public void A_block_that_conflicts_with_its_own_repeated_insert_gets_another_name()
+    {
+        RecordDisk disk = _records.Disk();
+        disk.TryLock("", out _);
+        _records.Write(new BlockId(1, 0).Name, new byte[disk.BlockBytes], null);
+        byte[] content = [.. Enumerable.Repeat((byte)7, disk.BlockBytes)];
+        IDiskFile file = disk.Create("/f");
+        file.Write(0, content);
+        file.Sync();
+        _records.AssertNothingIsLeftBehind(disk);
+
+        RecordDisk next = _records.Disk();
+        next.TryLock("", out _);
+        byte[] read = new byte[content.Length];
+        next.Open("/f").Read(0, read);
+        Assert.Equal(content, read);
+    }
+
+    [Fact]
+    public void A_claim_of_a_head_that_has_changed_since_is_lost()
+    {
+        RecordDisk owner = _records.Disk();
+        Assert.True(owner.TryClaim(null));
+        StoredRecord? watched = _records.Read(RecordDisk.HeadName);
+        owner.Touch();
+        Assert.False(_records.Disk().TryClaim(watched));
+        Assert.False(_records.Disk().TryClaim(null));
+        owner.Touch();
+        Assert.True(_records.Disk().TryClaim(_records.Read(RecordDisk.HeadName)));
+        Assert.Equal(DiskError.TakenOver, Assert.Throws<DiskException>(() => owner.Touch()).Error);
+    }
+
     private DataDirectory Open(string owner, Recorder recorder)
     {
         DataDirectory directory = DataDirectory.Open("/data", _options, _records.Disk(owner));

@@ -66,7 +66,10 @@ internal sealed class Ownership(OwnerNote own)
 
     // The silos of the owner's own cluster go first.
     private const int StrangerMs = 10_000;
-    private const int MostDoublings = 5;
+
+    // A silo that keeps failing as the owner waits longer each time, unless it has lasted for a while.
+    private const int MostDoublings = 4;
+    private const int ForgivenAfterMs = 30_000;
 
     private HeadMark? _watched;
     private long _unchangedMs;
@@ -158,7 +161,7 @@ internal sealed class Ownership(OwnerNote own)
     public OwnershipStep Ended(long nowMs, HeadMark written, bool hasFailed)
     {
         Learn(written);
-        _failures = hasFailed ? Math.Min(_failures + 1, MostDoublings) : 0;
+        _failures = Math.Min(nowMs - _readAtMs > ForgivenAfterMs ? 0 : _failures, MostDoublings) + (hasFailed ? 1 : 0);
         _notBeforeMs = hasFailed ? nowMs + (WatchMs << _failures) : _notBeforeMs;
         (State, _watched) = (OwnershipState.Watching, null);
         return new(OwnershipAction.Read);

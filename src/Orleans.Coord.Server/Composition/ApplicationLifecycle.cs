@@ -49,11 +49,7 @@ internal sealed partial class ApplicationLifecycle : ILifecycleParticipant<ISilo
     /// <exception cref="StartupException">The silo has one already.</exception>
     public static void Register(ISiloBuilder silo, SiloDescription description)
     {
-        if (silo.Services.Any(static service => service.ServiceType == typeof(ApplicationLifecycle)))
-        {
-            throw new StartupException("This silo has a replica already. Call AddCoord or UseCoordCluster only once.");
-        }
-
+        CoordSilo.RequireNone(silo);
         LocalReplicas replicas = SiloOrleans.NewReplicas(description.Settings);
         // Orleans reads the silo's name before the replica listens.
         replicas.LinkPort = description.Settings.LinkPort;
@@ -61,7 +57,7 @@ internal sealed partial class ApplicationLifecycle : ILifecycleParticipant<ISilo
             .AddSingleton(services => new ApplicationLifecycle(services, description, replicas))
             .AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static services => Of(services))
             .AddSingleton<SiloOrleans>(static services => Of(services)._orleans)
-            .AddSingleton(static services => new CoordSilo(Of(services)));
+            .AddSingleton(static services => new CoordSilo(Of(services).Serving, Of(services).Failure));
         SiloServices.Add(silo, description, replicas, static services => Of(services)._loggers);
 
         static ApplicationLifecycle Of(IServiceProvider all) => all.GetRequiredService<ApplicationLifecycle>();

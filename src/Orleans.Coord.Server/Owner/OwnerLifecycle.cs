@@ -47,15 +47,14 @@ internal sealed class OwnerLifecycle : ILifecycleParticipant<ISiloLifecycle>, IA
     /// <exception cref="StartupException">The silo has a replica already.</exception>
     public static void Register(ISiloBuilder silo, string storageName, CoordSettings settings, bool hasPort)
     {
-        if (silo.Services.Any(static service => service.ServiceType == typeof(CoordSilo)))
-        {
-            throw new StartupException("This silo has a replica already. Call AddCoord or UseCoordCluster only once.");
-        }
-
+        CoordSilo.RequireNone(silo);
         silo.AddGrainsOnly(SiloOrleans.NewReplicas(settings), ReplicaHomes.OwnSilo)
             .AddPlacementDirector<PinnedPlacement, OwnerPlacementDirector>()
             .AddPlacementDirector<AddressedPlacement, OwnerPlacementDirector>();
+        var start = new ProviderStart();
+        start.TakeOver(silo.Services, storageName);
         silo.Services
+            .AddSingleton(start)
             .AddSingleton(services => new OwnerLifecycle(services, storageName, settings, hasPort))
             .AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static services => Of(services))
             .AddSingleton(services => new OwnerSilo(settings, services, Of(services)._loggers))
@@ -101,7 +100,7 @@ internal sealed class OwnerLifecycle : ILifecycleParticipant<ISiloLifecycle>, IA
         }
 
         string serviceId = _services.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId;
-        _store = new ApplicationStore(storage, _name, serviceId, Logger);
+        _store = new ApplicationStore(storage, _services.GetRequiredService<ProviderStart>(), _name, serviceId, Logger);
 
         // From here on, grains find a replica to wait for.
         _services.GetRequiredService<OwnerSilo>();
@@ -115,7 +114,7 @@ internal sealed class OwnerLifecycle : ILifecycleParticipant<ISiloLifecycle>, IA
         GatewayServer? port = null;
         try
         {
-            port = _hasPort ? SiloGateway.CreateCarrier(_settings, new OwnerCarrier(() => silo.Route), _loggers) : null;
+            port = _hasPort ? SiloGateway.CreateCarrier(_settings, new OwnerCarrier(silo), _loggers) : null;
             await (port?.StartAsync() ?? Task.CompletedTask);
             await await Task.WhenAny(silo.Answered, running);
             _serving.TrySetResult(port?.EndPoint);

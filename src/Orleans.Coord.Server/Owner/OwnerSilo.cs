@@ -144,8 +144,7 @@ internal sealed class OwnerSilo : IOwnerSilo
         {
             try
             {
-                await store.CheckAsync().WaitAsync(stop);
-                store.NoteCured();
+                await store.CheckAsync(Self).WaitAsync(stop);
                 return;
             }
             catch (IOException e)
@@ -159,7 +158,7 @@ internal sealed class OwnerSilo : IOwnerSilo
     private void Note(ApplicationStore store, Exception error)
     {
         store.Note(error);
-        if (error is not IOException or DiskException)
+        if (!ApplicationStore.IsOutage(error))
         {
             _answered.TrySetException(new CoordServerException(store.Trouble ?? error.Message, error));
         }
@@ -212,7 +211,7 @@ internal sealed class OwnerSilo : IOwnerSilo
             serves ? report!.QuietMs : null, report is null ? default : new(report.Epoch, report.Sequence));
         if (_ownership.State == OwnershipState.Following)
         {
-            store.Note(null);
+            store.NoteCured();
         }
 
         return next;
@@ -223,23 +222,19 @@ internal sealed class OwnerSilo : IOwnerSilo
         long began = Environment.TickCount64;
         var tenure = new Tenure(store.NewDisk(_ownership.Claim), _ownership.Claim);
         Exception? failure = null;
-        string reason = "it is stopping";
         try
         {
             if (await tenure.TryBeginAsync(_record, _settings, _loggers, stop))
             {
                 store.NoteCured();
                 await ServeAsync(tenure, began, stop);
-                reason = $"all silos can run feature level {tenure.Level}, which the next owner uses";
             }
         }
 #pragma warning disable CA1031 // Whatever went wrong, the application's silo goes on, and another one may take over.
         catch (Exception e)
 #pragma warning restore CA1031
         {
-            bool isDeposed = e.GetBaseException() is DiskException { Error: DiskError.TakenOver };
-            failure = isDeposed || stop.IsCancellationRequested ? null : e;
-            reason = isDeposed ? "another silo has taken it over" : failure is null ? reason : "it has failed";
+            failure = stop.IsCancellationRequested ? null : e;
         }
 
         bool hasServed = Interlocked.Exchange(ref _serving, null) is not null;
@@ -249,8 +244,15 @@ internal sealed class OwnerSilo : IOwnerSilo
         }
 
         await tenure.DisposeAsync();
+
+        // The next owner deletes records that this one may have been reading.
+        failure = tenure.IsDeposed ? null : failure;
         if (hasServed)
         {
+            string reason = tenure.IsDeposed ? "another silo has taken it over"
+                : failure is not null ? "it has failed"
+                : stop.IsCancellationRequested ? "it is stopping"
+                : "all silos can run a higher feature level, which the next owner uses";
             OwnerLog.Ended(_logger, reason);
         }
 
@@ -274,9 +276,10 @@ internal sealed class OwnerSilo : IOwnerSilo
         _answered.TrySetResult();
         using var over = CancellationTokenSource.CreateLinkedTokenSource(stop);
         Task<byte> raising = NextLevelAsync(level, over.Token);
-        await Task.WhenAny(tenure.Failure, raising);
+        Task<Exception> failure = Task.WhenAny(tenure.Failure, tenure.FindHangAsync(over.Token)).Unwrap();
+        bool hasFailed = await Task.WhenAny(failure, raising) == failure;
         await over.CancelAsync();
-        tenure.Level = tenure.Failure.IsCompleted ? throw await tenure.Failure : await raising;
+        tenure.Level = hasFailed ? throw await failure : await raising;
     }
 
     // A silo that does not answer may be an old one. Orleans declares it dead in the end, if it is gone.

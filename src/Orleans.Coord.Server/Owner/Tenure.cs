@@ -20,6 +20,7 @@ internal sealed class Tenure(RecordDisk disk, OwnerNote note) : ISiloHost
 
     // A store that does not answer must not hold up the silo's stop for longer.
     private static readonly TimeSpan _longestEnd = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan _longestTurn = TimeSpan.FromSeconds(5);
 
     private readonly CancellationTokenSource _over = new();
     private Task<Exception?>? _pulse;
@@ -35,6 +36,9 @@ internal sealed class Tenure(RecordDisk disk, OwnerNote note) : ISiloHost
 
     /// <summary>How long ago that was.</summary>
     public long QuietMs => Environment.TickCount64 - (disk.Written?.AtMs ?? 0);
+
+    /// <summary>Whether another silo has taken over. The end of this tenure finds that out at the latest.</summary>
+    public bool IsDeposed { get; private set; }
 
     /// <summary>Completes with the reason when the replica has failed, or another silo has taken over.</summary>
     public Task<Exception> Failure => field ??= Task.WhenAny(_pulse!, Silo!.Failure!).Unwrap()!;
@@ -72,12 +76,30 @@ internal sealed class Tenure(RecordDisk disk, OwnerNote note) : ISiloHost
             : true;
     }
 
+    /// <summary>Completes if the replica takes no more turns. The pulse alone would keep the others away.</summary>
+    public async Task<Exception> FindHangAsync(CancellationToken over)
+    {
+        Task turn;
+        do
+        {
+            await Task.Delay(Ownership.PulseMs, over);
+            turn = Task.Run(() => Silo!.Replica.Pump.AskAsync(static _ => true), over);
+            await turn.WaitAsync(_longestTurn, over).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+        while (turn.IsCompleted);
+
+        return new StorageException("The replica has stood still for 5 s. Check the silo's processor and memory.");
+    }
+
     /// <summary>Ends the replica, and releases the head if this silo still has it.</summary>
     public async ValueTask DisposeAsync()
     {
         using var limit = new CancellationTokenSource(_longestEnd);
         await using CancellationTokenRegistration giveUp = limit.Token.Register(disk.StopWaiting);
-        await (Silo?.DisposeAsync() ?? default);
+
+        // A replica that hangs is left behind. It can write nothing once the disk is closed.
+        await Task.Run(() => Silo?.DisposeAsync().AsTask() ?? Task.CompletedTask).WaitAsync(limit.Token)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _over.CancelAsync();
         await (_pulse ?? Task.CompletedTask);
         disk.Dispose();
@@ -113,6 +135,7 @@ internal sealed class Tenure(RecordDisk disk, OwnerNote note) : ISiloHost
         }
         catch (DiskException e)
         {
+            IsDeposed = e.Error == DiskError.TakenOver;
             return Refusal.DiskFailed(e);
         }
     }

@@ -16,11 +16,6 @@ internal static class TreeMemory
     /// <summary>The bytes for the old and the new state together, during a restore.</summary>
     public static long RestoreLimitFor(MemoryScale memory) => 2 * LimitFor(setting: 0, memory);
 
-    /// <summary>The heap that a silo may fill. It exceeds the planned memory if the tree needs that.</summary>
-    public static long HeapFor(long treeBytes, MemoryScale memory) => Math.Min(
-        Math.Max(memory.Bytes, (treeBytes / 2 * 5) + (4 * BufferBytes)),
-        GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
-
     /// <summary>The bytes for a leader's state. It may use the real memory, because the member needs it.</summary>
     public static long InboundLimitFor(long treeBytes) =>
         Math.Max(2 * treeBytes, RestoreLimitFor(new MemoryScale(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes)));

@@ -15,16 +15,13 @@ public sealed class RecordDisk : IDisk, IDisposable
 
     // Blocks that an owner may write before it must write the head again.
     private const int ReservedBlocks = 256;
-    private const int LongestPauseMs = 1000;
+    private const int CleaningMs = 1000;
 
     // Blocks that are written at once. A database has a limited number of connections for all replicas.
     private const int BlocksAtOnce = 8;
 
     // No client waits for a snapshot, but all wait for the log, which shares the database with it.
     private const int OtherBlocksAtOnce = 2;
-
-    // Blocks are deleted one by one, so that the log is not delayed. From this backlog on, they are deleted in batches.
-    private const int ManyToDelete = 4096;
 
     private readonly IRecordStore _store;
     private readonly Action<Exception?> _availability;
@@ -89,6 +86,12 @@ public sealed class RecordDisk : IDisk, IDisposable
 
     /// <summary>The first wait before the store is asked again.</summary>
     internal int FirstPauseMs { get; init; } = 20;
+
+    /// <summary>The longest such wait.</summary>
+    internal int LongestPauseMs { get; init; } = 1000;
+
+    /// <summary>Blocks are deleted one by one, so that the log need not wait. From this backlog on, in batches.</summary>
+    internal int ManyToDelete { get; init; } = 4096;
 
     /// <summary>
     /// Asked once <see cref="TryLock"/> has read who owns the disk, because that read may have waited for long.
@@ -370,7 +373,7 @@ public sealed class RecordDisk : IDisk, IDisposable
             file.Reopen();
         }
 
-        int period = DeletesByItself ? LongestPauseMs : Timeout.Infinite;
+        int period = DeletesByItself ? CleaningMs : Timeout.Infinite;
         _cleaner = new Timer(_ => Clean(), null, period, period);
     }
 

@@ -68,24 +68,14 @@ internal sealed class GrainRecordStore(IGrainStorage storage, string grainType, 
         string name, GrainState<RecordState> state, Func<string, GrainId, IGrainState<RecordState>, Task> operation)
     {
         var id = GrainId.Create(grainType, $"{folder}/{name}");
-        try
-        {
-            Task call = Run(() => operation(StateName, id, state));
-            call.Ignore();
-            await call.WaitAsync(timeLimit);
-            return state;
-        }
-        catch (InconsistentStateException e)
-        {
-            throw new RecordConflictException($"Record {id} was changed by somebody else.", e);
-        }
-#pragma warning disable CA1031 // Providers throw what their drivers throw; it is not known what happened.
-        catch (Exception e)
-#pragma warning restore CA1031
-        {
-            throw StoreRefusals.CureOf(e) is { } cure
-                ? StoreRefusals.Of($"{id} was refused ({StoreRefusals.ReasonOf(e)}). {cure}")
-                : new IOException(StoreRefusals.ReasonOf(e), e);
-        }
+        await StoreRefusals.SortAsync(
+            () =>
+            {
+                Task call = Run(() => operation(StateName, id, state));
+                call.Ignore();
+                return call.WaitAsync(timeLimit);
+            },
+            $"the record {id}");
+        return state;
     }
 }

@@ -1,6 +1,7 @@
 using System.Data.Common;
 using System.Net;
 using Orleans.Coord.Wal;
+using Orleans.Storage;
 
 namespace Orleans.Coord.Server.Clustered;
 
@@ -16,11 +17,36 @@ internal static class StoreRefusals
     /// <summary>An error that ends the waiting for the store.</summary>
     public static DiskException Of(string reason) => new(DiskError.AccessDenied, "use", RecordDisk.StoreName, reason);
 
-    /// <summary>The first line of an error's message. Some drivers add the whole response.</summary>
-    public static string ReasonOf(Exception error) => error.Message.Split('\n')[0].TrimEnd('\r', '.', ' ');
+    /// <summary>Runs a call of a provider, and sorts its errors.</summary>
+    /// <param name="call">The call.</param>
+    /// <param name="subject">What it is about, for messages.</param>
+    /// <exception cref="RecordConflictException">The etag was old.</exception>
+    /// <exception cref="DiskException">The store refuses for good. The message names the cure.</exception>
+    /// <exception cref="IOException">Otherwise. It is not known whether the call has had its effect.</exception>
+    public static async Task SortAsync(Func<Task> call, string subject)
+    {
+        try
+        {
+            await call();
+        }
+        catch (InconsistentStateException e)
+        {
+            throw new RecordConflictException($"Somebody else has changed {subject}.", e);
+        }
+#pragma warning disable CA1031 // It is passed on.
+        catch (Exception e)
+#pragma warning restore CA1031
+        {
+            // Some drivers add the whole response in further lines.
+            string reason = e.Message.Split('\n')[0].TrimEnd('\r', '.', ' ');
+            throw CureOf(e) is { } cure
+                ? Of($"it has refused {subject} ({reason}). {cure}")
+                : new IOException(reason, e);
+        }
+    }
 
-    /// <summary>What the operator has to do about an error; null if it may pass by itself.</summary>
-    public static string? CureOf(Exception? error) => error switch
+    // What the operator has to do about an error; null if it may pass by itself.
+    private static string? CureOf(Exception? error) => error switch
     {
         null => null,
         DbException { SqlState: "42501" } or UnauthorizedAccessException => Right,

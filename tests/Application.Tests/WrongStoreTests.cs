@@ -1,0 +1,175 @@
+using System.Data.Common;
+using Orleans.Coord.Server;
+using Orleans.TestingHost;
+using static Application.Tests.StoreCluster;
+
+namespace Application.Tests;
+
+/// <summary>A store or an option that cannot keep the promises is refused, with the cure.</summary>
+public sealed class WrongStoreTests
+{
+    private readonly SharedStore _store = new();
+
+    [Theory]
+    [InlineData("etags", "Choose a provider that checks etags")]
+    [InlineData("rows", "Set DeleteStateOnClear = true")]
+    [InlineData("size", "must take records of 128 KiB")]
+    [InlineData("right", "the right to read, write and delete")]
+    public async Task A_wrong_store_gets_no_log(string fault, string cure)
+    {
+        (_store.IgnoresEtags, _store.KeepsClearedRows) = (fault == "etags", fault == "rows");
+        _store.Refuses = bytes => fault == "right" ? new Denied()
+            : fault == "size" && bytes > 100_000 ? new ArgumentException("Data too large to write to the table")
+            : null;
+        await using var cluster = new StoreCluster(_store);
+        InProcessSiloHandle silo = await cluster.StartAsync();
+        Assert.Contains(cure, (await Assert.ThrowsAsync<CoordServerException>(() => ServingAsync(silo))).Message);
+        await SaysAsync(silo, cure);
+        await Eventually.TrueAsync(() => cluster.Log.Has(1444, cure), "the log has the cure");
+        Assert.StartsWith("coord-log/shop/check-", _store.Rows.Keys.SingleOrDefault("coord-log/shop/check-"));
+    }
+
+    [Fact]
+    public async Task A_right_that_is_withdrawn_and_granted_again_costs_no_lock()
+    {
+        await using var cluster = new StoreCluster(_store);
+        InProcessSiloHandle silo = await cluster.StartAsync();
+        CoordHandle hold = await SourceOf(silo).CreateLock("/held").AcquireAsync().Soon();
+        _store.Refuses = static _ => new Denied();
+        await SaysAsync(silo, "the right to read, write and delete");
+        _store.Refuses = static _ => null;
+        await StoreClusterTests.NextTokenAsync(silo);
+        Assert.False(hold.HandleLostToken.IsCancellationRequested);
+    }
+
+    [Fact]
+    public async Task An_unknown_name_fails_the_start_and_memory_gets_a_warning()
+    {
+        await using var cluster = new StoreCluster(_store) { Coord = static coord => coord.GrainStorage = "memory" };
+        Exception refusal = await Assert.ThrowsAsync<CoordServerException>(cluster.StartAsync);
+        Assert.Contains("no grain storage of that name", refusal.Message);
+
+        cluster.Silo = static silo => silo.AddMemoryGrainStorage("memory");
+        await StoreClusterTests.NextTokenAsync(await cluster.StartAsync());
+        await Eventually.TrueAsync(() => cluster.Log.Has(1446, "development"), "the log has the warning");
+    }
+
+    [Theory]
+    [InlineData("DataDirectory", "data")]
+    [InlineData("voters", "1,2,3")]
+    [InlineData("Backup:To", "backups")]
+    public async Task An_option_of_another_mode_is_refused(string name, string value)
+    {
+        await using var cluster = new StoreCluster(_store) { Coord = coord => coord.Settings[name] = value };
+        Exception refusal = await Assert.ThrowsAsync<CoordServerException>(cluster.StartAsync);
+        Assert.StartsWith($"{name} has no effect with GrainStorage", refusal.Message);
+    }
+
+    private sealed class Denied() : DbException("permission denied for table orleansstorage")
+    {
+        public override string SqlState => "42501";
+    }
+}
+
+/// <summary>Who may take the log: older and newer silos, two clusters, and a store that has gone back.</summary>
+public sealed class StoreSuccessionTests
+{
+    private readonly SharedStore _store = new();
+
+    [Fact]
+    public async Task A_canary_leaves_a_log_that_older_silos_can_run_until_all_are_new()
+    {
+        static void Old(CoordSiloOptions coord) => coord.Settings["FeatureLevel"] = "12";
+        await using var cluster = new StoreCluster(_store) { Coord = Old };
+        InProcessSiloHandle first = await cluster.StartAsync();
+        await cluster.OwnerAsync();
+        InProcessSiloHandle old = await cluster.StartAsync();
+        cluster.Coord = static _ => { };
+        InProcessSiloHandle canary = await cluster.StartAsync();
+
+        // The canary becomes the owner, writes, and is rolled back.
+        _store.CutOff[old.SiloAddress] = true;
+        await cluster.StopAsync(first);
+        long token = await StoreClusterTests.NextTokenAsync(canary);
+        _store.CutOff.Clear();
+        await cluster.StopAsync(canary);
+        Assert.True(await StoreClusterTests.NextTokenAsync(old) > token);
+
+        InProcessSiloHandle newer = await cluster.StartAsync();
+        await cluster.StopAsync(old);
+        await Eventually.TrueAsync(() => cluster.Log.Has(1441, "higher feature level"), "the level rises");
+        await StoreClusterTests.NextTokenAsync(newer);
+        cluster.Coord = Old;
+        old = await cluster.StartAsync();
+        await StoreClusterTests.NextTokenAsync(old);
+        await cluster.StopAsync(newer);
+        await SaysAsync(old, "this silo knows only 12");
+    }
+}
+
+/// <inheritdoc cref="StoreSuccessionTests"/>
+public sealed class StoreRivalTests
+{
+    private readonly SharedStore _store = new();
+
+    [Fact]
+    public async Task A_second_cluster_waits_says_why_and_continues_the_tokens()
+    {
+        await using var blue = new StoreCluster(_store);
+        await using var green = new StoreCluster(_store, "green");
+        InProcessSiloHandle first = await blue.StartAsync();
+        long token = await StoreClusterTests.NextTokenAsync(first);
+        InProcessSiloHandle second = await green.StartAsync();
+        await SaysAsync(second, "The cluster blue has the same ServiceId");
+        await blue.StopAsync(first);
+        Assert.True(await StoreClusterTests.NextTokenAsync(second) > token);
+    }
+
+    [Fact]
+    public async Task A_store_that_has_gone_back_gets_no_owner_from_the_running_silos()
+    {
+        await using var cluster = new StoreCluster(_store);
+        InProcessSiloHandle first = await cluster.StartAsync();
+        await cluster.OwnerAsync();
+        Dictionary<string, (BinaryData?, string)> backup = _store.Rows;
+        InProcessSiloHandle second = await cluster.StartAsync();
+        await StoreClusterTests.NextTokenAsync(second);
+        _store.Rows = backup;
+        await SaysAsync(first, "has lost writes");
+        await SaysAsync(second, "has lost writes");
+    }
+}
+
+/// <summary>What the log costs its store.</summary>
+public sealed class StoreSizeTests
+{
+    [Fact]
+    public async Task Reads_add_nothing_to_the_store_and_small_writes_are_trimmed()
+    {
+        var store = new SharedStore();
+        await using var cluster = new StoreCluster(store);
+        cluster.Coord = static coord =>
+            (coord.Settings["SegmentBytes"], coord.Settings["MaxFrameBytes"], coord.Settings["SnapshotLogBytes"]) =
+            ("1048576", "65536", "500000");
+        CoordClient client = await SourceOf(await cluster.StartAsync()).GetAsync();
+        await client.CreateAsync("/counter");
+
+        // Like a ping, each of these needs a write that proves the ownership.
+        long writes = store.Writes;
+        for (int i = 0; i < 300; i++)
+        {
+            await client.ExistsAsync("/counter", ReadMode.Linearizable);
+        }
+
+        Assert.True(store.Writes - writes >= 300);
+        Assert.Equal("coord-log/shop/head", Assert.Single(store.Rows.Keys));
+
+        // Their payload alone would not make a snapshot due. They fill 40 blocks, and a segment has 16.
+        for (int i = 0; i < 5000; i++)
+        {
+            await client.SetAsync("/counter", new byte[] { 1 });
+        }
+
+        await Eventually.TrueAsync(() => store.Rows.Count < 30, "the first segment is deleted");
+    }
+}

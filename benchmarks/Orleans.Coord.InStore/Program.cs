@@ -21,13 +21,14 @@ builder.Logging.SetMinimumLevel(LogLevel.Error)
     .AddConsole(static console => console.LogToStandardErrorThreshold = LogLevel.Trace);
 switch (args)
 {
-    case ["store", string database, string redis, string port]:
+    case ["store", string database, string redis, string port, .. var clientPort]:
         builder.UseOrleans(silo => silo
             .ConfigureEndpoints(IPAddress.Loopback, Number(port), gatewayPort: 0)
             .UseRedisClustering(clustering => clustering.ConfigurationOptions = ConfigurationOptions.Parse(redis))
             .AddAdoNetGrainStorage("coord", (AdoNetGrainStorageOptions store) =>
                 (store.Invariant, store.ConnectionString, store.DeleteStateOnClear) = ("Npgsql", database, true))
-            .AddCoord(static coord => coord.GrainStorage = "coord"));
+            .AddCoord(coord =>
+                (coord.GrainStorage, coord.ClientPort) = ("coord", clientPort is [var one] ? Number(one) : null)));
         builder.Services.AddHealthChecks().AddCoordOwner();
         break;
     case ["cluster", string members, string key, string address, string data, string port]:
@@ -41,13 +42,20 @@ switch (args)
         break;
     default:
         Console.Error.WriteLine(
-            "usage: store DATABASE REDIS PORT | cluster MEMBERS KEY ADDRESS FOLDER CLIENT-PORT | advisory DATABASE");
+            "usage: store DATABASE REDIS PORT [CLIENT-PORT] | cluster MEMBERS KEY ADDRESS FOLDER CLIENT-PORT | "
+            + "advisory DATABASE");
         return 2;
 }
 
 using IHost host = builder.Build();
 await host.StartAsync();
 _ = host.WaitForShutdownAsync().ContinueWith(static _ => Environment.Exit(0), TaskScheduler.Default);
+if (args is ["store", _, _, _, _])
+{
+    // For benchmarks/locks, whose callers use the port.
+    await Task.Delay(Timeout.Infinite);
+}
+
 var callers = new Callers(LockOf);
 while (Console.ReadLine() is { } line)
 {

@@ -265,6 +265,24 @@ public sealed class LocalSessionTests
     }
 
     [Fact]
+    public void A_member_without_a_leader_grants_no_session_that_can_write()
+    {
+        var group = new TestGroup(3, 5, _local with { ReadOnlyMode = true });
+        TestMember follower = group.Follower(group.StartAll());
+        TestClient earlier = Connect(group, follower, timeoutMs: 40_000);
+        Assert.True(earlier.Welcomed());
+        group.Isolate(follower);
+        group.RunUntil(() => follower.Replica.Raft.Leader == ReplicaId.None, "the leader is missed");
+        Assert.True(follower.Replica.CanServe);
+        Assert.False(new TestClient(follower).Hello(canBeReadOnly: true).HasFrame);
+        Assert.False(new TestClient(follower).Hello(earlier.SessionId, earlier.Password).HasFrame);
+
+        group.RunUntil(() => follower.Replica.IsReadOnly, "reads");
+        TestClient reader = new TestClient(follower).Hello(canBeReadOnly: true);
+        Assert.True(reader.Welcomed() && reader.IsReadOnly);
+    }
+
+    [Fact]
     public void The_id_of_a_session_that_has_ended_is_not_used_again_if_the_clock_stood_still()
     {
         var silo = new TestSilo(_local);

@@ -44,6 +44,14 @@ internal sealed class Attaching(
             return;
         }
 
+        if (options.LocalSessions && status.Leader == ReplicaId.None && !status.IsReadOnly
+            && !tree.Machine.Sessions.TryGet(request.SessionId, out _))
+        {
+            // Other sessions need an entry in the log, which proves a quorum. A local one would be promised writes.
+            connection.Close("this member has no leader at the moment, so it grants no session that can write");
+            return;
+        }
+
         if (request.LastZxidSeen > tree.Machine.LastApplied)
         {
             // ZooKeeper closes without an answer too. Clients take that as "try another server".

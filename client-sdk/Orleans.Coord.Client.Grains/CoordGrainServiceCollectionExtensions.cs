@@ -29,6 +29,7 @@ public static class CoordGrainServiceCollectionExtensions
             var options = new CoordClientOptions();
             configure?.Invoke(options);
             options.LoggerFactory ??= provider.GetService<ILoggerFactory>();
+            options.ApplicationClock = provider.GetService<TimeProvider>();
             options.Owner = provider.GetService<ISessionOwner>();
             return new CoordDataSource(
                 GrainConnection.Through(provider.GetRequiredService<IGrainFactory>(), options, provider));

@@ -122,7 +122,7 @@ public sealed partial class CoordClient : ICoordClient
             }
 
             // The session expired while it began. Nobody has used it, so another one can take its place.
-            client = new(options, after: Task.Delay(options.ReconnectDelay, options.TimeProvider, cancellationToken));
+            client = new(options, after: Task.Delay(options.ReconnectDelay, cancellationToken));
         }
     }
 
@@ -210,7 +210,7 @@ public sealed partial class CoordClient : ICoordClient
     }
 
     /// <summary>Like <see cref="DisposeAsync"/>, but blocks the thread. Use it only where you cannot await.</summary>
-    public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
+    public void Dispose() => Blocking.Finish(DisposeAsync(), _session.Options.OperationTimeout);
 
     private static Session Begin(CoordClientOptions options, Task? after)
     {

@@ -37,8 +37,8 @@ public sealed class CoordDataSource : IAsyncDisposable, IDisposable
     /// <summary>Creates the loggers of the clients and of everything built on them; null for no logging.</summary>
     public ILoggerFactory? LoggerFactory => _options.LoggerFactory;
 
-    /// <summary>The clock for time-outs and for the waits between attempts.</summary>
-    public TimeProvider TimeProvider => _options.TimeProvider;
+    /// <summary>The clock for schedules: that of the options, or else that of the application's services.</summary>
+    public TimeProvider TimeProvider => _options.ScheduleClock;
 
     internal CoordClientOptions Options => _options;
 
@@ -165,7 +165,7 @@ public sealed class CoordDataSource : IAsyncDisposable, IDisposable
     }
 
     /// <summary>Like <see cref="DisposeAsync"/>, but blocks the thread. Use it only where you cannot await.</summary>
-    public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
+    public void Dispose() => Blocking.Finish(DisposeAsync(), _options.OperationTimeout);
 
     private async ValueTask<CoordClient> GetWhenAsync(
         Func<CoordClient, CancellationToken, Task> connect, CancellationToken cancellationToken)
@@ -193,7 +193,7 @@ public sealed class CoordDataSource : IAsyncDisposable, IDisposable
         if (last is not null)
         {
             _leaving.Add(last);
-            _ = RetireAsync(last);
+            _ = Background.RunAsync(() => RetireAsync(last));
         }
 
         return _current;

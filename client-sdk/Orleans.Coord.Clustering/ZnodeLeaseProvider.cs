@@ -31,7 +31,7 @@ internal sealed class ZnodeLeaseProvider(CoordDataSource source, string root, st
         string category, string key, ResponseCode refusal, Func<CoordLease, Task<LeaseGrant?>> ask)
     {
         // The owner counts from before its call, so that its time ends before the servers' does.
-        DateTime start = source.TimeProvider.GetUtcNow().UtcDateTime;
+        DateTime start = source.Options.TimeProvider.GetUtcNow().UtcDateTime;
         try
         {
             return await ask(LeaseOf(category, key)).ConfigureAwait(false) is { } grant

@@ -23,7 +23,7 @@ internal sealed partial class CoordEndpointProvider(CoordServiceDirectory direct
     {
         lock (_gate)
         {
-            _watch ??= Task.Run(WatchAsync, CancellationToken.None);
+            _watch ??= Background.RunAsync(WatchAsync);
         }
 
         // Waits only for the first list. Later, while no server is available, the last list is the best one.

@@ -146,10 +146,19 @@ public sealed class CoordClientOptions
     public ILoggerFactory? LoggerFactory { get; set; }
 
     /// <summary>
-    /// The clock for time-outs and for the waits between attempts. For tests. Heartbeats always use the machine's own
-    /// clock.
+    /// The clock for schedules and for the time-outs of calls. For tests. Heartbeats and reconnects never wait for it.
+    /// A clock in the application's services is used only for schedules: jobs, delayed entries and rate limits.
     /// </summary>
     public TimeProvider TimeProvider { get; set; } = TimeProvider.System;
+
+    /// <summary>
+    /// The clock in the application's services. A test stops it, or moves it by hours, and expects its connections to
+    /// go on. So no time-out and no retry follows it.
+    /// </summary>
+    internal TimeProvider? ApplicationClock { get; set; }
+
+    internal TimeProvider ScheduleClock =>
+        TimeProvider == TimeProvider.System ? ApplicationClock ?? TimeProvider : TimeProvider;
 
     /// <summary>The connection string without its options, or the default if there is none.</summary>
     internal string Servers => Parts.Servers ?? "localhost:2181";
@@ -186,6 +195,7 @@ public sealed class CoordClientOptions
     /// <exception cref="ArgumentException">An option is not valid. The exception names it.</exception>
     public void Validate()
     {
+        WarnOfBareDurations();
         CheckTime(SessionTimeout, nameof(SessionTimeout));
         CheckLimit(ConnectTimeout, nameof(ConnectTimeout));
         CheckTime(AttemptTimeout, nameof(AttemptTimeout));
@@ -208,6 +218,18 @@ public sealed class CoordClientOptions
 
         CheckGrace();
         _ = new Chroot(ServerList.Parse(Servers, shuffle: false).Root);
+    }
+
+    private void WarnOfBareDurations()
+    {
+        BareDurations.Warn(LoggerFactory, nameof(SessionTimeout), SessionTimeout);
+        BareDurations.Warn(LoggerFactory, nameof(DisconnectGrace), _disconnectGrace);
+        BareDurations.Warn(LoggerFactory, nameof(ConnectTimeout), ConnectTimeout);
+        BareDurations.Warn(LoggerFactory, nameof(AttemptTimeout), AttemptTimeout);
+        BareDurations.Warn(LoggerFactory, nameof(OperationTimeout), OperationTimeout);
+        BareDurations.Warn(LoggerFactory, nameof(ReconnectDelay), ReconnectDelay);
+        BareDurations.Warn(LoggerFactory, nameof(MaxReconnectDelay), MaxReconnectDelay);
+        BareDurations.Warn(LoggerFactory, nameof(CloseTimeout), CloseTimeout);
     }
 
     private void CheckGrace()

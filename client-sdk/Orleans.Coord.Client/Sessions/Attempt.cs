@@ -13,7 +13,7 @@ internal sealed class Attempt(CoordClientOptions options, CancellationToken stop
     private const int PollMicroseconds = 50_000;
 
     private readonly TimeLimit _limit = new(options.AttemptTimeout, options.TimeProvider, stop);
-    private readonly long _began = options.TimeProvider.GetTimestamp();
+    private readonly long _began = TimeProvider.System.GetTimestamp();
     private CancellationTokenRegistration _closing;
 
     public CancellationToken Token => _limit.Token;
@@ -21,7 +21,7 @@ internal sealed class Attempt(CoordClientOptions options, CancellationToken stop
     /// <summary>Whether the time is over. The error of an attempt then says nothing else.</summary>
     public bool IsOver => Left <= TimeSpan.Zero || _limit.IsOver;
 
-    private TimeSpan Left => options.AttemptTimeout - options.TimeProvider.GetElapsedTime(_began);
+    private TimeSpan Left => options.AttemptTimeout - TimeProvider.System.GetElapsedTime(_began);
 
     // Rounded up, so that the attempt is over when a call gives up. To a socket, 0 means no limit.
     private int LeftMs => (int)Math.Clamp(Left.TotalMilliseconds + 1, 1, int.MaxValue);

@@ -19,9 +19,13 @@ internal sealed class Deadlines : IDisposable
         _session = session;
         _limit = session.Options.OperationTimeout;
         _clock = session.Options.TimeProvider;
-        _timer = _clock.CreateTimer(
-            static deadlines => ((Deadlines)deadlines!).Sweep(), this, Timeout.InfiniteTimeSpan,
-            Timeout.InfiniteTimeSpan);
+        // A timer keeps the async locals of whoever creates it.
+        using (ExecutionContext.SuppressFlow())
+        {
+            _timer = _clock.CreateTimer(
+                static deadlines => ((Deadlines)deadlines!).Sweep(), this, Timeout.InfiniteTimeSpan,
+                Timeout.InfiniteTimeSpan);
+        }
     }
 
     /// <summary>Starts the timer, if it is off, because a request was queued.</summary>

@@ -36,7 +36,7 @@ internal static class HeartbeatThread
                     Name = "Orleans.Coord heartbeats",
                     IsBackground = true,
                     Priority = ThreadPriority.AboveNormal,
-                }.Start();
+                }.UnsafeStart();
             }
         }
 

@@ -6,9 +6,18 @@ namespace Orleans.Coord.Client;
 /// </summary>
 internal static class OwnThread
 {
-    /// <summary>Starts the work once the task has ended. The thread that ends the task starts the new one.</summary>
-    public static void RunAfter(Task task, Action work) => _ = task.ContinueWith(
-        _ => work(), CancellationToken.None, TaskContinuationOptions.LongRunning, TaskScheduler.Default);
+    /// <summary>
+    /// Starts the work once the task has ended, without the caller's async locals (<see cref="Background"/>). The
+    /// thread that ends the task starts the new one.
+    /// </summary>
+    public static void RunAfter(Task task, Action work)
+    {
+        using (ExecutionContext.SuppressFlow())
+        {
+            _ = task.ContinueWith(
+                _ => work(), CancellationToken.None, TaskContinuationOptions.LongRunning, TaskScheduler.Default);
+        }
+    }
 
     /// <summary>Starts the work now.</summary>
     public static Task<T> RunAsync<T>(Func<T> work) =>
@@ -17,9 +26,8 @@ internal static class OwnThread
     /// <summary>Blocks this thread for a time, or until the token is cancelled.</summary>
     public static void Sleep(TimeSpan time, TimeProvider clock, CancellationToken cancellationToken)
     {
-        // The machine's timers fire on the thread pool, so the wait itself has the time limit too.
-        Task.WaitAny(
-            [Task.Delay(time, clock, cancellationToken)],
-            clock == TimeProvider.System ? time : Timeout.InfiniteTimeSpan);
+        // The machine's timers fire on the thread pool, and a test's clock may stand still. So the wait itself has the
+        // time limit too.
+        Task.WaitAny([Task.Delay(time, clock, cancellationToken)], time);
     }
 }

@@ -106,15 +106,15 @@ internal sealed partial class Session : IHeartbeatTarget
         if (State.Value == SessionState.Connected)
         {
             // The server passes the session's locks on before it answers, so their holders must know first.
-            await LostSources.CancelAllAsync().WaitAsync(Options.CloseTimeout, Options.TimeProvider)
+            await LostSources.CancelAllAsync().WaitAsync(Options.CloseTimeout)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await _closeOnServer.Value.WaitAsync(Options.CloseTimeout, Options.TimeProvider, _stop.Token)
+            await _closeOnServer.Value.WaitAsync(Options.CloseTimeout, _stop.Token)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         EndClosed();
         // If the session was given up before, this leaves time to close it on a server.
-        await Settled.WaitAsync(Options.CloseTimeout, Options.TimeProvider)
+        await Settled.WaitAsync(Options.CloseTimeout)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _leave.CancelAsync().ConfigureAwait(false);
         await Settled.ConfigureAwait(false);

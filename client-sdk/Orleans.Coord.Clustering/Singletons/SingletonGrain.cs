@@ -103,7 +103,7 @@ public abstract partial class SingletonGrain : Grain, ISingletonGrain, ILifecycl
         RequestContext.Clear();
         Activity.Current = null;
         SingletonKeeper keeper = Keeper;
-        TimeProvider clock = keeper.Source.TimeProvider;
+        TimeProvider clock = keeper.Source.Options.TimeProvider;
         ILogger log = ServiceProvider.GetRequiredService<ILoggerFactory>().CreateLogger(GetType());
         GrainId id = this.GetGrainId();
         CoordElection election = keeper.ElectionOf(id);

@@ -44,7 +44,7 @@ internal sealed partial class SingletonKeeper : ILifecycleParticipant<ISiloLifec
         _root = $"{services.GetServiceRoot()}/singletons";
         Source = services.GetApplicationSource("AddCoordSingleton");
         _grains = added.Select(one => GrainId.Create(types.GetGrainType(one.Class), one.Key)).Distinct()
-            .ToDictionary(static grain => grain, _ => new SingletonBackoff(Source.TimeProvider));
+            .ToDictionary(static grain => grain, _ => new SingletonBackoff(Source.Options.TimeProvider));
         Stopping = _stop.Token;
         foreach (AddedSingleton one in added)
         {

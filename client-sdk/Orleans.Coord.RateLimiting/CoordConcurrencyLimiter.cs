@@ -8,6 +8,7 @@ public sealed class CoordConcurrencyLimiter : RateLimiter
 {
     private readonly CoordSemaphore _semaphore;
     private readonly TimeSpan _wait;
+    private readonly IdleTime _idle;
     private long _held;
     private long _waiting;
     private long _granted;
@@ -25,12 +26,11 @@ public sealed class CoordConcurrencyLimiter : RateLimiter
         ArgumentOutOfRangeException.ThrowIfLessThan(wait, TimeSpan.Zero);
         _semaphore = source.CreateSemaphore(path, permits);
         _wait = wait;
+        _idle = new IdleTime(source.TimeProvider);
     }
 
-    /// <summary>
-    /// Always null. The state is on the server, so the limiter is never idle, and its owner need not dispose it early.
-    /// </summary>
-    public override TimeSpan? IdleDuration => null;
+    /// <summary>How long this process has neither held a lease nor waited for one; null while it does.</summary>
+    public override TimeSpan? IdleDuration => _idle.Duration;
 
     /// <summary>Counts only the leases of this process.</summary>
     public override RateLimiterStatistics GetStatistics() => new()
@@ -60,17 +60,24 @@ public sealed class CoordConcurrencyLimiter : RateLimiter
             return new Lease(this, null);
         }
 
+        _idle.BeginUse();
         Interlocked.Increment(ref _waiting);
         try
         {
             CoordHandle? handle = await _semaphore.TryAcquireAsync(_wait, cancellationToken).ConfigureAwait(false);
             Interlocked.Increment(ref handle is null ? ref _refused : ref _granted);
-            Interlocked.Add(ref _held, handle is null ? 0 : 1);
+            if (handle is not null)
+            {
+                Interlocked.Increment(ref _held);
+                _idle.BeginUse();
+            }
+
             return new Lease(handle is null ? null : this, handle);
         }
         finally
         {
             Interlocked.Decrement(ref _waiting);
+            _idle.EndUse();
         }
     }
 
@@ -94,6 +101,7 @@ public sealed class CoordConcurrencyLimiter : RateLimiter
             if (Interlocked.Exchange(ref _handle, null) is { } held)
             {
                 Interlocked.Decrement(ref granted!._held);
+                granted._idle.EndUse();
                 _ = GiveBackAsync(held);
             }
 

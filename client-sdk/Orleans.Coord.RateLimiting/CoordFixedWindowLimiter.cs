@@ -4,17 +4,26 @@ using System.Text;
 namespace Orleans.Coord.RateLimiting;
 
 /// <summary>
-/// Grants a fixed number of permits in each window of time to the callers of all processes. Each lease is one write to
-/// a znode that all share. So it suits limits of hundreds per second, not of tens of thousands. The process whose clock
-/// is ahead opens the next window for all. No window is opened twice, unless the znode names one in the future and
-/// has not changed for a whole window. That happens after a wrong clock, or if the windows have become longer.
+/// Grants a fixed number of permits in each window of time to the callers of all processes. The counts are in one
+/// znode, and the callers in one process share their writes to it. The process whose clock is ahead opens the next
+/// window for all. No window is opened twice, unless the znode names one in the future and has not changed for a whole
+/// window. That happens after a wrong clock, or if the windows have become longer.
 /// </summary>
+/// <remarks>
+/// After a limiter is disposed, its process deletes the znode once the last window is over. If the process ends before
+/// that, the znode stays until a limiter uses it again.
+/// </remarks>
 public sealed class CoordFixedWindowLimiter : RateLimiter
 {
+    // How far the clocks of two processes may differ before a deleted count is missed.
+    private static readonly TimeSpan Skew = TimeSpan.FromSeconds(5);
+
+    private readonly CoordDataSource _source;
     private readonly CoordValue _value;
     private readonly int _permits;
     private readonly TimeSpan _window;
     private readonly TimeProvider _time;
+    private readonly IdleTime _idle;
     private long _granted;
     private long _refused;
     private long _left;
@@ -32,13 +41,12 @@ public sealed class CoordFixedWindowLimiter : RateLimiter
         ArgumentOutOfRangeException.ThrowIfLessThan(permits, 1);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(window, TimeSpan.Zero);
         _value = source.CreateValue(path);
+        (_source, _idle) = (source, new IdleTime(source.TimeProvider));
         (_permits, _window, _time, _left) = (permits, window, source.TimeProvider, permits);
     }
 
-    /// <summary>
-    /// Always null. The state is on the server, so the limiter is never idle, and its owner need not dispose it early.
-    /// </summary>
-    public override TimeSpan? IdleDuration => null;
+    /// <summary>How long ago the last call has ended; null while one is under way.</summary>
+    public override TimeSpan? IdleDuration => _idle.Duration;
 
     /// <summary>
     /// Counts only the leases of this process. The available permits are those that were left after its last lease.
@@ -65,31 +73,82 @@ public sealed class CoordFixedWindowLimiter : RateLimiter
         int permitCount, CancellationToken cancellationToken)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(permitCount, _permits);
-        while (true)
+        TimeSpan? retryAfter = null;
+        int left = 0;
+        _idle.BeginUse();
+        try
         {
-            ZnodeData? stored = await _value.GetAsync(cancellationToken).ConfigureAwait(false);
-            long now = _time.GetUtcNow().Ticks;
-            (long window, int used) = Parse(stored);
-            long own = now / _window.Ticks;
-            bool isFarAhead = window > own + 1;
-            (window, used) = own > window || (isFarAhead && IsIdle(stored!)) ? (own, 0) : (window, used);
-            if (Math.Max(1, permitCount) > _permits - used)
-            {
-                Interlocked.Increment(ref _refused);
-                return new Lease(
-                    false, isFarAhead ? _window : TimeSpan.FromTicks(((window + 1) * _window.Ticks) - now));
-            }
+            await ValueWriters.ChangeAsync(
+                _value, stored => Take(stored, permitCount, out left, out retryAfter), cancellationToken)
+                .ConfigureAwait(false);
+        }
+        finally
+        {
+            _idle.EndUse();
+        }
 
-            byte[] next = Encoding.UTF8.GetBytes(
-                string.Create(CultureInfo.InvariantCulture, $"{window} {used + permitCount}"));
-            if (permitCount == 0
-                || await _value.TrySetAsync(next, stored, cancellationToken).ConfigureAwait(false))
+        if (retryAfter is not null)
+        {
+            Interlocked.Increment(ref _refused);
+            return new Lease(false, retryAfter);
+        }
+
+        Interlocked.Exchange(ref _left, left);
+        Interlocked.Increment(ref _granted);
+        return new Lease(true, null);
+    }
+
+    /// <summary>Deletes the znode in the background, once its window is over.</summary>
+    /// <param name="disposing">Has no effect.</param>
+    protected override void Dispose(bool disposing)
+    {
+        if (Interlocked.Read(ref _granted) > 0 && !_source.IsDisposed)
+        {
+            SharedStep.TryStart(_source, _value.Path, () => Background.RunAsync(DeleteLaterAsync), out _);
+        }
+
+        base.Dispose(disposing);
+    }
+
+    // Others may go on using the znode. The version keeps the delete from taking their counts.
+    private async Task DeleteLaterAsync()
+    {
+        while (await _value.GetAsync().ConfigureAwait(false) is { } stored && Parse(stored) is ( > 0 and var window, _))
+        {
+            (long own, long passed) = Math.DivRem((_time.GetUtcNow() - Skew).Ticks, _window.Ticks);
+            if (window >= own)
             {
-                Interlocked.Exchange(ref _left, _permits - used - permitCount);
-                Interlocked.Increment(ref _granted);
-                return new Lease(true, null);
+                await Task.Delay(TimeSpan.FromTicks(Math.Clamp(
+                    _window.Ticks - passed, TimeSpan.TicksPerSecond, TimeSpan.TicksPerDay)), _time)
+                    .ConfigureAwait(false);
+            }
+            else if ((await _source.Current.TryDeleteAsync(_value.Path, stored.Stat.Version).ConfigureAwait(false)).Code
+                != CoordErrorCode.BadVersion)
+            {
+                return;
             }
         }
+    }
+
+    // Returns the znode's next data, or null if it stays. A refusal sets retryAfter.
+    private byte[]? Take(ZnodeData? stored, int permitCount, out int left, out TimeSpan? retryAfter)
+    {
+        long now = _time.GetUtcNow().Ticks;
+        (long window, int used) = Parse(stored);
+        long own = now / _window.Ticks;
+        bool isFarAhead = window > own + 1;
+        (window, used) = own > window || (isFarAhead && IsIdle(stored!)) ? (own, 0) : (window, used);
+        left = _permits - used - permitCount;
+        if (Math.Max(1, permitCount) > _permits - used)
+        {
+            retryAfter = isFarAhead ? _window : TimeSpan.FromTicks(((window + 1) * _window.Ticks) - now);
+            return null;
+        }
+
+        retryAfter = null;
+        return permitCount == 0
+            ? null
+            : Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{window} {used + permitCount}"));
     }
 
     // Whether the znode has not changed for a window. A new process cannot have seen that, so it uses the server's time

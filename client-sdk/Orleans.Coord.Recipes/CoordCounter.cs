@@ -5,7 +5,7 @@ namespace Orleans.Coord.Recipes;
 
 /// <summary>
 /// A 64-bit number that many clients can change at the same time without losing a change. It is decimal text in one
-/// znode, like kazoo's counter.
+/// znode, like kazoo's counter. Additions at the same time through one client or data source share a write.
 /// </summary>
 /// <remarks>
 /// If a connection breaks during a change and the server cannot tell what became of it, the change ends with
@@ -47,10 +47,13 @@ public sealed class CoordCounter : ICoordCounter
     /// <exception cref="OverflowException">The sum does not fit into 64 bits. Nothing has changed.</exception>
     /// <exception cref="FormatException">The znode holds no number.</exception>
     /// <exception cref="OutcomeUnknownException">The connection was lost before the answer came.</exception>
-    public async Task<long> AddAsync(long delta, CancellationToken cancellationToken = default) =>
-        Read(await _value.ChangeAsync(
-            old => Write(checked(Read(old) + delta)), onCallersContext: false, cancellationToken)
-            .ConfigureAwait(false));
+    public async Task<long> AddAsync(long delta, CancellationToken cancellationToken = default)
+    {
+        long sum = 0;
+        await ValueWriters.ChangeAsync(_value, old => Write(sum = checked(Read(old?.Data) + delta)), cancellationToken)
+            .ConfigureAwait(false);
+        return sum;
+    }
 
     /// <summary>Sets the counter, whatever it was.</summary>
     /// <param name="value">The new value.</param>
@@ -86,6 +89,5 @@ public sealed class CoordCounter : ICoordCounter
         ? 0
         : long.Parse(text.Span, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
 
-    private static ReadOnlyMemory<byte> Write(long value) =>
-        Encoding.UTF8.GetBytes(value.ToString(CultureInfo.InvariantCulture));
+    private static byte[] Write(long value) => Encoding.UTF8.GetBytes(value.ToString(CultureInfo.InvariantCulture));
 }

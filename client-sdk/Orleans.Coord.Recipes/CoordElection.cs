@@ -10,6 +10,7 @@ public sealed class CoordElection : ICoordElection
 {
     private readonly Sessions _sessions;
     private readonly CoordLockOptions _options;
+    private volatile Task<CreatedZnode>? _lastPlace;
 
     /// <summary>Prepares an election. Sends nothing yet.</summary>
     /// <param name="client">The session to use.</param>
@@ -40,7 +41,7 @@ public sealed class CoordElection : ICoordElection
         Path = Paths.Checked(path);
         ArgumentNullException.ThrowIfNull(candidate);
         _sessions = sessions;
-        _options = CoordLockOptions.ForCandidate(candidate, layout);
+        _options = CoordLockOptions.ForCandidate(candidate, layout) with { AsksForPlace = place => _lastPlace = place };
     }
 
     /// <summary>The znode whose children are the candidates.</summary>
@@ -100,6 +101,16 @@ public sealed class CoordElection : ICoordElection
     /// <exception cref="SessionLostException">The session has expired.</exception>
     public IAsyncEnumerable<LockContender?> WatchLeaderAsync(CancellationToken cancellationToken = default) =>
         _sessions.StreamAsync(client => WatchLeaderAsync(client, cancellationToken), cancellationToken);
+
+    /// <summary>Ends when the znode of the last campaign, which was cancelled, is gone.</summary>
+    internal async Task WithdrawAsync(ICoordClient client)
+    {
+        if (_lastPlace is { } place)
+        {
+            await new WaitingLine(client, Path, _options).LeaveAsync(await place.ConfigureAwait(false))
+                .ConfigureAwait(false);
+        }
+    }
 
     private async Task<LockContender?> GetLeaderAsync(ICoordClient client, CancellationToken cancellationToken)
     {

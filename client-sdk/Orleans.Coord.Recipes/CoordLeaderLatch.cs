@@ -25,7 +25,7 @@ public sealed class CoordLeaderLatch : ICoordLeaderLatch
         _options = CoordLockOptions.ForCandidate(candidate, layout) with { HasPlace = _refusals.Accepted };
         // Set before the latch runs, so that they miss no event.
         (Elected, Lost) = (elected, lost);
-        _run = Task.Run(RunAsync);
+        _run = Background.RunAsync(RunAsync);
     }
 
     /// <summary>

@@ -56,6 +56,9 @@ public sealed record CoordLockOptions
     /// </summary>
     public bool ReleaseInBackground { get; init; }
 
+    /// <summary>Called with the request that creates the contender's znode.</summary>
+    internal Action<Task<CreatedZnode>>? AsksForPlace { get; init; }
+
     /// <summary>Called when the server has accepted the contender, which may still have to wait.</summary>
     internal Action? HasPlace { get; init; }
 

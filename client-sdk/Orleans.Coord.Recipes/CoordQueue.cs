@@ -39,7 +39,7 @@ public sealed class CoordQueue : ICoordQueue
     /// <param name="path">The parent of the queue's znodes; created if it is missing.</param>
     /// <param name="options">What to do with entries that fail; null for the defaults.</param>
     public CoordQueue(ICoordClient client, string path, CoordQueueOptions? options)
-        : this(new Sessions(client), TimeProvider.System, path, options)
+        : this(new Sessions(client), path, options)
     {
     }
 
@@ -60,20 +60,21 @@ public sealed class CoordQueue : ICoordQueue
     /// <param name="path">The parent of the queue's znodes; created if it is missing.</param>
     /// <param name="options">What to do with entries that fail; null for the defaults.</param>
     public CoordQueue(CoordDataSource source, string path, CoordQueueOptions? options)
-        : this(new Sessions(source), source.TimeProvider, path, options)
+        : this(new Sessions(source), path, options)
     {
     }
 
-    private CoordQueue(Sessions sessions, TimeProvider clock, string path, CoordQueueOptions? options)
+    private CoordQueue(Sessions sessions, string path, CoordQueueOptions? options)
     {
         Path = Paths.Checked(path);
         _options = options ?? new();
+        BareDurations.Warn(sessions.Options.LoggerFactory, "RetryDelay of a queue", _options.RetryDelay);
         _options.Validate(path);
         _sessions = sessions;
         _entries = EntriesOf(path);
         _taken = Paths.Join(path, "taken");
         _delayed = Paths.Join(path, "delayed");
-        _clock = clock;
+        _clock = sessions.Options.ScheduleClock;
         _entryNames = new(_entries, Comparer<string>.Create(CompareEntries));
         _takenNames = new(_taken, StringComparer.Ordinal);
         _delayedNames = new(_delayed, StringComparer.Ordinal);
@@ -267,12 +268,20 @@ public sealed class CoordQueue : ICoordQueue
             entries = await _entryNames.ReadAsync(client, cancellationToken).ConfigureAwait(false);
         }
 
+        // Consumers of one session see the same first entry. Each goes on to one that no other is claiming.
+        List<Task> others = [];
         foreach (string name in (entries ?? []).Where(name => taken?.Contains(name) != true))
         {
+            if (!SharedStep.TryStart(client, Paths.Join(_taken, name), () => ClaimAsync(client, name), out Task claim))
+            {
+                others.Add(claim);
+                continue;
+            }
+
             try
             {
                 ClaimedItem? item = await Steps.OrUndoAsync(
-                    ClaimAsync(client, name), late => late?.UndoAsync() ?? Task.CompletedTask, cancellationToken)
+                    (Task<ClaimedItem?>)claim, late => late?.UndoAsync() ?? Task.CompletedTask, cancellationToken)
                     .ConfigureAwait(false);
                 if (item is not null)
                 {
@@ -286,6 +295,8 @@ public sealed class CoordQueue : ICoordQueue
         }
 
         _entryNames.Forget();
+        // If such a claim is refused, its entry stays. The queue must not look empty then.
+        await Task.WhenAll(others).WaitAsync(cancellationToken).ConfigureAwait(false);
         // A bad entry must not block the others, but it must not stay unnoticed either.
         return refusal is null ? null : throw refusal;
     }

@@ -27,7 +27,7 @@ public sealed class CoordRegistration : ICoordRegistration
         _data = data.ToArray();
         _refusals = new Refusals(source, path);
         Path = path;
-        _run = RunAsync();
+        _run = Background.RunAsync(RunAsync);
     }
 
     /// <summary>The znode.</summary>

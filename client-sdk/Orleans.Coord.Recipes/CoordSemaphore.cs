@@ -141,12 +141,18 @@ public sealed class CoordSemaphore : ICoordSemaphore
     /// </summary>
     private async Task<bool> HasRoomAsync(ICoordClient client, CreatedZnode own, CancellationToken cancellationToken)
     {
-        IReadOnlyList<ReadResult> lists = await client.InsistAsync(
-            () => client.CreateMultiRead().GetChildren(Path).GetChildren(LinePath).ExecuteAsync(cancellationToken))
-            .ConfigureAwait(false);
-        int holders = (lists[0] as ChildrenResult)?.Names.Count ?? 0;
-        int ahead = Contender.Order((lists[1] as ChildrenResult)?.Names ?? []).IndexOf(Paths.NameOf(own.Path));
-        return holders + ahead < Places;
+        (int holders, Dictionary<string, int> ranks) = await SharedRead<(int, Dictionary<string, int>)>
+            .ReadAsync(client, Path, ListAsync, cancellationToken).ConfigureAwait(false);
+        return holders + ranks.GetValueOrDefault(Paths.NameOf(own.Path), -1) < Places;
+
+        async Task<(int, Dictionary<string, int>)> ListAsync()
+        {
+            IReadOnlyList<ReadResult> lists = await client.InsistAsync(() => client.CreateMultiRead()
+                .GetChildren(Path).GetChildren(LinePath).ExecuteAsync(CancellationToken.None)).ConfigureAwait(false);
+            return (
+                (lists[0] as ChildrenResult)?.Names.Count ?? 0,
+                Contender.RanksOf(Contender.AllOf((lists[1] as ChildrenResult)?.Names ?? [])));
+        }
     }
 
     /// <summary>Only the first waiter runs this, so that each change wakes one waiter.</summary>

@@ -29,7 +29,7 @@ public sealed class CoordTreeCache : ICoordTreeCache
         _refusals = refusals;
         _maxZnodes = maxZnodes;
         Path = path;
-        _run = RunAsync();
+        _run = Background.RunAsync(RunAsync);
     }
 
     /// <summary>The root of the subtree.</summary>

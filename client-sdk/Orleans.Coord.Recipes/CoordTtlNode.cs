@@ -22,12 +22,12 @@ public sealed class CoordTtlNode : ICoordTtlNode
     private CoordTtlNode(CoordDataSource source, string path, TimeSpan timeToLive, ReadOnlyMemory<byte> data)
     {
         _sessions = new Sessions(source);
-        _time = source.TimeProvider;
+        _time = source.Options.TimeProvider;
         _refusals = new Refusals(source, path);
         _data = data.ToArray();
         Path = path;
         TimeToLive = timeToLive;
-        _run = Task.Run(RunAsync);
+        _run = Background.RunAsync(RunAsync);
     }
 
     /// <summary>The znode.</summary>

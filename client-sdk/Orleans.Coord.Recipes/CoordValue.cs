@@ -79,15 +79,40 @@ public sealed class CoordValue : ICoordValue
         return set.Succeeded;
     }
 
-    /// <summary>Changes the value. Tries again whenever somebody else was faster.</summary>
+    /// <summary>
+    /// Changes the value. Callers with the same client or data source take turns. Tries again whenever somebody else
+    /// was faster.
+    /// </summary>
     /// <param name="change">Makes the new value from the old one (null for none). It may run several times, on the
     /// caller's synchronization context or task scheduler.</param>
     /// <param name="cancellationToken">Stops waiting. The write may still happen.</param>
     /// <returns>The value written.</returns>
     /// <exception cref="OutcomeUnknownException">The connection was lost before the answer came.</exception>
-    public Task<ReadOnlyMemory<byte>> UpdateAsync(
-        Func<ReadOnlyMemory<byte>?, ReadOnlyMemory<byte>> change, CancellationToken cancellationToken = default) =>
-        ChangeAsync(change, onCallersContext: true, cancellationToken);
+    public async Task<ReadOnlyMemory<byte>> UpdateAsync(
+        Func<ReadOnlyMemory<byte>?, ReadOnlyMemory<byte>> change, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(change);
+        // Each has a write of its own, because the server may refuse one caller's data and accept another's.
+        using ValueWriters writers = JoinWriters();
+        await _sessions.RunAsync(Path, (_, token) => writers.Turn.WaitAsync(Timeout.Infinite, token), cancellationToken)
+            .ConfigureAwait(true);
+        try
+        {
+            while (true)
+            {
+                ZnodeData? old = await GetAsync(cancellationToken).ConfigureAwait(true);
+                ReadOnlyMemory<byte> data = change(old?.Data);
+                if (await TrySetAsync(data, old, cancellationToken).ConfigureAwait(true))
+                {
+                    return data;
+                }
+            }
+        }
+        finally
+        {
+            writers.Turn.Release();
+        }
+    }
 
     /// <summary>
     /// Streams the value (null if there is none): first the current one, then each new one. A slow consumer may miss
@@ -98,21 +123,7 @@ public sealed class CoordValue : ICoordValue
     public IAsyncEnumerable<ZnodeData?> WatchAsync(CancellationToken cancellationToken = default) =>
         _sessions.StreamAsync(client => client.WatchDataAsync(Path, cancellationToken), cancellationToken);
 
-    internal async Task<ReadOnlyMemory<byte>> ChangeAsync(
-        Func<ReadOnlyMemory<byte>?, ReadOnlyMemory<byte>> change, bool onCallersContext,
-        CancellationToken cancellationToken)
-    {
-        ArgumentNullException.ThrowIfNull(change);
-        while (true)
-        {
-            ZnodeData? old = await GetAsync(cancellationToken).ConfigureAwait(onCallersContext);
-            ReadOnlyMemory<byte> data = change(old?.Data);
-            if (await TrySetAsync(data, old, cancellationToken).ConfigureAwait(onCallersContext))
-            {
-                return data;
-            }
-        }
-    }
+    internal ValueWriters JoinWriters() => ValueWriters.Join(_sessions.Owner, Path);
 
     /// <summary>Creates the znode, and its parents if they are missing. Returns false if it exists.</summary>
     internal static async Task<bool> TryCreateAsync(

@@ -59,7 +59,8 @@ public sealed class ContenderTests
 
     [Fact]
     public void Sees_that_it_is_not_in_the_list() =>
-        Assert.False(Contender.Parse("a__lock__0000000001").TryFindBlockers(["b__lock__0000000000"], out _, out _));
+        Assert.False(Contender.Parse("a__lock__0000000001")
+            .TryFindBlockers([Contender.Parse("b__lock__0000000000")], out _, out _));
 
     [Fact]
     public void Finds_the_last_two_before_it_in_whatever_order_the_list_is()
@@ -69,17 +70,18 @@ public sealed class ContenderTests
         for (int turn = 0; turn < names.Length; turn++)
         {
             names = [.. names[1..], names[0]];
-            Assert.True(self.TryFindBlockers(names, out string? last, out string? next));
+            Assert.True(self.TryFindBlockers([.. names.Select(Contender.Parse)], out string? last, out string? next));
             Assert.Equal(("a__lock__0000000002", "c__rlock__0000000001"), (last, next));
         }
 
-        Assert.True(Contender.Parse("c__rlock__0000000001").TryFindBlockers(names, out string? only, out string? none));
+        Assert.True(Contender.Parse("c__rlock__0000000001")
+            .TryFindBlockers(Contender.AllOf(names), out string? only, out string? none));
         Assert.Equal(("b__lock__0000000000", null), (only, none));
     }
 
     private static string? BlockerOf(string name, string[] names)
     {
-        Assert.True(Contender.Parse(name).TryFindBlockers(names, out string? blocker, out _));
+        Assert.True(Contender.Parse(name).TryFindBlockers(Contender.AllOf(names), out string? blocker, out _));
         return blocker;
     }
 }

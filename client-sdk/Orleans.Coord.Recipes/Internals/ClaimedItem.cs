@@ -98,7 +98,7 @@ internal sealed class ClaimedItem : QueueItem
 
     private async Task ReturnLaterAsync(TimeSpan delay)
     {
-        await Task.Delay(delay, Steps.OptionsOf(_client).TimeProvider, _client.SessionLost).ConfigureAwait(false);
+        await Task.Delay(delay, Steps.OptionsOf(_client).ScheduleClock, _client.SessionLost).ConfigureAwait(false);
         await OwnNode.DeletePatientlyAsync(_client, _claim.Path, _claim.FencingToken).ConfigureAwait(false);
     }
 

@@ -48,19 +48,29 @@ internal readonly record struct Contender(string Name, bool IsShared, int Sequen
         TryParse(name, out Contender contender) ? contender : throw new FormatException($"Not a contender: {name}");
 
     /// <summary>The contenders among the names, in order.</summary>
-    public static List<string> Order(IReadOnlyList<string> names)
+    public static List<string> Order(IReadOnlyList<string> names) =>
+        AllOf(names).ConvertAll(static contender => contender.Name);
+
+    /// <summary>How many come before each of these contenders, which are in order.</summary>
+    public static Dictionary<string, int> RanksOf(IEnumerable<Contender> line) =>
+        line.Select(static (contender, rank) => KeyValuePair.Create(contender.Name, rank)).ToDictionary();
+
+    /// <summary>The contenders among the names, in order.</summary>
+    /// <param name="names">The children of a line.</param>
+    /// <param name="isMarker">Recognizes the beginning of a contender's name; null for all layouts of a lock.</param>
+    public static List<Contender> AllOf(IReadOnlyList<string> names, Func<string, bool>? isMarker = null)
     {
         var contenders = new List<Contender>(names.Count);
         foreach (string name in names)
         {
-            if (TryParse(name, out Contender contender))
+            if (isMarker is null ? TryParse(name, out Contender contender) : TryParse(name, isMarker, out contender))
             {
                 contenders.Add(contender);
             }
         }
 
         contenders.Sort(static (a, b) => a.IsBefore(b) ? -1 : b.IsBefore(a) ? 1 : 0);
-        return contenders.ConvertAll(static contender => contender.Name);
+        return contenders;
     }
 
     /// <inheritdoc cref="ContenderName.IsBefore"/>
@@ -70,15 +80,15 @@ internal readonly record struct Contender(string Name, bool IsShared, int Sequen
     /// The last contender in the list that this one has to wait for, and the last but one; null if there is none.
     /// Returns false if this one is not in the list itself.
     /// </summary>
-    public bool TryFindBlockers(IEnumerable<string> names, out string? last, out string? lastButOne)
+    public bool TryFindBlockers(List<Contender> line, out string? last, out string? lastButOne)
     {
         bool present = false;
         Contender? nearest = null;
         Contender? next = null;
-        foreach (string name in names)
+        foreach (Contender other in line)
         {
-            present |= name == Name;
-            if (!TryParse(name, out Contender other) || !Rule.WaitsFor(other.Rule))
+            present |= other.Sequence == Sequence && other.Name == Name;
+            if (!Rule.WaitsFor(other.Rule))
             {
                 continue;
             }

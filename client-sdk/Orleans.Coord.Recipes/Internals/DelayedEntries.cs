@@ -42,7 +42,8 @@ internal sealed class DelayedEntries(ICoordClient client, string path, string en
             try
             {
                 any = true;
-                await MoveAsync(name, priority, cancellationToken).ConfigureAwait(false);
+                SharedStep.TryStart(client, Paths.Join(path, name), () => MoveAsync(name, priority), out Task move);
+                await move.WaitAsync(cancellationToken).ConfigureAwait(false);
                 hasOthers = true;
             }
             catch (CoordException e) when (e.Code == CoordErrorCode.QuotaExceeded)
@@ -90,29 +91,29 @@ internal sealed class DelayedEntries(ICoordClient client, string path, string en
             && int.TryParse(order, NumberStyles.None, CultureInfo.InvariantCulture, out priority);
     }
 
-    private async Task MoveAsync(string name, int priority, CancellationToken cancellationToken)
+    private async Task MoveAsync(string name, int priority)
     {
         string delayed = Paths.Join(path, name);
         string entry = Paths.Join(entries, CoordQueue.PrefixOf(priority));
-        while (await client.ReadAsync(delayed, cancellationToken).ConfigureAwait(false) is { } node)
+        while (await client.ReadAsync(delayed, CancellationToken.None).ConfigureAwait(false) is { } node)
         {
             try
             {
                 await client.CreateTransaction()
                     .Delete(delayed)
                     .Create(entry, node.Data, CreateMode.PersistentSequential)
-                    .CommitAsync(cancellationToken).ConfigureAwait(false);
+                    .CommitAsync().ConfigureAwait(false);
                 return;
             }
             catch (TransactionFailedException e) when (e.Code == CoordErrorCode.NoNode)
             {
                 // Another consumer has moved it, or the queue has had no entry yet.
-                await client.EnsureAsync(entries, cancellationToken).ConfigureAwait(false);
+                await client.EnsureAsync(entries, CancellationToken.None).ConfigureAwait(false);
             }
             catch (CoordException e) when (client.ShouldRetry(e))
             {
                 // The next read shows whether it was moved.
-                await client.CatchUpAsync(delayed, cancellationToken).ConfigureAwait(false);
+                await client.CatchUpAsync(delayed, CancellationToken.None).ConfigureAwait(false);
             }
         }
     }

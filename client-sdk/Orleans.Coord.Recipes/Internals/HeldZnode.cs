@@ -73,6 +73,13 @@ internal sealed class HeldZnode : CoordHandle
         }
     }
 
+    /// <summary>Releases it for an owner that has dropped it. Code that has kept only the token learns first.</summary>
+    public async Task AbandonAsync()
+    {
+        Cancel(_lost);
+        await DisposeAsync().ConfigureAwait(false);
+    }
+
     /// <summary>
     /// Runs work on the caller's context, with a token that is cancelled when this is lost or the caller gives up.
     /// </summary>

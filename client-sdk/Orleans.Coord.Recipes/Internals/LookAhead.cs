@@ -2,7 +2,7 @@ namespace Orleans.Coord.Recipes;
 
 /// <summary>
 /// Finds out who is before a contender, and watches them. Orleans.Coord does both in one request. With ZooKeeper, the
-/// client lists the whole line, and then reads each znode that it wants to watch.
+/// session lists the whole line for all of its waiters, and then each reads the znodes that it wants to watch.
 /// </summary>
 /// <param name="client">The contender's session.</param>
 /// <param name="path">The lock's znode.</param>
@@ -33,13 +33,16 @@ internal sealed class LookAhead(ICoordClient client, string path, bool serverKno
 
         while (true)
         {
-            ZnodeChildren? line = await client.ListAsync(path, cancellationToken).ConfigureAwait(false);
-            if (line?.Names.FirstOrDefault(child => child.StartsWith(name, StringComparison.Ordinal)) is not { } found)
+            List<Contender> line =
+                await SharedRead<List<Contender>>.ReadAsync(client, path, ListAsync, cancellationToken)
+                    .ConfigureAwait(false);
+            if (line.Find(other => other.Name.StartsWith(name, StringComparison.Ordinal))
+                is not { Name: { } found } self)
             {
                 return null;
             }
 
-            Contender.Parse(found).TryFindBlockers(line.Names, out string? last, out string? lastButOne);
+            self.TryFindBlockers(line, out string? last, out string? lastButOne);
             if (last is null || !wait)
             {
                 return new(last is null ? 0 : 1, default);
@@ -51,6 +54,9 @@ internal sealed class LookAhead(ICoordClient client, string path, bool serverKno
             }
         }
     }
+
+    private async Task<List<Contender>> ListAsync() =>
+        Contender.AllOf((await client.ListAsync(path, CancellationToken.None).ConfigureAwait(false))?.Names ?? []);
 
     // Returns null if one of them is gone by now.
     private async Task<PlaceInLine?> WatchAsync(

@@ -37,24 +37,30 @@ internal sealed class NumberedPlaces(ICoordClient client, string path, int place
         }
     }
 
-    private static Contender? Parse(string name) =>
-        Contender.TryParse(name, static marker => marker == Prefix, out Contender contender) ? contender : null;
+    private async Task<Watched<Dictionary<string, int>>> ListAsync()
+    {
+        Watched<ZnodeChildren?> line =
+            await client.ListAndWatchAsync(path, CancellationToken.None).ConfigureAwait(false);
+        return new(
+            Contender.RanksOf(Contender.AllOf(line.Value?.Names ?? [], static marker => marker == Prefix)),
+            line.Changed);
+    }
 
     private Task LeaveAsync(CreatedZnode own) => OwnNode.DeleteAsync(client, own.Path, own.Stat.Czxid);
 
     // Returns null if somebody else has deleted the znode.
     private async Task<bool?> WaitAsync(CreatedZnode own, WaitLimit wait)
     {
-        Contender self = Parse(Paths.NameOf(own.Path))!.Value;
         while (true)
         {
-            Watched<ZnodeChildren?> line = await client.ListAndWatchAsync(path, wait.Token).ConfigureAwait(false);
-            if (line.Value?.Names.Contains(self.Name) != true)
+            Watched<Dictionary<string, int>> line = await SharedRead<Watched<Dictionary<string, int>>>
+                .ReadAsync(client, path, ListAsync, wait.Token).ConfigureAwait(false);
+            if (!line.Value.TryGetValue(Paths.NameOf(own.Path), out int ahead))
             {
                 return null;
             }
 
-            if (line.Value.Names.Count(name => Parse(name)?.IsBefore(self) == true) < places)
+            if (ahead < places)
             {
                 CoordResult<Stat> marked = await client
                     .InsistAsync(() => client.TrySetAsync(own.Path, Acquired, wait.Token)).ConfigureAwait(false);

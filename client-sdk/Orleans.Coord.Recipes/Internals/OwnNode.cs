@@ -307,7 +307,9 @@ internal static class OwnNode
         ICoordClient client, string parent, string prefix, long afterZxid)
     {
         await client.SyncAsync(parent).ConfigureAwait(false);
-        ZnodeChildren? children = await client.TryGetChildrenAsync(parent).ConfigureAwait(false);
+        ZnodeChildren? children = await SharedRead<ZnodeChildren?>
+            .ReadAsync(client, parent, () => client.TryGetChildrenAsync(parent), CancellationToken.None)
+            .ConfigureAwait(false);
         foreach (string name in (children?.Names ?? [])
             .Where(child => child.StartsWith(prefix, StringComparison.Ordinal)).OrderDescending(StringComparer.Ordinal))
         {

@@ -47,7 +47,7 @@ internal sealed partial class Refusals(CoordDataSource source, string path)
     public async Task PauseAsync(CoordException refusal, CancellationToken cancellationToken)
     {
         Log(refusal);
-        await Task.Delay(Pause, source.TimeProvider, cancellationToken)
+        await Task.Delay(Pause, source.Options.TimeProvider, cancellationToken)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 

@@ -23,6 +23,11 @@ internal sealed class Sessions
         _source = source;
     }
 
+    /// <summary>The client or the data source. Recipes with the same one can share a <c>PathState</c>.</summary>
+    public object Owner => (object?)_client ?? _source!;
+
+    public CoordClientOptions Options => _source?.Options ?? Steps.OptionsOf(_client!);
+
     /// <summary>
     /// Runs a step that waits for nobody, within <see cref="CoordClientOptions.OperationTimeout"/>. If the session is
     /// lost, the step runs again with the next one. So it only reads, or its writes may happen twice.
@@ -43,7 +48,7 @@ internal sealed class Sessions
     public Task<T> WaitAsync<T>(
         string path, TimeSpan timeout, Func<ICoordClient, WaitLimit, Task<T>> step,
         CancellationToken cancellationToken) =>
-        LimitAsync(path, timeout, step, once: false, cancellationToken);
+        LimitAsync(path, WaitLimit.Checked(timeout), step, once: false, cancellationToken);
 
     /// <summary>Like the other overload, without any time limit.</summary>
     public Task<T> WaitAsync<T>(Func<ICoordClient, Task<T>> step, CancellationToken cancellationToken) =>
@@ -87,7 +92,7 @@ internal sealed class Sessions
         string path, TimeSpan timeout, Func<ICoordClient, WaitLimit, Task<T>> step, bool once,
         CancellationToken cancellationToken)
     {
-        using var wait = new WaitLimit(timeout, _source?.Options ?? Steps.OptionsOf(_client!), cancellationToken);
+        using var wait = new WaitLimit(timeout, Options, cancellationToken);
         bool hasBegun = false;
         try
         {

@@ -26,11 +26,7 @@ internal sealed class WaitLimit : IDisposable
     public WaitLimit(TimeSpan timeout, CoordClientOptions options, CancellationToken cancellationToken)
         : this(cancellationToken)
     {
-        if (timeout < TimeSpan.Zero && timeout != Timeout.InfiniteTimeSpan)
-        {
-            throw new ArgumentOutOfRangeException(nameof(timeout), timeout, "It must be infinite, or not negative");
-        }
-
+        Checked(timeout);
         cancellationToken.ThrowIfCancellationRequested();
         if (timeout == Timeout.InfiniteTimeSpan || timeout > LongestTimer)
         {
@@ -57,6 +53,11 @@ internal sealed class WaitLimit : IDisposable
 
     /// <summary>Whether there is time left to wait for others.</summary>
     public bool MayWait => _others?.IsCancellationRequested != true;
+
+    /// <summary>Refuses a negative time-out.</summary>
+    public static TimeSpan Checked(TimeSpan timeout) => timeout >= TimeSpan.Zero || timeout == Timeout.InfiniteTimeSpan
+        ? timeout
+        : throw new ArgumentOutOfRangeException(nameof(timeout), timeout, "It must be infinite, or not negative");
 
     /// <summary>Waits for something that others do, or until <see cref="MayWait"/> is false.</summary>
     public async Task UntilAsync(Task change)

@@ -51,6 +51,7 @@ internal sealed class WaitingLine(ICoordClient client, string path, CoordLockOpt
             Task<CreatedZnode> creating = isUnique
                 ? OwnNode.CreateSequentialAsync(client, path, prefix, options.Data, options.PathMode)
                 : OwnNode.CreateNumberedAsync(client, path, prefix, options.Data, options.PathMode);
+            options.AsksForPlace?.Invoke(creating);
             // Sent along with the create and answered after it, so it usually knows the new znode.
             Task<PlaceInLine?>? asked = isUnique ? ahead.AskAsync(prefix, wait.MayWait, wait.Token) : null;
             asked?.Forget();

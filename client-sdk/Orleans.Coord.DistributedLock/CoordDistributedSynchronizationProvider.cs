@@ -11,6 +11,9 @@ namespace Orleans.Coord.DistributedLock;
 public sealed class CoordDistributedSynchronizationProvider
     : IDistributedLockProvider, IDistributedReaderWriterLockProvider, IDistributedSemaphoreProvider
 {
+    // The shortest that a contender adds to its lock's path: a slash, a GUID, a marker and the server's number.
+    private const int ContenderBytes = 51;
+
     private readonly CoordDataSource _source;
     private readonly string _path;
     private readonly CoordLockOptions _options = new();
@@ -42,18 +45,41 @@ public sealed class CoordDistributedSynchronizationProvider
 
     /// <inheritdoc/>
     public IDistributedLock CreateLock(string name) =>
-        new LockAdapter(name, _source.CreateLock(PathOf(name), _options));
+        new LockAdapter(name, At(name, path => _source.CreateLock(path, _options).TryAcquireAsync));
 
     /// <inheritdoc/>
-    public IDistributedReaderWriterLock CreateReaderWriterLock(string name) =>
-        new ReaderWriterLockAdapter(name, _source.CreateReadWriteLock(PathOf(name), _options));
+    public IDistributedReaderWriterLock CreateReaderWriterLock(string name) => new ReaderWriterLockAdapter(
+        new(name, At(name, path => _source.CreateReadWriteLock(path, _options).TryAcquireReadAsync)),
+        new(name, At(name, path => _source.CreateReadWriteLock(path, _options).TryAcquireWriteAsync)));
 
     /// <inheritdoc/>
     public IDistributedSemaphore CreateSemaphore(string name, int maxCount) => new SemaphoreAdapter(
-        name,
-        _layout is { } layout
-            ? new(_source, PathOf(name), maxCount) { Layout = layout }
-            : _source.CreateSemaphore(PathOf(name), maxCount));
+        name, maxCount, At(name, path => CreateSemaphoreAt(path, maxCount).TryAcquireAsync));
+
+    private CoordSemaphore CreateSemaphoreAt(string path, int maxCount) => _layout is { } layout
+        ? new(_source, path, maxCount) { Layout = layout }
+        : _source.CreateSemaphore(path, maxCount);
+
+    private Take At(string name, Func<string, Take> recipeAt)
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        string path = PathOf(name);
+        Take whole = recipeAt(path);
+        if (_layout == LockLayout.DistributedLock
+            || Encoding.UTF8.GetByteCount(path) + ContenderBytes <= CoordLimits.MaxPathBytes)
+        {
+            return whole;
+        }
+
+        // Orleans.Coord refuses so long a path, so a hash stands for the name. No escaped name has a # in it. ZooKeeper
+        // accepts the path, and processes with an earlier release may be holding the lock there.
+        Take hashed = recipeAt($"{_path}/#{Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(name)))}");
+        return async (timeout, cancellationToken) =>
+        {
+            CoordClient client = await _source.GetAsync(cancellationToken).ConfigureAwait(false);
+            return await (client.HasKnownOutcomes ? hashed : whole)(timeout, cancellationToken).ConfigureAwait(false);
+        };
+    }
 
     // A znode cannot be named only with dots, and a slash would begin another level.
     private string PathOf(string name)
@@ -63,8 +89,7 @@ public sealed class CoordDistributedSynchronizationProvider
             return $"{_path}/{SharedNameOf(name)}";
         }
 
-        ArgumentException.ThrowIfNullOrEmpty(name);
-        string escaped = Uri.EscapeDataString(name);
+        string escaped = name.Length == 0 ? "#" : Uri.EscapeDataString(name);
         bool isDots = escaped.Trim('.').Length == 0;
         return $"{_path}/{(isDots ? escaped.Replace(".", "%2E", StringComparison.Ordinal) : escaped)}";
     }
@@ -72,7 +97,6 @@ public sealed class CoordDistributedSynchronizationProvider
     // DistributedLock.ZooKeeper uses a valid name as it is. Any other is made valid, and gets its hash appended.
     private string SharedNameOf(string name)
     {
-        ArgumentNullException.ThrowIfNull(name);
         string valid = name switch
         {
             "" => "EMPTY",

@@ -5,21 +5,20 @@ namespace Orleans.Coord.DistributedLock;
 /// <summary>The handle of a lock or semaphore, as the DistributedLock library sees it.</summary>
 internal sealed class HandleAdapter(CoordHandle handle) : IDistributedSynchronizationHandle
 {
+    // That library promises to release a handle that was collected. The session keeps the recipe's own handle alive.
+    ~HandleAdapter() => Background.RunAsync(((HeldZnode)handle).AbandonAsync).Forget();
+
     public CancellationToken HandleLostToken => handle.HandleLostToken;
 
-    public void Dispose() => handle.DisposeAsync().AsTask().GetAwaiter().GetResult();
+    public void Dispose()
+    {
+        GC.SuppressFinalize(this);
+        Blocking.Finish(handle.DisposeAsync(), TimeSpan.Zero);
+    }
 
-    public ValueTask DisposeAsync() => handle.DisposeAsync();
-
-    public static async ValueTask<IDistributedSynchronizationHandle> OfAsync(Task<CoordHandle> acquired) =>
-        new HandleAdapter(await acquired.ConfigureAwait(false));
-
-    public static async ValueTask<IDistributedSynchronizationHandle?> TryOfAsync(Task<CoordHandle?> acquired) =>
-        await acquired.ConfigureAwait(false) is { } handle ? new HandleAdapter(handle) : null;
-
-    public static IDistributedSynchronizationHandle Of(Task<CoordHandle> acquired) =>
-        new HandleAdapter(acquired.GetAwaiter().GetResult());
-
-    public static IDistributedSynchronizationHandle? TryOf(Task<CoordHandle?> acquired) =>
-        acquired.GetAwaiter().GetResult() is { } handle ? new HandleAdapter(handle) : null;
+    public ValueTask DisposeAsync()
+    {
+        GC.SuppressFinalize(this);
+        return handle.DisposeAsync();
+    }
 }

@@ -2,24 +2,63 @@ using Medallion.Threading;
 
 namespace Orleans.Coord.DistributedLock;
 
-/// <summary>A lock, as the DistributedLock library sees it.</summary>
-internal sealed class LockAdapter(string name, CoordLock recipe) : IDistributedLock
+/// <summary>A recipe's <c>TryAcquireAsync</c>.</summary>
+internal delegate Task<CoordHandle?> Take(TimeSpan timeout, CancellationToken cancellationToken);
+
+/// <summary>A lock, or one side of a reader-writer lock, as the DistributedLock library sees it.</summary>
+internal class LockAdapter(string name, Take take) : IDistributedLock
 {
     public string Name => name;
 
     public IDistributedSynchronizationHandle Acquire(
         TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        HandleAdapter.Of(recipe.AcquireAsync(timeout, cancellationToken));
+        Block(timeout ?? Timeout.InfiniteTimeSpan, out bool isStarved, cancellationToken) ?? throw new TimeoutException(
+            $"Not granted in time: {name}"
+            + (isStarved ? ". The thread pool has no free thread to ask for it. Use AcquireAsync" : ""));
 
     public ValueTask<IDistributedSynchronizationHandle> AcquireAsync(
         TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        HandleAdapter.OfAsync(recipe.AcquireAsync(timeout, cancellationToken));
+        new(Steps.OrThrowAsync(TryAcquireAsync(timeout ?? Timeout.InfiniteTimeSpan, cancellationToken).AsTask(), name));
 
     public IDistributedSynchronizationHandle? TryAcquire(
         TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
-        HandleAdapter.TryOf(recipe.TryAcquireAsync(timeout, cancellationToken));
+        Block(timeout, out _, cancellationToken);
 
     public ValueTask<IDistributedSynchronizationHandle?> TryAcquireAsync(
         TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
-        HandleAdapter.TryOfAsync(recipe.TryAcquireAsync(timeout, cancellationToken));
+        AdaptAsync(take(WaitLimit.Checked(timeout), cancellationToken));
+
+    private static async ValueTask<IDistributedSynchronizationHandle?> AdaptAsync(Task<CoordHandle?> attempt) =>
+        await attempt.ConfigureAwait(false) is { } handle ? new HandleAdapter(handle) : null;
+
+    private static async Task UndoAsync(Task<CoordHandle?> attempt)
+    {
+        if (await attempt.ConfigureAwait(false) is { } late)
+        {
+            await late.DisposeAsync().ConfigureAwait(false);
+        }
+    }
+
+    private HandleAdapter? Block(TimeSpan timeout, out bool isStarved, CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        using var giveUp = new CancellationTokenSource();
+        Task<CoordHandle?> attempt = take(WaitLimit.Checked(timeout), giveUp.Token);
+        bool hasEnded = false;
+        try
+        {
+            hasEnded = Blocking.TryWait(attempt, timeout, cancellationToken);
+        }
+        finally
+        {
+            if (!hasEnded)
+            {
+                giveUp.Cancel();
+                UndoAsync(attempt).Forget();
+            }
+        }
+
+        isStarved = !hasEnded;
+        return hasEnded && attempt.GetAwaiter().GetResult() is { } handle ? new HandleAdapter(handle) : null;
+    }
 }

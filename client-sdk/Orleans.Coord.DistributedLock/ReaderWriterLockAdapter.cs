@@ -3,40 +3,39 @@ using Medallion.Threading;
 namespace Orleans.Coord.DistributedLock;
 
 /// <summary>A reader-writer lock, as the DistributedLock library sees it.</summary>
-internal sealed class ReaderWriterLockAdapter(string name, CoordReadWriteLock recipe)
-    : IDistributedReaderWriterLock
+internal sealed class ReaderWriterLockAdapter(LockAdapter read, LockAdapter write) : IDistributedReaderWriterLock
 {
-    public string Name => name;
+    public string Name => read.Name;
 
     public IDistributedSynchronizationHandle AcquireReadLock(
         TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        HandleAdapter.Of(recipe.AcquireReadAsync(timeout, cancellationToken));
+        read.Acquire(timeout, cancellationToken);
 
     public ValueTask<IDistributedSynchronizationHandle> AcquireReadLockAsync(
         TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        HandleAdapter.OfAsync(recipe.AcquireReadAsync(timeout, cancellationToken));
+        read.AcquireAsync(timeout, cancellationToken);
 
     public IDistributedSynchronizationHandle? TryAcquireReadLock(
         TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
-        HandleAdapter.TryOf(recipe.TryAcquireReadAsync(timeout, cancellationToken));
+        read.TryAcquire(timeout, cancellationToken);
 
     public ValueTask<IDistributedSynchronizationHandle?> TryAcquireReadLockAsync(
         TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
-        HandleAdapter.TryOfAsync(recipe.TryAcquireReadAsync(timeout, cancellationToken));
+        read.TryAcquireAsync(timeout, cancellationToken);
 
     public IDistributedSynchronizationHandle AcquireWriteLock(
         TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        HandleAdapter.Of(recipe.AcquireWriteAsync(timeout, cancellationToken));
+        write.Acquire(timeout, cancellationToken);
 
     public ValueTask<IDistributedSynchronizationHandle> AcquireWriteLockAsync(
         TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        HandleAdapter.OfAsync(recipe.AcquireWriteAsync(timeout, cancellationToken));
+        write.AcquireAsync(timeout, cancellationToken);
 
     public IDistributedSynchronizationHandle? TryAcquireWriteLock(
         TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
-        HandleAdapter.TryOf(recipe.TryAcquireWriteAsync(timeout, cancellationToken));
+        write.TryAcquire(timeout, cancellationToken);
 
     public ValueTask<IDistributedSynchronizationHandle?> TryAcquireWriteLockAsync(
         TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
-        HandleAdapter.TryOfAsync(recipe.TryAcquireWriteAsync(timeout, cancellationToken));
+        write.TryAcquireAsync(timeout, cancellationToken);
 }

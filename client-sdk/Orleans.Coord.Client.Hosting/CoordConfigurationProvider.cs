@@ -26,8 +26,9 @@ internal sealed class CoordConfigurationProvider : ConfigurationProvider, IAsync
         _source = source;
         CoordClientOptions options = source.Client.Clone();
         options.LoggerFactory ??= Log;
+        BareDurations.Warn(options.LoggerFactory, nameof(source.StartTimeout), source.StartTimeout);
         // Shorter than the wait in Load, so that Load can say why no server was available.
-        options.ConnectTimeout = source.StartTimeout * 0.8;
+        options.ConnectTimeout = source.StartTimeout * 0.79;
         _log = options.LoggerFactory.CreateLogger<CoordConfigurationSource>();
         _sessions = new CoordDataSource(options);
     }
@@ -45,7 +46,7 @@ internal sealed class CoordConfigurationProvider : ConfigurationProvider, IAsync
             return;
         }
 
-        _run = Task.Run(RunAsync);
+        _run = Background.RunAsync(RunAsync);
         // The configuration's interface has no asynchronous start.
         if (Task.WaitAny([_read.Task], _source.StartTimeout) == 0)
         {

@@ -18,7 +18,7 @@ public sealed class CoordHealthCheck(CoordDataSource source, TimeSpan? timeout =
         HealthCheckContext context, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(context);
-        using var time = new CancellationTokenSource(_timeout, source.TimeProvider);
+        using var time = new CancellationTokenSource(_timeout, source.Options.TimeProvider);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, time.Token);
         while (true)
         {

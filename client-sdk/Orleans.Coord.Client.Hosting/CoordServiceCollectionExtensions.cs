@@ -21,8 +21,8 @@ public static class CoordServiceCollectionExtensions
     /// <remarks>
     /// Name the servers in the configuration, <c>ConnectionStrings:coord</c>, or in code. The options come from
     /// <see cref="IOptionsMonitor{TOptions}"/>, so <c>services.Configure&lt;CoordClientOptions&gt;</c> works too. They
-    /// are checked when the host starts. Unless the options say otherwise, clients use the application's log and its
-    /// <see cref="TimeProvider"/>.
+    /// are checked when the host starts. Unless the options say otherwise, clients use the application's log, and
+    /// schedules follow its <see cref="TimeProvider"/>.
     /// </remarks>
     /// <param name="services">The application's services.</param>
     /// <param name="configure">Sets options, and overrides everything else. Null for none.</param>
@@ -149,9 +149,6 @@ public static class CoordServiceCollectionExtensions
     private static void UseServices(CoordClientOptions options, IServiceProvider provider)
     {
         options.LoggerFactory ??= provider.GetService<ILoggerFactory>();
-        if (ReferenceEquals(options.TimeProvider, TimeProvider.System))
-        {
-            options.TimeProvider = provider.GetService<TimeProvider>() ?? TimeProvider.System;
-        }
+        options.ApplicationClock = provider.GetService<TimeProvider>();
     }
 }

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -8,14 +9,23 @@ namespace Orleans.Coord.Client.Hosting;
 /// A hosted service that works in only one of many processes at a time: the leader. The others wait, and one takes over
 /// when the leader stops, loses its session or ends its term. It uses the client's log.
 /// </summary>
+/// <remarks>
+/// When the host stops, all of its leader services and jobs are cancelled together. They hand over before any service's
+/// <c>StopAsync</c> runs, because the session may run through this host's silo.
+/// </remarks>
 /// <param name="source">Provides the sessions.</param>
 /// <param name="path">The election's path, the same for all candidates.</param>
 /// <param name="candidate">This candidate's name, which others can read. Null for the machine's name.</param>
 public abstract class LeaderBackgroundService(CoordDataSource source, string path, string? candidate = null)
-    : BackgroundService
+    : BackgroundService, IHostedLifecycleService
 {
+    // One source for each host. A derived class gives us no access to the host's services, but a host starts all of
+    // them with the same token. The token's wait handle stands for it, because a key must be an object.
+    private static readonly ConditionalWeakTable<WaitHandle, CancellationTokenSource> HostStops = new();
+
     private readonly string _candidate = candidate ?? Environment.MachineName;
     private ILogger _log = NullLogger.Instance;
+    private CancellationTokenSource? _hostStops;
 
     /// <summary>How the election names its znodes. Override it to share the election with another library.</summary>
     protected virtual LockLayout Layout => LockLayout.Kazoo;
@@ -35,22 +45,46 @@ public abstract class LeaderBackgroundService(CoordDataSource source, string pat
     /// <param name="error">What <see cref="LeadAsync"/> threw.</param>
     protected virtual bool StandsAgainAfter(Exception error) => error is CoordException or TimeoutException;
 
+    Task IHostedLifecycleService.StartingAsync(CancellationToken cancellationToken)
+    {
+        _hostStops = cancellationToken.CanBeCanceled ? HostStops.GetOrCreateValue(cancellationToken.WaitHandle) : new();
+        return Task.CompletedTask;
+    }
+
+    Task IHostedLifecycleService.StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    // The host calls this for one service after the other. So the first one cancels all, before it waits.
+    async Task IHostedLifecycleService.StoppingAsync(CancellationToken cancellationToken)
+    {
+        if (_hostStops is { } all)
+        {
+            await all.CancelAsync().ConfigureAwait(false);
+            await (ExecuteTask ?? Task.CompletedTask).WaitAsync(cancellationToken)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    Task IHostedLifecycleService.StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
     /// <inheritdoc/>
     protected sealed override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         _log = source.LoggerFactory?.CreateLogger(GetType()) ?? _log;
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken);
+        // Each service's callbacks get a thread of their own, so that one that blocks delays no other service.
+        using CancellationTokenRegistration link = _hostStops?.Token.Register(() => _ = stop.CancelAsync()) ?? default;
+        TimeProvider clock = source.Options.TimeProvider;
         var pace = new TermPace();
         try
         {
-            while (true)
+            while (!stop.IsCancellationRequested)
             {
-                long began = source.TimeProvider.GetTimestamp();
-                await StandAsync(stoppingToken).ConfigureAwait(false);
-                TimeSpan delay = pace.DelayAfter(source.TimeProvider.GetElapsedTime(began));
-                await Task.Delay(delay, source.TimeProvider, stoppingToken).ConfigureAwait(false);
+                long began = clock.GetTimestamp();
+                await StandAsync(stop.Token).ConfigureAwait(false);
+                await Task.Delay(pace.DelayAfter(clock.GetElapsedTime(began)), clock, stop.Token).ConfigureAwait(false);
             }
         }
-        catch (OperationCanceledException) when (stoppingToken.IsCancellationRequested)
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
             // The application stops.
         }
@@ -60,20 +94,28 @@ public abstract class LeaderBackgroundService(CoordDataSource source, string pat
     {
         CoordClient client = source.Current;
         // An error that leaves the term is the application's own, whatever its type.
-        Task term = Task.CompletedTask;
+        Task? term = null;
+        var election = new CoordElection(client, path, _candidate, Layout);
         try
         {
             await client.WaitForConnectedAsync(stoppingToken).ConfigureAwait(false);
-            var election = new CoordElection(client, path, _candidate, Layout);
             await election.RunAsync(
                 (leadership, lost) => term = LeadOneTermAsync(leadership, lost, stoppingToken), stoppingToken)
                 .ConfigureAwait(false);
         }
-        catch (Exception e) when (!term.IsFaulted && e is SessionLostException or ObjectDisposedException)
+        catch (OperationCanceledException) when (term is null)
+        {
+            // A cancelled candidate leaves in the background. If its silo stopped first, its place would block the
+            // others until the session's time-out.
+            await election.WithdrawAsync(client).WaitAsync(source.Options.CloseTimeout, CancellationToken.None)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            throw;
+        }
+        catch (Exception e) when (term?.IsFaulted != true && e is SessionLostException or ObjectDisposedException)
         {
             HostingLog.SessionLost(_log, _candidate, path);
         }
-        catch (CoordException e) when (!term.IsFaulted)
+        catch (CoordException e) when (term?.IsFaulted != true)
         {
             HostingLog.CannotStand(_log, _candidate, path, e);
         }

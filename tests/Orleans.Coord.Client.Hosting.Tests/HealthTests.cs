@@ -14,8 +14,7 @@ public sealed class HealthTests
         var limit = TimeSpan.FromSeconds(3);
         await using ServiceProvider services = new ServiceCollection()
             .AddLogging()
-            .AddSingleton<TimeProvider>(clock)
-            .AddCoordClient(options => options.ConnectionString = "127.0.0.1:1")
+            .AddCoordClient(options => (options.ConnectionString, options.TimeProvider) = ("127.0.0.1:1", clock))
             .AddHealthChecks().AddCoord(failureStatus: failureStatus, timeout: limit).Services
             .BuildServiceProvider();
         Task<HealthReport> asked = services.GetRequiredService<HealthCheckService>().CheckHealthAsync();

@@ -1,4 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -35,6 +37,9 @@ public static class CoordJobServiceCollectionExtensions
         services.AddSingleton(added);
         services.AddSingleton<IHostedService>(provider =>
         {
+            WarnIfBare(provider, added, nameof(options.Timeout), options.Timeout);
+            WarnIfBare(provider, added, nameof(options.RetryDelay), options.RetryDelay);
+            WarnIfBare(provider, added, nameof(options.MaxLateness), options.MaxLateness);
             JobSchedule job = Schedule();
             return new JobRunner(
                 SourceOf(provider, added).UsingReserve(ReserveLevel.Cluster, job.Path),
@@ -53,6 +58,17 @@ public static class CoordJobServiceCollectionExtensions
 
         static ILogger LogOf(IServiceProvider provider) =>
             provider.GetService<ILogger<TJob>>() ?? (ILogger)NullLogger.Instance;
+    }
+
+    // A day is a sensible time for a job, so this warns only if a setting of that name really has the bare number.
+    private static void WarnIfBare(IServiceProvider provider, AddedJob job, string option, TimeSpan? value)
+    {
+        if (value is { Days: > 0 and int days } && provider.GetService<IConfiguration>()?.AsEnumerable().Any(
+            setting => setting.Key.EndsWith(option, StringComparison.OrdinalIgnoreCase)
+                && int.TryParse(setting.Value, CultureInfo.InvariantCulture, out int bare) && bare == days) == true)
+        {
+            BareDurations.Warn(provider.GetService<ILoggerFactory>(), $"{option} of the job {job.Name}", value);
+        }
     }
 
     private static CoordDataSource SourceOf(IServiceProvider provider, AddedJob job) =>

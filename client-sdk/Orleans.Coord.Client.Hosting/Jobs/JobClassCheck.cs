@@ -36,7 +36,7 @@ internal sealed partial class JobClassCheck(CoordDataSource source, JobSchedule 
                 // The job's runner has the same session, and reports its errors. A check must not stop the host.
             }
 
-            await Task.Delay(Pause, source.TimeProvider, stoppingToken)
+            await Task.Delay(Pause, stoppingToken)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }

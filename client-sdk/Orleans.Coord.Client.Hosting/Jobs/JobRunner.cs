@@ -1,4 +1,3 @@
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace Orleans.Coord.Client.Hosting;
@@ -10,8 +9,7 @@ namespace Orleans.Coord.Client.Hosting;
 /// </summary>
 internal sealed partial class JobRunner(
     CoordDataSource source, JobSchedule job, Func<CoordJobRun, CancellationToken, Task> work, ILogger log)
-    : LeaderBackgroundService(source, job.RunnersPath, JobClassCheck.CandidateOf(Runner, job)),
-        IHostedLifecycleService
+    : LeaderBackgroundService(source, job.RunnersPath, JobClassCheck.CandidateOf(Runner, job))
 {
     private const int MaxErrorLength = 500;
 
@@ -29,15 +27,6 @@ internal sealed partial class JobRunner(
     private readonly TimeProvider _clock = source.TimeProvider;
     private long? _warnedAt;
 
-    public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    // Before any other service stops, because the session may run through this host's silo.
-    public Task StoppingAsync(CancellationToken cancellationToken) => StopAsync(cancellationToken);
-
-    public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
     protected override bool StandsAgainAfter(Exception error) => error is not OperationCanceledException;
 
     protected override async Task LeadAsync(CoordHandle leadership, CancellationToken lost)
@@ -52,7 +41,19 @@ internal sealed partial class JobRunner(
             JobState state = Plan(Adopt(old, now), now);
             if (state.Next <= now)
             {
-                bool hasFailed = await RunAsync(leadership, Claim(state, now), version, lost).ConfigureAwait(false);
+                // A claim that was sent cannot be called back, so the stop waits for its answer.
+                lost.ThrowIfCancellationRequested();
+                JobState claim = Claim(state, now);
+                Stat claimed = await WriteAsync(leadership, claim, version, CancellationToken.None)
+                    .ConfigureAwait(false);
+                if (lost.IsCancellationRequested && leadership.IsHeld)
+                {
+                    // The host stops, and the run has not begun. The next leader must not take the claim for a crash.
+                    await RecordAsync(leadership, old ?? state, claimed, lost).ConfigureAwait(false);
+                    return;
+                }
+
+                bool hasFailed = await RunAsync(leadership, claim, claimed, lost).ConfigureAwait(false);
                 if (hasFailed && await _runners.GetAsync(lost).ConfigureAwait(false) is { Stat.NumChildren: > 1 })
                 {
                     // The cause may be on this host, so the others get the next try.
@@ -173,9 +174,8 @@ internal sealed partial class JobRunner(
     }
 
     // Returns whether the job threw.
-    private async Task<bool> RunAsync(CoordHandle leadership, JobState claim, int version, CancellationToken lost)
+    private async Task<bool> RunAsync(CoordHandle leadership, JobState claim, Stat claimed, CancellationToken lost)
     {
-        Stat claimed = await WriteAsync(leadership, claim, version, lost).ConfigureAwait(false);
         if (!leadership.IsHeld)
         {
             // This process was paused after its claim, and another may have the job by now.
@@ -250,8 +250,7 @@ internal sealed partial class JobRunner(
             catch (CoordException e) when (mayRepeat)
             {
                 LogUnrecorded(job.Name, e);
-                await Task.Delay(TimeSpan.FromSeconds(1), _clock, lost)
-                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(TimeSpan.FromSeconds(1), lost).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
     }

@@ -13,6 +13,7 @@ internal sealed class RaftCore
     {
         Invariant.Check(start.Id != ReplicaId.None);
         Id = start.Id;
+        Tenure = start.Tenure;
         Options = options;
         _rolledBackTo = start.RolledBackTo;
         HeartbeatTicks = options.HeartbeatTicks;
@@ -30,6 +31,9 @@ internal sealed class RaftCore
 
     /// <summary>This member.</summary>
     public ReplicaId Id { get; }
+
+    /// <inheritdoc cref="RaftStart.Tenure"/>
+    public ushort Tenure { get; }
 
     public RaftOptions Options { get; }
 

@@ -48,4 +48,7 @@ internal enum RaftFaults
 
     /// <summary>Serves reads before it has committed an entry of its term.</summary>
     ReadBeforeNoOp = 1 << 12,
+
+    /// <summary>Stands for election where the configuration names a former holder of its id.</summary>
+    LeadAsFormerHolder = 1 << 13,
 }

@@ -56,6 +56,9 @@ public sealed class RaftNode
     /// <summary>This member.</summary>
     public ReplicaId Id => _core.Id;
 
+    /// <inheritdoc cref="RaftStart.Tenure"/>
+    internal ushort Tenure => _core.Tenure;
+
     /// <summary>The latest term it has seen (Raft paper, figure 2: currentTerm).</summary>
     public Term Term => _core.Term;
 

@@ -75,6 +75,9 @@ public sealed record RaftStart
     /// <summary>The member's own id.</summary>
     public required ReplicaId Id { get; init; }
 
+    /// <summary>Which holder of that id it is. See <see cref="QuorumConfig.TenureOf"/>.</summary>
+    internal ushort Tenure { get; init; }
+
     /// <summary>The durable hard state; all zero in an empty store.</summary>
     public HardState HardState { get; init; }
 

@@ -2,7 +2,7 @@ using System.ComponentModel;
 
 namespace Orleans.Coord;
 
-/// <summary>Identifies one member of the consensus group. Ids are never reused; 0 means none.</summary>
+/// <summary>Identifies one member of the consensus group. A later one may get its id. 0 means none.</summary>
 /// <param name="Value">1 to 255. It is the high byte of the session ids that this member hands out.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ReplicaId(byte Value) : IComparable<ReplicaId>

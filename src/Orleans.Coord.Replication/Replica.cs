@@ -194,6 +194,9 @@ public sealed class Replica
     /// <summary>Whether this member is to vote, and the change that makes it a voter is not complete.</summary>
     internal bool AwaitsVote => _membership.AwaitsVote;
 
+    /// <inheritdoc cref="MembershipSteering.NextReturn"/>
+    internal int? NextReturn => _membership.NextReturn;
+
     /// <summary>Whether the group knows this member. If not, it waits to be added.</summary>
     public bool IsMember => _membership.IsMember;
 
@@ -288,6 +291,7 @@ public sealed class Replica
         var start = new RaftStart
         {
             Id = options.Id,
+            Tenure = options.PeerMemory?.Tenure ?? 0,
             HardState = log.HardState,
             Snapshot = latest
                 ?? new SnapshotMetadata(default, default, QuorumConfig.Create([.. options.Voters]).Encode()),

@@ -70,4 +70,10 @@ internal enum ReplicaFaults
 
     /// <summary>Tells clients that their graces are withdrawn, and applies them all the same.</summary>
     KeepWithdrawnGrace = 1 << 20,
+
+    /// <summary>Takes any holder of an id for the one that the configuration names.</summary>
+    IgnoreTenure = 1 << 21,
+
+    /// <summary>Lets an id return before the consensus group has committed the removal of its former holder.</summary>
+    ReturnEarly = 1 << 22,
 }

@@ -102,6 +102,9 @@ public sealed record ReplicaOptions
     /// </summary>
     public byte FeatureLevel { get; init; } = Tree.FeatureLevels.Latest;
 
+    /// <summary>The level that all silos know to which a namespace's member may move. It rises no higher.</summary>
+    internal Func<byte>? LevelOfHosts { get; init; }
+
     /// <summary>The level that even a member which is not linked surely knows; 0 if it may be of any version.</summary>
     internal byte LevelOfAbsent { get; init; }
 

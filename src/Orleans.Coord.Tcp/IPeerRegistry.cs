@@ -24,6 +24,11 @@ public interface IPeerRegistry
     /// </summary>
     PeerJudgement Judge(ReplicaId member, in PeerIdentity shown);
 
+    /// <summary>A member greets, before its id is looked at. It may be a later holder of that id.</summary>
+    internal void Hear(ReplicaId member, ulong incarnation)
+    {
+    }
+
     /// <summary>Whether a member was ever welcome. Any thread may call this. It never waits.</summary>
     bool Knows(ReplicaId member);
 }

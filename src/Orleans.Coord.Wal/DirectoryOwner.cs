@@ -69,6 +69,33 @@ public static class DirectoryOwner
             ? Parse(Path.Combine(directory, FileNames.Member), text)
             : null;
 
+    /// <summary>Which holder of its id the directory's member is (file <c>TENURE</c>; none for the first).</summary>
+    /// <exception cref="StorageException">The file is damaged, or cannot be read.</exception>
+    internal static ushort TenureOf(string directory, IDisk disk) => ushort.TryParse(
+        TextFile.Read(disk, directory, FileNames.Tenure) ?? "0", CultureInfo.InvariantCulture, out ushort tenure)
+            ? tenure
+            : throw Refusal.Damaged(Path.Combine(directory, FileNames.Tenure), "it contains no number");
+
+    /// <summary>Records the tenure of a new member, before its first start.</summary>
+    /// <exception cref="StorageException">It cannot be written.</exception>
+    internal static void SetTenure(string directory, IDisk disk, ushort tenure)
+    {
+        if (TenureOf(directory, disk) != tenure)
+        {
+            try
+            {
+                disk.CreateDirectory(directory);
+            }
+            catch (DiskException e)
+            {
+                throw Refusal.Unusable(directory, e);
+            }
+
+            TextFile.Write(
+                disk, directory, FileNames.Tenure, string.Create(CultureInfo.InvariantCulture, $"{tenure}\n"));
+        }
+    }
+
     /// <summary>Makes a closed directory whose log is empty nobody's. Its next start is a first one.</summary>
     /// <exception cref="StorageException">A file cannot be deleted.</exception>
     internal static void Release(string directory, IDisk disk)

@@ -15,6 +15,7 @@ internal static class FileNames
     internal const string Imported = "IMPORTED";
     internal const string Unfinished = "UNFINISHED";
     internal const string Member = "MEMBER";
+    internal const string Tenure = "TENURE";
     internal const string Links = "LINKS";
     internal const string Temporary = ".tmp";
     private const string LogPrefix = "log-";
@@ -22,7 +23,8 @@ internal static class FileNames
     private const string SnapshotPrefix = "snapshot-";
     private const string SnapshotSuffix = ".snap";
 
-    internal static readonly string[] Small = [Lock, Manifest, Peers, Shown, Refused, Voters, Imported, Member, Links];
+    internal static readonly string[] Small =
+        [Lock, Manifest, Peers, Shown, Refused, Voters, Imported, Member, Tenure, Links];
 
     internal static string Segment(long number) =>
         string.Create(CultureInfo.InvariantCulture, $"{LogPrefix}{number:D12}{LogSuffix}");

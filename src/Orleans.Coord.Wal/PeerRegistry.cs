@@ -1,5 +1,6 @@
 using System.Globalization;
 using Orleans.Coord.Replication;
+using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Wal;
 
@@ -23,6 +24,11 @@ public sealed class PeerRegistry
     private volatile ReplicaId[] _refusedBy;
     private ReplicaId[] _savedRefusals;
     private bool _changed;
+
+    // The highest tenure that was shown under each id, and how often one has risen.
+    private readonly ushort[] _heard = new ushort[byte.MaxValue + 1];
+    private volatile int _tenuresHeard;
+    private volatile EnsembleConfig _listed = EnsembleConfig.None;
 
     /// <summary>Reads what an owned data directory remembers.</summary>
     /// <exception cref="StorageException">A file cannot be read.</exception>
@@ -50,6 +56,28 @@ public sealed class PeerRegistry
     /// <summary>Bugs to plant; for tests only.</summary>
     internal WalFaults Faults { get; init; }
 
+    /// <summary>Rises whenever <see cref="HeardTenure"/> changes.</summary>
+    internal int TenuresHeard => _tenuresHeard;
+
+    /// <summary>The highest tenure in which a holder of an id has greeted.</summary>
+    internal ushort HeardTenure(ReplicaId member) => Volatile.Read(ref _heard[member.Value]);
+
+    /// <summary>A member greets, whether or not it will be judged. This is not written.</summary>
+    internal void Hear(ReplicaId member, ulong incarnation)
+    {
+        if (Tenures.Shown(incarnation) is var tenure && tenure > HeardTenure(member))
+        {
+            lock (_gate)
+            {
+                _heard[member.Value] = Math.Max(tenure, _heard[member.Value]);
+                _tenuresHeard++;
+            }
+        }
+    }
+
+    /// <summary>From now on, holders before those that a configuration names are refused.</summary>
+    internal void Follow(EnsembleConfig listed) => _listed = listed;
+
     /// <summary>What is remembered about a member; null if it has never connected.</summary>
     public PeerIdentity? Find(ReplicaId member)
     {
@@ -68,6 +96,18 @@ public sealed class PeerRegistry
     {
         lock (_writing)
         {
+            ushort tenure = Tenures.Shown(shown.Incarnation);
+            if (tenure < _listed.TenureOf(member))
+            {
+                return PeerJudgement.OtherData;
+            }
+
+            if (Find(member) is { } former && Tenures.Shown(former.Incarnation) < tenure
+                && !(Plants.Built && Faults.HasFlag(WalFaults.KeepFormerHolder)))
+            {
+                Forget(member, former);
+            }
+
             bool isMet;
             PeerIdentity known;
             PeerIdentity next;
@@ -181,6 +221,30 @@ public sealed class PeerRegistry
             {
                 throw Refusal.Damaged(Path.Combine(_directory, file), $"it contains the line '{line}'");
             }
+        }
+    }
+
+    // PEERS goes last. After a crash, what the former holder has shown must not be held against the new one.
+    private void Forget(ReplicaId member, in PeerIdentity former)
+    {
+        NoteAnswer(member, isRefused: false);
+        lock (_gate)
+        {
+            _known.Remove(member);
+        }
+
+        try
+        {
+            WriteShown();
+        }
+        catch
+        {
+            lock (_gate)
+            {
+                _known[member] = former;
+            }
+
+            throw;
         }
     }
 

@@ -32,4 +32,7 @@ internal enum WalFaults
 
     /// <summary>Writes the head record over whatever another owner has written.</summary>
     NoFence = 1 << 8,
+
+    /// <summary>Keeps what an id's former holder has shown, and judges the next holder by it.</summary>
+    KeepFormerHolder = 1 << 9,
 }

@@ -22,6 +22,22 @@ public sealed class QuorumConfigTests
     }
 
     [Fact]
+    public void Tenures_SurviveAJointChangeAndTheirBytes()
+    {
+        QuorumConfig joint = Group.Config([1, 2, 3]).WithTenures(id => id.Value == 1 ? (ushort)7 : default)
+            .EnterJoint(Group.Config([2, 3, 4], 5).WithTenures(id => id.Value == 5 ? ushort.MaxValue : default));
+        byte[] bytes = joint.Encode();
+        QuorumConfig read = QuorumConfig.Decode(bytes);
+        Assert.Equal([7, 0, 0, 0, 65535], Enumerable.Range(1, 5).Select(id => (int)read.TenureOf(new((byte)id))));
+        Assert.Equal(0, read.LeaveJoint().TenureOf(new(1)));
+        Assert.NotEqual(Group.Config([2, 3, 4], 5), read.LeaveJoint());
+        Assert.False(QuorumConfig.TryDecode(bytes.AsSpan(..^1), out _));
+
+        // Without a later holder, the bytes are those that all releases read.
+        Assert.Equal([1, 3, 2, 3, 4, 0, 1, 5], read.LeaveJoint().WithTenures(_ => 0).Encode());
+    }
+
+    [Fact]
     public void AgreedValue_DoesNotSeeLearners() =>
         Assert.Equal(0, Group.Config([1, 2, 3], 4, 5).AgreedValue(ById([9, 0, 0, 9, 9])));
 

@@ -68,6 +68,7 @@ public sealed class EnvelopeFuzzTests
         sent.AddRange([Made(EnvelopeKind.Needed), Made(EnvelopeKind.Applied, 0, 5), Made(EnvelopeKind.DiskHung)]);
         sent.AddRange([[.. Made(EnvelopeKind.VouchRequest), 2], [.. Made(EnvelopeKind.Vouch), 4]]);
         sent.Add(Made(EnvelopeKind.Applied, -1, -5));
+        sent.Add([.. Made(EnvelopeKind.RaftInTenure, 1), .. sent.First(bytes => bytes[0] == 1)[2..]]);
         Corpus.Update(sent.DistinctBy(static bytes => (bytes[0], bytes.Length))
             .Select(static bytes => (((EnvelopeKind)bytes[0]).ToString(), bytes)));
     }

@@ -7,7 +7,7 @@ namespace Orleans.Coord.Replication.Tests;
 public sealed class FeatureLevelTests
 {
     private const byte Old = FeatureLevels.First;
-    private const byte New = FeatureLevels.MultiStat;
+    private const byte New = FeatureLevels.MultiStat + 1;
     private readonly TestGroup _group = new(3);
 
     [Fact]

@@ -14,7 +14,7 @@ internal static class Runner
     {
         var clock = Stopwatch.StartNew();
         TimeSpan nextLine = _progressEvery;
-        long done = 0, failures = 0, virtualMs = 0, entries = 0, replies = 0;
+        long done = 0, failures = 0, virtualMs = 0, entries = 0, replies = 0, returned = 0, revived = 0;
         List<GridFigures> grids = [];
         ForEachSeed(options, options.Seeds, outcome =>
         {
@@ -22,6 +22,8 @@ internal static class Runner
             virtualMs += outcome.Figures.VirtualMs;
             entries += outcome.Figures.Entries;
             replies += outcome.Figures.Replies;
+            returned += outcome.Figures.Returned;
+            revived += outcome.Figures.Revived;
             if (outcome.Figures.Grid is { } grid)
             {
                 grids.Add(grid);
@@ -50,6 +52,12 @@ internal static class Runner
             return failures == 0 || options.KeepGoing;
         });
         Console.WriteLine(Line(options, clock, done, failures, virtualMs, entries, replies));
+        if (returned > 0)
+        {
+            Console.WriteLine(string.Create(
+                CultureInfo.InvariantCulture, $"{returned} ids returned; {revived} disks of former holders came back"));
+        }
+
         if (grids.Count > 0)
         {
             Console.WriteLine(string.Create(

@@ -61,6 +61,10 @@ public sealed class PlantedBugTests
         { PlantedBug.TrimUncovered, 3 },
         { PlantedBug.TrustOldCopy, 64 },
         { PlantedBug.KeepOlder, 6831 },
+        { PlantedBug.IgnoreTenure, 3_000_012 },
+        { PlantedBug.ReturnEarly, 3_000_002 },
+        { PlantedBug.LeadAsFormerHolder, 3_000_010 },
+        { PlantedBug.KeepFormerHolder, 3_000_001 },
     };
 
     [Theory]

@@ -41,6 +41,18 @@ public sealed class SeedTests(ITestOutputHelper output)
     }
 
     [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Ids_return_and_the_disks_of_former_holders_harm_nobody(bool grid)
+    {
+        SimOutcome[] outcomes =
+            [.. Enumerable.Range(3_000_001, 12).AsParallel().Select(seed => SimRun.Once((ulong)seed, grid: grid))];
+        Assert.All(outcomes, outcome => Assert.True(outcome.Failure is null, outcome.Failure));
+        Assert.Contains(outcomes, outcome => outcome.Figures.Returned > 0 && (grid || outcome.Figures.Revived > 0));
+    }
+
+    [Theory]
+    [InlineData(3_000_038, false)] // Votes for the new holder of an id elected the former one.
     [InlineData(3645, false)] // A snapshot ends a local session whose first write is under way.
     [InlineData(248, true)] // One reply with past changes is larger than the tiny budget for replies.
     public void A_seed_that_once_failed_is_clean(ulong seed, bool hostile) =>

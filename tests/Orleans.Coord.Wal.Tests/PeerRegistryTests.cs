@@ -33,6 +33,26 @@ public sealed class PeerRegistryTests : IDisposable
         Assert.Equal(PeerJudgement.Welcome, again.Judge(new ReplicaId(3), Of(0xDEF)));
     }
 
+    [Fact]
+    public void A_later_holder_of_an_id_takes_all_records_of_the_former_who_is_then_refused()
+    {
+        // The incarnations of a first holder, and of two disks that claim the next tenure.
+        (ulong former, ulong later, ulong wiped) = (0xABD, 0x1_0001_7E4E, 0x2_0001_7E4E);
+        var two = new ReplicaId(2);
+        PeerRegistry Open() => new(_folder, new NativeDisk());
+        PeerRegistry first = Open();
+        first.Judge(two, new PeerIdentity(former, 9, 1, 500));
+        first.Committed(two, 500);
+        first.Save();
+        first.NoteAnswer(two, isRefused: true);
+
+        Assert.Equal(PeerJudgement.Welcome, Open().Judge(two, new PeerIdentity(later, 1, 3, 0)));
+        Assert.Empty(Open().RefusedBy);
+        Assert.Equal(PeerJudgement.Welcome, Open().Judge(two, new PeerIdentity(later, 2, 5, 0)));
+        Assert.Equal(PeerJudgement.OtherData, Open().Judge(two, new PeerIdentity(former, 10, 7, 500)));
+        Assert.Equal(PeerJudgement.OtherData, Open().Judge(two, new PeerIdentity(wiped, 3, 7, 0)));
+    }
+
     [Theory]
     [InlineData("PEERS")]
     [InlineData("SHOWN")]

@@ -339,9 +339,12 @@ def survive_faults(kind):
         check(a, "a partition")
 
         c.wipe()
-        words = c.start().await_line(r"coord member (replace 3 4=\S+ --clients \S+)")[1].split()
-        assert c.read("/") is None
-        site.member(*words)
+        c.start()
+        # An application's member replaces itself.
+        if kind is not Application:
+            words = c.await_line(r"coord member (replace 3 4=\S+ --clients \S+)")[1].split()
+            assert c.read("/") is None
+            site.member(*words)
         c.await_ready()
         check(c, "a replaced machine")
 

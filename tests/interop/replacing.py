@@ -7,6 +7,7 @@ import json
 import re
 import shutil
 import signal
+import subprocess
 import sys
 from collections.abc import Iterator
 from pathlib import Path
@@ -68,22 +69,25 @@ class Cluster(namespaces.Cluster):
         silo.log.write_text("")
         return old
 
+    def put_disk(self, number: int, disk: Path) -> Path:
+        """Kills a silo, and gives it another disk. Returns the one that it had."""
+        own = self.take_disk(number)
+        self.silos[number].data.rmdir()
+        disk.rename(self.silos[number].data)
+        return own
+
     def await_line(self, number: int, pattern: str) -> None:
         self.wait(lambda: re.search(pattern, self.silos[number].log.read_text()), f"silo {number} says {pattern}")
 
-    def refuse(self, number: int, old: Path, *others: str) -> None:
+    def refuse(self, number: int, old: Path) -> None:
         """Starts a silo with an old disk. It is refused and changes nothing. Then the silo gets its own disk back."""
         silo, before = self.silos[number], self.voters()
-        own = self.take_disk(number)
-        silo.data.rmdir()
-        old.rename(silo.data)
+        own = self.put_disk(number, old)
         silo.launch()
-        self.await_line(number, "|".join(["it was removed", "another data directory", *others]))
+        self.await_line(number, "it was removed|another data directory")
         assert voters_at([one.port for one in self.silos.values() if one is not silo]) == before
         assert f"ready {silo.address}" not in silo.log.read_text()
-        self.take_disk(number)
-        silo.data.rmdir()
-        own.rename(silo.data)
+        self.put_disk(number, own)
         self.start(number)
 
     def use_up(self, ids: range) -> None:
@@ -175,22 +179,126 @@ def test_application() -> None:
         assert len(set(counts)) == len(counts) and list(tokens) == sorted(tokens), cluster.printed("count")
 
 
-def test_warning() -> None:
-    """health warns while ids run short"""
-    with Cluster(servers.WITHOUT_ORLEANS, *WITH_LOGIN) as cluster:
+def test_level() -> None:
+    """at level 13 health warns while ids run short, and the last one ends repairs; at level 14 they go on"""
+    pinned = "Coord:FeatureLevel=13"
+    with Cluster(servers.WITHOUT_ORLEANS, pinned, *WITH_LOGIN) as cluster:
         assert cluster.figure(1, "coord_ids_left") == 252 and "ids_short" not in cluster.warnings(1)
         cluster.use_up(range(4, 200))
         cluster.wait(lambda: cluster.warnings(1).get("ids_short", "").startswith("56 ids"), "the warning")
+        cluster.use_up(range(200, 256))
+        own = cluster.take_disk(3)
+        cluster.silos[3].launch()
+        cluster.await_line(3, "all 255 ids were used")
+        cluster.put_disk(3, own)
+        cluster.start(3)
+        for number, silo in cluster.silos.items():
+            silo.stop()
+            silo._extra.remove(pinned)
+            cluster.start(number)
+        cluster.wait(lambda: cluster.voters() and "ids_short" not in cluster.warnings(1), "the warning ends")
+        cluster.take_disk(3)
+        cluster.start(3)
+        assert cluster.voters() == [1, 2, 4]
+
+
+def test_return() -> None:
+    """ids return, also the founders'; a namespace follows, an old disk with a reused id is refused, and all restart"""
+    with Cluster(*WITH_LOGIN) as cluster:
+        cluster.login = ["--auth", membership.SUPER]
+        cluster.create(ORDERS)
+        cluster.use_up(range(4, 255))
+        old = {}
+        with cluster.writing(DEFAULT, ORDERS):
+            # In the end each silo has the id that another one's line in the list names.
+            for number, voters in ((1, [2, 3, 255]), (2, [1, 3, 255]), (3, [1, 2, 255]), (1, [1, 2, 3])):
+                old.setdefault(number, cluster.take_disk(number))
+                cluster.start(number)
+                cluster.wait(lambda: "namespaces_starting" not in cluster.warnings(number), "the silo is ready")
+                assert cluster.homes(ORDERS) == cluster.voters() == voters
+                if number == 2:
+                    cluster.refuse(1, old[1])
+        for silo in cluster.silos.values():
+            silo.kill()
+        cluster.start(*cluster.silos)
+        with contextlib.closing(cluster.client(ORDERS)) as client:
+            client.must(zkwire.get("/written"))
+
+
+def test_by_hand() -> None:
+    """a returned id by `coord member replace`, and its holder alone continues the group after `coord recover`"""
+    with Cluster(servers.WITHOUT_ORLEANS, *WITH_LOGIN, "Coord:ReplaceLostMember=false") as cluster:
+        cluster.login, silo = ["--auth", membership.SUPER], cluster.silos[3]
+        cluster.use_up(range(4, 256))
+        cluster.take_disk(3)
+        silo.launch()
+        cluster.await_line(3, "coord member replace 3 259=")
+        words = re.findall(r"coord (member replace .*) --key", silo.log.read_text())[0].split()
+        cluster.coord(*words, "--wait", "4m", silos=[1, 2])
+        cluster.wait(lambda: cluster.figure(3, "coord_is_voter") == 1, "it votes")
+        for one in cluster.silos.values():
+            one.stop()
+        old = cluster.take_disk(3)
+        subprocess.run(["./coord", "recover", "--force-new-group", "--data", old, "--to", silo.data, "--yes"],
+                       cwd=servers.REPOSITORY, check=True, capture_output=True)
+        silo._extra.append(f"Coord:Cluster={words[3].partition('=')[2]}")
+        cluster.start(3)
+        assert cluster.voters() == [4]
+
+
+@suite.long_only
+def test_worn_by_wipes(rounds: int) -> None:
+    """300 times a member is wiped, one after the other; then an old disk with a reused id is refused"""
+    with Cluster(servers.WITHOUT_ORLEANS) as cluster, cluster.writing(DEFAULT):
+        disks = {}
+        for done in range(rounds):
+            number = done % 3 + 1
+            held = int(re.findall(r"serverId=(\d+)", servers.four_letter_word(cluster.silos[number].port, "conf"))[0])
+            old = cluster.take_disk(number)
+            if held in disks or done < rounds - 260:
+                shutil.rmtree(old)
+            else:
+                disks[held] = old
+            cluster.start(number)
+        reused = [held for held in cluster.voters() if held in disks]
+        assert reused or rounds < 255, cluster.voters()
+        assert cluster.figure(1, "coord_ids_left") == 252
+        for held in reused:
+            cluster.refuse((held - 1) % 3 + 1, disks[held])
+
+
+@suite.long_only
+def test_worn_by_moves(rounds: int) -> None:
+    """300 times a namespace's member moves; then a silo is wiped, and the namespace heals"""
+    with Cluster(count=4) as cluster:
+        cluster.create(ORDERS)
+        with cluster.writing(ORDERS):
+            for done in range(rounds):
+                oldest, to = cluster.members(ORDERS)[0], cluster.stranger(ORDERS)
+                suite.eventually(lambda: cluster.ask(action="Move", name=ORDERS, silo=oldest["silo"], to=to) is None,
+                                 "the move is granted")
+                suite.eventually(lambda: oldest["silo"] not in cluster.homes(ORDERS), f"move {done} ends")
+            assert cluster.members(ORDERS)[-1]["id"] == rounds + 3
+            assert cluster.figure(1, f"coord_namespace_ids_left_{ORDERS}") == 252
+            victim = cluster.homes(ORDERS)[0]
+            cluster.take_disk(victim)
+            cluster.start(victim)
+            cluster.wait(lambda: victim not in cluster.homes(ORDERS), "the member is rebuilt")
+            cluster.wait(lambda: cluster.figure(victim, f"coord_namespace_state_{ORDERS}") == 0, "it is healthy")
 
 
 def main() -> None:
-    options = suite.arguments(__doc__).parse_args()
+    parser = suite.arguments(__doc__)
+    parser.add_argument("--rounds", type=int, default=300, help="wipes, and moves, of the long tests")
+    options = parser.parse_args()
     report = suite.Report("replacing")
     tests = suite.tests_of(sys.modules[__name__])
     if options.server != "coord":
         print(suite.summary(0, 0, len(tests)))
         sys.exit(0)
-    suite.run_tests(report, options.match, tests)
+    short = suite.chosen(tests, long=False)
+    suite.run_tests(report, options.match, short)
+    suite.run_tests(report, options.match, [test for test in tests if test not in short], options.rounds)
     sys.exit(report.finish())
 
 

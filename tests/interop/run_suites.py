@@ -156,13 +156,12 @@ LONG_ONLY = {"holders", "lease-model", "votes", "duties", "released-programs", "
              "namespace-health", "tenants", "tenants-applications", "namespaces-applications",
              "namespace-health-application", "tenant-churn",
              "own-cluster", "namespaces", "namespace-operations", "kazoo-namespace", "chaos-proxies",
-             "namespace-clusters", "lockouts", "liveness", "many-namespaces"}
+             "namespace-clusters", "lockouts", "liveness", "many-namespaces", "replacing"}
 LONG_ONLY |= TRIALS | {"power-cut", "application-backup", "kubernetes-applications", "stateful-web", "moving-in"}
 # What `--long` adds.
 LONGER = {
     "kill9": ["--rounds", "100"],
     "lockouts": ["--rounds", "30"],
-    "replacing": ("replacing.py", "cluster", 90),
     "malformed": ["--connections", "5000"],
     "hostile": ["--long"],
     "admission": ["--long"],

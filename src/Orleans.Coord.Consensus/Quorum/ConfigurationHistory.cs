@@ -54,11 +54,11 @@ internal sealed class ConfigurationHistory
     /// <summary>
     /// Whether the member votes in the configuration at <paramref name="commit"/> or in any after it.
     /// </summary>
-    public bool IsVoterAfter(LogIndex commit, ReplicaId id)
+    public bool IsVoterAfter(LogIndex commit, ReplicaId id, ushort? tenure = null)
     {
         for (int i = PositionOf(commit); i < _configs.Count; i++)
         {
-            if (_configs[i].Config.IsVoter(id))
+            if (_configs[i].Config.IsVoter(id) && (tenure is null || tenure == _configs[i].Config.TenureOf(id)))
             {
                 return true;
             }

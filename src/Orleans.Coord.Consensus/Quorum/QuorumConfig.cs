@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
 
 namespace Orleans.Coord.Consensus;
@@ -10,12 +11,19 @@ public sealed class QuorumConfig : IEquatable<QuorumConfig>
 {
     private const byte Version = 1;
 
+    // The same, and then the tenure of each member, by ascending id. Only written if one is above 0.
+    private const byte VersionWithTenures = 2;
+
     private readonly ReplicaId[] _voters;
     private readonly ReplicaId[] _outgoing;
     private readonly ReplicaId[] _learners;
 
-    private QuorumConfig(ReplicaId[] voters, ReplicaId[] outgoing, ReplicaId[] learners)
+    // Indexed by id; empty if all are 0.
+    private readonly ushort[] _tenures;
+
+    private QuorumConfig(ReplicaId[] voters, ReplicaId[] outgoing, ReplicaId[] learners, ushort[]? tenures = null)
     {
+        _tenures = tenures ?? [];
         _voters = voters;
         _outgoing = outgoing;
         _learners = learners;
@@ -38,6 +46,8 @@ public sealed class QuorumConfig : IEquatable<QuorumConfig>
     /// <summary>Whether two sets of voters must agree.</summary>
     public bool IsJoint => _outgoing.Length > 0;
 
+    private IEnumerable<ReplicaId> All => _voters.Union(_outgoing).Union(_learners).Order();
+
     /// <summary>A configuration that is not joint.</summary>
     public static QuorumConfig Create(ReadOnlySpan<ReplicaId> voters, ReadOnlySpan<ReplicaId> learners = default)
     {
@@ -51,6 +61,21 @@ public sealed class QuorumConfig : IEquatable<QuorumConfig>
 
     /// <summary>Whether the member belongs to the group, in any role.</summary>
     public bool Contains(ReplicaId id) => IsVoter(id) || Has(_learners, id);
+
+    /// <summary>Which holder of an id is meant, counted from 0. Another holder of that id is no member.</summary>
+    internal ushort TenureOf(ReplicaId id) => _tenures.Length == 0 ? (ushort)0 : _tenures[id.Value];
+
+    /// <summary>The same ids, in these tenures.</summary>
+    internal QuorumConfig WithTenures(Func<ReplicaId, ushort> tenureOf)
+    {
+        ushort[] tenures = new ushort[byte.MaxValue + 1];
+        foreach (ReplicaId id in All)
+        {
+            tenures[id.Value] = tenureOf(id);
+        }
+
+        return new QuorumConfig(_voters, _outgoing, _learners, tenures.Any(static one => one > 0) ? tenures : null);
+    }
 
     /// <summary>Whether <paramref name="id"/> alone decides.</summary>
     public bool IsSoleVoter(ReplicaId id) => _voters.Length == 1 && _voters[0] == id && !IsJoint;
@@ -66,7 +91,8 @@ public sealed class QuorumConfig : IEquatable<QuorumConfig>
     {
         Invariant.Check(!IsJoint && !target.IsJoint);
         Invariant.Check(target._voters.Length > 0);
-        return new QuorumConfig(target._voters, _voters, target._learners);
+        return new QuorumConfig(target._voters, _voters, target._learners)
+            .WithTenures(id => target.Contains(id) ? target.TenureOf(id) : TenureOf(id));
     }
 
     /// <summary>The configuration that ends a joint one.</summary>
@@ -74,7 +100,7 @@ public sealed class QuorumConfig : IEquatable<QuorumConfig>
     {
         Invariant.Check(IsJoint);
         Invariant.Check(_voters.Length > 0);
-        return new QuorumConfig(_voters, [], _learners);
+        return new QuorumConfig(_voters, [], _learners).WithTenures(TenureOf);
     }
 
     /// <summary>The highest value that a quorum has reached; in a joint configuration a quorum of each set.</summary>
@@ -90,8 +116,9 @@ public sealed class QuorumConfig : IEquatable<QuorumConfig>
     /// <summary>The bytes that <see cref="TryDecode"/> reads.</summary>
     public byte[] Encode()
     {
-        var bytes = new byte[4 + _voters.Length + _outgoing.Length + _learners.Length];
-        bytes[0] = Version;
+        ReplicaId[] named = _tenures.Length == 0 ? [] : [.. All];
+        var bytes = new byte[4 + _voters.Length + _outgoing.Length + _learners.Length + (2 * named.Length)];
+        bytes[0] = named.Length == 0 ? Version : VersionWithTenures;
         int at = 1;
         foreach (ReplicaId[] part in (ReadOnlySpan<ReplicaId[]>)[_voters, _outgoing, _learners])
         {
@@ -102,6 +129,11 @@ public sealed class QuorumConfig : IEquatable<QuorumConfig>
             }
         }
 
+        for (int i = 0; i < named.Length; i++)
+        {
+            BinaryPrimitives.WriteUInt16BigEndian(bytes.AsSpan(at + (2 * i)), TenureOf(named[i]));
+        }
+
         return bytes;
     }
 
@@ -109,20 +141,29 @@ public sealed class QuorumConfig : IEquatable<QuorumConfig>
     public static bool TryDecode(ReadOnlySpan<byte> bytes, [NotNullWhen(true)] out QuorumConfig? config)
     {
         config = null;
-        if (bytes.IsEmpty || bytes[0] != Version)
+        if (bytes.IsEmpty || bytes[0] is not (Version or VersionWithTenures))
         {
             return false;
         }
 
         ReadOnlySpan<byte> rest = bytes[1..];
         if (!TryReadPart(ref rest, out ReplicaId[] voters) || !TryReadPart(ref rest, out ReplicaId[] outgoing)
-            || !TryReadPart(ref rest, out ReplicaId[] learners) || !rest.IsEmpty)
+            || !TryReadPart(ref rest, out ReplicaId[] learners))
         {
             return false;
         }
 
         var read = new QuorumConfig(voters, outgoing, learners);
-        config = read.IsWellFormed() ? read : null;
+        ReplicaId[] named = bytes[0] == Version ? [] : [.. read.All];
+        if (rest.Length != 2 * named.Length || !read.IsWellFormed())
+        {
+            return false;
+        }
+
+        byte[] tenures = rest.ToArray();
+        read = named.Length == 0 ? read : read.WithTenures(
+            id => BinaryPrimitives.ReadUInt16BigEndian(tenures.AsSpan(2 * Array.IndexOf(named, id))));
+        config = (read._tenures.Length == 0) == (bytes[0] == Version) ? read : null;
         return config is not null;
     }
 
@@ -136,7 +177,8 @@ public sealed class QuorumConfig : IEquatable<QuorumConfig>
 
     /// <inheritdoc/>
     public bool Equals(QuorumConfig? other) =>
-        other is not null && HasSameVoters(other) && Learners.SequenceEqual(other.Learners);
+        other is not null && HasSameVoters(other) && Learners.SequenceEqual(other.Learners)
+        && _tenures.AsSpan().SequenceEqual(other._tenures);
 
     /// <inheritdoc/>
     public override bool Equals(object? obj) => Equals(obj as QuorumConfig);

@@ -35,9 +35,11 @@ internal sealed class Elections(
     /// <summary>
     /// Whether it may stand for election: as a voter of its newest configuration, or of an earlier one that may still
     /// be in force. If only a leaving voter has the newest entries, the group cannot continue without it. Such a voter
-    /// leads without counting itself (Ongaro's thesis, section 4.2.2).
+    /// leads without counting itself (Ongaro's thesis, section 4.2.2). A member that catches up may pass
+    /// configurations in which a former holder of its id votes.
     /// </summary>
-    private bool MayLead => core.Configurations.IsVoterAfter(core.Log.Commit, core.Id);
+    private bool MayLead => core.Configurations.IsVoterAfter(
+        core.Log.Commit, core.Id, Plants.Built && core.Has(RaftFaults.LeadAsFormerHolder) ? null : core.Tenure);
 
     private bool HasWon => core.Tracker.IsElectionWon(core.DecidingConfig)
         && (!core.NeedsAllVotes || (core.Tracker.HaveAllGranted(core.Configuration.Voters)

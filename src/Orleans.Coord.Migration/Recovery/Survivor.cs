@@ -1,5 +1,3 @@
-using System.Globalization;
-using System.Text;
 using Orleans.Coord.Migration.Export;
 using Orleans.Coord.Tree;
 using Orleans.Coord.Wal;
@@ -89,6 +87,7 @@ internal sealed class Survivor
     public void Write(string target)
     {
         ImportTarget.Write(TargetFolder.ForSilo(target), [Id], _machine);
+        DirectoryOwner.SetTenure(target, new NativeDisk(), _machine.Ensemble.TenureOf(Id));
         DirectoryOwner.Settle(target, new NativeDisk(), Id, _ensemble);
     }
 
@@ -113,11 +112,9 @@ internal sealed class Survivor
             ?? throw new StartupException(
                 $"Member {Id} is not in the group's list of members: it was removed, or not yet added. Use another "
                 + "survivor.");
-        string list = $"{own with { IsObserver = false }}\nversion={Zxid:x}";
-        string gone = string.Join('\n', old.Members.Concat(old.Removed).Except([own]));
-        return EnsembleConfig.TryRead(Encoding.UTF8.GetBytes(list), Encoding.UTF8.GetBytes(gone), out var next)
-            ? next
-            : throw new StartupException(string.Create(
-                CultureInfo.InvariantCulture, $"The list of members in {Path} cannot be read: {own}."));
+        return old.TenureOf(Id) == DirectoryOwner.TenureOf(Path, new NativeDisk())
+            ? old.Only(own, Zxid)
+            : throw new StartupException(
+                $"The list of members in {Path} means another holder of the id {Id}. Use another survivor.");
     }
 }

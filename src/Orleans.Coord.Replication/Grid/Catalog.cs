@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Replication.Grid;
 
@@ -65,7 +66,7 @@ internal sealed record Catalog(
 /// <param name="Port">Where ZooKeeper clients connect, on every silo; or <see cref="NoPort"/>.</param>
 /// <param name="MemoryBytes">What each member plans with.</param>
 /// <param name="Size">How many voters it has. The members with the ids up to this are its founders.</param>
-/// <param name="NextMember">The id of the next new member.</param>
+/// <param name="NextMember">The lowest id that a new member may get.</param>
 /// <param name="Members">By ascending id, including those that join or leave.</param>
 /// <param name="Pool">The pool of which it is a stripe; null for none.</param>
 /// <param name="Rate">The most requests that each member serves in a second; null for no limit.</param>
@@ -103,16 +104,23 @@ internal sealed record Space(
     public Space With(SpaceMember member) =>
         this with { Members = [.. Members.Select(other => other.Id == member.Id ? member : other)] };
 
+    /// <summary>The id of the next new member. The group's own id in it must be free.</summary>
+    [JsonIgnore]
+    public int? FreeId => Tenures.FirstFree(NextMember, id => Array.Exists(Members, member => member.Replica == id));
+
     /// <summary>The same namespace, with a new member that is to take another's place.</summary>
-    public Space WithSuccessor(SpaceMember old, int silo) => this with
+    public Space WithSuccessor(SpaceMember old, int silo) => WithJoiner(silo, old.Id);
+
+    /// <summary>The same namespace, with a new member at the end.</summary>
+    public Space WithJoiner(int silo, int? replaces = null) => this with
     {
-        NextMember = NextMember + 1,
-        Members = [.. Members, new SpaceMember(NextMember, silo, MemberRole.Joining, Replaces: old.Id)],
+        NextMember = FreeId!.Value + 1,
+        Members = [.. Members, new SpaceMember(FreeId.Value, silo, MemberRole.Joining, Replaces: replaces)],
     };
 }
 
 /// <summary>A member of a namespace.</summary>
-/// <param name="Id">Its id in the consensus group.</param>
+/// <param name="Id">Its number, which never returns. See <see cref="Tenures"/>.</param>
 /// <param name="Silo">The id of its silo.</param>
 /// <param name="Role">What it is to be.</param>
 /// <param name="Incarnation">
@@ -120,7 +128,12 @@ internal sealed record Space(
 /// founder whose disk was wiped can neither vote twice nor begin a second tree.
 /// </param>
 /// <param name="Replaces">While it joins, the id of the member whose place it takes.</param>
-internal sealed record SpaceMember(int Id, int Silo, MemberRole Role, string? Incarnation = null, int? Replaces = null);
+internal sealed record SpaceMember(int Id, int Silo, MemberRole Role, string? Incarnation = null, int? Replaces = null)
+{
+    /// <summary>Its id in the consensus group.</summary>
+    [JsonIgnore]
+    public ReplicaId Replica => Tenures.IdOf(Id);
+}
 
 /// <summary>What a member is to be. It only moves down this list.</summary>
 internal enum MemberRole

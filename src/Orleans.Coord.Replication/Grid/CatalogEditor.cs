@@ -389,8 +389,9 @@ internal sealed class CatalogEditor(
     private Catalog WithMove(Catalog next, Space space, SpaceMember member, int? to)
     {
         Require(
-            space.NextMember <= byte.MaxValue,
-            $"{space.Name} has used all {byte.MaxValue} member ids. Copy its znodes to a new namespace.");
+            status.HasIdFor(space),
+            $"{space.Name} has used all {byte.MaxValue} member ids. They return from feature level 14 on, so upgrade "
+            + "all silos. Or copy its znodes to a new namespace.");
         SiloReport silo = to is { } id
             ? status.Find(id) ?? throw LackOfSilos($"Silo {id} does not exist, or does not answer.")
             : Placement.Choose(next, status, space, member) ?? throw LackOfSilos(

@@ -23,6 +23,13 @@ internal sealed record GridStatus(SiloReport[] Silos)
         : space.IsMoving ? NamespaceState.Moving
         : NamespaceState.Healthy;
 
+    /// <summary>What a namespace's leader reports about its group; null if there is no such report.</summary>
+    public GroupReport? GroupOf(Space space) => LeaderOf(space) is { } leader ? Find(space, leader)!.Group : null;
+
+    /// <summary>Whether a namespace has an id for a new member.</summary>
+    public bool HasIdFor(Space space) =>
+        space.FreeId is { } id && (id <= byte.MaxValue || GroupOf(space) is { IdsReturn: true });
+
     /// <summary>The report of a silo; null if it has not answered.</summary>
     public SiloReport? Find(int silo) => Array.Find(Silos, report => report.Id == silo);
 
@@ -116,12 +123,13 @@ internal enum MemberCondition
 }
 
 /// <summary>The members of a consensus group, as far as they are committed.</summary>
-/// <param name="Removed">The ids that have left the group for ever.</param>
-/// <param name="HighestId">The highest id that the group has ever listed.</param>
-internal sealed record GroupReport(int[] Removed, int HighestId)
+/// <param name="Removed">The members in the catalog that have left the group for ever.</param>
+/// <param name="HighestId">The highest number that the group has ever listed.</param>
+/// <param name="IdsReturn">Whether it has the feature level for that.</param>
+internal sealed record GroupReport(int[] Removed, int HighestId, bool IdsReturn = false)
 {
     /// <summary>What a replica knows; null unless it leads, and its newest configuration is committed.</summary>
-    public static GroupReport? Of(Replica replica, GridFaults faults)
+    public static GroupReport? Of(Replica replica, Space space, GridFaults faults)
     {
         QuorumConfig now = replica.Raft.Configuration;
         if (replica.Raft.Role != RaftRole.Leader || !replica.Raft.HasCommittedInTerm || !replica.CanServe
@@ -133,7 +141,11 @@ internal sealed record GroupReport(int[] Removed, int HighestId)
         Tree.EnsembleConfig listed = replica.Machine.Ensemble;
         bool isHasty = Plants.Built && faults.HasFlag(GridFaults.ReportListedRemoval);
         return new GroupReport(
-            [.. listed.Removed.Where(gone => isHasty || !now.Contains(gone.Replica)).Select(static one => (int)one.Id)],
-            listed.Members.Concat(listed.Removed).Select(static member => (int)member.Id).DefaultIfEmpty().Max());
+            [
+                .. from member in space.Members
+                   where listed.HasRetired(member.Id) && (isHasty || !now.Contains(member.Replica))
+                   select member.Id,
+            ],
+            listed.HighestNumber, replica.Machine.FeatureLevel >= Tree.FeatureLevels.IdsReturn);
     }
 }

@@ -93,7 +93,7 @@ internal sealed class MemberKeeper(int id, long healAfterMs)
         MemberCondition state = !replica.CanServe ? MemberCondition.Waiting
             : leads ? MemberCondition.Leader
             : MemberCondition.Follower;
-        return new MemberStatus(space.Id, id, state, Group: GroupReport.Of(replica, Faults));
+        return new MemberStatus(space.Id, id, state, Group: GroupReport.Of(replica, space, Faults));
     }
 }
 

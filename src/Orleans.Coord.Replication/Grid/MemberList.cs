@@ -24,16 +24,15 @@ internal static class MemberList
 
     private static List<EnsembleMember> Following(Space space, EnsembleConfig listed)
     {
-        List<EnsembleMember> next = [.. listed.Members.Where(line => line.Id >= space.NextMember)];
+        List<EnsembleMember> next = [.. listed.Members.Where(line => listed.NumberOf(line.Replica) >= space.NextMember)];
         foreach (SpaceMember member in space.Members)
         {
-            var id = new ReplicaId((byte)member.Id);
-            EnsembleMember? line = listed.Find(id);
+            EnsembleMember? line = listed.NumberOf(member.Replica) == member.Id ? listed.Find(member.Replica) : null;
             if (line is not null && member.Role != MemberRole.Leaving)
             {
                 next.Add(line with { IsObserver = line.IsObserver && member.Role == MemberRole.Joining });
             }
-            else if (line is null && member.Incarnation is not null && !listed.WasRemoved(id))
+            else if (line is null && member.Incarnation is not null && !listed.HasRetired(member.Id))
             {
                 // Even one that leaves is listed first. Only its removal keeps a leader with an old catalog from adding
                 // it after its data were deleted.

@@ -24,6 +24,9 @@ internal sealed class Planner(Catalog catalog, GridStatus status, IReadOnlySet<i
     /// <summary>Bugs to plant; for tests only.</summary>
     public GridFaults Faults { get; init; }
 
+    /// <summary>The silos that have left the root group. Their ids may go to new silos.</summary>
+    public int[] Removed { get; init; } = [];
+
     /// <summary>The next catalog, and its changes in words. If there are none, the catalog is the same.</summary>
     public (Catalog Next, IReadOnlyList<string> Steps) Plan()
     {
@@ -45,6 +48,12 @@ internal sealed class Planner(Catalog catalog, GridStatus status, IReadOnlySet<i
                 _catalog = next;
                 _steps.Add($"The deleted namespace {ended.Name} has ended, and its name is free");
             }
+        }
+
+        foreach (int silo in _catalog.Drained.Intersect(Removed).ToArray())
+        {
+            _catalog = _catalog with { Drained = [.. _catalog.Drained.Except([silo])] };
+            _steps.Add($"The drained silo {silo} has left the cluster");
         }
 
         if (_catalog.IsRebalancing && !Array.Exists(_catalog.Namespaces, IsBusy))
@@ -73,13 +82,10 @@ internal sealed class Planner(Catalog catalog, GridStatus status, IReadOnlySet<i
     }
 
     // After a restore of the default tree, the catalog may be older than a group. It would give out ids a second time.
-    private bool IsUpToDate(Space space) => !(GroupOf(space)?.HighestId >= space.NextMember);
+    private bool IsUpToDate(Space space) => !(status.GroupOf(space)?.HighestId >= space.NextMember);
 
     private bool IsBusy(Space space) =>
-        status.LeaderOf(space) is not null && (space.IsMoving || GroupOf(space) is null);
-
-    private GroupReport? GroupOf(Space space) =>
-        status.LeaderOf(space) is { } leader ? status.Find(space, leader)!.Group : null;
+        status.LeaderOf(space) is not null && (space.IsMoving || status.GroupOf(space) is null);
 
     private void Advance(Space space, SpaceMember member)
     {
@@ -88,7 +94,7 @@ internal sealed class Planner(Catalog catalog, GridStatus status, IReadOnlySet<i
         {
             // The group can have added only founders, and members whose data were recorded.
             bool wasNeverAdded = member.Incarnation is null && member.Id > space.Size;
-            if (wasNeverAdded || GroupOf(space)?.Removed.Contains(member.Id) == true
+            if (wasNeverAdded || status.GroupOf(space)?.Removed.Contains(member.Id) == true
                 || (Plants.Built && Faults.HasFlag(GridFaults.StrikeEarly)))
             {
                 if (Plants.Built && Faults.HasFlag(GridFaults.ReuseId) && wasNeverAdded)
@@ -117,8 +123,7 @@ internal sealed class Planner(Catalog catalog, GridStatus status, IReadOnlySet<i
         }
     }
 
-    // A member that fails while it joins stays for the operator to see. Its successor would probably fail too, and the
-    // group has only 255 ids.
+    // A member that fails while it joins stays for the operator to see. Its successor would probably fail too.
     private void AdvanceJoining(Space space, SpaceMember member, MemberStatus? report)
     {
         bool isLost = report?.State == MemberCondition.Lost
@@ -146,14 +151,13 @@ internal sealed class Planner(Catalog catalog, GridStatus status, IReadOnlySet<i
     private void Grow(Space space)
     {
         int staying = space.Members.Count(static m => m.Role != MemberRole.Leaving && m.Replaces is null);
-        if (staying < space.Size && GroupOf(space) is not null && space.NextMember <= byte.MaxValue
+        if (staying < space.Size && status.GroupOf(space) is not null && status.HasIdFor(space)
             && Placement.Choose(_catalog, status, space, replaced: null) is { } to
             && JoiningOn(to.Id) < MostJoiningOnSilo)
         {
-            var added = new SpaceMember(space.NextMember, to.Id, MemberRole.Joining);
             Step(
-                space with { NextMember = added.Id + 1, Members = [.. space.Members, added] },
-                $"member {added.Id} joins on silo {to.Id}, because the restored tree needs {space.Size} copies");
+                space.WithJoiner(to.Id),
+                $"member {space.FreeId} joins on silo {to.Id}, because the restored tree needs {space.Size} copies");
         }
     }
 
@@ -167,7 +171,7 @@ internal sealed class Planner(Catalog catalog, GridStatus status, IReadOnlySet<i
     private bool TryMove(Space space, SpaceMember member, SiloReport? to, string reason)
     {
         // Only a leader can add the new member, and only its report on the group shows that the id is unused.
-        if (to is null || GroupOf(space) is null || space.NextMember > byte.MaxValue
+        if (to is null || status.GroupOf(space) is null || !status.HasIdFor(space)
             || JoiningOn(to.Id) >= MostJoiningOnSilo)
         {
             return false;

@@ -33,7 +33,7 @@ internal sealed class FeatureAgreement(ReplicaOptions options, RaftNode raft, Cu
             return agreed;
         }
 
-        return Math.Max(agreed, LevelOfAll());
+        return Math.Max(agreed, Math.Min(LevelOfAll(), options.LevelOfHosts?.Invoke() ?? byte.MaxValue));
     }
 
     private byte LevelOfAll()

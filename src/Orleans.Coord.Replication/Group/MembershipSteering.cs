@@ -44,6 +44,7 @@ internal sealed class MembershipSteering(
     private long _nextHandOverMs = long.MinValue;
     private EnsembleConfig? _judgedBy;
     private bool _isRemoved;
+    private int _tenuresHeard;
 
     // The newest applied entry, and when it was applied.
     private (long Index, long RanMs) _progress;
@@ -65,7 +66,7 @@ internal sealed class MembershipSteering(
             if (!ReferenceEquals(_judgedBy, tree.Machine.Ensemble))
             {
                 _judgedBy = tree.Machine.Ensemble;
-                _isRemoved = _judgedBy.WasRemoved(options.Id);
+                _isRemoved = _judgedBy.HasRetired(Tenures.NumberOf(options.Id, raft.Tenure));
             }
 
             return _isRemoved && !(IsVoter && WaitsForVoters);
@@ -73,7 +74,7 @@ internal sealed class MembershipSteering(
     }
 
     /// <summary>Whether this member votes. If not, it is an observer, or waits to be added or promoted.</summary>
-    public bool IsVoter => raft.Configuration.IsVoter(options.Id);
+    public bool IsVoter => IsMember && raft.Configuration.IsVoter(options.Id);
 
     /// <summary>Whether this member is to vote, and the change that makes it a voter is not complete.</summary>
     public bool AwaitsVote => tree.Machine.Ensemble.Find(options.Id) is { IsObserver: false }
@@ -81,7 +82,16 @@ internal sealed class MembershipSteering(
         && (committed.IsJoint || !committed.IsVoter(options.Id));
 
     /// <summary>Whether the group knows this member. If not, it waits to be added.</summary>
-    public bool IsMember => raft.Configuration.Contains(options.Id);
+    public bool IsMember =>
+        raft.Configuration.Contains(options.Id) && raft.Configuration.TenureOf(options.Id) == raft.Tenure;
+
+    /// <summary>
+    /// The number for a new member once all ids were used; null if none can return. Ids take turns, so each rests for
+    /// about as long as possible.
+    /// </summary>
+    public int? NextReturn => tree.Machine.FeatureLevel < FeatureLevels.IdsReturn ? null : Tenures.FirstFree(
+        Math.Max(byte.MaxValue, tree.Machine.Ensemble.HighestNumber) + 1,
+        id => tree.Machine.Ensemble.Find(id) is not null || raft.Configuration.Contains(id));
 
     /// <summary>
     /// Whether a reconfig must wait before it is proposed. A leader that has just taken over, perhaps because the last
@@ -119,10 +129,16 @@ internal sealed class MembershipSteering(
     /// another change is under way, a namespace needs a silo that would leave, or there is no room.
     /// </summary>
     public bool Change(in ReconfigRequest request) =>
-        status.Governs && !IsChangeUnderWay
+        status.Governs && !IsChangeUnderWay && !ReturnsTooEarly(request)
         && !(tree.Machine.Ensemble.TryChange(request, 0, tree.Machine.FeatureLevel, out EnsembleConfig? next)
             && HarmsNamespaces(next))
         && ProposeMembers(request);
+
+    // The list removes a member at once, but the group may need its vote until that removal is committed.
+    private bool ReturnsTooEarly(in ReconfigRequest request) =>
+        request.ExpectedVersion != -1
+        && request.ReturningIds.Any(id => IsChangeUnderWay || raft.Configuration.Contains(id))
+        && !(Plants.Built && options.Faults.HasFlag(ReplicaFaults.ReturnEarly));
 
     private bool HarmsNamespaces(EnsembleConfig next) => options.HasGrid
         && SiloRemoval.Harms(tree.Machine, next, silo => silo == options.Id || raft.IsCaughtUp(silo));
@@ -143,7 +159,8 @@ internal sealed class MembershipSteering(
     {
         _led = raft.Leads() && _led.Term != raft.Term ? (raft.Term, clock.RanMs) : _led;
         // The configuration and the group change rarely, and always become new objects.
-        bool changed = !ReferenceEquals(_ensemble, tree.Machine.Ensemble)
+        int heard = options.PeerMemory?.TenuresHeard ?? 0;
+        bool changed = !ReferenceEquals(_ensemble, tree.Machine.Ensemble) || heard != _tenuresHeard
             || !ReferenceEquals(_linkedFor, raft.Configuration) || _linkedDuringChange != IsChangeUnderWay;
         if (changed && !status.IsAlone)
         {
@@ -156,7 +173,12 @@ internal sealed class MembershipSteering(
         }
 
         _ensemble = tree.Machine.Ensemble;
-        (_linkedFor, _linkedDuringChange) = (raft.Configuration, IsChangeUnderWay);
+        (_linkedFor, _linkedDuringChange, _tenuresHeard) = (raft.Configuration, IsChangeUnderWay, heard);
+        if (!(Plants.Built && options.Faults.HasFlag(ReplicaFaults.IgnoreTenure)))
+        {
+            options.PeerMemory?.Follow(_ensemble);
+        }
+
         LinkMembers();
         Reconcile();
     }
@@ -203,7 +225,8 @@ internal sealed class MembershipSteering(
     // that sends it the log may be leaving.
     private void LinkMembers()
     {
-        if (_ensemble.IsEmpty)
+        // A list from before this member's tenure is about other holders of the ids.
+        if (_ensemble.IsEmpty || _ensemble.TenureOf(options.Id) < raft.Tenure)
         {
             return;
         }
@@ -237,14 +260,26 @@ internal sealed class MembershipSteering(
             }
         }
 
+        // A later holder than the list knows may lead, and is at another address. It can come as a guest.
+        foreach (ReplicaId id in peers.Keys.Concat(refused).Where(HasLaterHolder).ToArray())
+        {
+            peers.Remove(id);
+            refused.Remove(id);
+        }
+
         transport!.SetPeers(peers, refused);
     }
+
+    private bool HasLaterHolder(ReplicaId id) => options.PeerMemory?.HeardTenure(id) > _ensemble.TenureOf(id);
 
     private void AddPeer(Dictionary<ReplicaId, DnsEndPoint> peers, EnsembleMember member)
     {
         if (member.Replica != options.Id)
         {
-            peers.Add(member.Replica, _given.GetValueOrDefault(member.Replica) ?? new(member.Host, member.PeerPort));
+            // The settings may still have the address of the id's first holder.
+            bool isFirst = _ensemble.TenureOf(member.Replica) == 0;
+            DnsEndPoint? given = isFirst ? _given.GetValueOrDefault(member.Replica) : null;
+            peers.Add(member.Replica, given ?? new(member.Host, member.PeerPort));
         }
     }
 
@@ -325,6 +360,13 @@ internal sealed class MembershipSteering(
         foreach (EnsembleMember member in wanted.Members)
         {
             ReplicaId id = member.Replica;
+            if (now.Contains(id) && now.TenureOf(id) != wanted.TenureOf(id))
+            {
+                // The former holder leaves first, so that the leader forgets how far it had come.
+                allJoined = false;
+                continue;
+            }
+
             if (member.IsObserver)
             {
                 learners.Add(id);
@@ -344,9 +386,10 @@ internal sealed class MembershipSteering(
         }
 
         bool ready = allJoined && caughtUp > voters.Count / 2;
-        return ready
+        QuorumConfig next = ready
             ? QuorumConfig.Create([.. voters], [.. learners])
             : QuorumConfig.Create(now.Voters, [.. joining]);
+        return next.WithTenures(id => now.Contains(id) ? now.TenureOf(id) : wanted.TenureOf(id));
     }
 
     /// <summary>What the leader knows about a request to change the membership when it proposes it.</summary>
@@ -358,6 +401,11 @@ internal sealed class MembershipSteering(
         }
 
         bool readable = ReconfigRequest.TryRead(body, out ReconfigRequest request);
+        if (readable && ReturnsTooEarly(request))
+        {
+            return CommandOptions.ReconfigUnderWay;
+        }
+
         if (!readable || !tree.Machine.Ensemble.TryChange(
             request, 0, tree.Machine.FeatureLevel, out EnsembleConfig? next))
         {

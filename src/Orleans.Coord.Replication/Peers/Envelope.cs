@@ -61,6 +61,9 @@ internal enum EnvelopeKind : byte
 
     /// <summary>The sender's disk finishes no write. It has no body. See <see cref="HungDisks"/>.</summary>
     DiskHung = 21,
+
+    /// <summary>The same as <see cref="Raft"/>, after <see cref="AddressedTenures"/> that are not both 0.</summary>
+    RaftInTenure = 22,
 }
 
 /// <summary>
@@ -117,6 +120,7 @@ internal sealed class Envelope(byte level)
         EnvelopeKind.TouchAck or EnvelopeKind.Applied => body.Length == sizeof(long),
         EnvelopeKind.Digest => !body.IsEmpty && body.Length % (2 * sizeof(long)) == 0,
         EnvelopeKind.Disk => body is [<= (byte)DiskState.Spent, ..] && body.Length is 1 or 1 + sizeof(long),
+        EnvelopeKind.RaftInTenure => body.Length > AddressedTenures.Bytes,
         EnvelopeKind.VouchRequest or EnvelopeKind.Vouch => body is [> 0],
         _ => true,
     };

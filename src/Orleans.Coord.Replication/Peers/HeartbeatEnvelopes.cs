@@ -9,6 +9,8 @@ internal static class HeartbeatEnvelopes
     public static bool Include(ReadOnlySpan<byte> envelope) => (EnvelopeKind)envelope[0] switch
     {
         EnvelopeKind.Raft => MessageCodec.IsHeartbeat(envelope[Math.Min(Envelope.HeaderBytes, envelope.Length)..]),
+        EnvelopeKind.RaftInTenure =>
+            MessageCodec.IsHeartbeat(envelope[(Envelope.HeaderBytes + AddressedTenures.Bytes)..]),
         EnvelopeKind.Committed or EnvelopeKind.Touch or EnvelopeKind.TouchAck => true,
         _ => false,
     };

@@ -74,7 +74,10 @@ internal sealed class PeerInbox(
                 links.Blame(from, $"it sent a malformed message of the kind {kind}");
                 break;
             case EnvelopeKind.Raft:
-                StepRaft(from, body);
+                StepRaft(from, default, body);
+                break;
+            case EnvelopeKind.RaftInTenure:
+                StepRaft(from, AddressedTenures.Read(body.Span), body[AddressedTenures.Bytes..]);
                 break;
             case EnvelopeKind.Forward when raft.Leads() && isMember && divergence.WritesStopped is null:
                 TakeForwards(from, body.Span);
@@ -122,11 +125,16 @@ internal sealed class PeerInbox(
         }
     }
 
-    private void StepRaft(ReplicaId from, ReadOnlyMemory<byte> bytes)
+    private void StepRaft(ReplicaId from, AddressedTenures tenures, ReadOnlyMemory<byte> bytes)
     {
         if (!MessageCodec.TryRead(bytes, out Message? message) || message.From != from)
         {
             links.Blame(from, "it sent something that is not a consensus message");
+            return;
+        }
+
+        if (!links.Admits(message, tenures))
+        {
             return;
         }
 

@@ -17,6 +17,9 @@ internal sealed class PeerLinks
     // What the linked members have said that they know.
     private readonly Dictionary<ReplicaId, byte> _levels = [];
 
+    // The highest tenure in which each id has sent a consensus message. A vote for it must reach no former holder.
+    private readonly ushort[] _askers = new ushort[byte.MaxValue + 1];
+
     /// <param name="options">What the host decides.</param>
     /// <param name="raft">The consensus core.</param>
     /// <param name="tree">The tree.</param>
@@ -72,7 +75,10 @@ internal sealed class PeerLinks
 
         // A member that is too old for the group must be able to read the entry that tells it so.
         bool packs = Math.Min(_tree.Machine.FeatureLevel, FeatureLevelOf(message.To)) >= FeatureLevels.PackedEntries;
-        MessageCodec.Write(message, Begin(EnvelopeKind.Raft).Body, packs);
+        ushort to = AddressedTenures.IsOrder(message)
+            ? _raft.Configuration.TenureOf(message.To)
+            : _askers[message.To.Value];
+        MessageCodec.Write(message, new AddressedTenures(_raft.Tenure, to).Begin(_envelope).Body, packs);
         if (message is Append or InstallSnapshot)
         {
             SendInOrder(message.To);
@@ -81,6 +87,19 @@ internal sealed class PeerLinks
         {
             Send(message.To);
         }
+    }
+
+    /// <summary>Whether a consensus message may be taken. See <see cref="AddressedTenures.Fit"/>.</summary>
+    public bool Admits(Message message, AddressedTenures tenures)
+    {
+        // One message with a false tenure would turn all answers away from its sender.
+        if (tenures.From > _options.PeerMemory?.HeardTenure(message.From))
+        {
+            return false;
+        }
+
+        _askers[message.From.Value] = Math.Max(_askers[message.From.Value], tenures.From);
+        return tenures.Fit(message, _raft) || (Plants.Built && _options.Faults.HasFlag(ReplicaFaults.IgnoreTenure));
     }
 
     /// <summary>Reports that a member has sent something that cannot be true.</summary>

@@ -9,6 +9,20 @@ public interface IPeerMemory
     /// <inheritdoc cref="Consensus.RaftStart.RolledBackTo"/>
     internal Term? RolledBackTo => null;
 
+    /// <summary>Which holder of its id this member is. See <see cref="Tree.Tenures"/>.</summary>
+    internal ushort Tenure => 0;
+
+    /// <summary>Rises whenever <see cref="HeardTenure"/> changes.</summary>
+    internal int TenuresHeard => 0;
+
+    /// <summary>The highest tenure in which a holder of an id has greeted this process.</summary>
+    internal ushort HeardTenure(ReplicaId member) => 0;
+
+    /// <summary>This member has applied a configuration. Holders before those that it names are refused.</summary>
+    internal void Follow(Tree.EnsembleConfig listed)
+    {
+    }
+
     /// <summary>A member has committed entries durably, up to this index.</summary>
     void Committed(ReplicaId member, long index);
 

@@ -101,6 +101,7 @@ internal sealed class ReplicaReport(ReplicaHost host, CoordSettings settings, Si
             Figures =
             [
                 .. ReplicaFigures.OfGroup(replica, host.Watch),
+                .. ReplicaFigures.OfIds(machine, settings.HasCluster || settings.IsOfNamespace),
                 .. ReplicaFigures.OfWork(replica, _pump, host.Watch, host.Meters.Service),
                 .. parts.HasFlag(ReportParts.Quotas) ? ReplicaFigures.OfQuotas(replica.Machine.Quotas) : [],
                 .. ReplicaFigures.OfElection(replica.IsAlone ? null : host.Elections.Measured),

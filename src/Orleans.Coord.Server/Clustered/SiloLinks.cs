@@ -53,7 +53,7 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
             {
                 Self = settings.Replica,
                 Cluster = NameOf(settings.ClusterId),
-                Incarnation = replica.Directory.Incarnation,
+                Incarnation = memory.IncarnationOf(replica.Directory),
                 Generation = replica.Directory.Generation,
                 LastIndex = () => replica.Directory.Log.LastIndex.Value,
                 IsOnlyVoter = replica.Pump.IsOnlyVoter,

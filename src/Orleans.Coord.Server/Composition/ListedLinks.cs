@@ -47,7 +47,7 @@ internal sealed class ListedLinks(SiloDescription description, Members members, 
             {
                 Self = _settings.Replica,
                 Cluster = description.Name,
-                Incarnation = replica.Directory.Incarnation,
+                Incarnation = memory.IncarnationOf(replica.Directory),
                 Generation = replica.Directory.Generation,
                 LastIndex = () => replica.Directory.Log.LastIndex.Value,
                 IsOnlyVoter = replica.Pump.IsOnlyVoter,

@@ -69,12 +69,6 @@ internal static class ReplicaFigures
                 "coord_old_copy", Gauge, "1 if another member has refused this one's data as an old copy.",
                 Bit(replica.PeerMemory is PeerMemory { RefusedBy.Count: > 0 })),
         ];
-        if (replica.Machine.Ensemble is { IsEmpty: false } listed)
-        {
-            int left = byte.MaxValue - listed.Members.Count - listed.Removed.Count;
-            figures.Add(new("coord_ids_left", Gauge, "Ids that new members can still get.", left));
-        }
-
         AddMembers(figures, replica, watch);
         if (raft.Role == RaftRole.Leader && !replica.IsAlone)
         {
@@ -82,6 +76,17 @@ internal static class ReplicaFigures
         }
 
         return figures;
+    }
+
+    /// <summary>How many ids are left; nothing for a silo that runs alone.</summary>
+    /// <param name="machine">The tree.</param>
+    /// <param name="areChosen">Whether the group chooses the ids of new members. Only then can they return.</param>
+    public static IEnumerable<Figure> OfIds(CoordStateMachine machine, bool areChosen)
+    {
+        EnsembleConfig listed = machine.Ensemble;
+        int spent = areChosen && machine.FeatureLevel >= FeatureLevels.IdsReturn ? 0 : listed.Removed.Count;
+        int left = byte.MaxValue - listed.Members.Count - spent;
+        return listed.IsEmpty ? [] : [new("coord_ids_left", Gauge, "Ids that new members can still get.", left)];
     }
 
     /// <summary>The times of the newest election, as its winner has measured them.</summary>

@@ -22,7 +22,8 @@ internal sealed class ConnectionCarrier(Func<Space> current, int ownSilo, IGrain
             .Where(member => silos.Find(new ReplicaId((byte)member.Silo)) is not null)
             .OrderBy(member => (member.Silo != ownSilo, member.Role != MemberRole.Voter, Random.Shared.Next())))
         {
-            var grain = grains.GetGrain<ICarriedSessionGrain>(GridKeys.Of(GridKeys.NewId(), member.Silo, member.Id));
+            var grain = grains.GetGrain<ICarriedSessionGrain>(
+                GridKeys.Of(GridKeys.NewId(), member.Silo, member.Replica.Value));
             Task<bool> opening = CallAsync(() => grain.OpenAsync(space.Id, client.ToString(), proven));
             await ((Task)opening).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (opening is { IsCompletedSuccessfully: true, Result: true })

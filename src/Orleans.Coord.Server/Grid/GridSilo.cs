@@ -13,6 +13,7 @@ using Orleans.Coord.Server.Backup;
 using Orleans.Coord.Server.Composition;
 using Orleans.Coord.Server.Silo;
 using Orleans.Coord.Server.Sockets;
+using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Server.Grid;
 
@@ -75,7 +76,7 @@ internal sealed class GridSilo(
     {
         foreach (LocalMember member in _spaces.GetValueOrDefault(GridKeys.IdOf(key))?.Members ?? [])
         {
-            if (member.Id == (byte)key)
+            if (Tenures.IdOf(member.Id).Value == (byte)key)
             {
                 return member.Local;
             }

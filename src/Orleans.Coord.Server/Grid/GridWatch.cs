@@ -40,7 +40,8 @@ internal sealed class GridWatch
     public GridWatch(ReplicaHost host, CoordSettings settings)
     {
         (_host, _root, _silo) = (host, new RootTree(host, settings), settings.ReplicaId);
-        _mayHaveReplaced = settings is { ReplaceLostMember: true, Join: true } && host.Directory.Generation == 1;
+        _mayHaveReplaced =
+            settings is { ReplaceLostMember: true, Join: true } && host.Directory.Log.LastIndex.Value == 0;
         _servingSinceMs = host.Pump.Serving.ContinueWith(static _ => Environment.TickCount64, TaskScheduler.Default);
     }
 
@@ -71,9 +72,9 @@ internal sealed class GridWatch
                 {
                     Label = ("member", silo.Key.ToString(CultureInfo.InvariantCulture)),
                 }),
-            .. catalog.Namespaces.Select(static space => new Figure(
+            .. catalog.Namespaces.Select(space => new Figure(
                 "coord_namespace_ids_left", FigureKind.Gauge, "Ids that its new members can still get.",
-                byte.MaxValue + 1 - space.NextMember) { Label = ("name", space.Name) }),
+                IdsLeft(space, status)) { Label = ("name", space.Name) }),
             new("coord_namespaces_awaited", FigureKind.Gauge, "Namespaces that this silo's start waits for.", awaited),
         ];
     }
@@ -92,6 +93,12 @@ internal sealed class GridWatch
             await Task.Delay(250, cancelled);
         }
     }
+
+    // A namespace follows the root group's feature level, unless one of its members is away.
+    private int IdsLeft(Space space, GridStatus status) =>
+        status.GroupOf(space)?.IdsReturn ?? _host.Pump.FeatureLevel >= Tree.FeatureLevels.IdsReturn
+            ? byte.MaxValue - space.Members.Length
+            : Math.Max(0, byte.MaxValue + 1 - space.NextMember);
 
     private async Task<(Catalog, GridStatus)> ReadAsync()
     {

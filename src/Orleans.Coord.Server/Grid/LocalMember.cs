@@ -54,7 +54,7 @@ internal sealed class LocalMember(CoordSettings silo, int id, IServiceProvider s
     public static (long Space, int Member)? OwnerOf(string folder) =>
         Path.GetFileName(folder).Split('-') is [_, .., var space, var member]
         && long.TryParse(space, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out long spaceId)
-        && byte.TryParse(member, NumberStyles.None, CultureInfo.InvariantCulture, out byte memberId) && memberId > 0
+        && int.TryParse(member, NumberStyles.None, CultureInfo.InvariantCulture, out int memberId) && memberId > 0
             ? (spaceId, memberId)
             : null;
 
@@ -130,7 +130,7 @@ internal sealed class LocalMember(CoordSettings silo, int id, IServiceProvider s
 
         CoordSettings settings = silo.ForNamespace(space.Port, space.MemoryBytes) with
         {
-            ReplicaId = id,
+            ReplicaId = member.Replica.Value,
             DataDirectory = folder,
             EnsembleName = space.Id.ToString("x", CultureInfo.InvariantCulture),
             Backup = silo.Backup with { To = PlaceForBackups(name) },
@@ -181,6 +181,7 @@ internal sealed class LocalMember(CoordSettings silo, int id, IServiceProvider s
 
         using DataDirectory directory = DataDirectory.Open(
             folder, ReplicaHost.WalOptionsOf(silo.ForNamespace(space.Port, space.MemoryBytes)), disk);
+        DirectoryOwner.SetTenure(folder, disk, Tenures.Of(id));
         return MemberHost.IncarnationOf(directory);
     }
 

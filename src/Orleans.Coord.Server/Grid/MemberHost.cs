@@ -9,8 +9,10 @@ using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Replication.Grid;
 using Orleans.Coord.Server.Clustered;
+using Orleans.Coord.Server.Composition;
 using Orleans.Coord.Server.Silo;
 using Orleans.Coord.Tcp;
+using Orleans.Coord.Tree;
 using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Server.Grid;
@@ -24,9 +26,10 @@ namespace Orleans.Coord.Server.Grid;
 internal sealed class MemberHost(
     Space space, SpaceMember member, MemberKeeper keeper, IServiceProvider services, ILoggerFactory loggers) : ISiloHost
 {
-    // The silo of each member id; 0 while it is not known. A member keeps its silo, so nothing here gets out of date.
+    // The silo of each member id; 0 while it is not known. A member keeps its silo, until its id has a later holder.
     private readonly int[] _silos = new int[byte.MaxValue + 1];
     private readonly CancellationTokenSource _ends = new();
+    private readonly ReplicaPump _root = services.GetRequiredService<SiloOrleans>().Replica!.Pump;
     private GrainPeerTransport? _links;
     private PeerAdmission? _admission;
     private PeerIdentity _identity;
@@ -53,7 +56,7 @@ internal sealed class MemberHost(
     {
         foreach (SpaceMember other in newer.Members)
         {
-            Volatile.Write(ref _silos[other.Id], other.Silo);
+            Volatile.Write(ref _silos[other.Replica.Value], other.Silo);
         }
     }
 
@@ -61,7 +64,10 @@ internal sealed class MemberHost(
 
     // The holder of the ensemble's key is a super user here too.
     public ReplicaOptions Complete(ReplicaOptions options) =>
-        MemberKeeper.Complete(services.GetRequiredService<PeerSecurity>().AddLogin(options));
+        MemberKeeper.Complete(services.GetRequiredService<PeerSecurity>().AddLogin(options)) with
+        {
+            LevelOfHosts = () => Math.Max(FeatureLevels.MultiStat, _root.FeatureLevel),
+        };
 
     /// <exception cref="OtherDataException">The directory is not the one that the catalog has recorded.</exception>
     public IPeerTransport OpenLinks(ReplicaHost replica, PeerMemory memory, Beginning beginning)
@@ -73,8 +79,11 @@ internal sealed class MemberHost(
 
         Learn(space);
         var silos = services.GetRequiredService<ReplicaSilos>();
-        _identity = PeerAdmission.IdentityOf(replica.Directory);
-        _links = new GrainPeerTransport(new ReplicaId((byte)member.Id), loggers)
+        _identity = PeerAdmission.IdentityOf(replica.Directory) with
+        {
+            Incarnation = memory.IncarnationOf(replica.Directory),
+        };
+        _links = new GrainPeerTransport(member.Replica, loggers)
         {
             KeyOf = peer => Volatile.Read(ref _silos[peer.Value]) is > 0 and int silo
                 && silos.Find(new ReplicaId((byte)silo)) is not null
@@ -90,7 +99,7 @@ internal sealed class MemberHost(
     {
         if (Local is null)
         {
-            Local = _admission!.Guard(new ReplicaId((byte)member.Id), replica.Pump) with
+            Local = _admission!.Guard(member.Replica, replica.Pump) with
             {
                 LargeBuffers = LargeBuffers.Shared,
                 Failed = _ends.Token,

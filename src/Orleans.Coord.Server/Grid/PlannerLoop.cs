@@ -72,7 +72,7 @@ internal sealed class PlannerLoop(
         HashSet<int> gone = _timers.Gone(catalog, status, id => silos.Find(new ReplicaId((byte)id)) is not null, now);
         // A removed silo never returns, so its members are rebuilt at once.
         gone.UnionWith(removed);
-        var planner = new Planner(catalog, status, gone);
+        var planner = new Planner(catalog, status, gone) { Removed = removed };
         (Catalog next, IReadOnlyList<string> steps) = planner.Plan();
         if (steps.Count > 0)
         {
@@ -87,7 +87,7 @@ internal sealed class PlannerLoop(
             GridLog.Spreads(logger, space.Name, from.Silo, to.Silo);
             await AskAsync(from.Silo, async silo =>
             {
-                await silo.HandOverAsync(space.Id, to.Id);
+                await silo.HandOverAsync(space.Id, to.Replica.Value);
                 return true;
             }).WaitAsync(cancelled);
         }

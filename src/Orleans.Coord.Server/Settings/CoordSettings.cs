@@ -96,7 +96,7 @@ internal sealed partial record CoordSettings
 
     [Setting(
         "The highest feature level that this silo supports; see `docs/UPGRADING.md`. 0 means the newest that it knows",
-        Min = 0, Max = FeatureLevels.MultiStat)]
+        Min = 0, Max = FeatureLevels.IdsReturn)]
     public int FeatureLevel { get; init; }
 
     [Setting(

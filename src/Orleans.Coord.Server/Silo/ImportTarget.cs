@@ -35,7 +35,7 @@ internal sealed class ImportTarget : ILogStoreObserver
         var target = new ImportTarget();
         var metadata = new SnapshotMetadata(
             new LogIndex(machine.LastApplied), term ?? TermOf(machine.LastApplied),
-            QuorumConfig.Create([.. voters]).Encode());
+            QuorumConfig.Create([.. voters]).WithTenures(machine.Ensemble.TenureOf).Encode());
         var disk = new NativeDisk();
         using DataDirectory directory = DataDirectory.Open(path, new WalOptions { OwnThreads = false }, disk);
         directory.Start(target);

@@ -233,6 +233,11 @@ internal sealed class Handshake(
     private Verdict JudgeGreeting(Hello hello)
     {
         Verdict verdict = JudgeEnsemble(hello);
+        if (verdict == Verdict.Welcome)
+        {
+            registry.Hear(hello.From, hello.Data.Incarnation);
+        }
+
         return verdict != Verdict.Welcome ? verdict
             : hello.To != options.Self ? Verdict.OtherMember
             : admissionOf(hello.From) switch

@@ -67,9 +67,12 @@ public static partial class FeatureLevels
     /// <summary>A <c>create2</c> in a multi is answered with the new znode's stat, as in ZooKeeper 3.9.</summary>
     public const byte MultiStat = 13;
 
+    /// <summary>The id of a removed member may go to a new one, with a higher tenure (<see cref="Tenures"/>).</summary>
+    internal const byte IdsReturn = 14;
+
     /// <summary>
     /// The newest level that this version knows. It is no constant, because a constant's value is compiled into its
     /// users and belongs to the released API.
     /// </summary>
-    public static byte Latest => MultiStat;
+    public static byte Latest => IdsReturn;
 }

@@ -29,6 +29,11 @@ public readonly record struct ReconfigRequest(
         body.Length > CoordLimits.MaxReconfigMembers * BytesPerMember
         || Separators(body) >= CoordLimits.MaxReconfigMembers;
 
+    /// <summary>The ids that it would give to later holders.</summary>
+    internal IEnumerable<ReplicaId> ReturningIds => (NewMembers ?? Joining ?? "").Split(',', '\n')
+        .Select(static line => EnsembleMember.TryParse(line.Trim(), out EnsembleMember? member) ? member.Id : 0)
+        .Where(Tenures.IsLater).Select(Tenures.IdOf);
+
     /// <summary>About how many pairs of members a request's body makes the replica compare.</summary>
     internal static long PairsOf(ReadOnlySpan<byte> body) => Separators(body) * Separators(body) / 2;
 

@@ -23,6 +23,9 @@ internal sealed class ClusterFaults(Options options, Ensemble ensemble, Grid gri
         new("rolling-restart", RestartAllAsync),
     ];
 
+    /// <summary>It is alone, because a group survives a lost disk only while the other members run.</summary>
+    public Fault WipedDisk => new("wiped-disk", WipeAsync) { IsAlone = true };
+
     public IEnumerable<Fault> OfNamespaces =>
     [
         new("move", dice => Task.FromResult(Move(dice))),
@@ -162,6 +165,21 @@ internal sealed class ClusterFaults(Options options, Ensemble ensemble, Grid gri
         return "of all members";
     }
 
+    private Member MemberOf(int silo) => ensemble.WithData.First(member => member.SiloId == silo);
+
+    // The silo must replace its member without a command. Ids grow, and no other silo joins meanwhile.
+    private async Task<string> WipeAsync(Dice dice)
+    {
+        Member member = dice.Pick(ensemble.WithData);
+        int old = member.SiloId;
+        member.End("KILL");
+        Directory.Delete(member.DataFolder, recursive: true);
+        member.NewId = ensemble.WithData.Max(one => one.SiloId) + 1;
+        await dice.PauseAsync(0, 5000);
+        member.Start();
+        return $"of member {member.Id}, whose id changes from {old} to {member.NewId}";
+    }
+
     // Beside another fault, the command may well fail.
     private string Move(Dice dice)
     {
@@ -172,7 +190,7 @@ internal sealed class ClusterFaults(Options options, Ensemble ensemble, Grid gri
 
     private string Drain(Dice dice)
     {
-        (_drained, NeedsCleanUp) = (dice.Pick(ensemble.WithData).Id, true);
+        (_drained, NeedsCleanUp) = (dice.Pick(ensemble.WithData).SiloId, true);
         string? failure = grid.Command($"drain {_drained} --wait 20s");
         _hasDrainFailed = failure is not null;
         return failure ?? $"silo {_drained}";
@@ -180,11 +198,11 @@ internal sealed class ClusterFaults(Options options, Ensemble ensemble, Grid gri
 
     private async Task<string> HealAsync(Dice dice)
     {
-        Member member = ensemble.Members[dice.Pick(grid.Homes[dice.Pick(options.Namespaces)]) - 1];
+        Member member = MemberOf(dice.Pick(grid.Homes[dice.Pick(options.Namespaces)]));
         member.End("KILL");
         int ms = await dice.PauseAsync(SiloCommand.HealAfterMs + 5000, SiloCommand.HealAfterMs + 15_000);
         await grid.LackingAsync();
-        int left = grid.Homes.Values.Count(homes => homes.Contains(member.Id));
+        int left = grid.Homes.Values.Count(homes => homes.Contains(member.SiloId));
         return $"silo {member.Id} was gone for {ms} ms, and has {left} members left";
     }
 
@@ -193,8 +211,8 @@ internal sealed class ClusterFaults(Options options, Ensemble ensemble, Grid gri
     private async Task<string> LoseMajorityAsync(Dice dice)
     {
         string name = dice.Pick(options.Namespaces);
-        int[] silos = [.. grid.Homes[name].OrderDescending().Take(2)];
-        Array.ForEach(silos, silo => ensemble.Members[silo - 1].End("KILL"));
+        int[] silos = [.. grid.Homes[name].OrderByDescending(silo => MemberOf(silo).Id).Take(2)];
+        Array.ForEach(silos, silo => MemberOf(silo).End("KILL"));
         return $"of {name}, on silos {string.Join('+', silos)}, for {await dice.PauseAsync(20_000, 25_000)} ms";
     }
 

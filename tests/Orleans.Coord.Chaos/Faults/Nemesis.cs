@@ -24,6 +24,7 @@ internal sealed class Nemesis
             .. machine.OfProcessesAndLinks,
             .. options.HasHosts && ensemble.Store is null ? machine.OfDisks : [],
             .. options.IsCluster ? cluster.OfSilos : [],
+            .. options.IsCluster && ensemble.Store is null ? [cluster.WipedDisk] : Array.Empty<Fault>(),
             .. options.Namespaces.Count > 0 ? cluster.OfNamespaces : [],
             .. options.IsCluster && ensemble.Store is null ? surroundings.OfProxies : [],
             .. options.Shape == Shape.Application ? [surroundings.BlockedPool] : Array.Empty<Fault>(),

@@ -27,7 +27,15 @@ internal sealed class Member(int id, Options options, Network network, MemberDis
 
     public int Id { get; } = id;
 
+    /// <summary>Its id in the cluster, if it has lost a disk and so got a new one.</summary>
+    public int? NewId { get; set; }
+
+    /// <summary>Its id in the cluster, by which commands and the catalog know it.</summary>
+    public int SiloId => NewId ?? Id;
+
     public MemberDisk Disk { get; } = disk;
+
+    public string DataFolder => Path.Combine(Disk.Folder, "data");
 
     /// <summary>False for a further silo of an application, which has neither a replica nor our ports.</summary>
     public bool HasData => Id <= options.Members - options.Further;

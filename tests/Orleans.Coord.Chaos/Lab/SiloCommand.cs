@@ -19,7 +19,7 @@ internal static class SiloCommand
 
     public static ProcessStartInfo Of(Member member, Options options, Network network)
     {
-        string data = Path.Combine(member.Disk.Folder, "data");
+        string data = member.DataFolder;
         string founders = string.Join(',', Enumerable.Range(1, Founders).Select(id => network.ClientAddress(id).Host));
         bool joins = member.Id > Founders;
         List<string> settings =
@@ -37,6 +37,12 @@ internal static class SiloCommand
         if (options.Namespaces.Count > 0)
         {
             settings.AddRange($"NamespaceMemoryBytes={2L << 30}", $"HealAfterMs={HealAfterMs}");
+        }
+
+        // Only now, because older releases do not know the setting. An application has it by default.
+        if (options.Shape == Shape.Program && member.NewId is not null)
+        {
+            settings.Add("ReplaceLostMember=true");
         }
 
         string[] arguments = options.Shape switch

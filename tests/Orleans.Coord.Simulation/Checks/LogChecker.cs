@@ -107,10 +107,11 @@ internal sealed class LogChecker(SimWorld world)
         }
 
         process.LeadsTerm = term;
+        int number = process.Member.Number;
         world.Trace.Add(world.NowUs, TraceKind.Leads, process.Id, term);
         SimViolationException.Unless(
-            _leaders.TryAdd(term, process.Id) || _leaders[term] == process.Id, "election safety",
-            $"members {process.Id} and {_leaders[term]} lead term {term}");
+            _leaders.TryAdd(term, number) || _leaders[term] == number, "election safety",
+            $"members {number} and {_leaders[term]} lead term {term}");
         // It may be late to learn that it leads: what was committed in later terms is not its concern.
         long committed = Applied;
         while (_appliedIn[(int)committed] >= term)

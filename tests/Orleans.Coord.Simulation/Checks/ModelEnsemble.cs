@@ -11,14 +11,22 @@ internal sealed class ModelEnsemble
     private readonly SortedDictionary<int, string> _members;
     private readonly HashSet<int> _removed;
 
-    private ModelEnsemble(SortedDictionary<int, string> members, HashSet<int> removed, long version)
+    // The number of each id's newest holder. Those of later holders are 255 apart.
+    private readonly Dictionary<int, int> _numbers;
+
+    // Whether the change that made it has named a holder that is gone.
+    private bool _revives;
+
+    private ModelEnsemble(
+        SortedDictionary<int, string> members, HashSet<int> removed, Dictionary<int, int> numbers, long version)
     {
+        _numbers = numbers;
         _members = members;
         _removed = removed;
         Version = version;
     }
 
-    public static ModelEnsemble None { get; } = new([], [], 0);
+    public static ModelEnsemble None { get; } = new([], [], [], 0);
 
     public long Version { get; }
 
@@ -36,6 +44,8 @@ internal sealed class ModelEnsemble
 
     public bool WasRemoved(int id) => _removed.Contains(id);
 
+    public int NumberOf(int id) => _numbers.GetValueOrDefault(id, id);
+
     /// <summary>What it would be after a change, written as operators write it.</summary>
     public ModelEnsemble After(string joining, string leaving, long version)
     {
@@ -45,13 +55,19 @@ internal sealed class ModelEnsemble
             members.Remove(Number(id));
         }
 
+        var numbers = new Dictionary<int, int>(_numbers);
+        bool revives = false;
         foreach (string line in joining.Split(',', StringSplitOptions.RemoveEmptyEntries))
         {
-            members[Number(line["server.".Length..line.IndexOf('=')])] = line;
+            int number = Number(line["server.".Length..line.IndexOf('=')]);
+            int id = ((number - 1) % 255) + 1;
+            revives |= number == id ? WasRemoved(id) : Has(id) || number <= NumberOf(id);
+            numbers[id] = Math.Max(number, NumberOf(id));
+            members[id] = string.Create(CultureInfo.InvariantCulture, $"server.{id}{line[line.IndexOf('=')..]}");
         }
 
-        HashSet<int> removed = [.. _removed, .. _members.Keys.Except(members.Keys)];
-        return new ModelEnsemble(members, removed, version);
+        HashSet<int> removed = [.. _removed.Concat(_members.Keys).Except(members.Keys)];
+        return new ModelEnsemble(members, removed, numbers, version) { _revives = revives };
     }
 
     /// <summary>What it would be with a whole new list.</summary>
@@ -73,7 +89,7 @@ internal sealed class ModelEnsemble
         !next.HasVoter ? CoordErrorCode.BadArguments
         : change.SessionId != 0 && change.Options.HasFlag(CommandOptions.NewConfigLacksQuorum)
             ? CoordErrorCode.NewConfigNoQuorum
-        : next.Ids.Any(WasRemoved) ? CoordErrorCode.BadArguments
+        : next._revives ? CoordErrorCode.BadArguments
         : CoordErrorCode.Ok;
 
     /// <summary>Whether a majority of the voters is left without some.</summary>

@@ -26,8 +26,9 @@ internal static class PlacementChecker
             : listed.Members.Any(member => catalog.Drained.Contains(member.Silo)) ? $"{space} is on a drained silo"
             : listed.Members.Any(member => space[member.Id].Process is not { Replica.CanServe: true })
                 ? $"a member of {space} does not serve"
-            : !space.World.Model.Ensemble.Ids.SequenceEqual(listed.Members.Select(member => member.Id))
-                || !listed.Members.All(member => space.World.Model.Ensemble.IsVoter(member.Id))
+            : !space.World.Model.Ensemble.Ids.Select(space.World.Model.Ensemble.NumberOf).Order()
+                    .SequenceEqual(listed.Members.Select(member => member.Id))
+                || !listed.Members.All(member => space.World.Model.Ensemble.IsVoter(member.Replica.Value))
                 || !space.World.IsSettled ? $"the voters of {space} are not those of the catalog"
             : LeaderOf(space) is null ? $"{space} has no leader"
             : null;
@@ -35,7 +36,8 @@ internal static class PlacementChecker
 
     private static string? FindLeftover(SimGrid grid) => grid.Silos.Where(silo => !silo.IsDead)
         .SelectMany(silo => silo.Members)
-        .Where(member => member.HasFolder && (member.Space.IsDeleted || member.Space.Listed.Find(member.Id) is null))
+        .Where(member => member.HasFolder
+            && (member.Space.IsDeleted || member.Space.Listed.Find(member.Number) is null))
         .Select(member => $"silo {member.Machine} keeps the data of member {member.Id} of {member.Space}")
         .FirstOrDefault();
 

@@ -1,5 +1,6 @@
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Replication.Grid;
+using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Simulation;
 
@@ -25,7 +26,7 @@ internal sealed class SpaceChecker(SimSpace space)
     /// <param name="isDeleted">Whether it lists the namespace as deleted.</param>
     public void OnCatalog(Space? next, bool isDeleted)
     {
-        foreach (SpaceMember member in next?.Members.Where(member => member.Id <= space.World.Members.Count) ?? [])
+        foreach (SpaceMember member in next?.Members.Where(member => space.HasHad(member.Id)) ?? [])
         {
             SimViolationException.Unless(
                 space.Listed.Find(member.Id)?.Silo == member.Silo, Ids,
@@ -69,8 +70,10 @@ internal sealed class SpaceChecker(SimSpace space)
     {
         foreach (int id in _deleted)
         {
-            bool belongs = space.World.Model.Ensemble.Has(id)
-                || (_committed?.Contains(new ReplicaId((byte)id)) ?? id <= space.Listed.Size);
+            (ReplicaId replica, ModelEnsemble listed) = (Tenures.IdOf(id), space.World.Model.Ensemble);
+            bool belongs = (listed.Has(replica.Value) && listed.NumberOf(replica.Value) == id)
+                || (_committed is null ? id <= space.Listed.Size
+                    : _committed.Contains(replica) && _committed.TenureOf(replica) == Tenures.Of(id));
             SimViolationException.Unless(
                 space.IsDeleted || !belongs, Deletion,
                 $"the data of member {id} of {space} are deleted, but its removal is not committed");

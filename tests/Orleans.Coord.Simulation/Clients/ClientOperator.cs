@@ -19,6 +19,10 @@ internal sealed class ClientOperator(SimClient client)
     /// <summary>No request of it is under way, and none that is lost can take effect any more.</summary>
     public bool AsksNothing => client.IsServed && !client.IsAsking(OpCode.Reconfig);
 
+    // A silo with an empty disk asks at once.
+    private bool IsReplacing => client.World.Options.ReturnsIds && !client.World.IsHealed
+        && client.World.Model.Ensemble.Ids.Any(id => client.World.Members[id - 1].IsGone);
+
     /// <summary>Asks for nothing before the leader must have noticed who is gone.</summary>
     public void WaitForLeaderToKnow() => _operatesNotBeforeUs = client.NowUs + (LeaderKnowsMs * 1000L);
 
@@ -28,8 +32,9 @@ internal sealed class ClientOperator(SimClient client)
     /// <summary>Asks for a change now and then. Returns whether it has.</summary>
     public bool Work()
     {
-        bool due = AsksNothing && client.NowUs >= _operatesNotBeforeUs && !client.World.Model.Ensemble.IsEmpty
-            && (client.World.IsHealed || client.Random.OneIn(8));
+        bool due = AsksNothing && (client.NowUs >= _operatesNotBeforeUs || IsReplacing)
+            && !client.World.Model.Ensemble.IsEmpty
+            && (client.World.IsHealed || client.Random.OneIn(client.World.Options.ReturnsIds ? 2 : 8));
         if (!due || Change() is not { } change)
         {
             return false;
@@ -58,6 +63,11 @@ internal sealed class ClientOperator(SimClient client)
         }
 
         int spare = ensemble.Ids.Count < MaxMembers ? Spare() : 0;
+        if (IsReplacing || (client.World.Options.ReturnsIds && client.Random.OneIn(2)))
+        {
+            return spare != 0 ? (SimOptions.LineOf(spare), Text(lost != 0 ? lost : one)) : null;
+        }
+
         return client.Random.Below(6) switch
         {
             0 or 1 when spare != 0 => (SimOptions.LineOf(spare, observer: client.Random.OneIn(3)), ""),
@@ -76,6 +86,14 @@ internal sealed class ClientOperator(SimClient client)
             m => !client.World.Model.Ensemble.Has(m.Id) && !client.World.Model.Ensemble.WasRemoved(m.Id));
         bool mistakable = client.World.Members.Exists(
             m => m.IsHaunted && !client.World.Model.Ensemble.WasRemoved(m.Id));
+        if (!mistakable && waiting is null && client.World.KnowsReturningIds
+            && client.World.Model.Ensemble is { Removed.Count: > 0 } ensemble
+            && (client.World.Members.Count >= ReturningIds.Ids || client.Random.OneIn(2)))
+        {
+            // Any removed id, even if the group still needs its former holder. The leader must refuse that.
+            return ensemble.NumberOf(client.Random.PickOf([.. ensemble.Removed.Order()])) + byte.MaxValue;
+        }
+
         return mistakable || (waiting is null && client.World.Members.Count == SimOptions.MaxIds) ? 0
             : (waiting ?? client.World.AddWaiting()).Id;
     }

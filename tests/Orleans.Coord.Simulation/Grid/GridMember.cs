@@ -37,19 +37,19 @@ internal sealed class GridMember(SimSpace space, int id, SimSilo silo)
     /// <summary>Takes the next step that the silo's catalog asks for.</summary>
     public void Tend(Catalog catalog)
     {
-        if (catalog.HasRetired(space.Id, Id))
+        if (catalog.HasRetired(space.Id, Number))
         {
             Retire();
             return;
         }
 
-        if (catalog.Find(space.Id) is not { } listed || listed.Find(Id) is not { } own)
+        if (catalog.Find(space.Id) is not { } listed || listed.Find(Number) is not { } own)
         {
             return;
         }
 
         MemberKeeper keeper = _keeper ??=
-            new MemberKeeper(Id, space.Grid.Options.HealAfterMs) { Faults = space.World.Options.Bug.InGrid() };
+            new MemberKeeper(Number, space.Grid.Options.HealAfterMs) { Faults = space.World.Options.Bug.InGrid() };
         switch (Process is null ? keeper.NextStep(own, NowMs) : MemberStep.Wait)
         {
             case MemberStep.Prepare when !IsRolledBack:
@@ -62,7 +62,7 @@ internal sealed class GridMember(SimSpace space, int id, SimSilo silo)
 
         if (Process is { } process)
         {
-            Array.ForEach(listed.Members, other => _known.Add(other.Id));
+            Array.ForEach(listed.Members, other => _known.Add(other.Replica.Value));
             process.Post(replica => Report = keeper.Steer(replica, listed));
         }
         else
@@ -144,7 +144,7 @@ internal sealed class GridMember(SimSpace space, int id, SimSilo silo)
         if (Process is { } process)
         {
             keeper.Started();
-            space.Checker.OnStarted(Id, TextOf(process.Incarnation));
+            space.Checker.OnStarted(Number, TextOf(process.Incarnation));
         }
     }
 
@@ -154,7 +154,7 @@ internal sealed class GridMember(SimSpace space, int id, SimSilo silo)
         if (HasFolder)
         {
             space.World.Trace.Add(space.Grid.NowUs, TraceKind.Died, Id, 0, 0, "its silo deletes its folder");
-            space.Checker.OnDeleted(Id);
+            space.Checker.OnDeleted(Number);
             DropFolder();
         }
     }

@@ -114,7 +114,7 @@ internal sealed class GridOperator(SimGrid grid)
     private bool NeedsOperator(GridMember member)
     {
         Space space = member.Space.Listed;
-        return space.Find(member.Id) is { } own && !member.Space.IsDeleted
+        return space.Find(member.Number) is { } own && !member.Space.IsDeleted
             && (own.Role == MemberRole.Joining
                 || space.Members.All(other => member.Space[other.Id].Report?.State != MemberCondition.Leader)
                 || (own.Role == MemberRole.Voter && space.SuccessorOf(own) is null && grid.Silos.All(IsTaken)));

@@ -30,6 +30,8 @@ internal sealed class SimCatalogs(SimGrid grid)
             return false;
         }
 
+        next = next with { Namespaces = [.. next.Namespaces.Select(space => ReturningIds.Hurry(space, grid))] };
+
         // The silos get only what its JSON has.
         byte[] stored = GridZnodes.Write(next);
         _versions.Add(next = GridZnodes.Read<Catalog>(stored));

@@ -19,7 +19,11 @@ internal sealed class SimGrid : ISimulation
     {
         Seed = seed;
         Random = new SplitMix64(seed ^ 0x6121D);
-        Options = GridOptions.Draw(Random, SimWorld.Draw(Random.Next(), hostile) with { Bug = bug });
+        Options = GridOptions.Draw(Random, SimWorld.Draw(Random.Next(), hostile) with
+        {
+            Bug = bug,
+            ReturnsIds = seed >= ReturningIds.FirstSeed,
+        });
         Trace = new SimTrace(traceLines);
         Catalogs = new SimCatalogs(this);
         Silos = [.. Enumerable.Range(1, Options.Silos).Select(id => new SimSilo(this, id))];

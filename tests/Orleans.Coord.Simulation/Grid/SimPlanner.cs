@@ -88,7 +88,7 @@ internal sealed class SimPlanner(SimGrid grid, bool isSecond)
         else if (_timers.TakeTransfer(planner, nowMs) is var (space, from, to))
         {
             GridMember leader = grid.Spaces.Find(one => one.Id == space.Id)![from.Id];
-            Later(() => leader.Process?.Post(replica => replica.HandOver(voter => voter.Value == to.Id)));
+            Later(() => leader.Process?.Post(replica => replica.HandOver(voter => voter == to.Replica)));
         }
     }
 

@@ -5,6 +5,8 @@ namespace Orleans.Coord.Simulation;
 /// <summary>A namespace as it truly is: its group, and what the newest catalog says about it.</summary>
 internal sealed class SimSpace
 {
+    private readonly Dictionary<int, GridMember> _members = [];
+
     public SimSpace(SimGrid grid, Space first)
     {
         (Grid, Listed) = (grid, first);
@@ -43,11 +45,15 @@ internal sealed class SimSpace
     /// <summary>Whether no member joins or leaves, so that nobody is about to meet the others.</summary>
     public bool IsSteady => !IsDeleted && !Listed.IsMoving && Listed.Size > 1;
 
-    public GridMember this[int id] => (GridMember)World.Members[id - 1];
+    /// <summary>The member with a number from the catalog.</summary>
+    public GridMember this[int number] => _members[number];
+
+    /// <summary>Whether a catalog has ever had this number.</summary>
+    public bool HasHad(int number) => _members.ContainsKey(number);
 
     /// <summary>Whether the group can go on if a member's data are lost too.</summary>
     public bool MayLose(SimMember member) =>
-        IsDeleted || Listed.Find(member.Id) is null || Survives(other => other == member);
+        IsDeleted || Listed.Find(member.Number) is null || Survives(other => other == member);
 
     /// <summary>The catalog has a new version.</summary>
     public void Follow(Catalog catalog)
@@ -62,12 +68,12 @@ internal sealed class SimSpace
 
         Grid.Counts.Retired += Listed.Members.Count(member => next.Find(member.Id) is null);
         Listed = next;
-        foreach (SpaceMember listed in next.Members.Where(member => member.Id > World.Members.Count))
+        foreach (SpaceMember listed in next.Members.Where(member => !HasHad(member.Id)))
         {
             // Whoever is new cannot tell an old copy of a disk from the original.
             World.Faults.PutAllBack();
             var member = new GridMember(this, listed.Id, Grid.Silos[listed.Silo - 1]);
-            World.Members.Add(member);
+            World.Add(_members[listed.Id] = member);
             member.Silo.Members.Add(member);
         }
     }

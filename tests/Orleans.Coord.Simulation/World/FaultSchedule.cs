@@ -23,6 +23,9 @@ internal sealed class FaultSchedule(SimWorld world)
     /// <summary>Whether a member's disk is lost or damaged: it may be gone at any time.</summary>
     public bool IsSpoilt(int id) => _spoilt.Contains(id);
 
+    /// <summary>An id has a new holder, with a sound disk.</summary>
+    public void Forget(int id) => _spoilt.Remove(id);
+
     /// <summary>Undoes what can be undone: links, clocks, disks, processes.</summary>
     public void HealForGood()
     {
@@ -316,7 +319,8 @@ internal sealed class FaultSchedule(SimWorld world)
         }
     }
 
-    private bool Spoil(SimMember member)
+    /// <summary>Notes that a member loses its data, if the group can do without it.</summary>
+    public bool Spoil(SimMember member)
     {
         bool spare = world.Space?.MayLose(member)
             ?? (world.Options.HasOperator ? MayLose(member) : _spoilt.Count < SpareMembers);

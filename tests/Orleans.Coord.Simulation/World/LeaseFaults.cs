@@ -40,7 +40,9 @@ internal sealed class LeaseFaults(SimWorld world)
     {
         // Its lease has at least two thirds of the time-out left, and must not be what ends it.
         SimClient? client = world.Clients.FirstOrDefault(one => one.Grace.IsSet && one.Locality.IsKnownToAll
-            && one.Grace.Ms + ExpiryMs < one.TimeoutMs * 2 / 3 && !one.Grace.IsDeceived && one.Connection!.IsWhole);
+            && one.Grace.Ms + ExpiryMs < one.TimeoutMs * 2 / 3 && !one.Grace.IsDeceived && one.Connection!.IsWhole
+            // A member that was removed a moment ago has closed the connection, and the client does not know yet.
+            && !world.Model.Ensemble.WasRemoved(one.Connection.MemberId));
         if (client is not null)
         {
             client.Crash();

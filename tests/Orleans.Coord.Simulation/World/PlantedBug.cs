@@ -73,6 +73,10 @@ public enum PlantedBug
     ReportListedRemoval,
     ReuseId,
     AwaitLostJoiner,
+    IgnoreTenure,
+    ReturnEarly,
+    LeadAsFormerHolder,
+    KeepFormerHolder,
 #pragma warning restore CS1591
 
     /// <summary>A planner's write ignores the catalog's version. The simulator has this switch itself.</summary>
@@ -89,7 +93,8 @@ public static class PlantedBugs
 
     /// <summary>The lowest seed whose faults can bring it to light.</summary>
     public static ulong FirstSeed(this PlantedBug bug) =>
-        bug.InReplica() >= ReplicaFaults.PingLocally ? LeaseFaults.FirstSeed : 1;
+        bug is >= PlantedBug.IgnoreTenure and <= PlantedBug.KeepFormerHolder ? ReturningIds.FirstSeed
+        : bug.InReplica() >= ReplicaFaults.PingLocally ? LeaseFaults.FirstSeed : 1;
 
     /// <summary>Whether only a grid can bring it to light.</summary>
     public static bool NeedsGrid(this PlantedBug bug) =>

@@ -1,5 +1,6 @@
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Replication;
+using Orleans.Coord.Tree;
 using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Simulation;
@@ -9,10 +10,10 @@ namespace Orleans.Coord.Simulation;
 /// started again after a while, as a supervisor would.
 /// </summary>
 /// <param name="world">The world it is in.</param>
-/// <param name="id">Its id.</param>
+/// <param name="number">Its id and its tenure.</param>
 /// <param name="firstVoters">Whom it is started with; nobody if it waits to be added.</param>
 /// <param name="clock">That of its silo; null if it has a machine of its own.</param>
-internal class SimMember(SimWorld world, int id, IReadOnlyList<ReplicaId> firstVoters, SimClock? clock = null)
+internal class SimMember(SimWorld world, int number, IReadOnlyList<ReplicaId> firstVoters, SimClock? clock = null)
 {
     private readonly SplitMix64 _random = new(world.Random.Next());
     private SimProcess? _ghost;
@@ -22,11 +23,20 @@ internal class SimMember(SimWorld world, int id, IReadOnlyList<ReplicaId> firstV
     private (SimDisk Disk, long Life)? _copy;
     private bool _copyRan;
     private (SimDisk Disk, long Durable)? _newest;
+    private bool _isDiskAway;
 
-    public int Id => id;
+    public int Id { get; } = Tenures.IdOf(number).Value;
+
+    public int Number => number;
+
+    /// <summary>Whether its id has a later holder.</summary>
+    public bool IsFormer => world.Members[Id - 1] != this;
+
+    /// <summary>The members that its settings list, where ids return.</summary>
+    public IReadOnlyCollection<int> Listed { get; } = world.Model.Ensemble.Ids;
 
     /// <summary>Where it is on the network.</summary>
-    public virtual int Machine => id;
+    public virtual int Machine => Id;
 
     public IReadOnlyList<ReplicaId> FirstVoters => firstVoters;
 
@@ -77,13 +87,13 @@ internal class SimMember(SimWorld world, int id, IReadOnlyList<ReplicaId> firstV
         Attempt(() =>
         {
             Process = new SimProcess(world, this, Disk);
-            world.Trace.Add(world.NowUs, TraceKind.Start, id, Process.Replica.Machine.LastApplied);
+            world.Trace.Add(world.NowUs, TraceKind.Start, Id, Process.Replica.Machine.LastApplied);
             bool clean = IsDamaged || !Process.Notes.Any(note => note.Contains("damaged", StringComparison.Ordinal));
             SimViolationException.Unless(
-                clean, "storage", $"member {id} found damage: {string.Join(' ', Process.Notes)}");
+                clean, "storage", $"member {Id} found damage: {string.Join(' ', Process.Notes)}");
             SimViolationException.Unless(
                 Process.Durable >= _durable, "storage",
-                $"member {id} opens its log with {Process.Durable} as the last entry; {_durable} was durable");
+                $"member {Id} opens its log with {Process.Durable} as the last entry; {_durable} was durable");
             Process.Seen = Process.Replica.Machine.LastApplied;
             Process.Begin();
         });
@@ -100,7 +110,7 @@ internal class SimMember(SimWorld world, int id, IReadOnlyList<ReplicaId> firstV
             return;
         }
 
-        world.Trace.Add(world.NowUs, TraceKind.Died, id, (long)kind);
+        world.Trace.Add(world.NowUs, TraceKind.Died, Id, (long)kind);
         EndProcess(kind);
         StartAfter(downMs);
     }
@@ -125,7 +135,7 @@ internal class SimMember(SimWorld world, int id, IReadOnlyList<ReplicaId> firstV
             return;
         }
 
-        world.Trace.Add(world.NowUs, TraceKind.Halted, id, 0, 0, error.Message);
+        world.Trace.Add(world.NowUs, TraceKind.Halted, Id, 0, 0, error.Message);
         EndProcess(CrashKind.Kill);
         OnHalted(error);
     }
@@ -147,7 +157,7 @@ internal class SimMember(SimWorld world, int id, IReadOnlyList<ReplicaId> firstV
         }
         catch (DivergenceException e)
         {
-            throw new SimViolationException("divergence guard", $"member {id}: {e.Message}");
+            throw new SimViolationException("divergence guard", $"member {Id}: {e.Message}");
         }
     }
 
@@ -164,16 +174,18 @@ internal class SimMember(SimWorld world, int id, IReadOnlyList<ReplicaId> firstV
 
         // Of a process that has ended is taken what was on its way, unless it can have had no link.
         bool linked = Admits(process, from)
-            && (from.IsAlive ? world.Members[from.Id - 1].Admits(from, process)
+            && (from.IsAlive ? from.Member.Admits(from, process)
                 : !from.IsOldCopy && !process.IsOldCopy);
-        if (linked)
+        bool slips = world.Options.HasLaxLinks && (IsFormer || from.Member.IsFormer) && !process.IsGhost
+            && !from.IsGhost && ReturningIds.IsConsensus(bytes);
+        if (linked || slips)
         {
             SimViolationException.Unless(
                 !from.IsOldCopy && !process.IsOldCopy, "rolled-back disk",
-                $"members {from.Id} and {id} are linked, and one of them runs on an old copy of its disk");
-            world.Met(id, from.Id);
+                $"members {from.Id} and {Id} are linked, and one of them runs on an old copy of its disk");
+            world.Met(this, from.Member);
             _lives[from.Id] = process.IsGhost || from.IsGhost ? _lives.GetValueOrDefault(from.Id) : from.Life;
-            world.Trace.Add(world.NowUs, TraceKind.Took, id, from.Id, bytes.Length);
+            world.Trace.Add(world.NowUs, TraceKind.Took, Id, from.Id, bytes.Length);
             process.Post(replica => replica.PeerMessage(new ReplicaId((byte)from.Id), bytes));
         }
     }
@@ -192,7 +204,7 @@ internal class SimMember(SimWorld world, int id, IReadOnlyList<ReplicaId> firstV
         }
         catch (StorageException e) when (e.Message.Contains("in use", StringComparison.Ordinal))
         {
-            world.Trace.Add(world.NowUs, TraceKind.Refused, id, 0, 0, "a second process on its disk");
+            world.Trace.Add(world.NowUs, TraceKind.Refused, Id, 0, 0, "a second process on its disk");
             return;
         }
         catch (SimCrashException)
@@ -201,7 +213,7 @@ internal class SimMember(SimWorld world, int id, IReadOnlyList<ReplicaId> firstV
             return;
         }
 
-        throw new SimViolationException("ownership", $"a second process of member {id} was let onto its disk");
+        throw new SimViolationException("ownership", $"a second process of member {Id} was let onto its disk");
     }
 
     /// <summary>A process with this member's id and an empty disk joins in, beside the one that runs.</summary>
@@ -221,6 +233,29 @@ internal class SimMember(SimWorld world, int id, IReadOnlyList<ReplicaId> firstV
         Disk = new SimDisk(_random.Next());
         IsGone = true;
         HauntFor(world.Options.UnsafeMs + SimTimes.RecoverMs);
+    }
+
+    /// <summary>Its machine gets an empty disk, and somebody keeps the old one.</summary>
+    public void TakeDisk()
+    {
+        if (!IsGone)
+        {
+            world.Trace.Add(world.NowUs, TraceKind.Fault, Id, number, 0, "its disk is taken away");
+            EndProcess(CrashKind.PowerLoss);
+            IsGone = _isDiskAway = true;
+        }
+    }
+
+    /// <summary>Somebody starts the disk that was taken away.</summary>
+    public void ReturnDisk()
+    {
+        if (_isDiskAway)
+        {
+            world.Trace.Add(world.NowUs, TraceKind.Fault, Id, number, 0, "a former holder's disk is back");
+            world.Revived++;
+            IsGone = _isDiskAway = false;
+            Start();
+        }
     }
 
     /// <summary>An operator copies the disk.</summary>
@@ -265,13 +300,13 @@ internal class SimMember(SimWorld world, int id, IReadOnlyList<ReplicaId> firstV
                 offset = _random.Below((int)Disk.LengthOf(file));
             }
 
-            world.Trace.Add(world.NowUs, TraceKind.Fault, id, offset, 0, "bit flipped in " + file);
+            world.Trace.Add(world.NowUs, TraceKind.Fault, Id, offset, 0, "bit flipped in " + file);
             Disk.FlipBit(file, offset, _random.Below(8));
         }
     }
 
     public override string ToString() =>
-        $"member {id}: {(IsGone ? "gone" : Process is null ? "down" : (IsPaused ? "paused, " : "") + Process)}";
+        $"member {number}: {(IsGone ? "gone" : Process is null ? "down" : (IsPaused ? "paused, " : "") + Process)}";
 
     /// <summary>The replica has stopped itself.</summary>
     protected virtual void OnHalted(StorageException error) => StartAfter(_random.Between(50, 1000));
@@ -342,7 +377,7 @@ internal class SimMember(SimWorld world, int id, IReadOnlyList<ReplicaId> firstV
 
     private void Crashed()
     {
-        world.Trace.Add(world.NowUs, TraceKind.Died, id, (long)_pendingCrash, 1);
+        world.Trace.Add(world.NowUs, TraceKind.Died, Id, (long)_pendingCrash, 1);
         EndProcess(_pendingCrash);
         OnCrashed(_pendingCrash);
     }
@@ -351,7 +386,7 @@ internal class SimMember(SimWorld world, int id, IReadOnlyList<ReplicaId> firstV
 
     private void Refused(StorageException error)
     {
-        world.Trace.Add(world.NowUs, TraceKind.Refused, id, 0, 0, error.Message);
+        world.Trace.Add(world.NowUs, TraceKind.Refused, Id, 0, 0, error.Message);
         Disk.Restart(CrashKind.Kill);
         OnRefused(error);
         if (error.InnerException is DiskException)
@@ -359,7 +394,7 @@ internal class SimMember(SimWorld world, int id, IReadOnlyList<ReplicaId> firstV
             return;
         }
 
-        SimViolationException.Unless(IsDamaged, "storage", $"member {id} refuses a sound disk: {error.Message}");
+        SimViolationException.Unless(IsDamaged, "storage", $"member {Id} refuses a sound disk: {error.Message}");
         bool named = error.Message.Contains("/data", StringComparison.Ordinal);
         SimViolationException.Unless(named, "storage", $"the refusal names no file: {error.Message}");
         IsGone = true;

@@ -43,7 +43,7 @@ internal sealed class SimNetwork(SimWorld world)
         SimOptions options = world.Options;
         world.Trace.Add(world.NowUs, TraceKind.Sent, from.Id, to, ((long)bytes.Length << 8) | bytes[0]);
         world.Trace.Mix(Crc32C.Compute(0, bytes));
-        (SimMember sender, int target) = (world.Members[from.Id - 1], world.Members[to - 1].Machine);
+        (SimMember sender, int target) = (from.Member, world.Members[to - 1].Machine);
         bool lost = Links.IsCut(sender.Machine, target) || !sender.CanAddress(to)
             || (!_calm && _stranded.Members.Contains(from.Id) != _stranded.Members.Contains(to))
             || (!_calm && _random.Percent(options.DropPercent));
@@ -66,14 +66,27 @@ internal sealed class SimNetwork(SimWorld world)
             Links.Clog(sender.Machine, target, world.NowUs + delay + 1);
         }
 
-        world.Time.After(delay, () => world.Members[to - 1].Arrive(from, bytes));
+        world.Time.After(delay, () => Deliver(from, to, bytes));
         if (!_calm && options.Faults.HasFlag(Faults.Duplicate) && _random.OneIn(20))
         {
             long again = delay + (_random.OneIn(4) ? _random.Between(1000, 3_000_000) : Delay());
-            world.Time.After(again, () => world.Members[to - 1].Arrive(from, bytes));
+            world.Time.After(again, () => Deliver(from, to, bytes));
         }
     }
 
     /// <summary>A delay like most.</summary>
     public long Delay() => 50 + _random.Below(_calm ? 1000 : world.Options.DelayUs);
+
+    // A former holder of the id may have its address.
+    private void Deliver(SimProcess from, int to, byte[] bytes)
+    {
+        world.Members[to - 1].Arrive(from, bytes);
+        foreach (SimMember former in world.FormerHolders)
+        {
+            if (former.Id == to)
+            {
+                former.Arrive(from, bytes);
+            }
+        }
+    }
 }

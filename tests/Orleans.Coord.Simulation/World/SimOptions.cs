@@ -174,6 +174,15 @@ public sealed record SimOptions
     /// <summary>Whether a minority is cut off together with its clients, while few other faults happen.</summary>
     public bool StrandsClients { get; init; }
 
+    /// <summary>Whether ids go to new holders, and the former holders' disks come back.</summary>
+    public bool ReturnsIds { get; init; }
+
+    /// <summary>
+    /// Whether messages of the consensus pass between a former holder and the others, although their links refuse it.
+    /// Real links do not judge a guest, nor a message that has arrived already.
+    /// </summary>
+    public bool HasLaxLinks { get; init; }
+
     /// <summary>A bug planted in the code under test, to prove that the checkers bite.</summary>
     public PlantedBug Bug { get; init; }
 

@@ -26,6 +26,7 @@ internal sealed class SimProcess : ILogStoreObserver, IPeerTransport, IPeerMemor
     private readonly ObservedLog _log;
     private readonly ulong _run;
     private IReadOnlySet<ReplicaId> _refused = new HashSet<ReplicaId>();
+    private IReadOnlyDictionary<ReplicaId, DnsEndPoint>? _peers;
     private readonly List<SimConnection> _outputs = [];
     private CoordStateMachine? _limited;
     private List<Action<Replica>> _inbox = [];
@@ -80,6 +81,8 @@ internal sealed class SimProcess : ILogStoreObserver, IPeerTransport, IPeerMemor
     }
 
     public int Id => _member.Id;
+
+    public SimMember Member => _member;
 
     public Replica Replica { get; }
 
@@ -153,9 +156,11 @@ internal sealed class SimProcess : ILogStoreObserver, IPeerTransport, IPeerMemor
     public bool Admits(SimProcess other)
     {
         var id = new ReplicaId((byte)other.Id);
+        ulong incarnation = Tenures.Mark(other.Incarnation, Tenures.Of(other.Member.Number));
         PeerIdentity shown = other.IsAlive
-            ? new(other.Incarnation, other.Life, other._run, other.Replica.Raft.Log.LastIndex.Value)
-            : new(other.Incarnation, 0, 0, 0);
+            ? new(incarnation, other.Life, other._run, other.Replica.Raft.Log.LastIndex.Value)
+            : new(incarnation, 0, 0, 0);
+        _registry.Hear(id, incarnation);
         return !_refused.Contains(id) && _registry.Judge(id, shown) == PeerJudgement.Welcome;
     }
 
@@ -169,14 +174,26 @@ internal sealed class SimProcess : ILogStoreObserver, IPeerTransport, IPeerMemor
 
     // Its settings list the members that came before it. It knows later ones only from its configuration.
     // A namespace has no guests, because each sender is a silo of the cluster.
-    bool IPeerTransport.IsGuest(ReplicaId sender) => _world.Space is null && sender.Value > Id;
+    bool IPeerTransport.IsGuest(ReplicaId sender) => _world.Space is null
+        && (!_world.Options.ReturnsIds ? sender.Value > Id
+            : !(_peers?.ContainsKey(sender)
+                ?? (_member.Listed.Contains(sender.Value) || _member.FirstVoters.Contains(sender))));
 
     void IPeerTransport.SetPeers(
-        IReadOnlyDictionary<ReplicaId, DnsEndPoint> peers, IReadOnlySet<ReplicaId> refused) => _refused = refused;
+        IReadOnlyDictionary<ReplicaId, DnsEndPoint> peers, IReadOnlySet<ReplicaId> refused) =>
+        (_peers, _refused) = (peers, refused);
 
     void IPeerTransport.Flush()
     {
     }
+
+    ushort IPeerMemory.Tenure => Tenures.Of(_member.Number);
+
+    int IPeerMemory.TenuresHeard => _registry.TenuresHeard;
+
+    ushort IPeerMemory.HeardTenure(ReplicaId member) => _registry.HeardTenure(member);
+
+    void IPeerMemory.Follow(EnsembleConfig listed) => _registry.Follow(listed);
 
     void IPeerMemory.Committed(ReplicaId member, long index) => _registry.Committed(member, index);
 

@@ -24,6 +24,7 @@ public sealed class SimWorld : ISimulation
     private readonly List<SimConnection> _connections = [];
     private readonly HashSet<int> _met = [];
     private readonly SplitMix64 _secrets;
+    private ReturningIds? _returning;
     private int[] _acknowledgedWhenHealed = [];
 
     /// <summary>Prepares a run; nothing has happened yet.</summary>
@@ -31,7 +32,7 @@ public sealed class SimWorld : ISimulation
         ulong seed, PlantedBug bug = PlantedBug.None, int traceLines = DefaultTraceLines, bool hostile = false)
         : this(
             seed,
-            LeaseFaults.Add(Draw(seed, hostile), seed) with { Bug = bug },
+            ReturningIds.Add(LeaseFaults.Add(Draw(seed, hostile), seed), seed) with { Bug = bug },
             traceLines)
     {
     }
@@ -90,7 +91,11 @@ public sealed class SimWorld : ISimulation
     public SimFigures Figures => new(
         Log.Applied, Log.Elections, Replies.Checked, Replies.Repeated, Registers.Operations, Locks.Taken, Changes.Told,
         Changes.Lost, Trace.Count, NowUs / 1000, Harm?.Refusals ?? new Dictionary<CoordErrorCode, int>(),
-        Harm?.LongEnds ?? 0);
+        Harm?.LongEnds ?? 0)
+    {
+        Returned = FormerHolders.Count,
+        Revived = Revived,
+    };
 
     /// <summary>See <see cref="SimStrain"/>. Hostile clients bring their own strain.</summary>
     internal bool IsStrained => (Space?.Grid.Seed ?? Seed) >= SimStrain.FirstSeed && Options.Hostiles == 0;
@@ -108,8 +113,18 @@ public sealed class SimWorld : ISimulation
 
     internal SimNetwork Network { get; }
 
-    /// <summary>All members there ever were; each at the position of its id, less one.</summary>
+    /// <summary>The newest holder of each id there ever was, at the position of that id, less one.</summary>
     internal List<SimMember> Members { get; }
+
+    /// <summary>The members whose ids have later holders.</summary>
+    internal List<SimMember> FormerHolders { get; } = [];
+
+    /// <summary>How many of their disks were started again.</summary>
+    internal int Revived { get; set; }
+
+    /// <summary>Whether the group has the feature level at which ids return.</summary>
+    internal bool KnowsReturningIds => Options.ReturnsIds
+        && Members.Exists(member => member.Process is { Replica.Machine.FeatureLevel: >= FeatureLevels.IdsReturn });
 
     internal IReadOnlyList<SimClient> Clients { get; }
 
@@ -186,6 +201,8 @@ public sealed class SimWorld : ISimulation
         Faults.Begin();
         LeaseFaults? leases = Options.AimsAtLeases ? new LeaseFaults(this) : null;
         leases?.Begin();
+        _returning = Options.ReturnsIds ? new ReturningIds(this) : null;
+        _returning?.Begin();
         Time.RunFor(Options.UnsafeMs);
         Trace.Add(NowUs, TraceKind.Phase, 0, 0, 0, "all is healed");
         Heal();
@@ -261,7 +278,7 @@ public sealed class SimWorld : ISimulation
     internal string DescribeState()
     {
         var text = new StringBuilder(Model.Ensemble.IsEmpty ? "" : Model.Ensemble + "\n");
-        foreach (SimMember member in Members)
+        foreach (SimMember member in Members.Concat(FormerHolders))
         {
             text.AppendLine(member.ToString());
         }
@@ -282,10 +299,11 @@ public sealed class SimWorld : ISimulation
 
     internal void AfterTurn(SimProcess process)
     {
-        if (Members[process.Id - 1].Process == process)
+        if (process.Member.Process == process)
         {
             Log.AfterTurn(process);
             Harm?.AfterTurn(process);
+            _returning?.AfterTurn(process);
             Space?.Checker.AfterTurn(process);
         }
     }
@@ -325,7 +343,28 @@ public sealed class SimWorld : ISimulation
 
     internal void Connected(SimConnection connection) => _connections.Add(connection);
 
-    internal void Met(int a, int b) => _met.Add((a << 8) | b);
+    internal void Met(SimMember a, SimMember b)
+    {
+        if (!a.IsFormer && !b.IsFormer)
+        {
+            _met.Add((a.Id << 8) | b.Id);
+        }
+    }
+
+    /// <summary>A new member, with the next id or as the new holder of one.</summary>
+    internal void Add(SimMember member)
+    {
+        if (member.Id > Members.Count)
+        {
+            Members.Add(member);
+            return;
+        }
+
+        FormerHolders.Add(Members[member.Id - 1]);
+        Members[member.Id - 1] = member;
+        Faults.Forget(member.Id);
+        _met.RemoveWhere(pair => pair >> 8 == member.Id || (byte)pair == member.Id);
+    }
 
     /// <summary>An entry is applied for the first time anywhere.</summary>
     internal void OnCommitted(long index, EntryKind kind, ReadOnlyMemory<byte> payload)
@@ -353,6 +392,17 @@ public sealed class SimWorld : ISimulation
         {
             Sessions.OnEnded(ended);
         }
+
+        if (Space is null && command.Op == Jute.OpCode.Reconfig)
+        {
+            // A silo starts under a returned id once the group lists it.
+            foreach (int id in Model.Ensemble.Ids.Where(id => Model.Ensemble.NumberOf(id) != Members[id - 1].Number))
+            {
+                var holder = new SimMember(this, Model.Ensemble.NumberOf(id), []);
+                Add(holder);
+                Time.After(Random.Below(300_000), holder.Start);
+            }
+        }
     }
 
     // The only member has refused its damaged disk, by name: that is all that can be asked of it.
@@ -362,7 +412,8 @@ public sealed class SimWorld : ISimulation
 
     // Nobody in it is lost for good, and whoever is not in it any more serves nobody.
     private bool IsAsWanted() => IsSettled && Operator!.AsksNothing && Joined.All(member => !member.IsGone)
-        && Members.Except(Joined).All(member => member.Process is not { Replica.CanServe: true });
+        && Members.Except(Joined).Concat(FormerHolders)
+            .All(member => member.Process is not { Replica.CanServe: true });
 
     private bool Serves(SimMember member) => member.IsGone || member.Process is { Replica.CanServe: true };
 
@@ -392,6 +443,12 @@ public readonly record struct SimFigures(
     /// <summary>What happened in the grid; null for one group alone.</summary>
     public GridFigures? Grid { get; init; }
 
+    /// <summary>How often an id has gone to a new holder.</summary>
+    public int Returned { get; init; }
+
+    /// <summary>How many disks of former holders were started again.</summary>
+    public int Revived { get; init; }
+
     /// <summary>Those of several groups together, without the events and the time that they share.</summary>
     internal static SimFigures Sum(SimFigures[] all) => new(
         all.Sum(one => one.Entries), all.Sum(one => one.Elections), all.Sum(one => one.Replies),
@@ -399,5 +456,8 @@ public readonly record struct SimFigures(
         all.Sum(one => one.Changes), all.Sum(one => one.HistoriesLost), Events: 0, VirtualMs: 0,
         all.SelectMany(one => one.Refusals).GroupBy(pair => pair.Key, pair => pair.Value)
             .ToDictionary(code => code.Key, code => code.Sum()),
-        all.Sum(one => one.LongEnds));
+        all.Sum(one => one.LongEnds))
+    {
+        Returned = all.Sum(one => one.Returned),
+    };
 }

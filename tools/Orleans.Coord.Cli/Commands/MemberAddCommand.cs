@@ -40,15 +40,24 @@ internal sealed class JoinerOptions
                 : throw new CliException($"Member {there.Id} already exists: {there}.", ExitCode.Conflict);
         }
 
-        return (clients is null ? null : EnsembleMember.ParseShort($"{member};{clients}")) ?? throw CliException.Usage(
+        return (clients is null ? null : Parse($"{member};{clients}")) ?? throw CliException.Usage(
             $"'{member}'{(clients is null ? "" : $" with --clients '{clients}'")} is not valid. Write ID=HOST:PORT, "
             + "with an id from 1 to 255, and --clients PORT or --clients HOST:PORT. An id alone must be that of an "
             + "observer.");
     }
 
+    /// <summary>Whether the member may be named by a number above 255, as a silo's log does when ids return.</summary>
+    public bool TakesNumbers { get; init; }
+
     /// <summary>Waits until it serves.</summary>
     public Task<int> AwaitAsync(CommandContext context, EnsembleMember joiner) =>
-        MemberCommand.AwaitAsync(context, joiner, context.Get(_wait));
+        MemberCommand.AwaitAsync(context, joiner with { Id = Tenures.IdOf(joiner.Id).Value }, context.Get(_wait));
+
+    private EnsembleMember? Parse(string text) =>
+        TakesNumbers && text.Split('=', 2) is [var first, var rest] && int.TryParse(first, out int number)
+        && Tenures.IsLater(number) && EnsembleMember.ParseShort($"1={rest}") is { } later
+            ? later with { Id = number }
+            : EnsembleMember.ParseShort(text);
 }
 
 /// <summary><c>coord member add</c>.</summary>
@@ -96,7 +105,7 @@ internal sealed class MemberReplaceCommand : CliCommand
 {
     private readonly Argument<int> _old = MemberCommand.IdArgument("old", "The id of the member that is gone");
     private readonly Option<bool> _force = SiloExit.ForceOption();
-    private readonly JoinerOptions _joiner = new();
+    private readonly JoinerOptions _joiner = new() { TakesNumbers = true };
 
     /// <inheritdoc/>
     public override string Name => "replace";
@@ -137,7 +146,7 @@ internal sealed class MemberReplaceCommand : CliCommand
             $"member {joiner.Id} is in the configuration; waiting until it serves. If member {gone.Id} still runs, "
             + "keep it running until then: the group may need its vote");
         int code = await _joiner.AwaitAsync(context, joiner);
-        context.Note($"member {gone.Id} is removed, and its id cannot be used again");
+        context.Note($"member {gone.Id} is removed, and its data are refused from now on");
         return code;
     }
 }

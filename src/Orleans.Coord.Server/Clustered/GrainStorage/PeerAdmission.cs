@@ -32,8 +32,12 @@ internal sealed class PeerAdmission(PeerMemory memory, GrainPeerTransport links)
         new(id, pump, pump, Admit) { Founders = links.Founders, HasMet = memory.Knows, HasAdmitted = HasAdmitted };
 
     /// <summary>Whether to take envelopes from a member.</summary>
-    public bool Admit(ReplicaId peer, PeerIdentity shown) => !links.IsRefused(peer)
-        && ((_welcome.TryGetValue(peer, out PeerIdentity known) && known == shown) || Judge(peer, shown));
+    public bool Admit(ReplicaId peer, PeerIdentity shown)
+    {
+        memory.Hear(peer, shown.Incarnation);
+        return !links.IsRefused(peer)
+            && ((_welcome.TryGetValue(peer, out PeerIdentity known) && known == shown) || Judge(peer, shown));
+    }
 
     private bool HasAdmitted(ReplicaId peer, ulong run) =>
         !links.IsRefused(peer) && _welcome.TryGetValue(peer, out PeerIdentity known) && known.Run == run;

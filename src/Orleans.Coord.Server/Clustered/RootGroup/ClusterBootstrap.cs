@@ -1,6 +1,7 @@
 using System.Net;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Tree;
 using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Server.Clustered;
@@ -107,7 +108,9 @@ internal sealed partial class ClusterBootstrap
         }
 
         var joiner = new Joiner(Ports, name, _own, ClientsText, logger) { Replaces = Settings.ReplaceLostMember };
-        (int id, IEnumerable<ClusterEntry> members) = await joiner.JoinAsync([.. Others], cancelled);
+        (int number, IEnumerable<ClusterEntry> members) = await joiner.JoinAsync([.. Others], cancelled);
+        DirectoryOwner.SetTenure(storage.Path, storage.Disk, Tenures.Of(number));
+        int id = Tenures.IdOf(number).Value;
         return (id, true, MembersOf(id, members));
     }
 
@@ -136,7 +139,7 @@ internal sealed partial class ClusterBootstrap
     /// </summary>
     public async Task<bool> IsTakenAsync(string name, ulong incarnation, CancellationToken cancelled) =>
         (await Ports.AskAsync(Others, cancelled)).Any(one => one.Member is { } other && other.Name == name
-            && (other.Removed.Contains(_own.Id)
+            && (other.HasRetired(_own.Id)
                 || (other.Incarnations?.GetValueOrDefault(_own.Id, incarnation) ?? incarnation) != incarnation));
 
     // Empty without a fixed port for clients.
@@ -235,7 +238,7 @@ internal sealed partial class ClusterBootstrap
             throw new StartupException(why);
         }
 
-        return !answers.Any(one => one.Member is { } other && other.Met.Concat(other.Removed).Contains(_own.Id));
+        return !answers.Any(one => one.Member?.HasUsed(_own.Id) == true);
     }
 
     private string? DifferenceOf(MemberAnswer answer, string name)

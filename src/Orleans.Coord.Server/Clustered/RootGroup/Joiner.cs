@@ -36,24 +36,25 @@ internal sealed partial class Joiner(MemberPorts ports, string name, ClusterEntr
     /// <summary>Waits until the group lists this silo.</summary>
     /// <param name="seeds">Members to ask. Their ids do not matter.</param>
     /// <param name="cancelled">Ends the waiting.</param>
-    /// <returns>This silo's id, and the members.</returns>
+    /// <returns>This silo's number (see <see cref="Tenures"/>), and the members.</returns>
     /// <exception cref="StartupException">This silo cannot join that group.</exception>
-    public async Task<(int Id, IEnumerable<ClusterEntry> Members)> JoinAsync(
+    public async Task<(int Number, IEnumerable<ClusterEntry> Members)> JoinAsync(
         ClusterEntry[] seeds, CancellationToken cancelled)
     {
         while (true)
         {
             MemberAnswer[] answers = await ports.AskAsync(seeds, cancelled);
             RefuseOtherGroups(answers);
-            if (answers.Select(static one => one.Member?.ReadConfig()).OfType<EnsembleConfig>()
-                .MaxBy(static one => one.Version) is not { } config)
+            MemberDescription? newest = answers.Select(static one => one.Member)
+                .MaxBy(static one => one?.ReadConfig()?.Version);
+            if (newest?.ReadConfig() is not { } config)
             {
                 Tell(MemberPorts.TroublesOf(answers), Waits);
             }
-            else if (await TryJoinAsync(config, cancelled) is { } id)
+            else if (await TryJoinAsync(newest, config, cancelled) is { } number)
             {
-                Joins(logger, id, own.Address);
-                return (id, EntriesOf(config));
+                Joins(logger, Tenures.IdOf(number).Value, own.Address);
+                return (number, EntriesOf(config));
             }
 
             await Task.Delay(_hasChanged ? TimeSpan.Zero : _pause, cancelled);
@@ -88,7 +89,7 @@ internal sealed partial class Joiner(MemberPorts ports, string name, ClusterEntr
         }
     }
 
-    private async Task<int?> TryJoinAsync(EnsembleConfig config, CancellationToken cancelled)
+    private async Task<int?> TryJoinAsync(MemberDescription newest, EnsembleConfig config, CancellationToken cancelled)
     {
         MemberAnswer[] answers = await ports.AskAsync(EntriesOf(config), cancelled);
         MemberDescription[] members = [.. answers.Select(static one => one.Member).OfType<MemberDescription>()];
@@ -100,7 +101,6 @@ internal sealed partial class Joiner(MemberPorts ports, string name, ClusterEntr
             return null;
         }
 
-        HashSet<int> used = [.. members.SelectMany(static member => member.Met.Concat(member.Removed))];
         MemberAnswer? here = Array.Find(
             answers, one => one.Asked.Port == own.Port && ThisMachine.AreSame(one.Asked.Host, own.Host));
         if (here is { Member: not null })
@@ -110,12 +110,19 @@ internal sealed partial class Joiner(MemberPorts ports, string name, ClusterEntr
                 + "--address HOST:PORT (Coord:MemberAddress).");
         }
 
-        if (here is not null && !used.Contains(here.Asked.Id))
+        if (here is not null && newest.NumberOf(here.Asked.Id) is var listed
+            && !members.Any(member => member.HasUsed(listed)))
         {
-            return here.Asked.Id;
+            return listed;
         }
 
-        int fresh = FreshId([.. used, .. answers.Select(static one => one.Asked.Id)]);
+        IEnumerable<int> used = members.SelectMany(static member => member.Met.Concat(member.Removed));
+        if ((FreshId([.. used, .. answers.Select(static one => one.Asked.Id)]) ?? newest.NextReturn) is not { } fresh)
+        {
+            Tell("all 255 ids were used, and they return only from feature level 14 on; see docs/MEMBERSHIP.md", Waits);
+            return null;
+        }
+
         if (here is null)
         {
             await AddAsync(config, fresh, lost: null, cancelled);
@@ -143,18 +150,17 @@ internal sealed partial class Joiner(MemberPorts ports, string name, ClusterEntr
     }
 
     // Ids grow. Only at the end of their range does this take one that was left out.
-    private static int FreshId(HashSet<int> used) =>
-        Enumerable.Range(1, byte.MaxValue).Except(used).OrderBy(id => id < used.Max()).ToArray() is [var first, ..]
-            ? first
-            : throw new StartupException("The cluster has used all 255 ids. Restore a backup into a new cluster.");
+    private static int? FreshId(HashSet<int> used) =>
+        Enumerable.Range(1, byte.MaxValue).Except(used).OrderBy(id => id < used.Max()).Cast<int?>().FirstOrDefault();
 
     // The change is conditional, so two silos never get one id. The next round shows whether it has happened.
-    private async Task AddAsync(EnsembleConfig config, int id, EnsembleMember? lost, CancellationToken cancelled)
+    private async Task AddAsync(EnsembleConfig config, int number, EnsembleMember? lost, CancellationToken cancelled)
     {
+        int id = Tenures.IdOf(number).Value;
         EnsembleMember self = EnsembleMember.ParseShort(
             $"{own with { Id = id }}{(clients.Length > 0 ? ";" : "")}{clients}")!;
         IEnumerable<EnsembleMember> next = config.Members.Where(member => member != lost)
-            .Append(self with { IsObserver = lost?.IsObserver ?? true });
+            .Append(self with { Id = number, IsObserver = lost?.IsObserver ?? true });
         var options = new CoordClientOptions();
         ports.Configure(options, EntriesOf(config).Select(static entry => entry.Address));
         await using var client = new CoordClient(options);

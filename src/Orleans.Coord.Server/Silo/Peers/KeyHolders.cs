@@ -93,6 +93,8 @@ internal sealed class KeyHolders(CoordSettings settings, string name, ReplicaHos
         [.. own.Machine.Ensemble.Removed.Select(static gone => (int)gone.Id)],
         own.CanServe ? Encoding.UTF8.GetString(own.Machine.Ensemble.ToText()) : "")
     {
+        Returned = own.Machine.Ensemble.Returned,
+        NextReturn = own.NextReturn,
         Heard = [.. AllIds.Where(Hears).Select(static id => (int)id.Value)],
         Incarnations = AllIds.Where(id => memory.Find(id) is not null)
             .ToDictionary(static id => (int)id.Value, id => memory.Find(id)!.Value.Incarnation),

@@ -21,6 +21,24 @@ internal sealed record MemberDescription(
     /// <summary>The incarnation of each data directory that it knows. Null before 0.4.0.</summary>
     public Dictionary<int, ulong>? Incarnations { get; init; }
 
+    /// <summary>The numbers of the newest holders of the ids that have returned. Null before 0.4.0.</summary>
+    public int[]? Returned { get; init; }
+
+    /// <summary>The number for a new member once all ids were used; null if none can return.</summary>
+    public int? NextReturn { get; init; }
+
+    /// <summary>The number of an id's newest holder.</summary>
+    public int NumberOf(int id) => (Returned ?? []).FirstOrDefault(number => Tenures.IdOf(number).Value == id, id);
+
+    /// <summary>Whether this member knows that the member with a number has run, or is no member any more.</summary>
+    public bool HasUsed(int number) => Tenures.IdOf(number).Value is var id
+        && (HasRetired(number)
+            || (Met.Contains(id) && Tenures.Shown(Incarnations?.GetValueOrDefault(id) ?? 0) >= Tenures.Of(number)));
+
+    /// <inheritdoc cref="EnsembleConfig.HasRetired"/>
+    public bool HasRetired(int number) => Tenures.IdOf(number).Value is var id
+        && (number < NumberOf(id) || (number == NumberOf(id) && Removed.Contains(id)));
+
     /// <summary>The group's members; null unless this member serves.</summary>
     public EnsembleConfig? ReadConfig() =>
         EnsembleConfig.TryRead(Encoding.UTF8.GetBytes(Config), default, out EnsembleConfig? config) && !config.IsEmpty

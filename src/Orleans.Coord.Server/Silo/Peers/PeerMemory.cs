@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Net;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Tcp;
+using Orleans.Coord.Tree;
 using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Server.Silo;
@@ -42,6 +43,7 @@ internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IThreadPoolWorkIt
         _saveEvery = TimeSpan.FromSeconds(storage.Disk is RecordDisk ? 10 : 1);
         _storage = storage;
         _registry = new PeerRegistry(storage.Path, storage.Disk);
+        Tenure = DirectoryOwner.TenureOf(storage.Path, storage.Disk);
         _rolledBackTo = Rollback.Read(storage.Path, storage.Disk);
         _saver = TimeProvider.System.CreateTimer(
             _ => _writer.Post(this), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
@@ -54,6 +56,20 @@ internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IThreadPoolWorkIt
     public IReadOnlyDictionary<ReplicaId, IPEndPoint> Addresses => _addresses;
 
     Term? IPeerMemory.RolledBackTo => _rolledBackTo;
+
+    /// <summary>Which holder of its id this member is.</summary>
+    public ushort Tenure { get; }
+
+    public int TenuresHeard => _registry.TenuresHeard;
+
+    /// <summary>The incarnation that this member shows to the others.</summary>
+    public ulong IncarnationOf(DataDirectory own) => Tenures.Mark(own.Incarnation, Tenure);
+
+    public ushort HeardTenure(ReplicaId member) => _registry.HeardTenure(member);
+
+    public void Hear(ReplicaId member, ulong incarnation) => _registry.Hear(member, incarnation);
+
+    public void Follow(EnsembleConfig listed) => _registry.Follow(listed);
 
     /// <summary>Reads <see cref="Addresses"/> from the disk, and saves them from now on.</summary>
     /// <param name="source">See <see cref="LinkAddresses.Read"/>.</param>

@@ -30,8 +30,9 @@ internal static class Hosts
 
     /// <summary>
     /// If the two ports differ, a proxy must lead from the first to the second. Settings come from the environment, as
-    /// <c>Settings__NAME</c>. With <c>OwnTls=true</c>, the application calls <c>UseTls</c> too. With <c>Singleton=false</c>, it
-    /// lacks the singleton. A number on the standard input blocks the thread pool for so many seconds.
+    /// <c>Settings__NAME</c>. With <c>OwnTls=true</c>, the application calls <c>UseTls</c> too. With
+    /// <c>Singleton=false</c>, it lacks the singleton. A number on the standard input blocks the thread pool for so
+    /// many seconds.
     /// </summary>
     public static async Task RunSiloAsync(
         string members, string key, string address, string? folder, int port, int listenPort)

@@ -60,7 +60,7 @@ class Cluster(lab.Applications):
         silo = self.silos[number]
         silo.wait(lambda: len(silo.said("beat", "singleton", since)) > BEATS or silo.said("lost", after=since), "work")
         taken = [other for other, one in self.silos.items() if one.said("held", "singleton", since)]
-        assert not taken and not silo.said("lost", after=since), f"taken by {taken}\n{self.tails()}"
+        assert not taken and not silo.said("lost", after=since), f"lost, to {taken}\n{self.tails()}"
 
     def require_running(self, numbers):
         ended = [number for number in numbers if not self.silos[number].runs]

@@ -28,7 +28,7 @@ internal sealed class ApplicationStore(
     /// <summary>Why the store cannot be used now; null if nothing is known against it.</summary>
     public string? Trouble => Volatile.Read(ref _outage) is { } outage
         ? $"The grain storage {name} does not answer: {outage}."
-        : _refusal is { } refusal ? $"The grain storage {name} cannot be used. {refusal}" : null;
+        : _refusal is { } refusal ? $"Grain storage {name}: {refusal}" : null;
 
     /// <summary>Whether an error only says that the store has not answered.</summary>
     public static bool IsOutage(Exception error) => error is IOException and not (DiskException or StorageException);

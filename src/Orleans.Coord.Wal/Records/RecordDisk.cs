@@ -90,7 +90,7 @@ public sealed class RecordDisk : IDisk, IDisposable
     /// <summary>The longest such wait.</summary>
     internal int LongestPauseMs { get; init; } = 1000;
 
-    /// <summary>Blocks are deleted one by one, so that the log need not wait. From this backlog on, in batches.</summary>
+    /// <summary>Up to this backlog, blocks are deleted one by one, so that the log is not delayed.</summary>
     internal int ManyToDelete { get; init; } = 4096;
 
     /// <summary>

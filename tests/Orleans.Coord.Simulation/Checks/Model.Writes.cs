@@ -150,7 +150,7 @@ internal sealed partial class Model
 
         ModelEnsemble next =
             command.SessionId == 0 ? Ensemble.Replaced(all, _index) : Ensemble.After(joining, leaving, _index);
-        refused = Ensemble.RefuseNext(command, next);
+        refused = ModelEnsemble.RefuseNext(command, next);
         if (refused != CoordErrorCode.Ok)
         {
             return refused;

@@ -85,7 +85,7 @@ internal sealed class ModelEnsemble
         : CoordErrorCode.Ok;
 
     /// <summary>Why a change is refused for what would come out.</summary>
-    public CoordErrorCode RefuseNext(in Command change, ModelEnsemble next) =>
+    public static CoordErrorCode RefuseNext(in Command change, ModelEnsemble next) =>
         !next.HasVoter ? CoordErrorCode.BadArguments
         : change.SessionId != 0 && change.Options.HasFlag(CommandOptions.NewConfigLacksQuorum)
             ? CoordErrorCode.NewConfigNoQuorum

@@ -180,8 +180,11 @@ internal sealed class SimProcess : ILogStoreObserver, IPeerTransport, IPeerMemor
                 ?? (_member.Listed.Contains(sender.Value) || _member.FirstVoters.Contains(sender))));
 
     void IPeerTransport.SetPeers(
-        IReadOnlyDictionary<ReplicaId, DnsEndPoint> peers, IReadOnlySet<ReplicaId> refused) =>
-        (_peers, _refused) = (peers, refused);
+        IReadOnlyDictionary<ReplicaId, DnsEndPoint> peers, IReadOnlySet<ReplicaId> refused)
+    {
+        _peers = peers;
+        _refused = refused;
+    }
 
     void IPeerTransport.Flush()
     {

@@ -9,6 +9,8 @@ using Orleans.Storage;
 
 namespace Application.Tests;
 
+#pragma warning disable ORLEANS0004 // Members without an id are what these shapes are about.
+
 [GenerateSerializer]
 public class Shape
 {

@@ -61,7 +61,7 @@ while (Console.ReadLine() is { } line)
 {
     double answer = line.Split(' ') switch
     {
-        ["hold"] => await LockOf($"held-{Environment.ProcessId}")() is null ? 0 : 1,
+        ["hold"] => await HoldAsync(),
         ["owns"] => await OwnsAsync() ? 1 : 0,
         ["rate", string count, string seconds] =>
             await callers.RateAsync(Number(count), TimeSpan.FromSeconds(Number(seconds))),
@@ -83,6 +83,14 @@ Acquire LockOf(string name)
 
     CoordLock mutex = host.Services.GetRequiredService<CoordDataSource>().CreateLock($"/locks/{name}");
     return async () => await mutex.AcquireAsync();
+}
+
+async Task<int> HoldAsync()
+{
+    // This waits for the first connection, which a lock does only for a few seconds.
+    await host.Services.GetRequiredService<CoordDataSource>().WatchAsync().FirstAsync();
+    await LockOf($"held-{Environment.ProcessId}")();
+    return 1;
 }
 
 async Task<bool> OwnsAsync()

@@ -46,14 +46,27 @@ internal sealed class Holder(CoordDataSource coord, IConfiguration given) : Back
     protected override async Task ExecuteAsync(CancellationToken stopping)
     {
         CoordLock mutex = coord.CreateLock($"/samples/silos/{given["name"] ?? Environment.MachineName}");
-        while (true)
+        for (; ; await Task.Delay(TimeSpan.FromSeconds(1), stopping))
         {
-            await using CoordHandle hold = await mutex.AcquireAsync(cancellationToken: stopping);
-            Console.WriteLine($"holds its lock, token {hold.FencingToken}");
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(hold.HandleLostToken, stopping);
-            await Task.Delay(Timeout.Infinite, either.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            stopping.ThrowIfCancellationRequested();
-            Console.WriteLine($"LOST its lock, token {hold.FencingToken}");
+            try
+            {
+                await HoldAsync(mutex, stopping);
+            }
+            catch (CoordException e)
+            {
+                // No owner answers, for instance because the store is away. An exception would end the host.
+                Console.WriteLine($"cannot take its lock yet: {e.Message}");
+            }
         }
+    }
+
+    private static async Task HoldAsync(CoordLock mutex, CancellationToken stopping)
+    {
+        await using CoordHandle hold = await mutex.AcquireAsync(cancellationToken: stopping);
+        Console.WriteLine($"holds its lock, token {hold.FencingToken}");
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(hold.HandleLostToken, stopping);
+        await Task.Delay(Timeout.Infinite, either.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        stopping.ThrowIfCancellationRequested();
+        Console.WriteLine($"LOST its lock, token {hold.FencingToken}");
     }
 }

@@ -62,7 +62,7 @@ class Redis(Process):
 
     @property
     def connection(self):
-        return f"{HOST}:{self.port},abortConnect=false"
+        return f"{HOST}:{self.port}"
 
     def ask(self, *words):
         return subprocess.run(["redis-cli", "-h", HOST, "-p", str(self.port), *words], check=True, text=True,

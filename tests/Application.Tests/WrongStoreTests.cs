@@ -149,8 +149,7 @@ public sealed class StoreSizeTests
         var store = new SharedStore();
         await using var cluster = new StoreCluster(store);
         cluster.Coord = static coord =>
-            (coord.Settings["SegmentBytes"], coord.Settings["MaxFrameBytes"], coord.Settings["SnapshotLogBytes"]) =
-            ("1048576", "65536", "500000");
+            (coord.Settings["SegmentBytes"], coord.Settings["MaxFrameBytes"]) = ("1048576", "65536");
         CoordClient client = await SourceOf(await cluster.StartAsync()).GetAsync();
         await client.CreateAsync("/counter");
 
@@ -170,6 +169,13 @@ public sealed class StoreSizeTests
             await client.SetAsync("/counter", new byte[] { 1 });
         }
 
-        await Eventually.TrueAsync(() => store.Rows.Count < 30, "the first segment is deleted");
+        await Eventually.TrueAsync(
+            async () =>
+            {
+                // A quiet log gets a snapshot anyway.
+                await Task.WhenAll(client.SetAsync("/counter", new byte[] { 1 }), Task.Delay(100));
+                return store.Rows.Count < 30;
+            },
+            "the first segment is deleted");
     }
 }

@@ -237,6 +237,7 @@ internal sealed class OwnerSilo : IOwnerSilo
             failure = stop.IsCancellationRequested ? null : e;
         }
 
+        await tenure.ReleaseAsync();
         bool hasServed = Interlocked.Exchange(ref _serving, null) is not null;
         if (hasServed)
         {

@@ -37,7 +37,7 @@ internal sealed class Tenure(RecordDisk disk, OwnerNote note) : ISiloHost
     /// <summary>How long ago that was.</summary>
     public long QuietMs => Environment.TickCount64 - (disk.Written?.AtMs ?? 0);
 
-    /// <summary>Whether another silo has taken over. The end of this tenure finds that out at the latest.</summary>
+    /// <summary>Whether another silo has taken over. The release finds that out at the latest.</summary>
     public bool IsDeposed { get; private set; }
 
     /// <summary>Completes with the reason when the replica has failed, or another silo has taken over.</summary>
@@ -91,18 +91,24 @@ internal sealed class Tenure(RecordDisk disk, OwnerNote note) : ISiloHost
         return new StorageException("The replica has stood still for 5 s. Check the silo's processor and memory.");
     }
 
-    /// <summary>Ends the replica, and releases the head if this silo still has it.</summary>
-    public async ValueTask DisposeAsync()
+    /// <summary>
+    /// Releases the head if this silo still has it, and closes the disk. This comes before the replica's end, which the
+    /// next owner need not wait for: whatever was acknowledged is in the store.
+    /// </summary>
+    public async Task ReleaseAsync()
     {
         using var limit = new CancellationTokenSource(_longestEnd);
         await using CancellationTokenRegistration giveUp = limit.Token.Register(disk.StopWaiting);
-
-        // A replica that hangs is left behind. It can write nothing once the disk is closed.
-        await Task.Run(() => Silo?.DisposeAsync().AsTask() ?? Task.CompletedTask).WaitAsync(limit.Token)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _over.CancelAsync();
         await (_pulse ?? Task.CompletedTask);
         disk.Dispose();
+    }
+
+    /// <summary>Ends the replica. One that hangs is left behind.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        await Task.Run(() => Silo?.DisposeAsync().AsTask() ?? Task.CompletedTask).WaitAsync(_longestEnd)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _over.Dispose();
     }
 

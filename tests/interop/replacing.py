@@ -143,6 +143,23 @@ def test_no_majority() -> None:
         assert cluster.voters() == [1, 2, 4]
 
 
+def test_still_heard() -> None:
+    """a member that is still heard from another address is not replaced until it ends"""
+    with Cluster(servers.WITHOUT_ORLEANS) as cluster:
+        moved = servers.Server("coord", [*cluster.silos[3]._extra, "Coord:Join=true",
+                                         f"Coord:MemberAddress={servers.HOST}:{servers.free_port()}"])
+        shutil.copy(cluster.silos[3].key, moved.key)
+        moved.data.rmdir()
+        cluster.take_disk(3).rename(moved.data)
+        with moved.launched():
+            cluster.wait(lambda: "Linked to member 1" in moved.log.read_text(), "the moved member links")
+            cluster.silos[3].launch()
+            cluster.await_line(3, "still hears member 3")
+            assert cluster.voters() == [1, 2, 3]
+        cluster.silos[3].wait_ready()
+        assert cluster.voters() == [1, 2, 4]
+
+
 def test_nobody_answers() -> None:
     """a wiped member that starts before all others ends when they come, and replaces itself at its next start"""
     with Cluster(servers.WITHOUT_ORLEANS) as cluster:

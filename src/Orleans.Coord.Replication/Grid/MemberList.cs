@@ -24,7 +24,8 @@ internal static class MemberList
 
     private static List<EnsembleMember> Following(Space space, EnsembleConfig listed)
     {
-        List<EnsembleMember> next = [.. listed.Members.Where(line => listed.NumberOf(line.Replica) >= space.NextMember)];
+        List<EnsembleMember> next =
+            [.. listed.Members.Where(line => listed.NumberOf(line.Replica) >= space.NextMember)];
         foreach (SpaceMember member in space.Members)
         {
             EnsembleMember? line = listed.NumberOf(member.Replica) == member.Id ? listed.Find(member.Replica) : null;

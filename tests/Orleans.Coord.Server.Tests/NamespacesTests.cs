@@ -45,6 +45,7 @@ public sealed class NamespacesTests : IDisposable
 
         await RefusesAsync(CoordErrorCode.NoAuth, "super user", outside.CreateIfAbsentAsync("b", _single));
         await RefusesAsync(CoordErrorCode.NoAuth, "super user", outside.DeleteAsync("acme"));
+        await AnswerNamesCauseAsync(stranger.Services.GetRequiredService<CoordDataSource>().Current);
         await RefusesAsync(CoordErrorCode.BadArguments, "Too few silos", inside.CreateIfAbsentAsync("b"));
         await RefusesAsync(
             CoordErrorCode.BadArguments, "NamespaceMemoryBytes",
@@ -58,6 +59,16 @@ public sealed class NamespacesTests : IDisposable
         await RefusesAsync(CoordErrorCode.AuthFailed, "another one", new CoordCounter(old, "/n").IncrementAsync());
         await outside.CreateIfAbsentAsync("acme", _single);
         Assert.Equal(1, await new CoordCounter(outside.GetDataSource("acme"), "/n").IncrementAsync());
+    }
+
+    // Programs tell refusals apart by this word, so the sentence may change.
+    private static async Task AnswerNamesCauseAsync(CoordClient client)
+    {
+        const string Request = "/zookeeper/grid-request";
+        await client.CreateAsync(Request, """{"action":"Delete","name":"acme"}"""u8.ToArray(), CreateMode.Ephemeral);
+        await Eventually.TrueAsync(async () => (await client.GetAsync(Request)).Stat.Version > 0, "it is answered");
+        Assert.Contains("\"cause\":\"NoRight\"", (await client.GetAsync(Request)).GetText(), StringComparison.Ordinal);
+        await client.DeleteAsync(Request);
     }
 
     private static void BePatient(CoordClientOptions options) =>

@@ -74,6 +74,28 @@ def test_restores(cluster: tenants.Cluster) -> None:
     cluster.coord("namespace", "delete", "shop", "--yes")
 
 
+def test_stuck_folder(cluster: tenants.Cluster) -> None:
+    """a folder that cannot be deleted keeps no other folder, and not its name"""
+    names = [f"t{number}" for number in range(6)]
+    for name in names:
+        assert cluster.ask(action="Create", name=name, port=0, members=1, memoryBytes=8 << 20) is None
+        token_of(cluster, name)
+    stuck = next((cluster.silos[1].data / "namespaces").glob("t?-*"))
+    # Rights do not stop root, but a path that is too long does.
+    folder = os.open(stuck, os.O_RDONLY)
+    for _ in range(20):
+        os.mkdir("x" * 250, dir_fd=folder)
+        parent, folder = folder, os.open("x" * 250, os.O_RDONLY, dir_fd=folder)
+        os.close(parent)
+    os.close(folder)
+    assert cluster.ask(action="Delete", name=stuck.name[:2]) is None
+    cluster.wait(lambda: "Grid[666]" in cluster.silos[1].log.read_text(), "the silo reports the folder")
+    for name in set(names) - {stuck.name[:2]}:
+        assert cluster.ask(action="Delete", name=name) is None
+    cluster.wait(lambda: list(stuck.parent.glob("t?-*")) == [stuck], "the other folders are deleted")
+    cluster.coord("namespace", "create", stuck.name[:2], "--port", "none", "--memory", "8M", "--members", 1)
+
+
 def test_backups() -> None:
     """a deleted namespace's backups go after KeepDays, and others stay"""
     with tempfile.TemporaryDirectory(prefix="interop-") as place:
@@ -184,6 +206,7 @@ def main() -> None:
         sys.exit(0)
     servers.build(HOLDER)
     suite.run_with(tenants.Cluster(servers.silos, count=3), report, options.match, [test_deaf_holder, test_restores])
+    suite.run_with(tenants.Cluster(servers.silos, count=1), report, options.match, [test_stuck_folder])
     suite.run_tests(report, options.match, [test_backups, test_upgrade])
     suite.run_tests(report, options.match, [test_churn], options)
     sys.exit(report.finish())

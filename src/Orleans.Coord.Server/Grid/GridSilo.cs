@@ -274,16 +274,17 @@ internal sealed class GridSilo(
                 Directory.Delete(folder, recursive: true);
                 GridLog.Deleted(_logger, folder);
             }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            // .NET throws the last of these for a path that is too long.
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
             {
-                failure ??= e;
+                failure ??= new IOException($"{folder} is no longer needed, but cannot be deleted. {e.Message}", e);
             }
         }
 
         Volatile.Write(ref _sweptUpTo, catalog.Deleted.LastOrDefault());
         if (failure is not null)
         {
-            throw new IOException($"The data of a retired member cannot be deleted. {failure.Message}", failure);
+            throw failure;
         }
 
         // A member that is being prepared may still make its folder.

@@ -21,7 +21,7 @@ public sealed class PlantedBugTests
         { PlantedBug.GrantNothing, 14 },
         { PlantedBug.GrantLittle, 1 },
         { PlantedBug.EventsLate, 1 },
-        { PlantedBug.KeepClients, 1208 },
+        { PlantedBug.KeepClients, 2251 },
         { PlantedBug.IgnoreTouches, 109 },
         { PlantedBug.NeverResend, 5 },
         { PlantedBug.ReadLocally, 26 },

@@ -1,11 +1,11 @@
 // An application with Orleans' own providers, which follows docs/MOVING-IN.md. Its clustering is the store's, unless it
 // is given `Cluster:Members`.
 using System.Net;
+using Moving;
 using Orleans.Configuration;
 using Orleans.Coord.Client;
 using Orleans.Coord.Recipes;
 using StackExchange.Redis;
-using StatefulWeb;
 
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 ConfigurationManager given = builder.Configuration;
@@ -39,6 +39,7 @@ builder.UseOrleans(silo =>
 
     // Orleans' packages have no SQL for reminders, so these are in Redis in both cases.
     silo.UseRedisReminderService(reminders => reminders.ConfigurationOptions = redis);
+    silo.Configure<ReminderOptions>(static reminders => reminders.MinimumReminderPeriod = Page.Period);
     silo.Configure<EndpointOptions>(endpoints =>
         (endpoints.AdvertisedIPAddress, endpoints.SiloPort, endpoints.GatewayPort) =
         (IPAddress.Loopback, given.GetValue<int>("port"), 0));
@@ -50,7 +51,8 @@ app.MapGet("/ready", static (IClusterMembershipService cluster) =>
 app.MapPost("/pages/{name}", static (string name, IGrainFactory grains) => grains.GetGrain<IPage>(name).VisitAsync());
 app.MapPost("/pages/{name}/digest", static (string name, IGrainFactory grains) =>
     grains.GetGrain<IPage>(name).BeginDigestsAsync());
-app.MapGet("/pages/{name}", static (string name, IGrainFactory grains) => grains.GetGrain<IPage>(name).ReadAsync());
+app.MapGet("/pages/{name}/digest", static (string name, IGrainFactory grains) =>
+    grains.GetGrain<IPage>(name).CountDigestsAsync());
 app.MapPost("/lock", static async (HttpContext context) =>
 {
     await using CoordHandle held =

@@ -2,11 +2,12 @@
 """Follows docs/MOVING-IN.md: three silos go from Orleans' clustering in Redis or PostgreSQL to `UseCoordCluster`, and
 back."""
 
-import json
 import re
 import signal
 import sys
+import unittest
 
+import postgres
 import real_stores
 import servers
 import suite
@@ -31,23 +32,20 @@ def move(*stores):
                                  DEADLINE)
             visits += 1
             for number, page in enumerate(PAGES):
-                assert silos.call(number % 3, "POST", page) == (200, str(visits)), silos.said()
+                assert silos.call(number % 3, "POST", page) == (200, str(visits))
             if visits == 1:
                 silos.await_status(0, "POST", "/pages/home/digest", 200)
-            if visits <= 3:
-                before = digests() if visits > 1 else 0
-                suite.eventually(lambda: digests() > before, "the reminder to fire", DEADLINE)
+            suite.eventually(lambda: silos.await_status(1, "GET", "/pages/home/digest", 200) != "0",
+                             "the reminder to fire", DEADLINE)
             if has_moved:
                 tokens.append(int(silos.await_status(0, "POST", "/lock", 200)))
             for silo in silos.silos.values():
                 silo.signal(signal.SIGTERM)
-            assert [silo.process.wait(DEADLINE) for silo in silos.silos.values()] == [0, 0, 0], silos.said()
-
-        def digests():
-            return json.loads(silos.await_status(1, "GET", "/pages/home", 200))["digests"]
+            assert [silo.process.wait(DEADLINE) for silo in silos.silos.values()] == [0, 0, 0]
 
         for has_moved in (False, True, False, True):
             run(has_moved)
+            print(f"      ran with {'UseCoordCluster' if has_moved else 'its former clustering'}", flush=True)
         assert tokens[0] < tokens[1], tokens
 
 
@@ -67,10 +65,13 @@ def test_redis():
 
 def test_postgres():
     """from ADO.NET and back: the same"""
-    with real_stores.Redis() as redis, real_stores.Postgres() as database:
-        code, said = real_stores.postgres.coord("init-db", "--set", database.setting())
+    if reason := postgres.missing("coord"):
+        raise unittest.SkipTest(reason)
+    with real_stores.Redis() as redis, postgres.Postgres() as database:
+        # Orleans' packages have no SQL. This makes the tables that its two providers need.
+        code, said = postgres.coord("init-db", "--set", database.setting())
         assert code == 0, said
-        move(f"--redis={redis.connection}", f"--postgres={database.connection}")
+        move(f"--redis={redis.connection}", f"--postgres={database.setting().partition('=')[2]}")
 
 
 if __name__ == "__main__":

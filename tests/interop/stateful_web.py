@@ -38,6 +38,11 @@ class Members(contextlib.ExitStack):
         self.ports = [servers.free_port() for _ in range(3)]
         self.silos = {}
 
+    def __exit__(self, kind, *rest):
+        if kind:
+            print(self.said())
+        return super().__exit__(kind, *rest)
+
     def start(self, number, *more, **environment):
         return self.run(number, f"--Cluster:Members={','.join(self.addresses)}",
                         f"--Cluster:Address={self.addresses[number]}", f"--Cluster:DataDirectory=data{number}", *more,
@@ -70,7 +75,7 @@ class Members(contextlib.ExitStack):
         answer = [(0, "")]
 
         def has_it():
-            assert self.silos[number].process.poll() is None, self.said()
+            assert self.silos[number].process.poll() is None, f"silo {number} has ended"
             answer[0] = self.call(number, method, path)
             return answer[0][0] == status
         suite.eventually(has_it, f"{status} for {path} from silo {number}", DEADLINE)
@@ -106,12 +111,10 @@ def test_stop_of_all():
                 suite.eventually(lambda: all(silo.process.poll() is not None for silo in members.silos.values()),
                                  "all to end", DEADLINE)
                 seconds = time.monotonic() - began
-            except AssertionError as failure:
-                raise AssertionError(f"{failure}\n{members.said()}") from None
             finally:
                 for silo in members.silos.values():
                     silo.signal(signal.SIGKILL)
-        assert [silo.process.wait() for silo in members.silos.values()] == [0, 0, 0], members.said()
+        assert [silo.process.wait() for silo in members.silos.values()] == [0, 0, 0]
 
         members.start_all()
         for page, count in visits.items():

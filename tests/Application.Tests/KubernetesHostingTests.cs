@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Reflection;
 using k8s;
@@ -15,6 +16,7 @@ namespace Application.Tests;
 /// Silos with Orleans' <c>UseKubernetesHosting</c>, as the pods of a StatefulSet <c>coord</c>. Those names look like
 /// members' ids, and are one too low.
 /// </summary>
+[SuppressMessage("Design", "CA1001", Justification = "xUnit calls DisposeAsync.")]
 public sealed class KubernetesHostingTests : IAsyncLifetime
 {
     private static readonly string[] _pods = ["coord-0", "coord-1"];
@@ -110,7 +112,8 @@ public sealed class KubernetesHostingTests : IAsyncLifetime
             foreach ((string name, string value) in
                 new[] { ("Namespace", "ns"), ("PodName", _pods[pod]), ("PodIP", "127.0.0.1") })
             {
-                options.GetType().GetProperty(name, BindingFlags.Instance | BindingFlags.NonPublic)!.SetValue(options, value);
+                options.GetType().GetProperty(name, BindingFlags.Instance | BindingFlags.NonPublic)!
+                    .SetValue(options, value);
             }
 
             options.GetClientConfiguration = () => new KubernetesClientConfiguration { Host = _api.Urls.Single() };

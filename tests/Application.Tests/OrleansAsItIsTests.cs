@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
@@ -5,6 +6,7 @@ using Orleans.Configuration;
 namespace Application.Tests;
 
 /// <summary>Orleans behaves beside our calls as it does without them.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "xUnit calls DisposeAsync.")]
 public sealed class OrleansAsItIsTests : IAsyncLifetime
 {
     private readonly OwnCluster _cluster = new();

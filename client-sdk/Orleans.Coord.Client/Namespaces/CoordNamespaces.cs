@@ -200,7 +200,7 @@ public sealed class CoordNamespaces : IAsyncDisposable, IDisposable
     }
 
     /// <summary>Like <see cref="DisposeAsync"/>, but blocks the thread. Use it only where you cannot await.</summary>
-    public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
+    public void Dispose() => Blocking.Finish(DisposeAsync(), _catalog.OperationTimeout);
 
     // A source without a session would not have heard that its namespace was deleted.
     private static bool MayBeOutdated(CoordDataSource source) => source.IsDisposed || source.Options.Pin!.IsDeleted

@@ -16,7 +16,7 @@ public sealed class DependencyRuleTests
         ["Consensus"] = ["Primitives"],
         ["Tree"] = ["Primitives", "Jute"],
         ["Replication"] = ["Primitives", "Jute", "Consensus", "Tree"],
-        ["Wal"] = ["Primitives", "Consensus", "Replication"],
+        ["Wal"] = ["Primitives", "Consensus", "Tree", "Replication"],
         ["Diagnostics"] = ["Primitives", "Jute"],
         ["Gateway"] = ["Primitives", "Jute", "Replication", "Diagnostics"],
         ["Tcp"] = ["Primitives", "Jute", "Replication"],

@@ -238,8 +238,12 @@ def test_return() -> None:
         for silo in cluster.silos.values():
             silo.kill()
         cluster.start(*cluster.silos)
-        with contextlib.closing(cluster.client(ORDERS)) as client:
-            client.must(zkwire.get("/written"))
+
+        # A silo closes the connections that it carries when its own member begins to serve.
+        def reads() -> bool:
+            with contextlib.closing(cluster.client(ORDERS)) as client:
+                return bool(client.call(zkwire.get("/written")).error == zkwire.OK)
+        cluster.wait(reads, "the namespace serves its data")
 
 
 def test_by_hand() -> None:

@@ -99,7 +99,9 @@ internal sealed class Liveness
                 _votes.Remove(other);
             }
 
-            bool isExcused = StateOf(silo, signs) is SiloState.Starting or SiloState.Slow;
+            // A member that is slow under load may fall silent in the group too. It keeps the minute that it was given.
+            bool isExcused = StateOf(silo, signs) is SiloState.Starting or SiloState.Slow
+                || (signs.HasFlag(Signs.Member) && _votes.ContainsKey(silo));
             isNewlySpared = isExcused && _votes.TryAdd(silo, (now, now));
             if (isExcused)
             {

@@ -47,6 +47,20 @@ public sealed class LivenessTests
         Assert.True(MayVoteAfter(0));
     }
 
+    [Fact]
+    public void A_spared_member_keeps_its_minute_when_it_falls_silent()
+    {
+        Assert.False(MayVoteAfter(0, Signs.Member | Signs.Linked));
+        Assert.Equal([false, false, false, true], Enumerable.Range(0, 4).Select(_ => MayVoteAfter(15, Signs.Member)));
+    }
+
+    [Fact]
+    public void A_spared_member_loses_its_minute_to_its_newer_silo()
+    {
+        Assert.False(MayVoteAfter(0, Signs.Member | Signs.Linked));
+        Assert.True(MayVoteAfter(2, Signs.None));
+    }
+
     [Theory]
     [InlineData(1, null, false)]
     [InlineData(1, false, false)]
@@ -69,6 +83,6 @@ public sealed class LivenessTests
         Assert.Equal([does, false], [_liveness.MustGiveUp(Liveness.Grace / 2), _liveness.MustGiveUp(Liveness.Grace)]);
     }
 
-    private bool MayVoteAfter(int seconds) =>
-        _liveness.MayVote(_other, Signs.None, _now += TimeSpan.FromSeconds(seconds), out _);
+    private bool MayVoteAfter(int seconds, Signs signs = Signs.None) =>
+        _liveness.MayVote(_other, signs, _now += TimeSpan.FromSeconds(seconds), out _);
 }

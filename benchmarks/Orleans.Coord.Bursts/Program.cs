@@ -16,19 +16,19 @@ CoordClient client = await coord.GetAsync();
 string root = $"/bursts-{Guid.NewGuid():N}";
 
 // First, because the process's peak never falls.
+Console.WriteLine("| waiters at one lock | peak memory, MiB | all served after, s |\n| --- | ---: | ---: |");
 foreach (int waiters in (int[])[500, 5000])
 {
     TimeSpan took = await QueueUpAsync(waiters);
     using var process = Process.GetCurrentProcess();
-    Console.WriteLine(
-        $"lock, {waiters} waiters: peak memory {process.PeakWorkingSet64 >> 20} MiB, all served in "
-        + $"{took.TotalSeconds:0.0} s");
+    Console.WriteLine($"| {waiters:N0} | {process.PeakWorkingSet64 >> 20} | {took.TotalSeconds:0.0} |");
 }
 
 await LeasesPerSecondAsync(1);
+Console.WriteLine("\n| callers of one limiter | leases/s |\n| --- | ---: |");
 foreach (int callers in (int[])[1, 100])
 {
-    Console.WriteLine($"limiter, {callers} callers: {await LeasesPerSecondAsync(callers):N0} leases a second");
+    Console.WriteLine($"| {callers} | {await LeasesPerSecondAsync(callers):N0} |");
 }
 
 await client.DeleteRecursiveAsync(root);

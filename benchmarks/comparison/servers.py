@@ -194,6 +194,10 @@ class Ensemble(Server):
         for member in self._members:
             member.stop()
 
+    def kill(self) -> None:
+        for member in self._members:
+            member.kill()
+
     def pids(self):
         return [member.pid() for member in self._members]
 

@@ -8,7 +8,7 @@ using Orleans.Coord.Server.Grid;
 namespace Orleans.Coord.Server.Composition;
 
 /// <summary>What a silo with a replica adds to Orleans, be it its own or an application's.</summary>
-internal static class SiloServices
+internal static partial class SiloServices
 {
     /// <summary>Adds the grains, the grid and the membership. They need a <see cref="SiloOrleans"/>.</summary>
     /// <param name="silo">The silo under construction.</param>
@@ -70,7 +70,23 @@ internal static class SiloServices
 
     private static void WhileActive(ISiloBuilder silo, Func<IServiceProvider, CancellationToken, Task> run) =>
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
-            services => new ActiveTask(stop => run(services, stop)));
+            services => new ActiveTask(async stop =>
+            {
+                try
+                {
+                    await run(services, stop);
+                }
+                catch (Exception e) when (!stop.IsCancellationRequested)
+                {
+                    Failed(services.GetRequiredService<ILoggerFactory>().CreateLogger("Orleans.Coord.Silo"), e);
+                }
+            }));
+
+    [LoggerMessage(
+        464, LogLevel.Error,
+        "A background task of this silo has ended, so it may miss changes of members or namespaces. Restart the silo, "
+        + "and please report it with the exception")]
+    private static partial void Failed(ILogger logger, Exception e);
 
     // Its stage stops first, while grain calls still work, so that leaders can hand over.
     private sealed class ActiveTask(Func<CancellationToken, Task> run)

@@ -160,6 +160,20 @@ def test_still_heard() -> None:
         assert cluster.voters() == [1, 2, 4]
 
 
+def test_other_name() -> None:
+    """an empty silo whose address only resolves like that of a stopped member does not replace it"""
+    with Cluster(servers.WITHOUT_ORLEANS) as cluster:
+        stopped = cluster.silos[3]
+        port = re.findall(r"Coord:MemberAddress=.*:(\d+)", "\n".join(stopped._extra))[-1]
+        stopped.stop()
+        other = servers.Server("coord", [*stopped._extra, "Coord:Join=true", f"Coord:MemberAddress=localhost:{port}"])
+        shutil.copy(stopped.key, other.key)
+        with other.launched():
+            cluster.wait(lambda: re.search(r"\[524\]|\[535\]", other.log.read_text()), "the other silo decides")
+        cluster.start(3)
+        assert cluster.voters() == [1, 2, 3]
+
+
 def test_nobody_answers() -> None:
     """a wiped member that starts before all others ends when they come, and replaces itself at its next start"""
     with Cluster(servers.WITHOUT_ORLEANS) as cluster:

@@ -101,8 +101,11 @@ internal sealed partial class Joiner(MemberPorts ports, string name, ClusterEntr
             return null;
         }
 
-        MemberAnswer? here = Array.Find(
-            answers, one => one.Asked.Port == own.Port && ThisMachine.AreSame(one.Asked.Host, own.Host));
+        // After a restart, the DNS may still give this pod's address for another one. So only a name replaces a member.
+        MemberAnswer[] atPort = Array.FindAll(answers, one => one.Asked.Port == own.Port);
+        MemberAnswer? named = Array.Find(
+            atPort, one => one.Asked.Host.Equals(own.Host, StringComparison.OrdinalIgnoreCase));
+        MemberAnswer? here = named ?? Array.Find(atPort, one => ThisMachine.AreSame(one.Asked.Host, own.Host));
         if (here is { Member: not null })
         {
             throw new StartupException(
@@ -130,7 +133,7 @@ internal sealed partial class Joiner(MemberPorts ports, string name, ClusterEntr
         }
 
         int lost = here.Asked.Id;
-        if (!Replaces || members.Any(static member => member.Heard is null))
+        if (!Replaces || named is null || members.Any(static member => member.Heard is null))
         {
             // An older release does not say whether it still hears that member.
             string forClients = clients.Length > 0 ? clients : "PORT";

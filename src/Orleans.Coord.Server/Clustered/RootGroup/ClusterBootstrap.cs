@@ -219,8 +219,10 @@ internal sealed partial class ClusterBootstrap
                 + $"also name its id: {id}={_own.Host}.");
         }
 
-        // The log knows the members that a joiner has met, and their addresses.
-        return (id, !isFounder || Settings.Join, MembersOf(id, Settings.Join ? [] : Others));
+        // The log knows the members that a joiner has met, and their addresses. Once ids have returned, those in the
+        // list may belong to other machines.
+        bool trustsList = !Settings.Join && DirectoryOwner.TenureOf(storage.Path, storage.Disk) == 0;
+        return (id, !isFounder || Settings.Join, MembersOf(id, trustsList ? Others : []));
     }
 
     private async Task<bool> MayFoundAsync(string name, CancellationToken cancelled)

@@ -131,7 +131,8 @@ internal sealed class Trial
 
         long end = _loadEnded ?? Run.Now;
         _service.Check(end).Concat(_ensemble.Bystanders.Check())
-            .Concat(_ensemble.Members.Select(member => member.Complaint).OfType<string>()).ToList().ForEach(_run.Report);
+            .Concat(_ensemble.Members.Select(member => member.Complaint).OfType<string>())
+            .ToList().ForEach(_run.Report);
 
         // The verdict last: whoever keeps only the end has it.
         Console.WriteLine("faults: " + string.Join(", ", nemesis.Tally.Select(pair => $"{pair.Value} {pair.Key}")));

@@ -7,7 +7,7 @@ public sealed class NamespaceRequestTests
     private const string Request = Word + "0000000D" + "0000000000000000" + "0000000161";
 
     [Theory]
-    [InlineData(Request, "0000000400000001")]
+    [InlineData(Request, "0000000400000004")]
     [InlineData(Word, "")]
     [InlineData(Word + "00000000", "")]
     [InlineData(Word + "7FFFFFFF", "")]

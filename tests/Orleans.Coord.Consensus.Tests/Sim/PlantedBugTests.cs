@@ -42,8 +42,9 @@ public sealed class PlantedBugTests
     {
         int listed = typeof(PlantedBugTests).GetMethod(nameof(IsCaught_AndTheSameSeedIsCleanWithoutIt))!
             .GetCustomAttributes(typeof(InlineDataAttribute), false).Length;
-        int bugs = Enum.GetValues<RaftFaults>().Length - 1;
-        Assert.Equal(bugs - 1, listed);
+        // Ids return only in the simulator of whole replicas, whose tests keep that seed.
+        RaftFaults[] elsewhere = [RaftFaults.None, RaftFaults.ForgetVote, RaftFaults.LeadAsFormerHolder];
+        Assert.Equal(Enum.GetValues<RaftFaults>().Except(elsewhere).Count(), listed);
     }
 
     /// <summary>Member 2 voted for 1, which leads. It starts again, and 3 asks for its vote in the same term.</summary>

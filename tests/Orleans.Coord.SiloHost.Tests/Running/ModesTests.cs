@@ -83,6 +83,10 @@ public sealed class ModesTests : IAsyncLifetime
                     (options.DataDirectory, options.ClientPort) = (Data, 0);
                     options.Settings["NamespaceMemoryBytes"] = $"{1 << 30}";
                 })),
+            "AddCoord with GrainStorage" => ApplicationAsync(silo => silo
+                .UseLocalhostClustering(FreePorts.Find(), FreePorts.Find())
+                .AddMemoryGrainStorage("coord")
+                .AddCoord(options => (options.GrainStorage, options.ClientPort) = ("coord", 0))),
             "CoordServer" => ServerAsync(),
             _ => throw new InvalidOperationException($"No test starts '{way}'."),
         }).Soon();
@@ -95,7 +99,7 @@ public sealed class ModesTests : IAsyncLifetime
         await client.CreateAsync("/written", new byte[] { 7 });
         Assert.Equal(hasGrains, grains is not null);
         Assert.True(grains is null || (await grains.GetGrain<IZnodeGrain>("/written").GetAsync()).Data is [7]);
-        Assert.Equal(hasNamespaces, Description!.CarriesNamespaces);
+        Assert.Equal(hasNamespaces, Description?.CarriesNamespaces ?? false);
     }
 
     [Fact]
@@ -187,7 +191,8 @@ public sealed class ModesTests : IAsyncLifetime
         });
         await host.StartAsync();
         IPEndPoint? clients = await host.Services.GetRequiredService<CoordSilo>().Serving;
-        Description = host.Services.GetRequiredService<SiloOrleans>().Description;
+        // A silo whose log is in a store has no replica of its own.
+        Description = host.Services.GetService<SiloOrleans>()?.Description;
         return (clients!.Port, host.Services.GetRequiredService<IGrainFactory>());
     }
 

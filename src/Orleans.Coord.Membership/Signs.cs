@@ -12,7 +12,7 @@ internal enum Signs
     /// <summary>Its row says that it is joining.</summary>
     Joining = 2,
 
-    /// <summary>Its member answers on the link to this silo's member.</summary>
+    /// <summary>This silo's member hears its member.</summary>
     Linked = 4,
 
     /// <summary>Its lifeline was closed in good order.</summary>

@@ -28,6 +28,8 @@ internal sealed class ListedLinks(SiloDescription description, Members members, 
 
     public override bool? IsLinkedTo(ReplicaId member) => _links?.IsLinkedTo(member);
 
+    public override bool Hears(ReplicaId member) => _links?.Hears(member) == true;
+
     public override ReplicaOptions Complete(ReplicaOptions options) => options with
     {
         FirstMembers = options.Voters.Count == 0 ? null : members.TextOf(options.Voters),
@@ -95,8 +97,6 @@ internal sealed class ListedLinks(SiloDescription description, Members members, 
         await StopAsync();
         await base.DisposeAsync();
     }
-
-    private bool Hears(ReplicaId member) => _links!.Hears(member);
 
     // Waits for a turn. A replica that does not answer counts as used, which changes nothing.
     private static bool IsUnused(ReplicaHost host)

@@ -25,6 +25,9 @@ internal class MemberLinks : IAsyncDisposable
     /// <inheritdoc cref="ISiloHost.IsLinkedTo"/>
     public virtual bool? IsLinkedTo(ReplicaId member) => null;
 
+    /// <summary>Whether a link is up in either direction. With a blocked thread pool, a member only sends.</summary>
+    public virtual bool Hears(ReplicaId member) => IsLinkedTo(member) == true;
+
     /// <summary>The replica's storage, if the cluster provides it; otherwise null.</summary>
     public virtual Task<ReplicaStorage?> OpenStorageAsync() => Task.FromResult<ReplicaStorage?>(null);
 

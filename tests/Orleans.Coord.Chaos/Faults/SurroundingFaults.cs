@@ -97,7 +97,7 @@ internal sealed class SurroundingFaults(Ensemble ensemble)
     })
     { IsAlone = true };
 
-    // A member's links have threads of their own, and show the others that it lives.
+    // A member's replica has threads of its own, so the others still hear it.
     private async Task<string> BlockPoolAsync(Dice dice)
     {
         Member member = dice.Pick(ensemble.WithData);

@@ -15,12 +15,12 @@ namespace Orleans.Coord.Server.Clustered;
 /// <param name="stored">The table itself.</param>
 /// <param name="liveness">Decides.</param>
 /// <param name="memberOf">The member that a silo has; null for this silo's own, and if it has none.</param>
-/// <param name="isLinkedTo">Whether another replica answers on its link.</param>
+/// <param name="hears">Whether another replica is heard.</param>
 /// <param name="time">The clock.</param>
 /// <param name="logger">Learns which silos are slow.</param>
 internal sealed partial class LivenessTable(
     IMembershipTable stored, Liveness liveness, Func<MembershipEntry, ReplicaId?> memberOf,
-    Func<ReplicaId, bool> isLinkedTo, TimeProvider time, ILogger logger) : MembershipTableBase
+    Func<ReplicaId, bool> hears, TimeProvider time, ILogger logger) : MembershipTableBase
 {
     // Longer than an election, because the leader may be stopping too.
     private static readonly TimeSpan _lastWords = TimeSpan.FromSeconds(3);
@@ -59,7 +59,7 @@ internal sealed partial class LivenessTable(
             return new LivenessTable(
                 (IMembershipTable)(table.ImplementationInstance ?? table.ImplementationFactory?.Invoke(provider)
                     ?? ActivatorUtilities.CreateInstance(provider, table.ImplementationType!)),
-                provider.GetRequiredService<Liveness>(), MemberOf, member => silo?.Links.IsLinkedTo(member) == true,
+                provider.GetRequiredService<Liveness>(), MemberOf, member => silo?.Links.Hears(member) == true,
                 TimeProvider.System, loggersOf(provider).CreateLogger("Orleans.Coord.Silo"))
             {
                 Self = provider.GetRequiredService<ILocalSiloDetails>().SiloAddress,
@@ -175,7 +175,7 @@ internal sealed partial class LivenessTable(
         if (member is { } id && !table.Members.Any(other => other.Item1.Status != SiloStatus.Dead
             && other.Item1.SiloAddress.Generation > silo.Generation && memberOf(other.Item1) == id))
         {
-            signs |= Signs.Member | (isLinkedTo(id) ? Signs.Linked : Signs.None);
+            signs |= Signs.Member | (hears(id) ? Signs.Linked : Signs.None);
         }
 
         bool mayVote = liveness.MayVote(silo, signs, time.GetElapsedTime(0), out bool isNewlySpared);

@@ -254,6 +254,11 @@ class SiloEnsemble(Ensemble):
         for offset, member in enumerate(self._members):
             member.port = self.port + offset
 
+    def fix_silo_ports(self) -> None:
+        """Each keeps its port for Orleans through a restart, as it does on a machine of its own."""
+        for member in self._members:
+            member._template += f" --set Coord:SiloPort={free_port()}"
+
     def start(self):
         for member in self._members:
             member.data.mkdir(parents=True, exist_ok=True)

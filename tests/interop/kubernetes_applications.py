@@ -194,6 +194,7 @@ def test_stateful_set(made):
                 made.kubectl("scale", "deployment/web-further", f"--replicas={count}")
                 rolled_out(made, "deployment/web-further")
                 check(f"{count} further silos")
+            suite.eventually(digests, "the reminder to fire for the first time", DEADLINE)
             before = digests()
             # After all three, none of the first disks is left.
             for member in MEMBERS:

@@ -146,6 +146,10 @@ def test_no_majority() -> None:
 def test_still_heard() -> None:
     """a member that is still heard from another address is not replaced until it ends"""
     with Cluster(servers.WITHOUT_ORLEANS) as cluster:
+        # At its new address it knows the others only from its log. A later write stores that their list is committed.
+        cluster.wait(lambda: voters_at([cluster.silos[3].port]) == [1, 2, 3], "the list of members")
+        with contextlib.closing(cluster.client(DEFAULT, 3)) as client:
+            client.must(zkwire.create("/later"))
         moved = servers.Server("coord", [*cluster.silos[3]._extra, "Coord:Join=true",
                                          f"Coord:MemberAddress={servers.HOST}:{servers.free_port()}"])
         shutil.copy(cluster.silos[3].key, moved.key)

@@ -29,14 +29,13 @@ internal sealed class Strangers<T>(int limit)
     /// <summary>Adds a connection. Returns the one that must be closed for it, or null.</summary>
     /// <param name="connection">The new one.</param>
     /// <param name="remote">Where it comes from.</param>
-    /// <param name="isFull">Whether one must be closed even below the limit. That may be the new one.</param>
-    public T? Add(T connection, EndPoint? remote, bool isFull = false)
+    public T? Add(T connection, EndPoint? remote)
     {
         lock (_waiting)
         {
             IPAddress? address = (remote as IPEndPoint)?.Address;
             _waiting.Add((connection, address, NetworkOf(address)));
-            if (!isFull && _waiting.Count <= limit)
+            if (_waiting.Count <= limit)
             {
                 return null;
             }
@@ -45,15 +44,6 @@ internal sealed class Strangers<T>(int limit)
                 .GroupBy(one => one.Address).MaxBy(group => group.Count())!.First().Connection;
             Remove(oldest);
             return oldest;
-        }
-    }
-
-    /// <summary>Whether a connection is among them.</summary>
-    public bool Contains(T connection)
-    {
-        lock (_waiting)
-        {
-            return _waiting.Exists(one => one.Connection == connection);
         }
     }
 

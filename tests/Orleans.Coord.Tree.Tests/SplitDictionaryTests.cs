@@ -26,8 +26,6 @@ public sealed class SplitDictionaryTests
 
         Assert.Equal(plain.Count, split.Count);
         Assert.Equal(plain.Keys.Order(), split.Parts.SelectMany(static part => part.Keys).Order());
-        split.Clear();
-        Assert.Empty(split.Parts.SelectMany(static part => part));
     }
 
     [Fact]

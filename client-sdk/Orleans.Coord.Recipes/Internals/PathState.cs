@@ -21,7 +21,7 @@ internal abstract class PathState<TSelf> : IDisposable
     /// <summary>Each call needs its own <see cref="Dispose"/>.</summary>
     public static TSelf Join(object owner, string path)
     {
-        Dictionary<string, TSelf> paths = PathsOf(owner);
+        Dictionary<string, TSelf> paths = Owners.GetValue(owner, static _ => new(StringComparer.Ordinal));
         lock (paths)
         {
             if (!paths.TryGetValue(path, out TSelf? state))
@@ -31,16 +31,6 @@ internal abstract class PathState<TSelf> : IDisposable
 
             state._callers++;
             return state;
-        }
-    }
-
-    /// <summary>How many of an owner's paths have callers; for tests.</summary>
-    public static int CountOf(object owner)
-    {
-        Dictionary<string, TSelf> paths = PathsOf(owner);
-        lock (paths)
-        {
-            return paths.Count;
         }
     }
 
@@ -54,7 +44,4 @@ internal abstract class PathState<TSelf> : IDisposable
             }
         }
     }
-
-    private static Dictionary<string, TSelf> PathsOf(object owner) =>
-        Owners.GetValue(owner, static _ => new(StringComparer.Ordinal));
 }

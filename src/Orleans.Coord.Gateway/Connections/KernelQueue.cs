@@ -16,10 +16,9 @@ internal static class KernelQueue
     private const int LimitOption = 25;
     private const int InfoOption = 11;
 
-    // In struct tcp_info: the values TCP_CLOSE and TCP_CLOSE_WAIT of its first byte, and the places of tcpi_unacked,
-    // tcpi_bytes_acked and tcpi_notsent_bytes.
+    // In struct tcp_info: the value TCP_CLOSE of its first byte, and the places of tcpi_unacked, tcpi_bytes_acked and
+    // tcpi_notsent_bytes.
     private const byte ClosedState = 7;
-    private const byte HalfClosedState = 8;
     private const int UnackedOffset = 24;
     private const int AckedOffset = 120;
     private const int UnsentOffset = 144;
@@ -92,12 +91,9 @@ internal static class KernelQueue
     /// <summary>How many bytes the client's machine has acknowledged so far; 0 if the system does not say.</summary>
     public static long Delivered(Socket socket) => Read(socket).Delivered;
 
-    /// <summary>Whether the client has closed its end; false if the system does not say.</summary>
-    public static bool HasHungUp(Socket socket) => Read(socket).HasHungUp;
-
     private static bool HoldsMemory(Socket socket) => Read(socket) is { Unsent: > 0 } or { Unacked: > FewSegments };
 
-    private static (int Unsent, int Unacked, long Delivered, bool HasHungUp) Read(Socket socket)
+    private static (int Unsent, int Unacked, long Delivered) Read(Socket socket)
     {
         Span<byte> info = stackalloc byte[UnsentOffset + sizeof(int)];
         try
@@ -107,8 +103,8 @@ internal static class KernelQueue
                 && info[0] != ClosedState;
             return isKnown
                 ? (BitConverter.ToInt32(info[UnsentOffset..]), BitConverter.ToInt32(info[UnackedOffset..]),
-                    BitConverter.ToInt64(info[AckedOffset..]), info[0] == HalfClosedState)
-                : (0, 0, 0, info[0] == ClosedState);
+                    BitConverter.ToInt64(info[AckedOffset..]))
+                : default;
         }
         catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
         {

@@ -38,22 +38,5 @@ internal static class BackupStoreExtensions
 }
 
 /// <summary>A backup cannot be written or read. The message is a sentence for the operator.</summary>
-internal sealed class BackupException : Exception
-{
-    /// <summary>Creates an exception without a text.</summary>
-    public BackupException()
-    {
-    }
-
-    /// <summary>Creates an exception with its sentence.</summary>
-    public BackupException(string message)
-        : base(message)
-    {
-    }
-
-    /// <summary>Creates an exception with its sentence and its cause.</summary>
-    public BackupException(string message, Exception innerException)
-        : base(message, innerException)
-    {
-    }
-}
+internal sealed class BackupException(string message, Exception? innerException = null)
+    : Exception(message, innerException);

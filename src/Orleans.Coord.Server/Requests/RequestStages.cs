@@ -16,9 +16,6 @@ namespace Orleans.Coord.Server.Requests;
 internal readonly record struct RequestStages(
     long Received, long Forwarded, long Logged, long Durable, long Committed, long Answered)
 {
-    /// <summary>From its arrival to its answer.</summary>
-    public TimeSpan Total => Stopwatch.GetElapsedTime(Received, Answered);
-
     /// <summary>The steps between the stages: what the request waited for, and from when to when.</summary>
     public IReadOnlyList<(string Name, long From, long To)> Parts =>
     [

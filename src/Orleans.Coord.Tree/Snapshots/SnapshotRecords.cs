@@ -165,9 +165,6 @@ internal readonly ref struct ZnodeRecord
 internal readonly record struct SessionRecord(
     long Id, int TimeoutMs, int Generation, long LastPosition, byte[] PasswordHash, KeptState? Results = null)
 {
-    /// <summary>The minimum length of a record, in bytes.</summary>
-    public const int MinBytes = 28;
-
     public static SessionRecord Of(Session session) =>
         new(
             session.Id, session.TimeoutMs, session.Generation, session.LastPosition, session.PasswordHash,

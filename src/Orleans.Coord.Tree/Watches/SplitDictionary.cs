@@ -42,12 +42,6 @@ internal sealed class SplitDictionary<TValue>
 
     public void Remove(ulong key) => Count -= _first.Remove(key) || (HasOthers && PartOf(key).Remove(key)) ? 1 : 0;
 
-    public void Clear()
-    {
-        _first.Clear();
-        (_others, Count) = ([], 0);
-    }
-
     private Dictionary<ulong, TValue> PartOf(ulong key)
     {
         if (_others.Length == 0)

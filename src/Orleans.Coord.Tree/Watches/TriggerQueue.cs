@@ -17,9 +17,6 @@ internal sealed class TriggerQueue
     private Znode? _known;
     private int _knownLength;
 
-    /// <summary>Number of triggers.</summary>
-    public int Count => _triggers.Count;
-
     /// <summary>Adds a trigger. A deleted znode still knows its name and its parent.</summary>
     public void Add(WatchEventType type, Znode node, AclList acl) => _triggers.Add(new Trigger(type, node, acl));
 

@@ -57,9 +57,6 @@ internal sealed partial class ZnodeTree
     /// <summary>One more than the highest slot ever used.</summary>
     public int HighWater => _store.Registry.HighWater;
 
-    /// <summary>Bytes of memory for the znodes' records.</summary>
-    public long RecordBytes => _store.Bytes;
-
     /// <summary>See <see cref="CoordStateMachine.MemoryBytes"/>.</summary>
     public long MemoryBytes => DataSize + Acls.Bytes + (BytesPerZnode * ((long)Count + FolderCount));
 

@@ -56,10 +56,6 @@ internal static class DataText
     public static string Pretty(ReadOnlyMemory<byte> data) =>
         AsJson(data) ?? AsText(data.Span) ?? HexDump(data.Span);
 
-    /// <summary>What kind of data it is: empty, json, text or binary.</summary>
-    public static string Kind(ReadOnlyMemory<byte> data) =>
-        data.IsEmpty ? "empty" : AsJson(data) is not null ? "json" : AsText(data.Span) is not null ? "text" : "binary";
-
     /// <summary>The beginning of the data, on one line.</summary>
     public static string Preview(ReadOnlyMemory<byte> data, int columns)
     {

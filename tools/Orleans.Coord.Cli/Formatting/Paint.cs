@@ -16,9 +16,6 @@ internal sealed class Paint
     /// <summary>For less important text.</summary>
     public string Dim(string text) => Wrap(text, "2");
 
-    /// <summary>For text that stands out.</summary>
-    public string Bold(string text) => Wrap(text, "1");
-
     /// <summary>For a good state.</summary>
     public string Good(string text) => Wrap(text, "32");
 

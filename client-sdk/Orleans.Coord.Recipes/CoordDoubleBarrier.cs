@@ -140,7 +140,7 @@ public sealed class CoordDoubleBarrier : ICoordDoubleBarrier
             {
                 own = await Steps.OrUndoAsync(
                     OwnNode.TryCreateAsync(client, Paths.Join(Path, Paths.Unique()), default, CreateMode.Container),
-                    late => UndoAsync(client, late), cancellationToken)
+                    late => OwnNode.UndoAsync(client, late), cancellationToken)
                     .ConfigureAwait(false);
             }
             while (own is not null && !await WaitForReadyAsync(client, own, wait).ConfigureAwait(false));
@@ -149,16 +149,8 @@ public sealed class CoordDoubleBarrier : ICoordDoubleBarrier
         }
         catch
         {
-            UndoAsync(client, own).Forget();
+            OwnNode.UndoAsync(client, own).Forget();
             throw;
-        }
-    }
-
-    private static async Task UndoAsync(ICoordClient client, CreatedZnode? own)
-    {
-        if (own is not null)
-        {
-            await OwnNode.DeleteAsync(client, own.Path).ConfigureAwait(false);
         }
     }
 

@@ -139,7 +139,7 @@ public sealed class CoordGroup : ICoordGroup
         while (true)
         {
             CreatedZnode? node = await Steps.OrUndoAsync(
-                OwnNode.TryCreateAsync(client, path, data, PathMode), late => UndoAsync(client, late),
+                OwnNode.TryCreateAsync(client, path, data, PathMode), late => OwnNode.UndoAsync(client, late),
                 cancellationToken).ConfigureAwait(false);
             if (node is not null || !wait.MayWait)
             {
@@ -151,14 +151,6 @@ public sealed class CoordGroup : ICoordGroup
             {
                 await wait.UntilAsync(present.Changed).ConfigureAwait(false);
             }
-        }
-    }
-
-    private static async Task UndoAsync(ICoordClient client, CreatedZnode? node)
-    {
-        if (node is not null)
-        {
-            await OwnNode.DeleteAsync(client, node.Path).ConfigureAwait(false);
         }
     }
 

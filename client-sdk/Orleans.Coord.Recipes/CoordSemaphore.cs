@@ -118,7 +118,8 @@ public sealed class CoordSemaphore : ICoordSemaphore
                 }
 
                 lease = await Steps.OrUndoAsync(
-                    TakeAsync(client, turn), late => UndoAsync(client, late), cancellationToken).ConfigureAwait(false);
+                    TakeAsync(client, turn), late => OwnNode.UndoAsync(client, late), cancellationToken)
+                    .ConfigureAwait(false);
                 if (lease is not null)
                 {
                     return new HeldZnode(client, lease);
@@ -187,14 +188,6 @@ public sealed class CoordSemaphore : ICoordSemaphore
             .Check(turn.Path)
             .Create(lease, _options.Data, CreateMode.Ephemeral)
             .Delete(turn.Path));
-    }
-
-    private static async Task UndoAsync(ICoordClient client, CreatedZnode? lease)
-    {
-        if (lease is not null)
-        {
-            await OwnNode.DeleteAsync(client, lease.Path).ConfigureAwait(false);
-        }
     }
 
     private async Task EnsureAsync(ICoordClient client, CancellationToken cancellationToken)

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Net;
 using Orleans.Coord.Tree;
 using Orleans.Coord.Wal;
 
@@ -47,7 +46,7 @@ internal sealed partial class ZooCfg
         EnsembleMember[] voters = [.. servers.Select(static one => one.Member).Where(static one => !one.IsObserver)];
         _voters = [.. voters.Select(voter => ids[voter.Id])];
         _sharesMachine = servers.Any(other => other.Member != own
-            && (other.Member.Host == own.Host || IsLoopback(other.Member.Host)));
+            && (other.Member.Host == own.Host || PeerSecurity.IsLoopback(other.Member.Host)));
         // A cluster's list is the same on all machines, so it cannot have an address that means "this one".
         JavaProperty? unnamed = servers.FirstOrDefault(
             static server => !ClusterList.TryParseAddress(AddressOf(server.Member), out _, out _)).Line;
@@ -86,7 +85,7 @@ internal sealed partial class ZooCfg
 
     private void NoteClusterPorts(EnsembleMember own)
     {
-        if (!IsLoopback(own.Host))
+        if (!PeerSecurity.IsLoopback(own.Host))
         {
             // A silo takes the usual ports only if it seems to be the only one of its machine.
             Note(
@@ -99,9 +98,6 @@ internal sealed partial class ZooCfg
     }
 
     private static string AddressOf(EnsembleMember member) => ClusterEntry.Format(member.Host, member.PeerPort);
-
-    private static bool IsLoopback(string host) =>
-        host == "localhost" || (IPAddress.TryParse(host, out IPAddress? address) && IPAddress.IsLoopback(address));
 
     // A zoo.cfg that was copied from its server names files that are not there. They may have been copied with it.
     private string? Find(string path)

@@ -246,6 +246,15 @@ internal static class OwnNode
         }
     }
 
+    /// <summary>Deletes the znode that a step has created, if there is one.</summary>
+    public static async Task UndoAsync(ICoordClient client, CreatedZnode? node)
+    {
+        if (node is not null)
+        {
+            await DeleteAsync(client, node.Path).ConfigureAwait(false);
+        }
+    }
+
     // A client that has failed throws SystemError for ever.
     private static bool IsRefusedForNow(ICoordClient client, CoordException e) =>
         e.Code is CoordErrorCode.SystemError or CoordErrorCode.ThrottledOp

@@ -23,6 +23,15 @@ internal sealed class LockClassifier(
 
     private readonly HashSet<string> _used = new(StringComparer.Ordinal);
 
+    /// <summary>The znodes next to these parents whose existence tells the recipes apart.</summary>
+    public static string[] NeighboursOf(IEnumerable<string> parents) =>
+    [
+        .. parents.SelectMany(static path => new[]
+        {
+            path + SemaphoreLine, Znodes.Join(Znodes.Parent(path), "entries"),
+        }).Where(static path => !path.StartsWith("/-", StringComparison.Ordinal)).Distinct(),
+    ];
+
     /// <summary>All recipes, sorted by path.</summary>
     public List<LockReport> Classify()
     {

@@ -6,32 +6,13 @@ namespace Orleans.Coord.Wal;
 /// The bytes of a file that a person gave us, unpacked if it is compressed with gzip. A caller can look at the first
 /// bytes without consuming them, also in a pipe.
 /// </summary>
-internal sealed class InputBytes : Stream
+internal sealed class InputBytes : ForwardStream
 {
     private readonly Stream _source;
     private readonly string _name;
     private Memory<byte> _ahead;
 
     private InputBytes(Stream source, string name) => (_source, _name) = (source, name);
-
-    /// <inheritdoc/>
-    public override bool CanRead => true;
-
-    /// <inheritdoc/>
-    public override bool CanSeek => false;
-
-    /// <inheritdoc/>
-    public override bool CanWrite => false;
-
-    /// <inheritdoc/>
-    public override long Length => throw new NotSupportedException();
-
-    /// <inheritdoc/>
-    public override long Position
-    {
-        get => throw new NotSupportedException();
-        set => throw new NotSupportedException();
-    }
 
     /// <summary>Opens a file as it is stored.</summary>
     /// <exception cref="InputException">It is missing, a folder, or not readable.</exception>
@@ -97,20 +78,6 @@ internal sealed class InputBytes : Stream
 
     /// <inheritdoc/>
     public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
-
-    /// <inheritdoc/>
-    public override void Flush()
-    {
-    }
-
-    /// <inheritdoc/>
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    /// <inheritdoc/>
-    public override void SetLength(long value) => throw new NotSupportedException();
-
-    /// <inheritdoc/>
-    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
     /// <inheritdoc/>
     protected override void Dispose(bool disposing)

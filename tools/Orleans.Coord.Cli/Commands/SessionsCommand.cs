@@ -172,24 +172,13 @@ internal sealed class SessionsCommand : CliCommand
             }
 
             json.WriteString("lastOperation", one.LastOperation);
-            Write(json, "ephemerals", one.Ephemerals);
+            JsonText.Write(json, "ephemerals", one.Ephemerals);
             if (one.Watches is { } watches)
             {
-                Write(json, "watches", watches);
+                JsonText.Write(json, "watches", watches);
             }
 
             json.WriteEndObject();
-        }
-
-        json.WriteEndArray();
-    }
-
-    private static void Write(Utf8JsonWriter json, string name, IReadOnlyList<string> values)
-    {
-        json.WriteStartArray(name);
-        foreach (string value in values)
-        {
-            json.WriteStringValue(value);
         }
 
         json.WriteEndArray();

@@ -73,15 +73,8 @@ internal sealed class LockReader(CommandContext context)
     /// <summary>Reads which neighbours exist. They distinguish a queue or a semaphore from a group.</summary>
     private async Task<HashSet<string>> FindPresentAsync(IEnumerable<string> parents)
     {
-        string[] wanted =
-        [
-            .. parents.SelectMany(static path => new[]
-            {
-                path + "-__lock__", Znodes.Join(Znodes.Parent(path), "entries"),
-            }).Where(static path => !path.StartsWith("/-", StringComparison.Ordinal)).Distinct(),
-        ];
         var present = new HashSet<string>(StringComparer.Ordinal);
-        foreach (string[] some in wanted.Chunk(Batch))
+        foreach (string[] some in LockClassifier.NeighboursOf(parents).Chunk(Batch))
         {
             Stat?[] stats = await Task.WhenAll(some.Select(
                 path => context.Link.StatOrBlankAsync(path, context.Cancellation)));

@@ -93,15 +93,8 @@ internal sealed class DashboardLocks(ITreeReader tree, TreeCaller caller, Cancel
     // Neighbouring znodes distinguish a queue or a semaphore from a group.
     private async Task<HashSet<string>> PresentAsync(IEnumerable<string> parents)
     {
-        string[] wanted =
-        [
-            .. parents.SelectMany(static path => new[]
-            {
-                path + "-__lock__", Znodes.Join(Znodes.Parent(path), "entries"),
-            }).Where(static path => !path.StartsWith("/-", StringComparison.Ordinal)).Distinct(),
-        ];
         var present = new HashSet<string>(StringComparer.Ordinal);
-        foreach (string[] some in wanted.Chunk(Batch))
+        foreach (string[] some in LockClassifier.NeighboursOf(parents).Chunk(Batch))
         {
             IReadOnlyList<TreeReply>? stats = await tree.ReadAsync(
                 caller, [.. some.Select(static path => (OpCode.Exists, path))], cancellationToken);

@@ -113,10 +113,9 @@ internal sealed class GrainConnection : IDisposable
                 }
             }
         }
-#pragma warning disable CA1031 // Whatever ends the connection, the client sees it close, and opens another one.
         catch (Exception)
-#pragma warning restore CA1031
         {
+            // Whatever ends the connection, the client sees it close, and opens another one.
             // The client finds its transport closed.
         }
 
@@ -181,10 +180,9 @@ internal sealed class GrainConnection : IDisposable
             {
                 break;
             }
-#pragma warning disable CA1031 // The stream broke. It resumes where it ended.
             catch (Exception)
-#pragma warning restore CA1031
             {
+                // The stream broke. It resumes where it ended.
                 await Task.Delay(_retryDelay).ConfigureAwait(false);
             }
         }
@@ -218,10 +216,9 @@ internal sealed class GrainConnection : IDisposable
         {
             await _grain.CloseAsync().ConfigureAwait(false);
         }
-#pragma warning disable CA1031 // The grain, or its silo, is gone already.
         catch (Exception)
-#pragma warning restore CA1031
         {
+            // The grain, or its silo, is gone already.
             // Nothing is left to release.
         }
     }

@@ -102,9 +102,8 @@ internal static class Database
             foreach (string script in new[] { "clustering.sql", "storage.sql" })
             {
                 await using NpgsqlCommand create = connection.CreateCommand();
-#pragma warning disable CA2100 // The scripts are part of this program.
+                // The scripts are part of this program.
                 create.CommandText = await ReadScriptAsync(script);
-#pragma warning restore CA2100
                 await create.ExecuteNonQueryAsync();
             }
 

@@ -107,10 +107,9 @@ public static class ZnodeWatch
                     await broken.DisposeAsync().ConfigureAwait(false);
                 }
             }
-#pragma warning disable CA1031 // An error does no harm here: the silo drops a stream that nobody reads.
             catch (Exception)
-#pragma warning restore CA1031
             {
+                // An error does no harm here: the silo drops a stream that nobody reads.
                 // Nothing is left to let go of.
             }
         }

@@ -25,10 +25,9 @@ internal static class ReplicaTurns
             {
                 answer.SetResult(question(replica));
             }
-#pragma warning disable CA1031 // Whatever went wrong, the replica's state is as it was. It must not stop for this.
             catch (Exception e)
-#pragma warning restore CA1031
             {
+                // Whatever went wrong, the replica's state is as it was. It must not stop for this.
                 answer.SetException(e);
             }
         }));

@@ -207,10 +207,9 @@ public sealed partial class TcpPeerTransport : IPeerTransport, IAsyncDisposable
             {
                 return;
             }
-#pragma warning disable CA1031 // An error of one connection must not end the loop.
             catch (Exception exception)
-#pragma warning restore CA1031
             {
+                // An error of one connection must not end the loop.
                 // Most likely this process has no file descriptors left. That passes when others are closed.
                 PeerLog.AcceptFailed(_context.Logger, exception, EndPoint);
                 await Task.Delay(_acceptRetryDelay);

@@ -115,10 +115,9 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
             _gateway.Log.Ended(RemoteEndPoint, exception.Message);
             NoteEnd(exception);
         }
-#pragma warning disable CA1031 // An error of one connection must not harm the others.
         catch (Exception exception)
-#pragma warning restore CA1031
         {
+            // An error of one connection must not harm the others.
             _gateway.Log.Fault(RemoteEndPoint, exception);
         }
 

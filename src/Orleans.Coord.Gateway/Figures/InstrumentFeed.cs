@@ -76,10 +76,9 @@ internal sealed class InstrumentFeed(Histogram<double> instrument, string? kind)
             {
                 instrument.Record(seconds, kind is null ? [] : new ReadOnlySpan<KeyValuePair<string, object?>>(in tag));
             }
-#pragma warning disable CA1031 // An application's listener may throw anything. That must not stop the replica.
             catch (Exception)
-#pragma warning restore CA1031
             {
+                // An application's listener may throw anything. That must not stop the replica.
                 return;
             }
         }

@@ -119,10 +119,9 @@ internal sealed class HeartbeatLinks(
                 {
                     returned = await grain.ReceiveAsync(entries);
                 }
-#pragma warning disable CA1031 // Whatever went wrong, the envelopes are lost, and each sender tries again.
                 catch (Exception exception)
-#pragma warning restore CA1031
                 {
+                    // Whatever went wrong, the envelopes are lost, and each sender tries again.
                     failure = exception;
                 }
 

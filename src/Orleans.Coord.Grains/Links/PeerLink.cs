@@ -175,10 +175,9 @@ internal sealed class PeerLink(
                 await call;
                 Up();
             }
-#pragma warning disable CA1031 // Whatever went wrong, the envelopes are lost and the link tries again.
             catch (Exception exception)
-#pragma warning restore CA1031
             {
+                // Whatever went wrong, the envelopes are lost and the link tries again.
                 Down(exception);
                 await Task.Delay(_retryDelay);
             }

@@ -24,9 +24,8 @@ public interface IKerberosExchange
 public sealed class SaslStep
 {
     /// <summary>The token for the client; null for none.</summary>
-#pragma warning disable CA1819 // The protocol tells an empty token from none.
+    // The protocol tells an empty token from none.
     public byte[]? Token { get; init; }
-#pragma warning restore CA1819
 
     /// <summary>The client's id in the scheme <c>sasl</c>, if this step completes the login.</summary>
     public string? User { get; init; }

@@ -81,10 +81,9 @@ internal sealed class Answers(
         {
             AnsweredRequest.Tell(options.Witness, session, request, body, AnswerUnguarded(session, request, body));
         }
-#pragma warning disable CA1031 // Whatever went wrong, only the client that asked may be affected.
         catch (Exception e)
-#pragma warning restore CA1031
         {
+            // Whatever went wrong, only the client that asked may be affected.
             output.Truncate(start);
             Fail(session, request.Op, e);
         }
@@ -112,10 +111,9 @@ internal sealed class Answers(
             isDone = read.Run(tree.Machine, allowance);
             SendMissed(session, read);
         }
-#pragma warning disable CA1031 // Whatever went wrong, only the client that asked may be affected.
         catch (Exception e)
-#pragma warning restore CA1031
         {
+            // Whatever went wrong, only the client that asked may be affected.
             Fail(session, op, e);
             return true;
         }

@@ -147,10 +147,9 @@ internal sealed partial class OwnOrleans : SiloOrleans
                 await RejoinAsync();
             }
         }
-#pragma warning disable CA1031 // A defect must end the silo, and not only this loop.
         catch (Exception e)
-#pragma warning restore CA1031
         {
+            // A defect must end the silo, and not only this loop.
             if (!_stop.IsCancellationRequested)
             {
                 Fail(e);
@@ -240,10 +239,9 @@ internal sealed partial class OwnOrleans : SiloOrleans
 
             await started;
         }
-#pragma warning disable CA1031 // Orleans throws what its parts throw; each ends the start.
         catch (Exception e)
-#pragma warning restore CA1031
         {
+            // Orleans throws what its parts throw; each ends the start.
             host.Dispose();
             _stop.Token.ThrowIfCancellationRequested();
             if (dropped.IsCompleted)

@@ -53,10 +53,9 @@ internal sealed class OutputQueue(Action<long> reportLost)
                     Interlocked.Add(ref _lost, -lost);
                 }
             }
-#pragma warning disable CA1031 // An application's logger may throw anything, and there is no other place to report it.
             catch (Exception)
-#pragma warning restore CA1031
             {
+                // An application's logger may throw anything, and there is no other place to report it.
                 Interlocked.Increment(ref _lost);
             }
         }

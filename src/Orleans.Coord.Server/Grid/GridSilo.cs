@@ -160,10 +160,9 @@ internal sealed class GridSilo(
             {
                 await round(stop);
             }
-#pragma warning disable CA1031 // Any error may be gone at the next attempt. It is logged once.
             catch (Exception e)
-#pragma warning restore CA1031
             {
+                // Any error may be gone at the next attempt. It is logged once.
                 if (!stop.IsCancellationRequested && e.Message != told)
                 {
                     told = e.Message;

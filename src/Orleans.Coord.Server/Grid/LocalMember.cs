@@ -74,10 +74,9 @@ internal sealed class LocalMember(CoordSettings silo, int id, IServiceProvider s
                 return await running.Replica.AskAsync(replica => Steer(replica, space)).WaitAsync(cancelled);
             }
         }
-#pragma warning disable CA1031 // Whatever went wrong, it concerns only this member.
         catch (Exception e) when (!cancelled.IsCancellationRequested)
-#pragma warning restore CA1031
         {
+            // Whatever went wrong, it concerns only this member.
             await FailAsync(space, e);
         }
 

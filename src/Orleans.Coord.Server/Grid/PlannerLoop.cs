@@ -119,10 +119,9 @@ internal sealed class PlannerLoop(
         {
             return await ask(grains.GetGrain<IGridSiloGrain>(silo));
         }
-#pragma warning disable CA1031 // Whatever went wrong, the status shows the silo as absent, and it is asked again.
         catch (Exception)
-#pragma warning restore CA1031
         {
+            // Whatever went wrong, the status shows the silo as absent, and it is asked again.
             return default;
         }
     }

@@ -53,10 +53,9 @@ internal sealed class KerberosAcceptor : IKerberosAcceptor
             _ = UseKeytab("FILE:" + _keytab);
             step = exchange.Next(token);
         }
-#pragma warning disable CA1031 // The client waits for an answer, whatever went wrong.
         catch (Exception e)
-#pragma warning restore CA1031
         {
+            // The client waits for an answer, whatever went wrong.
             step = new() { Failure = $"Kerberos failed with {e.GetType().Name}: {e.Message}" };
         }
         finally

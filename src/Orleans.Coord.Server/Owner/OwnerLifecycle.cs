@@ -128,10 +128,9 @@ internal sealed class OwnerLifecycle : ILifecycleParticipant<ISiloLifecycle>, IA
         {
             _serving.TrySetCanceled(CancellationToken.None);
         }
-#pragma warning disable CA1031 // The application gets it.
         catch (Exception e)
-#pragma warning restore CA1031
         {
+            // The application gets it.
             _serving.TrySetException(e);
         }
 

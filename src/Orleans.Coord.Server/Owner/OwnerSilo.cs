@@ -230,10 +230,9 @@ internal sealed class OwnerSilo : IOwnerSilo
                 await ServeAsync(tenure, began, stop);
             }
         }
-#pragma warning disable CA1031 // Whatever went wrong, the application's silo goes on, and another one may take over.
         catch (Exception e)
-#pragma warning restore CA1031
         {
+            // Whatever went wrong, the application's silo goes on, and another one may take over.
             failure = stop.IsCancellationRequested ? null : e;
         }
 

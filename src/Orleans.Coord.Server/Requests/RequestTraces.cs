@@ -73,10 +73,9 @@ internal static class RequestTraces
                 {
                     work();
                 }
-#pragma warning disable CA1031 // An application's listener may throw anything.
                 catch (Exception)
-#pragma warning restore CA1031
                 {
+                    // An application's listener may throw anything.
                     // Only this request's spans are lost. On this thread, an exception would end the process.
                 }
             },

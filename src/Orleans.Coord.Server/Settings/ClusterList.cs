@@ -90,9 +90,8 @@ internal sealed class ClusterList
             (host, port) = (text[..colon], own);
         }
 
-#pragma warning disable CA1308 // Host names are written in lower case.
+        // Host names are written in lower case.
         host = host.Trim('[', ']').ToLowerInvariant();
-#pragma warning restore CA1308
         return IPAddress.TryParse(host, out IPAddress? address)
             ? !ListenAddress.IsWildcard(address)
             : host.Length > 0 && host.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_');

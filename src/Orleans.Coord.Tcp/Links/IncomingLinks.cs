@@ -135,10 +135,9 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
                 await ReadAsync(new NumberedLink(newcomer.Number, connection, hello.Data), hello, newcomer.Remote);
             }
         }
-#pragma warning disable CA1031 // An error of one connection must not harm the others.
         catch (Exception exception)
-#pragma warning restore CA1031
         {
+            // An error of one connection must not harm the others.
             PeerLog.Fault(context.Logger, exception, $"{newcomer.Remote}");
         }
 

@@ -134,10 +134,9 @@ internal sealed class OutgoingLink(ReplicaId peer, DnsEndPoint address, PeerCont
             {
                 return;
             }
-#pragma warning disable CA1031 // An error of one link must not harm the others.
             catch (Exception exception)
-#pragma warning restore CA1031
             {
+                // An error of one link must not harm the others.
                 PeerLog.Fault(context.Logger, exception, $"member {peer}");
             }
 

@@ -75,10 +75,9 @@ public sealed class PeerCertificates
                 }
             }
         }
-#pragma warning disable CA1031 // Whatever is wrong with the new ones, the old ones stay in use.
         catch (Exception exception)
-#pragma warning restore CA1031
         {
+            // Whatever is wrong with the new ones, the old ones stay in use.
             // Logs each reason once, not every two seconds.
             if (_complaint != exception.Message && Logger is { } logger)
             {

@@ -106,10 +106,9 @@ internal sealed partial class StandIns : IAsyncDisposable
             {
                 return;
             }
-#pragma warning disable CA1031 // Any error may be gone at the next attempt. It is logged once.
             catch (Exception e)
-#pragma warning restore CA1031
             {
+                // Any error may be gone at the next attempt. It is logged once.
                 if (told != e.Message)
                 {
                     told = e.Message;
@@ -284,10 +283,9 @@ internal sealed partial class StandIns : IAsyncDisposable
             links.Start(_silo, identity, host.Pump);
             Runs(_logger, id);
         }
-#pragma warning disable CA1031 // Whatever went wrong, this silo's own replica is not affected.
         catch (Exception e)
-#pragma warning restore CA1031
         {
+            // Whatever went wrong, this silo's own replica is not affected.
             host?.DisposeAsync().AsTask().GetAwaiter().GetResult();
             _store.Release(disk);
             if (!_stop.IsCancellationRequested && Postpone(id, e.Message))

@@ -33,9 +33,7 @@ internal static class StoreRefusals
         {
             throw new RecordConflictException($"Somebody else has changed {subject}.", e);
         }
-#pragma warning disable CA1031 // It is passed on.
         catch (Exception e)
-#pragma warning restore CA1031
         {
             // Some drivers add the whole response in further lines.
             string reason = e.Message.Split('\n')[0].TrimEnd('\r', '.', ' ');

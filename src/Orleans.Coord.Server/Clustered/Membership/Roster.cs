@@ -83,10 +83,9 @@ internal sealed partial class Roster : IAsyncDisposable
                 // The replica has stopped, and the silo stops too.
                 return;
             }
-#pragma warning disable CA1031 // Any error may be gone at the next attempt. It is logged once.
             catch (Exception e)
-#pragma warning restore CA1031
             {
+                // Any error may be gone at the next attempt. It is logged once.
                 if (Tells(e.Message))
                 {
                     Failed(_logger, e);
@@ -260,10 +259,9 @@ internal sealed partial class Roster : IAsyncDisposable
 
             return EnsembleMember.TryParse(line, out EnsembleMember? member) ? member : null;
         }
-#pragma warning disable CA1031 // Whatever went wrong, the silo is asked again.
         catch (Exception e)
-#pragma warning restore CA1031
         {
+            // Whatever went wrong, the silo is asked again.
             Silent(_logger, id, e.Message);
             return null;
         }

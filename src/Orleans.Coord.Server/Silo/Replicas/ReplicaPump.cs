@@ -229,10 +229,9 @@ internal sealed partial class ReplicaPump(
             {
                 answer.SetResult(question(replica));
             }
-#pragma warning disable CA1031 // Whatever went wrong, the replica's state is as it was.
             catch (Exception e)
-#pragma warning restore CA1031
             {
+                // Whatever went wrong, the replica's state is as it was.
                 answer.SetException(e);
             }
         });
@@ -491,10 +490,9 @@ internal sealed partial class ReplicaPump(
 
             return true;
         }
-#pragma warning disable CA1031 // Whatever it is, the replica's state can no longer be trusted: say so and stop.
         catch (Exception e)
-#pragma warning restore CA1031
         {
+            // Whatever it is, the replica's state can no longer be trusted: say so and stop.
             Fail(e);
             Volatile.Write(ref _busy, false);
             return false;

@@ -29,7 +29,7 @@ internal sealed class Liveness
     private static readonly TimeSpan _longestBackoff = TimeSpan.FromSeconds(75);
 
     private readonly object _gate = new();
-    private readonly Dictionary<SiloAddress, (TimeSpan First, TimeSpan Last)> _votes = [];
+    private readonly Dictionary<SiloAddress, (TimeSpan First, TimeSpan Last, bool WasPresent)> _votes = [];
     private volatile HashSet<string>? _present;
     private (TimeSpan At, TimeSpan Probe, TimeSpan? FirstVote)? _outage;
     private volatile int _endedLifelines;
@@ -63,7 +63,7 @@ internal sealed class Liveness
 
     public SiloState StateOf(SiloAddress silo, Signs signs)
     {
-        bool? isPresent = _present?.Contains(silo.ToParsableString());
+        bool? isPresent = IsPresent(silo);
         return signs switch
         {
             _ when signs.HasFlag(Signs.ProcessGone) => SiloState.Ended,
@@ -99,13 +99,15 @@ internal sealed class Liveness
                 _votes.Remove(other);
             }
 
-            // A member that is slow under load may fall silent in the group too. It keeps the minute that it was given.
+            // A slow member may fall silent in the group too. It keeps its minute if its session has outlived Orleans'
+            // probes. A link does not show that, because a frozen member's link may stay open for as long.
+            bool wasPresent = _votes.GetValueOrDefault(silo).WasPresent || IsPresent(silo) == true;
             bool isExcused = StateOf(silo, signs) is SiloState.Starting or SiloState.Slow
-                || (signs.HasFlag(Signs.Member) && _votes.ContainsKey(silo));
-            isNewlySpared = isExcused && _votes.TryAdd(silo, (now, now));
+                || (signs.HasFlag(Signs.Member) && wasPresent);
+            isNewlySpared = isExcused && _votes.TryAdd(silo, (now, now, wasPresent));
             if (isExcused)
             {
-                _votes[silo] = (_votes[silo].First, now);
+                _votes[silo] = (_votes[silo].First, now, wasPresent);
             }
 
             return !(isExcused && now - _votes[silo].First < _spared) && !MayBeStale(now);
@@ -143,6 +145,8 @@ internal sealed class Liveness
             return isDue;
         }
     }
+
+    private bool? IsPresent(SiloAddress silo) => _present?.Contains(silo.ToParsableString());
 
     // Orleans queues a vote until the table answers, and does not probe again. If the quorum needed the accused silo,
     // the vote would be written just when that silo is back. Orleans empties its queue at once after the first vote.

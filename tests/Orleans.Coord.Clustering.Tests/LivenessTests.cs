@@ -50,13 +50,24 @@ public sealed class LivenessTests
     [Fact]
     public void A_spared_member_keeps_its_minute_when_it_falls_silent()
     {
-        Assert.False(MayVoteAfter(0, Signs.Member | Signs.Linked));
+        _liveness.NotePresent([_other.ToParsableString()]);
+        Assert.False(MayVoteAfter(0, Signs.Member));
+        _liveness.NotePresent([]);
         Assert.Equal([false, false, false, true], Enumerable.Range(0, 4).Select(_ => MayVoteAfter(15, Signs.Member)));
+    }
+
+    [Fact]
+    public void A_frozen_member_is_spared_only_until_its_link_has_timed_out()
+    {
+        _liveness.NotePresent([]);
+        Assert.False(MayVoteAfter(0, Signs.Member | Signs.Linked));
+        Assert.True(MayVoteAfter(2, Signs.Member));
     }
 
     [Fact]
     public void A_spared_member_loses_its_minute_to_its_newer_silo()
     {
+        _liveness.NotePresent([_other.ToParsableString()]);
         Assert.False(MayVoteAfter(0, Signs.Member | Signs.Linked));
         Assert.True(MayVoteAfter(2, Signs.None));
     }

@@ -18,6 +18,14 @@ public sealed class AdvertisedAddressTests
     public void A_silo_advertises_an_address_of_its_entry(string named, bool mayBeForeign, string? chosen) =>
         Assert.Equal(chosen, ThisMachine.Choose(Parse(named), Parse("10.0.0.1 2001:db8::1"), mayBeForeign)?.ToString());
 
+    [Theory]
+    [InlineData("coord-3.silos", "coord-4.silos", true)]
+    [InlineData("coord-3.silos", "COORD-3.silos", false)]
+    [InlineData("coord-3.silos", "10.0.0.3", false)]
+    [InlineData("10.0.0.3", "coord-4.silos", false)]
+    public void An_entry_with_another_name_may_be_another_machine(string entry, string chosen, bool may) =>
+        Assert.Equal(may, ThisMachine.MayBeAnother(entry, chosen));
+
     [Fact]
     public void It_listens_on_all_addresses_only_if_strangers_are_kept_out()
     {

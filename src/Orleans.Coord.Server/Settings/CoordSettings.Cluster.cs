@@ -25,7 +25,7 @@ internal sealed partial record CoordSettings
     public bool JoinIfUnlisted { get; init; }
 
     [Setting(
-        "With `Cluster`: a silo that starts with an empty directory at a member's address replaces that member, "
+        "With `Cluster`: a silo that starts with an empty directory under a member's name replaces that member, "
         + "instead of waiting for `coord member replace`. `UseCoordCluster` and the Helm chart turn it on")]
     public bool ReplaceLostMember { get; init; }
 

@@ -107,7 +107,10 @@ internal sealed partial class ClusterBootstrap
             return (_own.Id, false, MembersOf(_own.Id, Others));
         }
 
-        var joiner = new Joiner(Ports, name, _own, ClientsText, logger) { Replaces = Settings.ReplaceLostMember };
+        var joiner = new Joiner(Ports, name, _own, ClientsText, logger)
+        {
+            Replaces = Settings.ReplaceLostMember && !ThisMachine.MayBeAnother(_own.Host, ChosenAddress(Settings).Host),
+        };
         (int number, IEnumerable<ClusterEntry> members) = await joiner.JoinAsync([.. Others], cancelled);
         DirectoryOwner.SetTenure(storage.Path, storage.Disk, Tenures.Of(number));
         int id = Tenures.IdOf(number).Value;

@@ -18,6 +18,8 @@ internal static class ThisMachine
             .OrderBy(static address => address.AddressFamily != AddressFamily.InterNetwork),
     ];
 
+    private static bool IsPod => Environment.GetEnvironmentVariable("KUBERNETES_SERVICE_HOST") is not null;
+
     /// <summary>Whether a host is this machine.</summary>
     public static bool Is(string host)
     {
@@ -31,6 +33,16 @@ internal static class ThisMachine
     /// <summary>Whether two names or addresses lead to the same host.</summary>
     public static bool AreSame(string one, string other) =>
         one.Equals(other, StringComparison.OrdinalIgnoreCase) || Resolve(one).Intersect(Resolve(other)).Any();
+
+    /// <summary>
+    /// Whether a host that resolves to this machine may still be another one, because this one has another name. After
+    /// a restart, the DNS may give a pod's former address, which a new pod has got.
+    /// </summary>
+    /// <param name="host">A name or an address.</param>
+    /// <param name="chosen">What the operator has called this machine, if anything.</param>
+    public static bool MayBeAnother(string host, string? chosen) => !IPAddress.TryParse(host, out _) && (chosen is null
+        ? IsPod && !IsHostName(host)
+        : !IPAddress.TryParse(chosen, out _) && !chosen.Equals(host, StringComparison.OrdinalIgnoreCase));
 
     /// <summary>The address at which other machines reach this one.</summary>
     /// <param name="ownHost">This machine's name among the members; null if it has none.</param>
@@ -66,8 +78,7 @@ internal static class ThisMachine
         : named.Intersect(own).FirstOrDefault();
 
     // After a restart, Kubernetes' DNS gives a pod's old address for some seconds. That one leads nowhere.
-    private static bool IsNameOfThisPod(string host) =>
-        Environment.GetEnvironmentVariable("KUBERNETES_SERVICE_HOST") is not null && IsHostName(host);
+    private static bool IsNameOfThisPod(string host) => IsPod && IsHostName(host);
 
     private static bool IsHostName(string host) =>
         host.Split('.')[0].Equals(Dns.GetHostName().Split('.')[0], StringComparison.OrdinalIgnoreCase);

@@ -9,8 +9,8 @@ public static class CoordOwnerHealthExtensions
 {
     /// <summary>
     /// Adds a check that is healthy while a silo owns the log, answers this one, and writes to the store. Otherwise it
-    /// says why not. It asks nobody. Its data are <c>owner</c>, <c>isOwner</c> and <c>epoch</c>. Do not restart a silo
-    /// because of it: all silos fail it together while the store is away.
+    /// says why not. A full tree makes it degraded. It asks nobody. Its data are <c>owner</c>, <c>isOwner</c> and
+    /// <c>epoch</c>. Do not restart a silo because of it: all silos fail it together while the store is away.
     /// </summary>
     /// <param name="builder">The health checks of a silo with <see cref="CoordSiloOptions.GrainStorage"/>.</param>
     /// <param name="name">The check's name.</param>
@@ -38,8 +38,11 @@ public static class CoordOwnerHealthExtensions
 
             (OwnerRoute route, string? trouble) = (silo.Route, silo.Trouble);
             string owner = route.Owner?.ToParsableString() ?? "";
+            (HealthStatus status, string text) = trouble is not null ? (failed, trouble)
+                : silo.IsFull ? (HealthStatus.Degraded, "The tree is full, so writes are refused. Delete znodes.")
+                : (HealthStatus.Healthy, $"The silo {owner} serves the log.");
             return Task.FromResult(new HealthCheckResult(
-                trouble is null ? HealthStatus.Healthy : failed, trouble ?? $"The silo {owner} serves the log.",
+                status, text,
                 data: new Dictionary<string, object>
                 {
                     ["owner"] = owner,

@@ -1,4 +1,5 @@
 using System.Net;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Orleans.Coord.Grains;
 using Orleans.LeaseProviders;
 using Orleans.TestingHost;
@@ -121,12 +122,13 @@ public sealed class StoreCallerTests
     }
 
     [Fact]
-    public async Task A_lease_of_another_silo_than_the_owner_passes_a_full_tree()
+    public async Task A_full_tree_degrades_health_and_lets_a_lease_of_another_silo_pass()
     {
         await using var cluster = new StoreCluster(new SharedStore());
         cluster.Coord = static coord => coord.Settings["MaxTreeBytes"] = "1000000";
         await cluster.StartAsync();
-        CoordClient client = await SourceOf(await cluster.OwnerAsync()).GetAsync();
+        InProcessSiloHandle owner = await cluster.OwnerAsync();
+        CoordClient client = await SourceOf(owner).GetAsync();
         for (int i = 0; await Record.ExceptionAsync(() => client.CreateAsync($"/{i}", new byte[50_000])) is null; i++)
         {
             Assert.True(i < 100, "the tree has a limit");
@@ -138,6 +140,9 @@ public sealed class StoreCallerTests
         AcquireLeaseResult[] leases = await other.ServiceProvider.GetRequiredService<ILeaseProvider>()
             .Acquire("queues", [new LeaseRequest("first", TimeSpan.FromHours(1))]);
         Assert.Equal(ResponseCode.OK, Assert.Single(leases).StatusCode);
+        await Eventually.TrueAsync(
+            () => new[] { owner, other }.All(static silo => HealthOf(silo).Status == HealthStatus.Degraded),
+            "both silos report the full tree");
     }
 }
 

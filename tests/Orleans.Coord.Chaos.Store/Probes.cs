@@ -1,36 +1,54 @@
 using System.Net;
+using System.Net.Sockets;
 using System.Text;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace ChaosApplication;
 
-/// <summary>Serves the application's health check on any path, and on /mode whether this silo owns the log.</summary>
+/// <summary>
+/// Serves the application's health check on any path, and on /mode whether this silo owns the log. It uses no
+/// <see cref="HttpListener"/>, whose start can fail if a caller connects at that moment.
+/// </summary>
 internal static class Probes
 {
-    public static async Task ServeAsync(IServiceProvider services, string url)
+    public static async Task ServeAsync(IServiceProvider services, IPEndPoint address)
     {
-        using var listener = new HttpListener { IgnoreWriteExceptions = true };
-        listener.Prefixes.Add(url);
-        listener.Start();
-        while (true)
+        try
         {
-            _ = AnswerAsync(await listener.GetContextAsync(), services);
+            using var listener = new TcpListener(address);
+            listener.Start();
+            while (true)
+            {
+                _ = AnswerAsync(await listener.AcceptTcpClientAsync(), services);
+            }
+        }
+        catch (SocketException e)
+        {
+            Console.WriteLine($"the port for health has failed: {e}");
         }
     }
 
-    private static async Task AnswerAsync(HttpListenerContext context, IServiceProvider services)
+    private static async Task AnswerAsync(TcpClient caller, IServiceProvider services)
     {
-        HealthReport report = await services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
-        HealthReportEntry health = report.Entries.Values.Single();
-        bool isWell = health.Status != HealthStatus.Unhealthy;
-        string text = health.Description ?? "";
-        if (isWell && context.Request.RawUrl == "/mode")
+        using (caller)
         {
-            text = $"Mode: {(health.Data["isOwner"] is true ? "leader" : "follower")}";
-        }
+            using var request = new StreamReader(caller.GetStream());
+            bool asksMode = await request.ReadLineAsync() is { } line
+                && line.StartsWith("GET /mode ", StringComparison.Ordinal);
+            while (await request.ReadLineAsync() is { Length: > 0 })
+            {
+                // Unread headers would turn the close into a reset.
+            }
 
-        context.Response.StatusCode = isWell ? 200 : 503;
-        context.Response.Close(Encoding.UTF8.GetBytes(text), willBlock: false);
+            HealthReport report = await services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
+            HealthReportEntry health = report.Entries.Values.Single();
+            bool isWell = asksMode ? health.Status != HealthStatus.Unhealthy : health.Status == HealthStatus.Healthy;
+            string text = isWell && asksMode
+                ? $"Mode: {(health.Data["isOwner"] is true ? "leader" : "follower")}"
+                : health.Description ?? "";
+            await caller.GetStream().WriteAsync(Encoding.UTF8.GetBytes(
+                $"HTTP/1.0 {(isWell ? "200 OK" : "503 Service Unavailable")}\r\n\r\n{text}"));
+        }
     }
 }

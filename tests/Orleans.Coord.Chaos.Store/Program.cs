@@ -46,7 +46,7 @@ builder.Services.AddHealthChecks().AddCoordOwner();
 
 using IHost host = builder.Build();
 await host.StartAsync();
-_ = Probes.ServeAsync(host.Services, $"http://{address}:{given["healthPort"]}/");
+_ = Probes.ServeAsync(host.Services, new IPEndPoint(IPAddress.Parse(address), given.GetValue<int>("healthPort")));
 Console.WriteLine("ready");
 CancellationToken stopping = host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
 CoordDataSource coord = host.Services.GetRequiredService<CoordDataSource>();

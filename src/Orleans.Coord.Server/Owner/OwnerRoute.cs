@@ -28,6 +28,7 @@ internal sealed class OwnerRoute(SiloAddress? owner, long epoch, IGrainFactory g
 
     private readonly CancellationTokenSource _ends = new();
     private volatile bool _isOpen;
+    private volatile bool _isFull;
     private long _wroteAtMs = long.MinValue / 2;
 
     public SiloAddress? Owner => owner;
@@ -39,6 +40,9 @@ internal sealed class OwnerRoute(SiloAddress? owner, long epoch, IGrainFactory g
 
     /// <summary>How long ago the owner last wrote the head while it served, as far as this silo knows.</summary>
     public long QuietMs => Environment.TickCount64 - Volatile.Read(ref _wroteAtMs);
+
+    /// <summary>Whether the owner's tree was full at its last report.</summary>
+    public bool IsFull => _isFull;
 
     /// <summary>Asks a silo for its report; null if it gives none. Never fails.</summary>
     public static async Task<OwnerReport?> AskAsync(IGrainFactory grains, SiloAddress silo)
@@ -54,6 +58,7 @@ internal sealed class OwnerRoute(SiloAddress? owner, long epoch, IGrainFactory g
         OwnerReport? report = await AskAsync(grains, owner!);
         if (report?.ServedEpoch == epoch)
         {
+            _isFull = report.IsFull;
             Open(report.QuietMs);
         }
 

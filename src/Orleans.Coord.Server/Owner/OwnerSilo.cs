@@ -69,12 +69,16 @@ internal sealed class OwnerSilo : IOwnerSilo
     public string? Trouble => (_serving?.QuietMs ?? _route.QuietMs) < HealthyMs ? null
         : _store?.Trouble ?? _waits ?? "No silo serves the log at the moment. One is about to take it over.";
 
+    /// <summary>Whether the owner refuses writes, because its tree is full.</summary>
+    public bool IsFull => _serving?.IsFull ?? _route.IsFull;
+
     public OwnerReport Report()
     {
         Tenure? serving = _serving;
         HeadMark newest = serving?.Written ?? _newest.Item1;
         return new(
-            serving is null ? 0 : newest.Epoch, serving?.QuietMs ?? 0, newest.Epoch, newest.Sequence, _own.Level);
+            serving is null ? 0 : newest.Epoch, serving?.QuietMs ?? 0, newest.Epoch, newest.Sequence, _own.Level,
+            serving?.IsFull == true);
     }
 
     public bool TryServe(long epoch, CarriedClient client)

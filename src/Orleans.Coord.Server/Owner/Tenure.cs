@@ -24,6 +24,7 @@ internal sealed class Tenure(RecordDisk disk, OwnerNote note) : ISiloHost
 
     private readonly CancellationTokenSource _over = new();
     private Task<Exception?>? _pulse;
+    private volatile bool _isFull;
 
     /// <summary>The replica; null until it is loaded.</summary>
     public RunningSilo? Silo { get; private set; }
@@ -36,6 +37,9 @@ internal sealed class Tenure(RecordDisk disk, OwnerNote note) : ISiloHost
 
     /// <summary>How long ago that was.</summary>
     public long QuietMs => Environment.TickCount64 - (disk.Written?.AtMs ?? 0);
+
+    /// <summary>Whether the tree was full at the last pulse.</summary>
+    public bool IsFull => _isFull;
 
     /// <summary>Whether another silo has taken over. The release finds that out at the latest.</summary>
     public bool IsDeposed { get; private set; }
@@ -83,7 +87,7 @@ internal sealed class Tenure(RecordDisk disk, OwnerNote note) : ISiloHost
         do
         {
             await Task.Delay(Ownership.PulseMs, over);
-            turn = Task.Run(() => Silo!.Replica.Pump.AskAsync(static _ => true), over);
+            turn = Task.Run(() => Silo!.Replica.Pump.AskAsync(replica => _isFull = replica.IsTreeFull), over);
             await turn.WaitAsync(_longestTurn, over).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
         while (turn.IsCompleted);

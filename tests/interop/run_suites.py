@@ -62,7 +62,8 @@ SUITES = {
                      "--faults", "dark-connection,full-tree,kill-leader,move"),
     "chaos-coord": ("chaos.py", "chaos-coord", 60, "--shape", "program"),
     "chaos-app": ("chaos.py", "chaos-app", 60, "--shape", "application"),
-    "chaos-store": ("chaos.py", "chaos-store", 60, "--shape", "store"),
+    # After a kill of all silos, Orleans may admit the new ones only at its next read of the table, a minute later.
+    "chaos-store": ("chaos.py", "chaos-store", 60, "--shape", "store", "--recovery", "120"),
     "stores": ("stores.py", "stores", 90),
     "idle-store": ("stores.py", "idle-store", 90, "--idle", "3600"),
     "soak": ("chaos.py", "soak", 90, "--shape", "application", "--members", "4", "--soak"),

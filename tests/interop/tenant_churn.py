@@ -124,6 +124,8 @@ def test_upgrade() -> None:
     new = cluster.silos[1].program
     for silo in cluster.silos.values():
         silo.program = upgrading.program_of("33a93c1b")
+        # Keeps the way back open.
+        silo._extra.append("Coord:FeatureLevel=13")
     with cluster:
         cluster.coord("namespace", "create", "early", "--port", "none", "--memory", "8M")
         early = max(token_of(cluster, "early") for _ in range(5))

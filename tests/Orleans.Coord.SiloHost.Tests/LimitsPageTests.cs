@@ -40,8 +40,9 @@ public sealed partial class LimitsPageTests
         | threads, sessions, folders | nothing. A silo that was away deletes its folders when it returns |
         | the catalog | the newest {Deletions.KeptIds:N0} ids, about 17 kB, and each port that was used. While a silo \
         is away, up to {Deletions.MostIds:N0} ids; after that, delete its old folders yourself |
-        | the heap | the log categories of the first {CatalogEditor.MostNamespaces:N0} names. Later names stand in \
-        front of the message |
+        | the heap | the log categories of the first {CatalogEditor.MostNamespaces:N0} names; later names stand in \
+        front of the message. About 14 grain addresses for each tenant, until Orleans' cache has its \
+        `GrainDirectoryOptions.CacheSize` |
         | backups | nothing after `KeepDays` |
 
         `tests/interop/tenant_churn.py` lets two silos make, use and delete 2,000 tenants. No silo may then have more

@@ -34,8 +34,7 @@ internal static class Probes
         using (caller)
         {
             using var request = new StreamReader(caller.GetStream());
-            bool asksMode = await request.ReadLineAsync() is { } line
-                && line.StartsWith("GET /mode ", StringComparison.Ordinal);
+            string? path = (await request.ReadLineAsync())?.Split(' ').ElementAtOrDefault(1);
             while (await request.ReadLineAsync() is { Length: > 0 })
             {
                 // Unread headers would turn the close into a reset.
@@ -43,8 +42,9 @@ internal static class Probes
 
             HealthReport report = await services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
             HealthReportEntry health = report.Entries.Values.Single();
-            bool isWell = asksMode ? health.Status != HealthStatus.Unhealthy : health.Status == HealthStatus.Healthy;
-            string text = isWell && asksMode
+            // A full tree is degraded. As with the program, such a silo is ready, but not healthy.
+            bool isWell = health.Status >= (path == "/healthz" ? HealthStatus.Healthy : HealthStatus.Degraded);
+            string text = isWell && path == "/mode"
                 ? $"Mode: {(health.Data["isOwner"] is true ? "leader" : "follower")}"
                 : health.Description ?? "";
             await caller.GetStream().WriteAsync(Encoding.UTF8.GetBytes(

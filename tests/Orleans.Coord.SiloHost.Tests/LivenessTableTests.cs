@@ -64,7 +64,7 @@ public sealed class LivenessTableTests : IDisposable
     }
 
     [Fact]
-    public async Task A_member_without_a_link_is_spared_while_it_is_present()
+    public async Task A_member_without_a_link_gets_its_minute_if_it_was_present()
     {
         SiloAddress silo = await AddAsync(Silent, SiloStatus.Active);
         _liveness.NotePresent([silo.ToParsableString()]);
@@ -72,6 +72,7 @@ public sealed class LivenessTableTests : IDisposable
 
         _liveness.NotePresent([]);
 
+        await SurvivesAsync(silo, seconds: 30);
         Assert.True(await DeclareDeadAsync(silo));
     }
 

@@ -67,8 +67,13 @@ internal sealed class Grants(TimeSpan time)
 
     public string ToJson()
     {
-        long[] times = [.. _times.Where(at => Stopwatch.GetElapsedTime(_began, at) > time / 2)];
-        double[] us = [.. times.Zip(times.Skip(1), static (a, b) => Stopwatch.GetElapsedTime(a, b).TotalMicroseconds)];
+        // A gap counts if it ends after the warm-up. So a stall shows, even one that outlasts the whole measurement.
+        double[] us =
+        [
+            .. _times.Zip(_times.Skip(1))
+                .Where(gap => Stopwatch.GetElapsedTime(_began, gap.Second) > time / 2)
+                .Select(static gap => Stopwatch.GetElapsedTime(gap.First, gap.Second).TotalMicroseconds),
+        ];
         double seconds = us.Sum() / 1e6;
         Array.Sort(us);
         return JsonSerializer.Serialize(new
@@ -89,13 +94,8 @@ internal sealed class Grants(TimeSpan time)
         }
 
         _newest = token;
-        if (Stopwatch.GetElapsedTime(_began) > time * 1.5)
-        {
-            return false;
-        }
-
         _times.Add(Stopwatch.GetTimestamp());
         Volatile.Write(ref _count, _count + 1);
-        return true;
+        return Stopwatch.GetElapsedTime(_began) <= time * 1.5;
     }
 }

@@ -38,7 +38,7 @@ def main():
     times = sorted(time for _ in processes for time in grants.get())
     for process in processes:
         process.join()
-    gaps = sorted(after - before for before, after in zip(times, times[1:]) if before > times[0] + seconds / 2)
+    gaps = sorted(after - before for before, after in zip(times, times[1:]) if after > times[0] + seconds / 2)
     print(json.dumps({
         "allHandOffs": len(times), "perSecond": len(gaps) / sum(gaps), "p50Us": 1e6 * gaps[len(gaps) // 2],
         "p99Us": 1e6 * gaps[int(0.99 * len(gaps))], "maxUs": 1e6 * gaps[-1],

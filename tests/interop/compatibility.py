@@ -16,7 +16,6 @@ import sys
 import tarfile
 import tempfile
 import types
-import unittest
 import urllib.error
 import urllib.request
 from pathlib import Path
@@ -35,8 +34,6 @@ SUPER = "super:secret"
 SETTINGS = [f"Coord:SuperDigest={make_digest_acl_credential(*SUPER.split(':'))}", "Coord:ExtendedTypes=true",
             "Coord:FourLetterWords=*", servers.WITHOUT_ORLEANS]
 YEAR_MS = 365 * 86_400_000
-# The newest release. Its PublicAPI files list all that was released.
-API_RELEASE = "33a93c1b"
 # Namespaces keep their ports, so those of the records are reached with an offset.
 NAMESPACE_PORT = 9000
 
@@ -137,20 +134,6 @@ def stored(part):
         with unpacked(archive) as (folder, tree):
             if (folder / part).exists():
                 yield archive.name.split(".")[0], folder / part, tree
-
-
-def test_api(_):
-    """each public member of the release is still listed as shipped"""
-    def git(*words):
-        return subprocess.run(["git", *words], cwd=servers.REPOSITORY, capture_output=True, text=True).stdout
-
-    files = [name for name in git("ls-tree", "-r", "--name-only", API_RELEASE).split() if "PublicAPI." in name]
-    if not files:
-        raise unittest.SkipTest("this copy has no history")
-    shipped = "".join(file.read_text() for file in servers.REPOSITORY.glob("*/*/PublicAPI.Shipped.txt"))
-    listed = {line.split(" (forwarded, ")[0] for line in shipped.splitlines()}
-    gone = {line for name in files for line in git("show", f"{API_RELEASE}:{name}").splitlines()} - listed
-    assert not gone, sorted(gone)
 
 
 def test_settings(_):

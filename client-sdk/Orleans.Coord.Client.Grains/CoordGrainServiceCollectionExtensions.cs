@@ -35,7 +35,6 @@ public static class CoordGrainServiceCollectionExtensions
                 GrainConnection.Through(provider.GetRequiredService<IGrainFactory>(), options, provider));
         });
         services.AddCoordNamespaces();
-        CoordGrainClientExtensions.AddClientSource(services);
         return services;
     }
 

@@ -126,7 +126,6 @@ public static class CoordServiceCollectionExtensions
         if (key is null)
         {
             services.TryAddSingleton<CoordHealthCheck>();
-            ServiceForwards.AddClientSource(services);
         }
 
         return services;

@@ -4,7 +4,7 @@ using System.Net.Sockets;
 namespace Orleans.Coord.Gateway;
 
 /// <summary>Settings of the client gateway. The defaults suit a server with thousands of clients.</summary>
-public sealed partial record GatewayOptions
+public sealed record GatewayOptions
 {
     /// <summary>Where clients connect. Port 0 takes a free one; see <see cref="GatewayServer.EndPoint"/>.</summary>
     public IPEndPoint EndPoint { get; init; } = new(IPAddress.Any, 2181);

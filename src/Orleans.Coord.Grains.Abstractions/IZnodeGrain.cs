@@ -23,7 +23,7 @@ namespace Orleans.Coord.Grains;
 /// </para>
 /// </remarks>
 [Alias("coord.IZnodeGrain")]
-public partial interface IZnodeGrain : IGrainWithStringKey
+public interface IZnodeGrain : IGrainWithStringKey
 {
     /// <summary>Reads data and stat.</summary>
     /// <param name="atLeast">The zxid that must have been applied; null for a linearizable read.</param>

@@ -37,5 +37,5 @@ public sealed record ZnodeAccess(
 [GenerateSerializer]
 [Immutable]
 [Alias("coord.ZnodeCreated")]
-public sealed partial record ZnodeCreated(
+public sealed record ZnodeCreated(
     [property: Id(0)] string Path, [property: Id(1)] long Zxid, [property: Id(2)] Stat Stat);

@@ -9,7 +9,7 @@ namespace Orleans.Coord.Grains;
 /// those of silos that are gone. A host adds a replica once it owns the replica's storage; a message that activates a
 /// grain never makes one.
 /// </summary>
-public sealed partial class LocalReplicas
+public sealed class LocalReplicas
 {
     private const int CalledMs = 60_000;
 

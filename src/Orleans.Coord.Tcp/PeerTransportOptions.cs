@@ -5,7 +5,7 @@ using System.Net.Sockets;
 namespace Orleans.Coord.Tcp;
 
 /// <summary>Settings of a member's links to the others. The defaults suit a local network.</summary>
-public sealed partial record PeerTransportOptions
+public sealed record PeerTransportOptions
 {
     /// <summary>Who this member is.</summary>
     public required ReplicaId Self { get; init; }

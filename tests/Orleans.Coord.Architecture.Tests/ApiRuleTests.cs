@@ -90,7 +90,7 @@ public sealed class ApiRuleTests
             .Select(static type => type.Name).Order(StringComparer.Ordinal));
     }
 
-    // Forwards keep the forms of earlier releases, and are hidden from editors.
+    // What is hidden from editors is not for applications.
     private static IEnumerable<Type> CurrentTypes(string project) =>
         Assembly.Load("Orleans.Coord." + project).GetExportedTypes().Where(static type =>
             (type.DeclaringType ?? type).GetCustomAttribute<EditorBrowsableAttribute>()?.State

@@ -209,7 +209,6 @@ public sealed partial class LimitsPageTests
 
     private static IEnumerable<FieldInfo> FixedLimits() => typeof(CoordLimits)
         .GetFields(BindingFlags.Public | BindingFlags.Static)
-        .Where(field => !field.IsDefined(typeof(ObsoleteAttribute)))
         .OrderBy(field => field.Name, StringComparer.Ordinal);
 
     private static (LimitTopic, string) Row(LimitAttribute limit, string name, object? value, string summary)

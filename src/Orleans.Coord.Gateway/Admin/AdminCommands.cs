@@ -91,7 +91,7 @@ internal sealed class AdminCommands(ReportSource source, AdminAnswers answers)
     private async Task<string> MetricsAsync()
     {
         SiloReading reading = await SiloReading.TakeAsync(source, ReportParts.Quotas);
-        return PrometheusText.Compose([.. reading.Exported, .. PrefixedMetrics.Of(reading)], reading.Times);
+        return PrometheusText.Compose(reading.Exported, reading.Times);
     }
 
     // Returns what went wrong.

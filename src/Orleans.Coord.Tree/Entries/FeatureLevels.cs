@@ -9,7 +9,7 @@ namespace Orleans.Coord.Tree;
 /// <see cref="CoordStateMachine.FeatureLevel"/> before it does the new thing.
 /// </para>
 /// </summary>
-public static partial class FeatureLevels
+public static class FeatureLevels
 {
     /// <summary>ZooKeeper's operations. A group begins here until an entry has a higher level.</summary>
     public const byte First = 1;

@@ -6,7 +6,7 @@ namespace Orleans.Coord.Tree;
 /// The watches of the sessions whose connections this replica serves. Their paths need not exist. One session may set
 /// several kinds at one path.
 /// </summary>
-public sealed partial class WatchTable
+public sealed class WatchTable
 {
     internal const WatchKinds DataKinds = WatchKinds.Data | WatchKinds.Persistent | WatchKinds.PersistentRecursive;
     internal const WatchKinds ChildKinds = WatchKinds.Child | WatchKinds.Persistent;

@@ -52,7 +52,6 @@ public sealed class EnsembleFiguresTests
         string text = (await ensemble.GetAsync(leader, "/metrics")).Text;
         IEnumerable<string> rows = Regex.Matches(text, @"^# HELP (\w+) (.*)\n# TYPE \w+ (\w+)$", RegexOptions.Multiline)
             .Select(one => (Name: one.Groups[1].Value, Help: one.Groups[2].Value, Type: one.Groups[3].Value))
-            .Where(one => !one.Name.StartsWith("zk_", StringComparison.Ordinal))
             .OrderBy(one => one.Name.StartsWith("coord_", StringComparison.Ordinal))
             .ThenBy(one => one.Name, StringComparer.Ordinal)
             .Select(one => $"| `{one.Name}` | {one.Type} | {one.Help} |\n");
@@ -100,21 +99,13 @@ public sealed class EnsembleFiguresTests
     }
 
     [Fact]
-    public async Task Metrics_have_the_names_of_the_first_release_too_but_no_up()
+    public async Task Metrics_have_each_name_once_and_leave_up_to_Prometheus()
     {
-        const string Names = "ephemerals_count num_alive_connections avg_latency outstanding_requests znode_count "
-            + "global_sessions packets_sent packets_received watch_count min_latency max_latency "
-            + "max_file_descriptor_count open_file_descriptor_count approximate_data_size local_sessions uptime "
-            + "connection_rejected connection_drop_count request_throttle_wait_count large_requests_rejected "
-            + "unsuccessful_handshake coord_term coord_disk_low coord_writes_stopped coord_feature_level "
-            + "coord_digest_agreed_zxid coord_quota_refused_writes coord_quota_soft_exceeded_writes";
         await using var ensemble = new TestEnsemble(1);
         await ensemble.StartAndServeAsync();
         string text = (await ensemble.GetAsync(1, "/metrics")).Text;
-        Assert.All(Names.Split(' '), name => Assert.Matches($@"\nzk_{name} -?[\d.]+", text));
-        Assert.Matches(@"\nzk_version\{value=""3\.9\..+""\} 1\n", text);
-        Assert.Contains("\nzk_server_state{value=\"standalone\"} 1\n", text, StringComparison.Ordinal);
-        Assert.Equal(await ensemble.FigureAsync(1, "znode_count"), await ensemble.FigureAsync(1, "zk_znode_count"));
+        Assert.Contains("\nznode_count ", text, StringComparison.Ordinal);
+        Assert.DoesNotContain("\nzk_", text, StringComparison.Ordinal);
         Assert.DoesNotContain("\nup ", text, StringComparison.Ordinal);
     }
 

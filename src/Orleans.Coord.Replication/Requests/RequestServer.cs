@@ -217,9 +217,11 @@ internal sealed class RequestServer(
         return true;
     }
 
+    // A lone member needs a proof too if its log is in a store, because another silo may have taken the log over.
     // The leader counts a local session's time as soon as it has applied the upgrade. This member may do so much later.
     private bool PingsLeader(ClientSession session) =>
-        !status.IsAlone && !session.IsReadOnly && (!session.IsLocal || local.IsUpgrading(session.Id));
+        (!status.IsAlone || options.Raft.ConfirmReadsByWrite)
+        && !session.IsReadOnly && (!session.IsLocal || local.IsUpgrading(session.Id));
 
     // It is answered once the leader has confirmed it.
     private Wait AskPing(ClientSession session)

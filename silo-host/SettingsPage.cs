@@ -23,7 +23,6 @@ internal static class SettingsPage
         """;
 
     private const string Members = "Members and the cluster";
-    private const string Retired = "Retired";
 
     // In the order of the page, each with the beginnings of its settings' names. The first match counts, and a setting
     // without one is listed with the members.
@@ -51,7 +50,7 @@ internal static class SettingsPage
         var page = new StringBuilder(Head);
         var defaults = new CoordSettings();
         ILookup<string, Setting> groups = Setting.All.ToLookup(GroupOf);
-        foreach (string title in _groups.Select(group => group.Title).Append(Retired))
+        foreach (string title in _groups.Select(group => group.Title))
         {
             page.Append("\n## ").Append(title).Append("\n\n");
             page.Append("| Setting | Default | Takes | Meaning |\n|---|---|---|---|\n");
@@ -69,11 +68,6 @@ internal static class SettingsPage
 
     private static string GroupOf(Setting setting)
     {
-        if (setting.Declared.Retired)
-        {
-            return Retired;
-        }
-
         // Other names begin with this one.
         if (setting.Path == nameof(CoordSettings.Cluster))
         {
@@ -115,11 +109,6 @@ internal static class SettingsPage
     {
         SettingAttribute declared = setting.Declared;
         string meaning = declared.Meaning.Replace("|", "\\|", StringComparison.Ordinal) + ".";
-        if (declared.Retired)
-        {
-            return "Has no effect. " + meaning;
-        }
-
         if (declared.ZooKeeper is { } name)
         {
             meaning += $" ZooKeeper: `{name}`.";

@@ -178,7 +178,7 @@ internal sealed partial class ZooCfg
         Setting? setting = SettingOf(line.Key);
         switch (line.Key)
         {
-            case var _ when setting is null or { Declared.Retired: true } || line.Key == "myid":
+            case var _ when setting is null || line.Key == "myid":
                 Note(line, $"has no counterpart{(AdviceFor(line.Key) is { } advice ? ": " + advice : "")}.");
                 break;
             case "minSessionTimeout" or "maxSessionTimeout" or "snapSizeLimitInKb" when line.AsNumber() <= 0:

@@ -1,5 +1,4 @@
 using System.Net.Security;
-using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
 namespace Orleans.Coord;
@@ -10,7 +9,7 @@ namespace Orleans.Coord;
 /// </summary>
 internal static class EnsembleLogin
 {
-    /// <summary>The scheme of a key holder's identity, and of the <c>auth</c> request with the token.</summary>
+    /// <summary>The scheme of a key holder's identity.</summary>
     public const string Scheme = "ensemble";
 
     /// <summary>The server name with which a handshake asks for this login.</summary>
@@ -18,11 +17,6 @@ internal static class EnsembleLogin
 
     /// <summary>What the handshake proves.</summary>
     public static IReadOnlyList<(string Scheme, string Id)> Identities { get; } = [("super", ""), (Scheme, "key")];
-
-    /// <summary>What the command line of 0.2.0 sends instead, in an <c>auth</c> request. It never changes.</summary>
-    /// <param name="secret">The ensemble's key.</param>
-    public static string TokenOf(ReadOnlySpan<byte> secret) =>
-        Convert.ToBase64String(HMACSHA256.HashData(secret, "orleans-coord client login"u8));
 
     /// <summary>The client's side of the handshake.</summary>
     public static SslClientAuthenticationOptions AsClient(EnsembleCertificate key) => new()

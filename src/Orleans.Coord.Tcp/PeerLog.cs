@@ -78,12 +78,6 @@ internal static partial class PeerLog
     public static partial void Malformed(ILogger logger, EndPoint? remote, string reason);
 
     [LoggerMessage(
-        457, LogLevel.Warning,
-        "Closed Orleans' connection with {Stranger}, because {Reason}. If that is a silo of this cluster, give it the "
-        + "same Coord:EnsembleKeyFile as the others")]
-    public static partial void SiloRefused(ILogger logger, EndPoint? stranger, string reason);
-
-    [LoggerMessage(
         222, LogLevel.Error,
         "Closed the link with {Other}: a fault in this member. The link will be restored. Please report this with the "
         + "exception")]

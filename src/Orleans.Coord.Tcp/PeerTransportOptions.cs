@@ -98,9 +98,6 @@ public sealed record PeerTransportOptions
     /// </summary>
     public EnsembleKey? Key { get; init; }
 
-    /// <summary>The group's feature level, for <see cref="LegacyLinks"/>. Any thread may call it.</summary>
-    internal Func<byte> FeatureLevel { get; init; } = static () => 0;
-
     /// <summary>The size of the largest envelope, in bytes. A larger one closes its link.</summary>
     public int MaxEnvelopeBytes { get; init; } = CoordLimits.MaxLinkFrameBytes;
 

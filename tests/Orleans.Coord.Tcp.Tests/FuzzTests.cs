@@ -20,18 +20,6 @@ public sealed class FuzzTests
     }
 
     [Fact]
-    public async Task No_key_exchange_does_harm()
-    {
-        EnsembleKey key = EnsembleKey.Parse(Convert.ToBase64String(new byte[32]));
-        foreach (byte[] input in Inputs("exchanges.txt"))
-        {
-            await TryAsync(async () => await Hello.ReadAsync(
-                await LegacyHandshake.AcceptAsync(Duplex(input), key, CancellationToken.None), CancellationToken.None));
-            await TryAsync(() => LegacyHandshake.DialAsync(Duplex(input), key, CancellationToken.None));
-        }
-    }
-
-    [Fact]
     public async Task No_stream_of_frames_does_harm()
     {
         foreach (byte[] input in Inputs("frames.txt"))
@@ -87,15 +75,6 @@ public sealed class FuzzTests
         {
             // That is how they say no.
         }
-    }
-
-    // What is written goes nowhere.
-    private static ReadOnlyEnd Duplex(byte[] input) => new(input);
-
-    private sealed class ReadOnlyEnd(byte[] input) : MemoryStream(input)
-    {
-        public override ValueTask WriteAsync(
-            ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) => default;
     }
 
     private sealed class Sink : IFrameSink

@@ -492,35 +492,6 @@ public sealed class HandshakeTests
         Assert.All([first, second], member => Assert.True(member.Registry is { Calls: > 0, HasBlockedOthers: false }));
     }
 
-    [Theory]
-    [InlineData(2)]
-    [InlineData(3)]
-    public async Task A_member_of_an_older_version_is_linked_both_ways(ushort version)
-    {
-        PeerTransportOptions[] options = Member.Configure(2);
-        using Socket listener = RawPeer.Listen(options[1].Listen);
-        await using Member member = new Member(options[0] with { Founders = Ids(1, 2), FirstTree = 7 }).Start();
-        Hello older = RawPeer.HelloOf(2, 1, Incarnation) with { Version = version, Founders = Founders.Of(Ids(1, 2)) };
-
-        // It refuses the new version, as it did when it was written, and is greeted in its own.
-        using (var refusing = new RawPeer(await listener.AcceptAsync().WaitAsync(Eventually.Patience)))
-        {
-            Assert.Equal(Hello.CurrentVersion, (await refusing.ReadHelloAsync()).Version);
-            await refusing.SendAsync((older with { Verdict = Verdict.OtherVersion }).Encode());
-        }
-
-        using var again = new RawPeer(await listener.AcceptAsync().WaitAsync(Eventually.Patience));
-        Assert.Equal(version, (await again.ReadHelloAsync()).Version);
-        await again.SendAsync(older.Encode());
-        await member.LinkedToAsync(2);
-
-        using RawPeer dialling = await RawPeer.DialAsync(member.Transport.EndPoint);
-        await dialling.SendAsync(older.Encode());
-        Hello answer = await dialling.ReadHelloAsync();
-        Assert.Equal((version, Verdict.Welcome), (answer.Version, answer.Verdict));
-        Assert.Equal(0, member.Registry.Last.Generation);
-    }
-
     private static ReplicaId[] Ids(params byte[] ids) => [.. ids.Select(id => new ReplicaId(id))];
 
     private static ReplicaId[] Ids(string ids) =>

@@ -1,6 +1,3 @@
-using System.Net;
-using System.Net.Sockets;
-
 namespace Orleans.Coord.Tcp.Tests;
 
 /// <summary>Members that know each other by the ensemble's key, and others.</summary>
@@ -11,14 +8,13 @@ public sealed class KeyTests
     private static readonly EnsembleKey _key = EnsembleKey.Parse(EnsembleKey.NewText());
 
     [Fact]
-    public async Task Members_with_the_key_talk_without_the_legacy_cipher()
+    public async Task Members_with_the_key_talk()
     {
         // Each member reads the key by itself, and so signs a certificate of its own.
         string text = EnsembleKey.NewText();
         Member[] members = await Member.StartAllAsync([.. Member.Configure(3).Select(o => o with
         {
             Key = EnsembleKey.Parse(text),
-            FeatureLevel = () => LegacyLinks.RetiredAt,
         })]);
         byte[] envelope = new byte[3_000_000];
         new Random(4).NextBytes(envelope);
@@ -68,49 +64,14 @@ public sealed class KeyTests
     }
 
     [Fact]
-    public async Task A_stranger_is_told_nothing_but_random_bytes()
+    public async Task A_stranger_is_told_nothing()
     {
         await using Member member = new Member(Member.Configure(2)[0] with { Key = _key }).Start();
         using RawPeer plain = await RawPeer.DialAsync(member.Transport.EndPoint);
         await plain.SendAsync(RawPeer.HelloOf(2, 1, Incarnation).Encode());
         Assert.Equal(0, await plain.ReadToEndAsync());
-
-        using RawPeer knocking = await RawPeer.DialAsync(member.Transport.EndPoint);
-        await knocking.SendAsync(Opening());
-        byte[] answer = new byte[LegacyHandshake.AnswerBytes];
-        await knocking.ReadFullyAsync(answer);
-
-        // It repeats what it saw of another connection, or invents something: no answer to that.
-        await knocking.SendAsync(new byte[200]);
-        Assert.Equal(0, await knocking.ReadToEndAsync());
-        Assert.DoesNotContain(Member.Cluster, System.Text.Encoding.ASCII.GetString(answer));
-        await Eventually.TrueAsync(() => member.Counters.ConnectionsMalformed == 2, "both are counted");
+        await Eventually.TrueAsync(() => member.Counters.ConnectionsMalformed == 1, "it is counted");
         Assert.Equal(0, member.Registry.Calls);
-    }
-
-    [Fact]
-    public async Task A_recorded_connection_cannot_be_played_again()
-    {
-        using var recorded = new MemoryStream();
-        PeerTransportOptions[] options = Member.Configure(2);
-        await using Member member = new Member(options[0] with { Key = _key }).Start();
-        var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        await socket.ConnectAsync(member.Transport.EndPoint);
-        await using (var tee = new RecordingStream(new NetworkStream(socket, ownsSocket: true), recorded))
-        {
-            Stream sealedStream = await LegacyHandshake.DialAsync(tee, _key, CancellationToken.None);
-            await sealedStream.WriteAsync(RawPeer.HelloOf(2, 1, Incarnation).Encode());
-            Assert.Equal(Verdict.Welcome, (await Hello.ReadAsync(sealedStream, CancellationToken.None)).Verdict);
-            await sealedStream.WriteAsync(RawPeer.Frame(42));
-            await Eventually.TrueAsync(() => member.Observer.Count == 1, "it was heard");
-        }
-
-        using RawPeer again = await RawPeer.DialAsync(member.Transport.EndPoint);
-        await again.SendAsync(recorded.ToArray());
-        Assert.InRange(await again.ReadToEndAsync(), 0, LegacyHandshake.AnswerBytes);
-        await Eventually.TrueAsync(
-            () => member.Log.Has(221, "was not sealed with the ensemble's key"), "it is noticed");
-        Assert.Equal(1, member.Observer.Count);
     }
 
     [Fact]
@@ -132,40 +93,6 @@ public sealed class KeyTests
         Assert.False(own.Matches(null));
     }
 
-    [Fact]
-    public async Task An_older_member_is_dialled_with_the_legacy_cipher_until_the_level_rises()
-    {
-        byte level = LegacyLinks.RetiredAt - 1;
-        PeerTransportOptions[] options = Member.Configure(2);
-        using var older = new TcpListener(IPAddress.Loopback, options[1].Listen.Port);
-        older.Start();
-        await using Member member =
-            new Member(options[0] with { Key = _key, FeatureLevel = () => Volatile.Read(ref level) }).Start();
-
-        Assert.Equal(PeerTls.FirstByte, await HangUpAsync(older));
-        using Socket second = await older.AcceptSocketAsync();
-        await using Stream link = await LegacyHandshake.AcceptAsync(new NetworkStream(second), _key, default);
-        await Hello.ReadAsync(link, default);
-        await link.WriteAsync(RawPeer.HelloOf(2, 1, Incarnation).Encode());
-        await member.LinkedToAsync(2);
-
-        Volatile.Write(ref level, LegacyLinks.RetiredAt);
-        await member.NotLinkedToAsync(2);
-        Assert.Equal(PeerTls.FirstByte, await HangUpAsync(older));
-        Assert.Equal(PeerTls.FirstByte, await HangUpAsync(older));
-    }
-
-    [Fact]
-    public async Task The_legacy_cipher_is_refused_once_the_level_has_risen()
-    {
-        await using Member member = new Member(
-            Member.Configure(2)[0] with { Key = _key, FeatureLevel = () => LegacyLinks.RetiredAt }).Start();
-        using RawPeer older = await RawPeer.DialAsync(member.Transport.EndPoint);
-        await older.SendAsync(Opening());
-        Assert.Equal(0, await older.ReadToEndAsync());
-        await Eventually.TrueAsync(() => member.Log.Has(221, "cipher of an older release"), "it says why");
-    }
-
     [Theory]
     [InlineData("")]
     [InlineData("secret")]
@@ -175,65 +102,4 @@ public sealed class KeyTests
 
     [Fact]
     public void A_key_may_have_a_line_end() => EnsembleKey.Parse(EnsembleKey.NewText() + "\n");
-
-    // Returns the first byte of the next connection.
-    private static async Task<byte> HangUpAsync(TcpListener listener)
-    {
-        using Socket socket = await listener.AcceptSocketAsync();
-        byte[] first = new byte[1];
-        await socket.ReceiveAsync(first);
-        return first[0];
-    }
-
-    private static byte[] Opening()
-    {
-        byte[] bytes = new byte[LegacyHandshake.OpeningBytes];
-        "OCPK"u8.CopyTo(bytes);
-        bytes[5] = 1;
-        bytes[7] = LegacyHandshake.OpeningBytes;
-        return bytes;
-    }
-
-    /// <summary>Keeps what was written.</summary>
-    private sealed class RecordingStream(Stream inner, MemoryStream record) : Stream
-    {
-        public override bool CanRead => true;
-
-        public override bool CanWrite => true;
-
-        public override bool CanSeek => false;
-
-        public override long Length => throw new NotSupportedException();
-
-        public override long Position
-        {
-            get => throw new NotSupportedException();
-            set => throw new NotSupportedException();
-        }
-
-        public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
-            inner.ReadAsync(buffer, cancellationToken);
-
-        public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
-        {
-            record.Write(buffer.Span);
-            return inner.WriteAsync(buffer, cancellationToken);
-        }
-
-        public override void Flush() => inner.Flush();
-
-        public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-
-        public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-
-        public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-        public override void SetLength(long value) => throw new NotSupportedException();
-
-        protected override void Dispose(bool disposing)
-        {
-            inner.Dispose();
-            base.Dispose(disposing);
-        }
-    }
 }

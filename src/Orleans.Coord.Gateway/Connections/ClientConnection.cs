@@ -70,10 +70,6 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
     /// <summary>Whether the client speaks TLS.</summary>
     public bool IsSecure => _wire is TlsWire;
 
-    // A silo that carries a connection passes on only what its TLS has proved, but it has the same settings.
-    bool IClientConnection.IsEncrypted =>
-        IsSecure || (IsCarried && (_wire.Identities.Count > 0 || _gateway.Options.Tls is { Only: true }));
-
     /// <inheritdoc/>
     public IReadOnlyList<(string Scheme, string Id)> TransportIdentities => _wire.Identities;
 

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using Orleans.Coord.Jute;
@@ -10,7 +9,7 @@ namespace Orleans.Coord.Replication;
 /// <summary>Finds out who clients are, and refuses those that must show an identity and do not.</summary>
 internal sealed class Authenticator
 {
-    // The scheme of those who hold the members' key. The host names their token among the super users.
+    // The scheme of those who hold the members' key. Only the transport can prove it.
     private const string EnsembleScheme = "ensemble";
 
     private static readonly string[] _builtIn =
@@ -85,11 +84,9 @@ internal sealed class Authenticator
     /// <param name="session">The session that sent it.</param>
     /// <param name="body">The request's body.</param>
     /// <param name="tooMany">Whether the credentials are too long, or the connection has too many identities.</param>
-    /// <param name="isExposed">Whether the key's token was refused, because others may have read it.</param>
-    public CoordErrorCode Authenticate(
-        ClientSession session, ReadOnlySpan<byte> body, out bool tooMany, out bool isExposed)
+    public CoordErrorCode Authenticate(ClientSession session, ReadOnlySpan<byte> body, out bool tooMany)
     {
-        (tooMany, isExposed) = (false, false);
+        tooMany = false;
         var reader = new JuteReader(body);
         reader.ReadInt();
         ReadOnlySpan<byte> name = reader.ReadString();
@@ -106,15 +103,12 @@ internal sealed class Authenticator
         }
 
         string scheme = Encoding.UTF8.GetString(name);
-        isExposed = scheme == EnsembleScheme && !session.Connection.IsEncrypted
-            && !IPAddress.IsLoopback(session.Connection.RemoteEndPoint.Address);
         bool known = scheme switch
         {
             "digest" => !none && AddDigest(session.Identities, credentials, out tooMany),
             // The address is an identity from the start, and so is a certificate. Asking for it again does no harm.
             "ip" => true,
             "x509" => session.Identities.Schemes.Contains("x509"),
-            EnsembleScheme => !isExposed && AddKeyHolder(session.Identities, credentials),
             _ => AddByProvider(session, scheme, credentials, out tooMany),
         };
         return known ? CoordErrorCode.Ok : CoordErrorCode.AuthFailed;
@@ -240,21 +234,6 @@ internal sealed class Authenticator
         }
 
         return !tooMany;
-    }
-
-    private bool AddKeyHolder(CallerIdentities identities, ReadOnlySpan<byte> token)
-    {
-        foreach ((string scheme, string id) in _options.SuperUsers)
-        {
-            if (scheme == EnsembleScheme && CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(id), token))
-            {
-                identities.Add("super", "");
-                identities.Add(EnsembleScheme, "key");
-                return true;
-            }
-        }
-
-        return false;
     }
 
     private bool AddByProvider(

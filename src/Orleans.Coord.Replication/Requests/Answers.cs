@@ -226,7 +226,7 @@ internal sealed class Answers(
 
     private CoordErrorCode AnswerAuth(ClientSession session, int xid, JuteWriter output, ReadOnlySpan<byte> body)
     {
-        CoordErrorCode code = authenticator.Authenticate(session, body, out bool tooMany, out bool isExposed);
+        CoordErrorCode code = authenticator.Authenticate(session, body, out bool tooMany);
         scheduler.Spend(Cost.OfLogin(session.Identities.Encoded.Length));
         if (code == CoordErrorCode.MarshallingError)
         {
@@ -245,15 +245,6 @@ internal sealed class Answers(
                 + $"Identities may take {CoordLimits.MaxIdentitiesBytes} bytes together, and one request's "
                 + $"credentials {CoordLimits.MaxCredentialsBytes}. Give that client fewer or shorter ones",
                 ClosingKind.Limit);
-        }
-        else if (isExposed)
-        {
-            counters.RefusedLogins++;
-            table.Close(
-                session,
-                "it sent the token of the ensemble's key over the network without TLS, as `coord --key` of 0.2.0 "
-                + "does. Use the coord of this release. If others can read that network, change the key",
-                ClosingKind.Mismatch);
         }
         else if (code != CoordErrorCode.Ok)
         {

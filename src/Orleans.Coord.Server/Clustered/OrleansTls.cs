@@ -2,7 +2,6 @@ using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.AspNetCore.Connections;
-using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 using Orleans.Connections.Security;
 using Orleans.Coord.Tcp;
@@ -25,14 +24,6 @@ internal sealed class OrleansTls(PeerCertificates certificates, string serverNam
     {
         connections.ConfigureSiloInboundConnection(port => LimitHandshakes(port, AcceptSilo));
         connections.ConfigureSiloOutboundConnection(Dial);
-    }
-
-    /// <summary>Does the same in a cluster that may still have silos without TLS for a key.</summary>
-    public void ProtectSilos(SiloConnectionOptions connections, LegacyLinks legacy, ILogger logger)
-    {
-        connections.ConfigureSiloInboundConnection(
-            port => LimitHandshakes(port, inner => legacy.Accept(inner, AcceptSilo, logger)));
-        connections.ConfigureSiloOutboundConnection(port => legacy.Dial(port, Dial, logger));
     }
 
     /// <summary>Protects the port for Orleans clients.</summary>

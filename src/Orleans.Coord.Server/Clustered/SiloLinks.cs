@@ -57,7 +57,6 @@ internal sealed partial class SiloLinks : IPeerTransport, IAsyncDisposable
                 Generation = replica.Directory.Generation,
                 LastIndex = () => replica.Directory.Log.LastIndex.Value,
                 IsOnlyVoter = replica.Pump.IsOnlyVoter,
-                FeatureLevel = () => replica.Pump.FeatureLevel,
                 Founders = beginning.Founders,
                 ExpectedFounders = settings.VoterIds,
                 FirstTree = beginning.FirstTree,

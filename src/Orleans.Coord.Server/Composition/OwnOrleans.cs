@@ -311,8 +311,7 @@ internal sealed partial class OwnOrleans : SiloOrleans
         }
         else if (Description.Security.Key is { } key)
         {
-            var legacy = new LegacyLinks(key, () => Replica?.Pump.FeatureLevel ?? 0);
-            new OrleansTls(key.Certificates).ProtectSilos(connections, legacy, _logger);
+            new OrleansTls(key.Certificates).ProtectSilos(connections);
         }
     }
 

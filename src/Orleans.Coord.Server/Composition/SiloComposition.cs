@@ -130,7 +130,7 @@ internal sealed class SiloComposition : ISiloHost
     bool? ISiloHost.IsLinkedTo(ReplicaId member) => _links.IsLinkedTo(member);
 
     ReplicaOptions ISiloHost.Complete(ReplicaOptions options) =>
-        _links.Complete(Description.Security.AddLogin(options with { HasGrid = Description.CarriesNamespaces }));
+        _links.Complete(options with { HasGrid = Description.CarriesNamespaces });
 
     IPeerTransport? ISiloHost.OpenLinks(ReplicaHost replica, PeerMemory memory, Beginning beginning)
     {

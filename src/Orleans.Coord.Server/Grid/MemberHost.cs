@@ -62,9 +62,8 @@ internal sealed class MemberHost(
 
     public bool? IsLinkedTo(ReplicaId member) => null;
 
-    // The holder of the ensemble's key is a super user here too.
     public ReplicaOptions Complete(ReplicaOptions options) =>
-        MemberKeeper.Complete(services.GetRequiredService<PeerSecurity>().AddLogin(options)) with
+        MemberKeeper.Complete(options) with
         {
             LevelOfHosts = () => Math.Max(FeatureLevels.MultiStat, _root.FeatureLevel),
         };

@@ -19,11 +19,6 @@ internal sealed partial record CoordSettings
         + "`admin-token.read` beside the token contains a read-only token for Prometheus")]
     public bool AdminLogin { get; init; }
 
-    [Setting(
-        "Takes the fixed token with which `coord --key` of 0.2.0 logs in, over TLS or the loopback. Turn it off behind "
-        + "a proxy, where every client comes from the loopback")]
-    public bool AcceptKeyToken { get; init; } = true;
-
     [Setting("The admin server has a dashboard for browsers at `/dashboard`. It requires the admin token")]
     public bool Dashboard { get; init; }
 

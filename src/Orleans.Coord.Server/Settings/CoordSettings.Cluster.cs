@@ -118,9 +118,6 @@ internal sealed partial record CoordSettings
         + "nor TLS listens for members only on the loopback")]
     public bool TrustNetwork { get; init; }
 
-    [Setting("The program is compiled ahead of time, and needs no warm-up", Retired = true)]
-    public bool WarmUp { get; init; } = true;
-
     [Setting("Allows changes of the members while the ensemble runs", ZooKeeper = "reconfigEnabled")]
     public bool ReconfigEnabled { get; init; }
 

@@ -76,11 +76,6 @@ internal sealed partial record CoordSettings
     public int MaxOutstandingRequests { get; init; } = 65_536;
 
     [Setting(
-        "All requests share one budget, `MaxLargeRequestsBytes`",
-        Min = 0, Max = int.MaxValue, Unit = "bytes", ZooKeeper = "largeRequestThreshold", Retired = true)]
-    public int LargeRequestBytes { get; init; } = 256 << 10;
-
-    [Setting(
         "The budget for all requests that are not executed yet. From half of it on, the silo reads only a little ahead "
         + "of each client, so the other half is for large requests. At least twice MaxFrameBytes",
         Min = 1, Unit = "bytes", ZooKeeper = "largeRequestMaxBytes")]

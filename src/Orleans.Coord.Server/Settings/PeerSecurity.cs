@@ -1,5 +1,4 @@
 using System.Net;
-using Orleans.Coord.Replication;
 using Orleans.Coord.Tcp;
 
 namespace Orleans.Coord.Server;
@@ -21,8 +20,6 @@ internal sealed record PeerSecurity(PeerCertificates? Tls, EnsembleKey? Key, str
 
     /// <summary>What key holders show when they log in at a port for clients; null without a key.</summary>
     public EnsembleCertificate? KeyCertificate => Key?.Certificates.Current.Options.Ensemble;
-
-    private bool AcceptsToken { get; init; }
 
     /// <summary>The settings for the standalone host's links.</summary>
     /// <param name="settings">Checked settings.</param>
@@ -48,16 +45,6 @@ internal sealed record PeerSecurity(PeerCertificates? Tls, EnsembleKey? Key, str
     public static bool IsLoopback(string host) =>
         host == "localhost" || (IPAddress.TryParse(host, out IPAddress? address) && IPAddress.IsLoopback(address));
 
-    /// <summary>Lets the key's holder log in with the token; see <see cref="EnsembleLogin"/>.</summary>
-    public ReplicaOptions AddLogin(ReplicaOptions options) => Key is null || !AcceptsToken ? options : options with
-    {
-        Authentication = options.Authentication with
-        {
-            SuperUsers =
-                [.. options.Authentication.SuperUsers, (EnsembleLogin.Scheme, EnsembleLogin.TokenOf(Key.Secret))],
-        },
-    };
-
     private static PeerSecurity Of(CoordSettings settings, string ports, string address, string listening)
     {
         PeerCertificates? tls = PeerTlsFiles.Open(settings.PeerTls);
@@ -69,10 +56,7 @@ internal sealed record PeerSecurity(PeerCertificates? Tls, EnsembleKey? Key, str
         }
 
         bool isOpen = tls is null && key is null;
-        return new(tls, key, isOpen ? WarnOrRefuse(settings, ports, address, listening) : LooseFile(settings))
-        {
-            AcceptsToken = settings.AcceptKeyToken,
-        };
+        return new(tls, key, isOpen ? WarnOrRefuse(settings, ports, address, listening) : LooseFile(settings));
     }
 
     private static string WarnOrRefuse(CoordSettings settings, string what, string address, string listening)

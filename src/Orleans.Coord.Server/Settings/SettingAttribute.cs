@@ -32,12 +32,6 @@ internal sealed class SettingAttribute(string meaning) : Attribute
     /// <summary>The only host that uses it; null if both do.</summary>
     public string? Host { get; init; }
 
-    /// <summary>
-    /// Whether it no longer does anything. A silo still accepts it, so that existing files keep working, and warns once
-    /// with <see cref="Meaning"/>, which should say what took its place.
-    /// </summary>
-    public bool Retired { get; init; }
-
     /// <summary>Why a value is refused; null if it is accepted.</summary>
     public string? Refuse(object? value)
     {

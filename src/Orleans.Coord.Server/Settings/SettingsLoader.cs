@@ -175,6 +175,7 @@ internal static class SettingsLoader
         {
             if (!known.Contains(child.Key, StringComparer.OrdinalIgnoreCase))
             {
+                RemovedSettings.Refuse(child.Path);
                 throw new StartupException(
                     $"Setting {child.Path} is unknown. `coord settings` lists all settings. The most similar are "
                     + $"{string.Join(", ", SettingNames.Nearest(child.Key, known))}.");

@@ -30,11 +30,6 @@ internal static partial class StartWarnings
         }
 
         Authentication.Warn(log, settings);
-        foreach (Setting setting in Setting.All.Where(one => one.Declared.Retired && one.IsChanged(settings)))
-        {
-            SiloLog.RetiredSetting(log, setting.Path, setting.Declared.Meaning);
-        }
-
         foreach ((string name, string reason) in silo.Unused)
         {
             SiloLog.RetiredSetting(log, name, reason);

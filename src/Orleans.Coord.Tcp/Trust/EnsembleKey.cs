@@ -8,12 +8,10 @@ namespace Orleans.Coord.Tcp;
 /// </summary>
 public sealed class EnsembleKey
 {
-    private readonly byte[] _secret;
     private readonly Lazy<PeerCertificates> _certificates;
 
     private EnsembleKey(byte[] secret)
     {
-        _secret = secret;
         _certificates = new(() =>
         {
             var derived = new EnsembleCertificate(secret);
@@ -23,8 +21,6 @@ public sealed class EnsembleKey
 
     /// <summary>Mutual TLS that shows the certificate which follows from this key, and trusts no other.</summary>
     internal PeerCertificates Certificates => _certificates.Value;
-
-    internal ReadOnlySpan<byte> Secret => _secret;
 
     /// <summary>Draws a new key from the operating system's generator.</summary>
     /// <returns>The key as text, without a line break.</returns>

@@ -35,10 +35,8 @@ internal sealed class Handshake(
     private const int SuspectedMs = 3000;
 
     private readonly PeerTls? _tls = (options.Tls ?? options.Key?.Certificates) is { } tls ? new PeerTls(tls) : null;
-    private readonly LegacyLinks? _legacy = options.Key is { } key ? new(key, options.FeatureLevel) : null;
     private readonly Founders _founders = Founders.Of(options.Founders);
     private readonly ulong _run = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))) | 1;
-    private readonly ushort?[] _olderVersion = new ushort?[byte.MaxValue + 1];
     private readonly bool[] _hasWelcomed = new bool[byte.MaxValue + 1];
 
     // The run of each member that this one has welcomed last.
@@ -82,18 +80,8 @@ internal sealed class Handshake(
     public async Task<Stream> DialAsync(Stream stream, ReplicaId peer, CancellationToken cancellationToken)
     {
         stream = await SecureDialledAsync(stream, peer, cancellationToken);
-
-        // Tries the older version once each time the member refuses the current one: it may have been upgraded since.
-        ushort version = _olderVersion[peer.Value] ?? Hello.CurrentVersion;
-        _olderVersion[peer.Value] = null;
-        await stream.WriteAsync(Greeting(version, Verdict.Welcome, peer).Encode(), cancellationToken);
+        await stream.WriteAsync(Greeting(Verdict.Welcome, peer).Encode(), cancellationToken);
         Hello answer = await Hello.ReadAsync(stream, cancellationToken);
-        if (answer.Version < version && Hello.IsSpoken(answer.Version))
-        {
-            _olderVersion[peer.Value] = answer.Version;
-            throw new PeerRefusedException(Describe(Verdict.OtherVersion, answer));
-        }
-
         Verdict own = await AsideAsync(() => JudgeAnswer(answer, peer));
         if (own != Verdict.Welcome)
         {
@@ -116,10 +104,9 @@ internal sealed class Handshake(
     /// <returns>The stream for the rest of the link, and what the other member said about itself.</returns>
     public async Task<(Stream Stream, Hello Hello)> AcceptAsync(Stream stream, CancellationToken cancellationToken)
     {
-        Hello hello = await ReadGreetingAsync(stream, cancellationToken);
+        Hello hello = await Hello.ReadAsync(stream, cancellationToken);
         Verdict verdict = await AsideAsync(() => JudgeGreeting(hello));
-        ushort version = Hello.IsSpoken(hello.Version) ? hello.Version : Hello.CurrentVersion;
-        await stream.WriteAsync(Greeting(version, verdict, hello.From).Encode(), cancellationToken);
+        await stream.WriteAsync(Greeting(verdict, hello.From).Encode(), cancellationToken);
         return verdict == Verdict.Welcome
             ? (stream, hello)
             : throw new PeerRefusedException(Describe(verdict, hello));
@@ -139,37 +126,15 @@ internal sealed class Handshake(
         }
     }
 
-    // With the legacy cipher, a dialling side that has another key hangs up and sends no greeting.
-    private static async Task<Hello> ReadGreetingAsync(Stream stream, CancellationToken cancellationToken)
-    {
-        try
-        {
-            return await Hello.ReadAsync(stream, cancellationToken);
-        }
-        catch (IOException e) when (stream is SealedStream)
-        {
-            throw new InvalidDataException(
-                "it hung up before its greeting, probably because it has another ensemble key. Give all members the "
-                + "same key", e);
-        }
-    }
-
     private async Task<Stream> SecureDialledAsync(Stream stream, ReplicaId peer, CancellationToken cancellationToken)
     {
-        if (_legacy is not null && _legacy.TakeTurn(peer))
-        {
-            return await _legacy.DialAsync(stream, cancellationToken);
-        }
-
         try
         {
             return _tls is null ? stream : await _tls.DialAsync(stream, options.Cluster, cancellationToken);
         }
-        catch (IOException e) when (_legacy is not null)
+        catch (IOException e) when (options.Key is not null)
         {
-            _legacy.NoteHangUp(peer);
-            throw new IOException(
-                "it hung up on TLS, so it is stopping, has no ensemble key or runs an older release", e);
+            throw new IOException("it hung up on TLS, so it is stopping or has no ensemble key", e);
         }
     }
 
@@ -203,14 +168,13 @@ internal sealed class Handshake(
                     + "set Coord:PeerTls on all of them");
         }
 
-        return _legacy is not null ? await _legacy.AcceptAsync(connection, cancellationToken)
-            : _tls is null ? connection
-            : throw new InvalidDataException(
-                "it does not use TLS, but the links of this member do. Set Coord:PeerTls on that member too");
+        return _tls is null ? connection : throw new InvalidDataException(options.Key is null
+            ? "it does not use TLS, but the links of this member do. Set Coord:PeerTls on that member too"
+            : "it uses no ensemble key, but this member has one: give all members the same key");
     }
 
-    private Hello Greeting(ushort version, Verdict verdict, ReplicaId to) =>
-        new(version, verdict, options.Self, to, OwnData(to), options.Cluster, Port)
+    private Hello Greeting(Verdict verdict, ReplicaId to) =>
+        new(Hello.CurrentVersion, verdict, options.Self, to, OwnData(to), options.Cluster, Port)
         {
             Founders = _founders,
             FirstTree = options.FirstTree,
@@ -295,7 +259,7 @@ internal sealed class Handshake(
         && (options.Founders.Contains(member) || options.Peers.ContainsKey(member) || options.IsDiscovering());
 
     private Verdict JudgeEnsemble(Hello hello) =>
-        !Hello.IsSpoken(hello.Version) ? Verdict.OtherVersion
+        hello.Version != Hello.CurrentVersion ? Verdict.OtherVersion
         : hello.Cluster != options.Cluster ? Verdict.OtherCluster
         : Verdict.Welcome;
 
@@ -305,7 +269,7 @@ internal sealed class Handshake(
         bool isNew = hello.IsFirstRun || options.IsFirstRun || !registry.Knows(hello.From);
         bool tells = isNew && !hello.Founders.IsEmpty;
         // A known member with another tree has lost its directory, and the registry says so.
-        bool tellsTree = hello.TellsFirstTree && !registry.Knows(hello.From);
+        bool tellsTree = !registry.Knows(hello.From);
         bool isExpected = options.ExpectedFounders.Count == 0 || options.ExpectedFounders.Contains(hello.From)
             || registry.Knows(hello.From);
         return !tells ? Verdict.Welcome
@@ -338,8 +302,8 @@ internal sealed class Handshake(
         WithRegistry(() => verdict = AskRegistry(hello.From, hello.Data, isAnswer) switch
         {
             PeerJudgement.Welcome => Verdict.Welcome,
-            PeerJudgement.OldCopy when hello.Version != Hello.OldestVersion => Verdict.OldCopy,
-            PeerJudgement.LostEntries when hello.Version != Hello.OldestVersion => Verdict.LostEntries,
+            PeerJudgement.OldCopy => Verdict.OldCopy,
+            PeerJudgement.LostEntries => Verdict.LostEntries,
             _ => Verdict.OtherIncarnation,
         });
         return verdict;

@@ -1,0 +1,17 @@
+using Orleans.Coord.Server;
+
+namespace Orleans.Coord.SiloHost.Tests;
+
+public sealed class RemovedSettingsTests
+{
+    [Theory]
+    [InlineData("AcceptKeyToken", "false")]
+    [InlineData("warmup", "true")]
+    [InlineData("LargeRequestBytes", "1")]
+    public void A_removed_setting_stops_the_start_and_names_the_step(string name, string value)
+    {
+        var refused = Assert.Throws<StartupException>(
+            () => SettingsLoader.Bind([KeyValuePair.Create(name, (string?)value)]));
+        Assert.StartsWith($"Setting Coord:{name} no longer exists. Remove it.", refused.Message);
+    }
+}

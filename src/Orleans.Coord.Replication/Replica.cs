@@ -1,5 +1,6 @@
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Jute;
+using Orleans.Coord.Replication.Owner;
 using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Replication;
@@ -64,6 +65,7 @@ public sealed class Replica
     private readonly Resending _resending;
     private readonly WatchEvents _events;
     private readonly ServiceGate _gate;
+    private readonly OwnerProof? _proof;
 
     // Snapshots.
     private readonly SnapshotDuty _snapshots;
@@ -135,6 +137,9 @@ public sealed class Replica
         var joining = new Joining(raft, _raftWork, _tree, _clock, tickets, _lag, _heartbeats);
         _gate = new ServiceGate(
             options, raft, _tree, _clock, _status, _lag, _table, _local, _attaching, joining, _heartbeats, _membership);
+        _proof = _status.IsAlone && options.Raft.ConfirmReadsByWrite
+            ? new OwnerProof(options, raft, _raftWork, _clock, tickets, _table)
+            : null;
         _confirmations = new Confirmations(_tree, barriers, _heartbeats, joining, _server, _gate, _resending);
 
         _reports = options.PeerMemory is { } memory ? new CommitReports(memory) : null;
@@ -371,6 +376,7 @@ public sealed class Replica
     public int TicksUntilDue(int most)
     {
         long dueMs = Math.Min(_graces.DueMs, Math.Min(_table.UnloggedLeases.DueMs, _expiry.DueMs));
+        dueMs = Math.Min(dueMs, _proof?.DueMs ?? long.MaxValue);
         if (dueMs < Now.MonotonicMs + ((long)most * _options.TickMs))
         {
             most = (int)Math.Max(1, (dueMs - Now.MonotonicMs + _options.TickMs - 1) / _options.TickMs);
@@ -396,6 +402,7 @@ public sealed class Replica
         Raft.Tick(ticks);
         _raftWork.IsPending = true;
         TickPeers();
+        _proof?.Tick();
         _replies.Tick(_clock.RanMs, _committed.AnyWait);
         _scheduler.Retry();
         _local.Expire();
@@ -427,6 +434,7 @@ public sealed class Replica
     public void Persisted(long token)
     {
         _hungDisks.Persisted(token);
+        _proof?.Persisted(token);
         Raft.Persisted(token);
     }
 
@@ -619,6 +627,7 @@ public sealed class Replica
             _transport?.Flush();
             _snapshots.Logged(ready.Entries);
             _hungDisks.Issued(ready.Token);
+            _proof?.Issued(ready.Token);
             _log.Append(ready.Entries, ready.HardState, ready.Token);
         }
 

@@ -8,7 +8,8 @@ namespace Orleans.Coord.Replication.Tests;
 /// </summary>
 public sealed class OwnerProofTests
 {
-    private readonly TestSilo _owner = new(TestSilo.DefaultOptions with { Raft = new() { ConfirmReadsByWrite = true } });
+    private readonly TestSilo _owner =
+        new(TestSilo.DefaultOptions with { Raft = new() { ConfirmReadsByWrite = true } });
 
     [Fact]
     public void A_ping_is_answered_only_after_a_write_that_began_later()
@@ -22,5 +23,63 @@ public sealed class OwnerProofTests
 
         _owner.Sync();
         Assert.Equal(WireFrames.PingXid, holder.Next().Xid);
+    }
+
+    [Theory]
+    [InlineData(4_000)]
+    [InlineData(30_000)]
+    public void A_client_that_only_reads_loses_its_connection_before_another_owner_could_end_its_session(int timeoutMs)
+    {
+        TestClient holder = _owner.Join(timeoutMs);
+        ReadFor(holder, 3 * timeoutMs);
+        Assert.Null(holder.Closed);
+
+        _owner.AutoSync = false;
+        ReadFor(holder, timeoutMs / 3);
+        Assert.Null(holder.Closed);
+        ReadFor(holder, (timeoutMs / 3) + 500);
+        Assert.Contains("has not reached the store", holder.Closed);
+    }
+
+    [Fact]
+    public void Fifteen_seconds_without_the_store_cost_a_session_of_thirty_no_connection()
+    {
+        TestClient holder = _owner.Join(30_000);
+        _owner.AutoSync = false;
+        ReadFor(holder, 15_000);
+        _owner.AutoSync = true;
+        ReadFor(holder, 60_000);
+        Assert.Null(holder.Closed);
+    }
+
+    [Fact]
+    public void A_write_that_is_confirmed_late_proves_only_the_time_at_which_it_began()
+    {
+        TestClient holder = _owner.Join(9000);
+        _owner.AutoSync = false;
+        ReadFor(holder, 5000);
+        long late = _owner.Store.Sync();
+        _owner.RawTurn(replica => replica.Persisted(late));
+        ReadFor(holder, 2500);
+        Assert.NotNull(holder.Closed);
+    }
+
+    [Fact]
+    public void The_time_in_which_the_owner_was_frozen_counts()
+    {
+        TestClient holder = _owner.Join();
+        _owner.AutoSync = false;
+        _owner.Pass(7000, stepMs: 7000);
+        Assert.NotNull(holder.Closed);
+    }
+
+    private void ReadFor(TestClient client, int ms)
+    {
+        for (int passed = 0; passed < ms && client.Closed is null; passed += 250)
+        {
+            client.AddGet("/");
+            client.Send();
+            _owner.Pass(250);
+        }
     }
 }

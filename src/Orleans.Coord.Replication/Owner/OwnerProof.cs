@@ -1,0 +1,59 @@
+using Orleans.Coord.Consensus;
+
+namespace Orleans.Coord.Replication.Owner;
+
+/// <summary>
+/// Closes the connections of an owner that can no longer prove that it owns the log. Holding back the answers to pings
+/// is not enough: a busy ZooKeeper client sends none, and takes the answer to any read as a sign of life.
+/// </summary>
+/// <remarks>
+/// Each write to the store is a proof, because the head's etag fences it. The next owner's claim comes after the last
+/// write that succeeded, and gives every session a full time-out. So a client learns in time if it loses its connection
+/// two thirds of a time-out after that write began.
+/// </remarks>
+internal sealed class OwnerProof(
+    ReplicaOptions options, RaftNode raft, RaftWork raftWork, ReplicaTime clock, Tickets tickets, ClientTable table)
+{
+    // A little shorter than the host's pulse, so that this write replaces the pulse and does not add to it.
+    private readonly int _everyMs = Math.Min(Ownership.PulseMs * 9 / 10, options.MinSessionTimeoutMs / 4);
+
+    // The oldest write that is under way, of those that are timed.
+    private (long Token, long BeganMs)? _writing;
+    private long _provenMs = clock.Now.MonotonicMs;
+    private long _checkedMs = clock.Now.MonotonicMs;
+
+    /// <summary>When <see cref="Tick"/> has something to do, on the monotonic clock.</summary>
+    public long DueMs => table.Count == 0 ? long.MaxValue : Math.Max(_provenMs + _everyMs, _checkedMs + (_everyMs / 4));
+
+    /// <summary>The log was given a write.</summary>
+    public void Issued(long token) => _writing ??= (token, clock.Now.MonotonicMs);
+
+    /// <summary>All writes up to this one are in the store.</summary>
+    public void Persisted(long token)
+    {
+        if (_writing is { } write && write.Token <= token)
+        {
+            (_provenMs, _writing) = (write.BeganMs, null);
+        }
+    }
+
+    /// <summary>Time has passed. A pause of this process counts too, because the next owner's clock ran on.</summary>
+    public void Tick()
+    {
+        long nowMs = clock.Now.MonotonicMs;
+        if (nowMs < DueMs)
+        {
+            return;
+        }
+
+        _checkedMs = nowMs;
+        raftWork.IsPending |= _writing is null && raft.ConfirmLeadership(tickets.Next());
+        foreach (ClientSession session in table.Live.Where(IsInDanger).ToArray())
+        {
+            table.Close(session, "this silo has not reached the store for too long, so another may own the log by now");
+        }
+    }
+
+    private bool IsInDanger(ClientSession session) =>
+        clock.Now.MonotonicMs - _provenMs > options.TimeoutOf(session.Request) * 2L / 3;
+}
